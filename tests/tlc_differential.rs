@@ -38,7 +38,7 @@ struct Case {
 impl Case {
     /// Returns the folder of modules that several targets share.
     fn library(&self) -> PathBuf {
-        root().join("targets/raft")
+        root().join("specs/raft")
     }
 }
 

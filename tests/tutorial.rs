@@ -5,11 +5,11 @@
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::oracle::Failure;
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_target::cluster::{Boot, Cluster, Context, Durable, Node, System};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::Rng;
-use modelfuzz_target::trace::{Event, Value};
-use modelfuzz_target::{Options, SpecFiles, Target};
+use modelfuzz_adapter::cluster::{Boot, Cluster, Context, Durable, Node, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::Rng;
+use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz_adapter::{Options, SpecFiles, Target};
 
 const SPEC: &str = r"
 ---------------------------- MODULE Lock ----------------------------

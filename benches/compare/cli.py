@@ -92,7 +92,7 @@ def parse(arguments: list[str] | None) -> argparse.Namespace:
         metavar="BUGS",
         help="injected bugs to look for; `none` measures coverage [default: none]",
     )
-    add("--known", type=names, default=[], metavar="BUGS", help="known bugs to look for, from targets/known_bugs")
+    add("--known", type=names, default=[], metavar="BUGS", help="known bugs to look for, from benches/known_bugs")
     add("--options", default="", help="options of all contenders, as in --options='--choices=60'")
     add("--trials", type=positive, default=20, metavar="N", help="trials for each contender and bug [default: 20]")
     add("--seed", type=positive, default=1, metavar="N", help="seed of the first trial [default: 1]")

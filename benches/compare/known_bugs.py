@@ -1,4 +1,4 @@
-"""Builds versions of systems that have known bugs. `targets/known_bugs/bugs.toml` has the table of the bugs."""
+"""Builds versions of systems that have known bugs. `benches/known_bugs/bugs.toml` has the table of the bugs."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from pathlib import Path
 
 from .target import PROJECT, TargetError, build, build_target
 
-TABLE = PROJECT / "targets/known_bugs/bugs.toml"
+TABLE = PROJECT / "benches/known_bugs/bugs.toml"
 OUTPUT = PROJECT / "target/known_bugs"
 
 

@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    modelfuzz_libfuzzer::run(&server_target::Server)
+    modelfuzz_libfuzzer::run(&modelfuzz_server::Server)
 }

@@ -24,16 +24,16 @@ const OBSERVE: &str = "
 
 /// Returns the files, as pairs of path and text.
 pub fn files(outline: &Outline, name: &str, place: &Place) -> Vec<(String, String)> {
-    let imports = "use modelfuzz_target::cluster::System;\n\
-                   use modelfuzz_target::cluster::foreign::{Foreign, Settings};\n\
-                   use modelfuzz_target::linked_library;\n\
-                   use modelfuzz_target::observation::{Observe, declared};\n";
+    let imports = "use modelfuzz_adapter::cluster::System;\n\
+                   use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};\n\
+                   use modelfuzz_adapter::linked_library;\n\
+                   use modelfuzz_adapter::observation::{Observe, declared};\n";
     let system =
         [("imports", imports.to_owned()), ("observe", OBSERVE.to_owned()), ("system", LINKED_SYSTEM.to_owned())];
     vec![
         ("src/lib.rs".to_owned(), library(outline, name, place, &system)),
         ("build.rs".to_owned(), fill(include_str!("templates/build.rs.txt"), &[("name", name.to_owned())])),
-        ("modelfuzz.h".to_owned(), include_str!("../../targets/modelfuzz.h").to_owned()),
+        ("modelfuzz.h".to_owned(), include_str!("../../sdk/c/modelfuzz.h").to_owned()),
         (format!("{name}.c"), source(outline)),
     ]
 }

@@ -89,7 +89,7 @@ fn manifest(name: &str, system: System, place: &Place) -> String {
     };
     let values = [
         ("crate", crate_name(name)),
-        ("target", place.source.entry("target")),
+        ("target", place.source.entry("adapter")),
         ("engine", place.source.entry("engine")),
         ("build", build.to_owned()),
         ("go", go),
@@ -216,7 +216,7 @@ fn rust_files(outline: &Outline, name: &str, place: &Place) -> Vec<(String, Stri
     let node = format!("{}Node", type_name(name));
     let system = [
         ("modules", "pub mod events;\nmod node;\n\n".to_owned()),
-        ("imports", "use modelfuzz_target::cluster::{Cluster, System};\n".to_owned()),
+        ("imports", "use modelfuzz_adapter::cluster::{Cluster, System};\n".to_owned()),
         ("system", format!("Ok(Box::new(Cluster::<node::{node}>::new(options.nodes, ())?))")),
     ];
     vec![
@@ -238,11 +238,11 @@ fn events(outline: &Outline) -> String {
     text += "\n";
     let has_node = |parameter: &Parameter| matches!(parameter.domain, Domain::Node | Domain::Nodes);
     if outline.actions.iter().any(|action| action.parameters.iter().any(has_node)) {
-        text += "use modelfuzz_target::node::NodeId;\n";
+        text += "use modelfuzz_adapter::node::NodeId;\n";
     }
     text += match outline.actions.iter().any(|action| !action.parameters.is_empty()) {
-        true => "use modelfuzz_target::trace::{Event, Value};\n",
-        false => "use modelfuzz_target::trace::Event;\n",
+        true => "use modelfuzz_adapter::trace::{Event, Value};\n",
+        false => "use modelfuzz_adapter::trace::Event;\n",
     };
     let names = distinct_names(outline.actions.iter().map(|action| action.name.as_str()));
     let reported = names.iter().zip(&outline.actions).filter(|(_, action)| action.name != "Crash");

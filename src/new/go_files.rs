@@ -7,14 +7,14 @@ use super::outline::Outline;
 
 /// The files of the Go package `modelfuzz`.
 const PACKAGE: [(&str, &str); 8] = [
-    ("node.go", include_str!("../../targets/go/node.go")),
-    ("value.go", include_str!("../../targets/go/value.go")),
-    ("host.go", include_str!("../../targets/go/host.go")),
-    ("tcp.go", include_str!("../../targets/go/tcp.go")),
-    ("memory.go", include_str!("../../targets/go/memory.go")),
-    ("order_default.go", include_str!("../../targets/go/order_default.go")),
-    ("order_random.go", include_str!("../../targets/go/order_random.go")),
-    ("order/main.go", include_str!("../../targets/go/order/main.go")),
+    ("node.go", include_str!("../../sdk/go/node.go")),
+    ("value.go", include_str!("../../sdk/go/value.go")),
+    ("host.go", include_str!("../../sdk/go/host.go")),
+    ("tcp.go", include_str!("../../sdk/go/tcp.go")),
+    ("memory.go", include_str!("../../sdk/go/memory.go")),
+    ("order_default.go", include_str!("../../sdk/go/order_default.go")),
+    ("order_random.go", include_str!("../../sdk/go/order_random.go")),
+    ("order/main.go", include_str!("../../sdk/go/order/main.go")),
 ];
 
 /// The keywords of Go that could be parameters in a spec, and other names in the generated file.
@@ -57,7 +57,7 @@ const SYSTEM: &str = r#"// The first start compiles the program and stores the r
 pub fn files(outline: &Outline, name: &str, place: &Place) -> Vec<(String, String)> {
     let imports = "use std::path::Path;\n\n\
                    use modelfuzz_go::Program;\n\
-                   use modelfuzz_target::cluster::System;\n";
+                   use modelfuzz_adapter::cluster::System;\n";
     let system = [("imports", imports.to_owned()), ("system", SYSTEM.to_owned())];
     let values = [("name", name.to_owned()), ("module", outline.module.clone())];
     let library = library(outline, name, place, &system)

@@ -1,7 +1,7 @@
 ------------------------------ MODULE MCCRaft ------------------------------
 (***************************************************************************)
 (* A small model for checking CRaft.tla with TLC or `modelfuzz check`. The *)
-(* other modules are in ../raft.                                           *)
+(* other modules are in specs/raft.                                        *)
 (***************************************************************************)
 EXTENDS CRaft, RaftBounds
 

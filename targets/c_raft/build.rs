@@ -3,10 +3,10 @@
 #![allow(clippy::disallowed_methods, reason = "a build script asks the C compiler")]
 
 const SOURCES: [&str; 7] = [
-    "../raft/c/disk.c",
-    "../raft/c/messages.c",
-    "../raft/c/report.c",
-    "../raft/c/schema.c",
+    "../../specs/raft/c/disk.c",
+    "../../specs/raft/c/messages.c",
+    "../../specs/raft/c/report.c",
+    "../../specs/raft/c/schema.c",
     "c/io.c",
     "c/node.c",
     "c/system.c",
@@ -14,14 +14,14 @@ const SOURCES: [&str; 7] = [
 
 fn main() {
     println!("cargo:rerun-if-changed=c");
-    println!("cargo:rerun-if-changed=../raft/c");
-    println!("cargo:rerun-if-changed=../modelfuzz.h");
+    println!("cargo:rerun-if-changed=../../specs/raft/c");
+    println!("cargo:rerun-if-changed=../../sdk/c/modelfuzz.h");
     println!("cargo:rustc-check-cfg=cfg(libraft)");
     match has_library() {
         Ok(true) => {
             cc::Build::new()
                 .files(SOURCES)
-                .includes(["..", "../raft/c"])
+                .includes(["../../sdk/c", "../../specs/raft/c"])
                 .warnings(true)
                 .extra_warnings(true)
                 .compile("c_raft");

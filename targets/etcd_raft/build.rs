@@ -17,7 +17,7 @@ const RELEASES: [(&str, Option<(&str, &str)>); 2] = [("3.7.0", None), ("3.6.0", 
 
 fn main() {
     println!("cargo:rerun-if-changed=go");
-    println!("cargo:rerun-if-changed=../modelfuzz.h");
+    println!("cargo:rerun-if-changed=../../sdk/c/modelfuzz.h");
     println!("cargo:rerun-if-env-changed=PATH");
     println!("cargo:rerun-if-env-changed={VARIABLE}");
     println!("cargo:rustc-check-cfg=cfg(go)");

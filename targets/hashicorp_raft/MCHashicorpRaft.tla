@@ -1,7 +1,7 @@
 -------------------------- MODULE MCHashicorpRaft ---------------------------
 (***************************************************************************)
 (* A small model for checking HashicorpRaft.tla with TLC or                *)
-(* `modelfuzz check`. The other modules are in ../raft.                    *)
+(* `modelfuzz check`. The other modules are in specs/raft.                 *)
 (*                                                                         *)
 (* HashicorpRaft.tla leaves many decisions to the library. This module     *)
 (* contains the decisions that the library can make, except refusals:      *)

@@ -1,7 +1,7 @@
 ----------------------------- MODULE MCMicroRaft -----------------------------
 (***************************************************************************)
 (* A small model for checking MicroRaft.tla with TLC or `modelfuzz check`. *)
-(* The other modules are in ../raft.                                       *)
+(* The other modules are in specs/raft.                                    *)
 (***************************************************************************)
 EXTENDS MicroRaft, RaftBounds
 

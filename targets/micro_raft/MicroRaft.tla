@@ -4,7 +4,7 @@
 (* Algorithm", 2014) with disks that are synced after each write. It has   *)
 (* reads that a quorum confirms (Ongaro's thesis, 6.4), compacted logs (5) *)
 (* and changes of single members (4.1, with the correction that a leader   *)
-(* first commits an entry of its term). The modules in ../raft contain the *)
+(* first commits an entry of its term). Modules in specs/raft contain the  *)
 (* parts that all Raft targets share.                                      *)
 (*                                                                         *)
 (* Each event of the implementation is a step of the action with the same  *)

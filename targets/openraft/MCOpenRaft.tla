@@ -1,7 +1,7 @@
 ----------------------------- MODULE MCOpenRaft -----------------------------
 (***************************************************************************)
 (* A small model for checking OpenRaft.tla with TLC or `modelfuzz check`.  *)
-(* The other modules are in ../raft.                                       *)
+(* The other modules are in specs/raft.                                    *)
 (***************************************************************************)
 EXTENDS OpenRaft, RaftBounds
 

@@ -1,7 +1,7 @@
 ---------------------------- MODULE MCRedisRaft ----------------------------
 (***************************************************************************)
 (* A small model for checking RedisRaft.tla with TLC or `modelfuzz check`. *)
-(* The other modules are in ../raft.                                       *)
+(* The other modules are in specs/raft.                                    *)
 (***************************************************************************)
 EXTENDS RedisRaft, RaftBounds
 

@@ -5,10 +5,10 @@
 use std::path::{Path, PathBuf};
 
 const SOURCES: [&str; 8] = [
-    "../raft/c/disk.c",
-    "../raft/c/messages.c",
-    "../raft/c/report.c",
-    "../raft/c/schema.c",
+    "../../specs/raft/c/disk.c",
+    "../../specs/raft/c/messages.c",
+    "../../specs/raft/c/report.c",
+    "../../specs/raft/c/schema.c",
     "c/heap.c",
     "c/log.c",
     "c/node.c",
@@ -17,8 +17,8 @@ const SOURCES: [&str; 8] = [
 
 fn main() {
     println!("cargo:rerun-if-changed=c");
-    println!("cargo:rerun-if-changed=../raft/c");
-    println!("cargo:rerun-if-changed=../modelfuzz.h");
+    println!("cargo:rerun-if-changed=../../specs/raft/c");
+    println!("cargo:rerun-if-changed=../../sdk/c/modelfuzz.h");
     println!("cargo:rerun-if-env-changed=REDIS_RAFT_DIR");
     println!("cargo:rustc-check-cfg=cfg(redis_raft)");
     let Some(folder) = std::env::var_os("REDIS_RAFT_DIR").map(PathBuf::from) else { return };
@@ -42,7 +42,7 @@ fn build(folder: &Path) -> Result<(), String> {
     let copied = std::fs::copy(&library, out.join("libredis_raft_library.a"));
     copied.map_err(|error| format!("{} cannot be copied: {error}", library.display()))?;
     let mut adapter = cc::Build::new();
-    adapter.include(folder).files(SOURCES).includes(["..", "../raft/c"]).warnings(true).extra_warnings(true);
+    adapter.include(folder).files(SOURCES).includes(["../../sdk/c", "../../specs/raft/c"]).warnings(true).extra_warnings(true);
     adapter.try_compile("redis_raft").map_err(|error| error.to_string())?;
     println!("cargo:rustc-link-search=native={}", out.display());
     println!("cargo:rustc-link-lib=static=redis_raft_library");

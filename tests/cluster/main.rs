@@ -7,10 +7,10 @@ mod toy;
 use std::fmt::Write;
 
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_target::cluster::{Applied, Cluster, System};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::{Choice, Rng, Schedule};
-use modelfuzz_target::trace::{Event, Trace};
+use modelfuzz_adapter::cluster::{Applied, Cluster, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
+use modelfuzz_adapter::trace::{Event, Trace};
 use proptest::prelude::*;
 use toy::Toy;
 
@@ -118,7 +118,7 @@ fn systems_without_ticks_skip_them() {
 #[test]
 fn invalid_counts_are_replaced_by_valid_ones() {
     let mut cluster = Ticking::new(2, ()).unwrap();
-    let node = modelfuzz_target::schedule::NodeRef(0);
+    let node = modelfuzz_adapter::schedule::NodeRef(0);
     for (count, expected) in [(0, 1), (200, 8)] {
         let applied = cluster.apply(Choice::Tick { node, count }, &mut Trace::new());
         assert_eq!(applied, Applied::Done(Choice::Tick { node, count: expected }));

@@ -1,8 +1,8 @@
 //! A small system. A node becomes a primary when its timeout expires, and copies all writes to the other nodes.
 
-use modelfuzz_target::cluster::{Boot, Context, Durable, Node};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::{Event, Value};
+use modelfuzz_adapter::cluster::{Boot, Context, Durable, Node};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Value};
 
 /// The contents of a disk: all written values, in order.
 #[derive(Debug, Default)]

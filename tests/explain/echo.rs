@@ -1,10 +1,10 @@
 //! A target whose executions contain everything that a diagram can show. Nodes call each other, and the spec allows each
 //! node to hear two calls.
 
-use modelfuzz_target::cluster::{Boot, Cluster, Context, Durable, Node, System};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::{Event, Value};
-use modelfuzz_target::{Options, SpecFiles, Target};
+use modelfuzz_adapter::cluster::{Boot, Cluster, Context, Durable, Node, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz_adapter::{Options, SpecFiles, Target};
 
 const SPEC: &str = "---- MODULE Echo ----
 EXTENDS Naturals

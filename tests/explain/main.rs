@@ -15,8 +15,8 @@ use modelfuzz_commands::report::{
 };
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_target::schedule::{Rng, Schedule};
-use modelfuzz_target::{Options, Target};
+use modelfuzz_adapter::schedule::{Rng, Schedule};
+use modelfuzz_adapter::{Options, Target};
 use modelfuzz_testkit::tlc;
 use page::{attribute, lines, pixels, rows, tags};
 

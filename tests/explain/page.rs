@@ -6,7 +6,7 @@ use std::process::Command;
 
 use modelfuzz_commands::report::{Explanation, html};
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_target::schedule::Rng;
+use modelfuzz_adapter::schedule::Rng;
 use serde_json::Value;
 
 use crate::{EVERYTHING, explain, explain_with};

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 
 use modelfuzz_commands::Runner;
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_target::schedule::Rng;
-use modelfuzz_target::{Options, Target};
+use modelfuzz_adapter::schedule::Rng;
+use modelfuzz_adapter::{Options, Target};
 
 use toy::{BUGS, Toy};
 

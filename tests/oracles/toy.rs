@@ -1,12 +1,12 @@
 //! A replicated log on three nodes, which share memory instead of sending messages. It has one injected bug for each
 //! oracle.
 
-use modelfuzz_target::cluster::{Applied, System};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::observation::{Entry, Observation, Observe, ReadResult};
-use modelfuzz_target::schedule::{Choice, LinkRef, NodeRef};
-use modelfuzz_target::trace::{Event, Trace, Value};
-use modelfuzz_target::{Options, SpecFiles, Target};
+use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::observation::{Entry, Observation, Observe, ReadResult};
+use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
+use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_adapter::{Options, SpecFiles, Target};
 
 /// The injected bugs. Each one has the name of the only oracle that finds it.
 pub const BUGS: [(&str, &str); 10] = [

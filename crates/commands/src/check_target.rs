@@ -13,10 +13,10 @@ use crate::Settings;
 use modelfuzz_cli::{CheckTargetArgs, CommandError, Console, Exit, Outcome};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::oracle::Failure;
-use modelfuzz_target::cluster::{EVENTS, NODES};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::{Choice, Kind, NodeRef, Schedule, Unsynced};
-use modelfuzz_target::{self as target, Target};
+use modelfuzz_adapter::cluster::{EVENTS, NODES};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Schedule, Unsynced};
+use modelfuzz_adapter::{self as target, Target};
 use modelfuzz_tla::{Spec, UncheckedParameter, shorten};
 
 /// The result of one check.

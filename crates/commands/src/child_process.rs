@@ -17,10 +17,10 @@ use modelfuzz_cli::{CommandError, Console, Exit, Outcome, VerdictArgs};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::minimise::FailedRun;
 use modelfuzz_engine::oracle::{CHECK, CRASH, Class, INVARIANT, SPEC};
-use modelfuzz_target::Target;
-use modelfuzz_target::cluster::Applied;
-use modelfuzz_target::oracle::Kind;
-use modelfuzz_target::schedule::{Choice, Schedule};
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::cluster::Applied;
+use modelfuzz_adapter::oracle::Kind;
+use modelfuzz_adapter::schedule::{Choice, Schedule};
 
 /// The name of the hidden command.
 const COMMAND: &str = "verdict";
@@ -346,7 +346,7 @@ fn internal(error: impl std::fmt::Display) -> CommandError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modelfuzz_target::schedule::NodeRef;
+    use modelfuzz_adapter::schedule::NodeRef;
 
     #[test]
     fn schedules_survive_a_round_trip() {

@@ -1,9 +1,9 @@
 //! Records what can be observed of an execution, so that two executions can be compared.
 
 use modelfuzz_engine::execution::{Observer, Visit};
-use modelfuzz_target::cluster::Applied;
-use modelfuzz_target::schedule::Choice;
-use modelfuzz_target::trace::Event;
+use modelfuzz_adapter::cluster::Applied;
+use modelfuzz_adapter::schedule::Choice;
+use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::hash::{stable64, stable128};
 
 /// The choices, events and spec states of an execution. Executions that behave differently have different logs.

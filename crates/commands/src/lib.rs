@@ -25,7 +25,7 @@ pub use settings::Settings;
 
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, Subcommand};
 use modelfuzz_cli::{CommandError, Console, ExecutionArgs, Exit, Outcome, TargetCommand, current_option, quoted};
-use modelfuzz_target::Target;
+use modelfuzz_adapter::Target;
 
 /// Runs the command that the arguments (without the name of the program) start with. Returns `None` if the first
 /// argument names no command.

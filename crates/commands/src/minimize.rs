@@ -13,8 +13,8 @@ use crate::Settings;
 use modelfuzz_cli::{CommandError, Console, Exit, MinimizeArgs, Outcome, SearchLimits, TriageArgs, is_descriptor};
 use modelfuzz_engine::minimise::{self, FailedRun, Minimised, minimise};
 use modelfuzz_engine::oracle::Class;
-use modelfuzz_target::Target;
-use modelfuzz_target::schedule::Schedule;
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::Schedule;
 
 /// Runs the command `minimize`.
 pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {

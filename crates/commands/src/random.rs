@@ -11,8 +11,8 @@ use modelfuzz_cli::{CommandError, Console, Exit, Outcome, Progress, RandomArgs, 
 use modelfuzz_engine::coverage::{Counters, CoverageObserver, CoverageSource};
 use modelfuzz_engine::oracle::{Class, Failure};
 use modelfuzz_engine::scheduler::{Chooser, NoveltyScheduler, Pct, Random, Scheduler, SystemScheduler, corpus};
-use modelfuzz_target::schedule::{Rng, Schedule};
-use modelfuzz_target::{Options, Target};
+use modelfuzz_adapter::schedule::{Rng, Schedule};
+use modelfuzz_adapter::{Options, Target};
 use modelfuzz_tla::hash::stable64;
 
 /// The number of executions that `random` has started. It is printed if the system ends the process.

@@ -11,7 +11,7 @@ use crate::report::{
 };
 use modelfuzz_cli::{CommandError, Console, Exit, Outcome, ReplayArgs, ReplayFormat};
 use modelfuzz_engine::oracle::Failure;
-use modelfuzz_target::Target;
+use modelfuzz_adapter::Target;
 use modelfuzz_tla::shorten;
 
 /// Runs the command.

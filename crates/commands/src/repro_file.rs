@@ -1,6 +1,6 @@
 //! Text files that reproduce a failure years later: a schedule with its options, its events and its failure.
 //!
-//! A file contains a schedule in its [text form](modelfuzz_target::schedule::text). Comments at the start and after
+//! A file contains a schedule in its [text form](modelfuzz_adapter::schedule::text). Comments at the start and after
 //! each choice contain the rest:
 //!
 //! ```text
@@ -26,8 +26,8 @@ use std::fmt::Write;
 use super::execution_log::{ExecutionLog, LoggedStep};
 use crate::Settings;
 use modelfuzz_engine::oracle::{Class, Failure};
-use modelfuzz_target::schedule::Schedule;
-use modelfuzz_target::{SpecFiles, Target};
+use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::{SpecFiles, Target};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 /// The start of the first line. The number of the format follows.
@@ -260,9 +260,9 @@ mod tests {
     use super::*;
     use crate::toy::Toy;
     use modelfuzz_engine::execution::Observer;
-    use modelfuzz_target::cluster::Applied;
-    use modelfuzz_target::schedule::{Choice, NodeRef};
-    use modelfuzz_target::trace::Event;
+    use modelfuzz_adapter::cluster::Applied;
+    use modelfuzz_adapter::schedule::{Choice, NodeRef};
+    use modelfuzz_adapter::trace::Event;
 
     fn file(events: &[&'static str]) -> ReproFile {
         let choice = Choice::Write { node: NodeRef(0), count: 1 };

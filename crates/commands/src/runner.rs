@@ -12,10 +12,10 @@ use modelfuzz_engine::execution::{Execution, NoveltyFilter, Observer, Visit};
 use modelfuzz_engine::minimise::FailedRun;
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::oracle::{Failure, panicked};
-use modelfuzz_target::cluster::{Applied, Movement};
-use modelfuzz_target::schedule::{Choice, Schedule};
-use modelfuzz_target::trace::Event;
-use modelfuzz_target::{Options, Target};
+use modelfuzz_adapter::cluster::{Applied, Movement};
+use modelfuzz_adapter::schedule::{Choice, Schedule};
+use modelfuzz_adapter::trace::Event;
+use modelfuzz_adapter::{Options, Target};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::value::Symbol;
 

@@ -10,10 +10,10 @@ use crate::Settings;
 use modelfuzz_cli as files;
 use modelfuzz_cli::{CommandError, Console, ExecutionArgs};
 use modelfuzz_engine::scheduler::corpus::file_name;
-use modelfuzz_target::Target;
-use modelfuzz_target::schedule::codec::CHOICE_BYTES;
-use modelfuzz_target::schedule::text::TextError;
-use modelfuzz_target::schedule::{Kind, Schedule};
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
+use modelfuzz_adapter::schedule::text::TextError;
+use modelfuzz_adapter::schedule::{Kind, Schedule};
 
 /// The maximum size of a file with a schedule, in bytes.
 const MAX_BYTES: u64 = 16 << 20;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use modelfuzz_cli::{CommandError, ExecutionArgs};
-use modelfuzz_target::{Options, Target};
+use modelfuzz_adapter::{Options, Target};
 use modelfuzz_tla::nearest;
 
 use modelfuzz_engine::coverage::{Capacities, CoverageSource, Domain};

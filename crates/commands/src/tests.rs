@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use super::toy::Toy;
 use super::*;
-use modelfuzz_target::schedule::{Choice, NodeRef, Schedule};
+use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
 
 /// Runs a command line. Returns the standard output, the standard error and the exit code.
 fn run_line(line: &str) -> (String, String, Exit) {

@@ -1,10 +1,10 @@
 //! A small target for tests of commands.
 
-use modelfuzz_target::cluster::{Applied, System};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::Choice;
-use modelfuzz_target::trace::{Event, Trace, Value};
-use modelfuzz_target::{Options, SpecFiles, Target};
+use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::Choice;
+use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_adapter::{Options, SpecFiles, Target};
 
 /// A counter modulo 8. Each write adds 1.
 #[derive(Debug)]

@@ -3,7 +3,7 @@
 //! For example, a snapshot that ends before the commit index has the same pattern for all indices. If an implementation
 //! has a special case, its events usually have a pattern of their own. So a new pattern is a sign of new behaviour.
 
-use modelfuzz_target::trace::{Event, Value};
+use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_tla::hash::{Set, stable64};
 
 /// The largest difference between two numbers that patterns distinguish: equal, adjacent, or further apart.
@@ -151,7 +151,7 @@ impl Parts {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modelfuzz_target::node::NodeId;
+    use modelfuzz_adapter::node::NodeId;
 
     fn event(from: u8, to: u8, index: i64, commit: i64) -> Event {
         let event = Event::new("Receive").with("from", Value::Node(NodeId(from))).with("to", Value::Node(NodeId(to)));

@@ -8,8 +8,8 @@
 //! execution then replaces them.
 
 use crate::scheduler::{Random, random_choice};
-use modelfuzz_target::schedule::codec::{self, CHOICE_BYTES};
-use modelfuzz_target::schedule::{Choice, Rng};
+use modelfuzz_adapter::schedule::codec::{self, CHOICE_BYTES};
+use modelfuzz_adapter::schedule::{Choice, Rng};
 
 /// Edits a draft. Returns false, and leaves the draft as it is, if the edit is not possible.
 type Edit = fn(&mut Draft<'_>) -> bool;
@@ -246,7 +246,7 @@ impl Recent {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modelfuzz_target::schedule::{Rng, Schedule};
+    use modelfuzz_adapter::schedule::{Rng, Schedule};
     use proptest::collection::vec;
     use proptest::prelude::*;
 

@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use modelfuzz_target::SpecFiles;
-use modelfuzz_target::trace::{Event, Text};
+use modelfuzz_adapter::SpecFiles;
+use modelfuzz_adapter::trace::{Event, Text};
 use modelfuzz_tla::LoadError;
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::level::Level;

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use modelfuzz_target::trace::{Event, Fields, Text, Value as Seen};
+use modelfuzz_adapter::trace::{Event, Fields, Text, Value as Seen};
 use modelfuzz_tla::hash::Set;
 use modelfuzz_tla::value::Value;
 

@@ -5,7 +5,7 @@
 
 use std::rc::Rc;
 
-use modelfuzz_target::SpecFiles;
+use modelfuzz_adapter::SpecFiles;
 use modelfuzz_tla::hash::{Map, Set};
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::value::Value;

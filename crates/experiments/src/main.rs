@@ -10,8 +10,8 @@ use std::process::ExitCode;
 use clap::Parser;
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::scheduler::{Random, Scheduler, corpus};
-use modelfuzz_target::schedule::{Rng, Schedule};
-use modelfuzz_target::{Options, SpecFiles, Target};
+use modelfuzz_adapter::schedule::{Rng, Schedule};
+use modelfuzz_adapter::{Options, SpecFiles, Target};
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::{load_modules, nearest};
 

@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use modelfuzz_target::SpecFiles;
-use modelfuzz_target::trace::Text;
+use modelfuzz_adapter::SpecFiles;
+use modelfuzz_adapter::trace::Text;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{LoadError, State};
 

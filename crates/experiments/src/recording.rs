@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use modelfuzz_engine::execution::Observer;
-use modelfuzz_target::trace::{Event, OBSERVATION, Text, Value};
+use modelfuzz_adapter::trace::{Event, OBSERVATION, Text, Value};
 use modelfuzz_tla::hash::Map;
 
 /// Records the events of executions, one after the other.

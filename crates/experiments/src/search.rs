@@ -8,7 +8,7 @@
 
 use std::rc::Rc;
 
-use modelfuzz_target::trace::Event;
+use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value;
 

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use modelfuzz_engine::model::convert;
-use modelfuzz_target::SpecFiles;
+use modelfuzz_adapter::SpecFiles;
 use modelfuzz_tla::ast::OpDef;
 use modelfuzz_tla::hash::{Map, Set};
 use modelfuzz_tla::level::Level;
@@ -131,7 +131,7 @@ impl SpecSession {
     }
 
     /// Converts a value of an event to a TLA+ value, if there is one.
-    pub fn convert(&self, value: &modelfuzz_target::trace::Value) -> Option<Value> {
+    pub fn convert(&self, value: &modelfuzz_adapter::trace::Value) -> Option<Value> {
         convert(value, &self.spec).ok()
     }
 

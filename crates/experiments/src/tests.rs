@@ -3,9 +3,9 @@
 use crate::agreement::agreement;
 use crate::proposal::{Proposal, STEPS};
 use crate::recording::Recording;
-use modelfuzz_target::SpecFiles;
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::{Event, Value};
+use modelfuzz_adapter::SpecFiles;
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Value};
 
 const SPEC: &str = "
 ---- MODULE Light ----

@@ -12,8 +12,8 @@ use modelfuzz_engine::scheduler::{Random, Scheduler};
 use modelfuzz_experiments::agreement::{Agreement, agreement};
 use modelfuzz_experiments::proposal::{Proposal, STEPS};
 use modelfuzz_experiments::recording::{Recorder, Recording};
-use modelfuzz_target::schedule::Rng;
-use modelfuzz_target::{Options, Target};
+use modelfuzz_adapter::schedule::Rng;
+use modelfuzz_adapter::{Options, Target};
 
 /// A target, and the numbers of correct operators that are expected.
 struct Case {

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use modelfuzz_target::cluster::Durable;
+use modelfuzz_adapter::cluster::Durable;
 
 use crate::machine::Call;
 use crate::machines::Started;

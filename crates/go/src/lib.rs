@@ -4,7 +4,7 @@
 //! thread, and it asks its host for the time, for random numbers and for sleep. So a node with goroutines, timers and
 //! `select` is deterministic, and its state can be saved and restored.
 //!
-//! The program uses the Go package `modelfuzz` in `targets/go`. [`Program`] is the compiled program, and [`cluster`]
+//! The program uses the Go package `modelfuzz` in `sdk/go`. [`Program`] is the compiled program, and [`cluster`]
 //! creates a cluster of its nodes.
 
 mod descriptors;

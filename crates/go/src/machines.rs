@@ -3,8 +3,8 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use modelfuzz_target::cluster::{Cluster, NODES, System};
-use modelfuzz_target::node::NodeId;
+use modelfuzz_adapter::cluster::{Cluster, NODES, System};
+use modelfuzz_adapter::node::NodeId;
 
 use crate::formation;
 use crate::machine::{Call, Machine};

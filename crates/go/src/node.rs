@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
-use modelfuzz_target::cluster::{Boot, Context, Durable, Node};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::Unsynced;
-use modelfuzz_target::trace::{Event, Value};
+use modelfuzz_adapter::cluster::{Boot, Context, Durable, Node};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::Unsynced;
+use modelfuzz_adapter::trace::{Event, Value};
 
 use crate::files::{Change, Files};
 use crate::machine::Call;

@@ -1,9 +1,9 @@
 //! A cluster of whole servers. They exchange many messages for each request, so a tick lets all of them work together.
 
-use modelfuzz_target::cluster::{Applied, Cluster, Movement, Pending, System};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::{Choice, LinkRef, NodeRef};
-use modelfuzz_target::trace::Trace;
+use modelfuzz_adapter::cluster::{Applied, Cluster, Movement, Pending, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
+use modelfuzz_adapter::trace::Trace;
 
 use crate::node::GoNode;
 

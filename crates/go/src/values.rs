@@ -1,10 +1,10 @@
-//! Decodes the events of Go programs. `targets/go/value.go` encodes them.
+//! Decodes the events of Go programs. `sdk/go/value.go` encodes them.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::{Event, Text, Value};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Text, Value};
 
 /// The maximum depth of nested values. Values in specs have only a few levels.
 const MAX_DEPTH: usize = 64;

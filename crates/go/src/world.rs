@@ -1,7 +1,7 @@
 //! The functions that a program can call: those of modelfuzz, and the part of WASI that Go needs.
 
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::Event;
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::Event;
 use wasmtime::{Caller, Error, Linker, Memory, Module, Result, Val};
 
 use crate::descriptors::Descriptors;

@@ -6,8 +6,8 @@ use std::fs;
 use std::path::Path;
 
 use modelfuzz_go::Program;
-use modelfuzz_target::cluster::System;
-use modelfuzz_target::schedule::Choice;
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::schedule::Choice;
 
 /// Applies choices, then delivers all messages. Returns the names of all events.
 fn events(system: &mut dyn System, choices: &[&str]) -> Vec<String> {

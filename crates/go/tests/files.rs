@@ -7,9 +7,9 @@ use std::path::Path;
 use std::process::Command;
 
 use modelfuzz_go::Program;
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::{Choice, NodeRef};
-use modelfuzz_target::trace::Value;
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, NodeRef};
+use modelfuzz_adapter::trace::Value;
 
 /// The number of random programs.
 const SEEDS: usize = 10;

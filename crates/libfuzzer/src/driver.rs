@@ -15,8 +15,8 @@ use modelfuzz_engine::coverage::{COUNTERS, CoverageObserver, Distinct};
 use modelfuzz_engine::execution::{Execution, NoveltyFilter, Observer};
 use modelfuzz_engine::oracle::Failure;
 use modelfuzz_engine::scheduler::NoveltyScheduler;
-use modelfuzz_target::Target;
-use modelfuzz_target::schedule::{Rng, Schedule};
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::{Rng, Schedule};
 use modelfuzz_tla::hash::stable64;
 
 use crate::artifacts::Folders;

@@ -13,10 +13,10 @@ use std::process::ExitCode;
 use modelfuzz_cli::Exit;
 use modelfuzz_engine::mutate::Mutator;
 use modelfuzz_engine::scheduler::{Chooser, NoveltyScheduler};
-use modelfuzz_target::cluster::{Movement, System};
-use modelfuzz_target::schedule::codec::CHOICE_BYTES;
-use modelfuzz_target::schedule::{Choice, Rng, Schedule};
-use modelfuzz_target::trace::Event;
+use modelfuzz_adapter::cluster::{Movement, System};
+use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
+use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
+use modelfuzz_adapter::trace::Event;
 
 #[cfg(not(feature = "libafl"))]
 use crate::driver;

@@ -9,8 +9,8 @@ use clap::{Args, Command, FromArgMatches};
 use modelfuzz_cli::{CommandError, FuzzArgs};
 use modelfuzz_commands::Settings;
 use modelfuzz_commands::{add_own_options, parse_options, with_own_options};
-use modelfuzz_target::Target;
-use modelfuzz_target::schedule::codec::CHOICE_BYTES;
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 
 use crate::artifacts::{Artifacts, Folders, missing_path};
 

@@ -19,7 +19,7 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 
 use modelfuzz_cli::{CommandError, create, print_message};
 use modelfuzz_commands::{ReproFile, minimize_command, replay_command, write_text_beside};
-use modelfuzz_target::schedule::Schedule;
+use modelfuzz_adapter::schedule::Schedule;
 use sha1::{Digest, Sha1};
 
 use crate::artifacts::Artifacts;

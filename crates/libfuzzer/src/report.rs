@@ -7,8 +7,8 @@ use modelfuzz_cli::print_message;
 use modelfuzz_commands::Settings;
 use modelfuzz_commands::{ExecutionLog, ReproFile, minimize_command, replay_command, write_text_beside};
 use modelfuzz_engine::oracle::{CRASH, Failure, panicked};
-use modelfuzz_target::Target;
-use modelfuzz_target::schedule::Schedule;
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::Schedule;
 
 use crate::artifacts::Artifacts;
 use crate::{input_recorder, signals};

@@ -9,9 +9,9 @@ use modelfuzz_cli::{CommandError, Console, Exit, not_there, print_message};
 use modelfuzz_commands::log::Log;
 use modelfuzz_commands::{ReproFile, Settings};
 use modelfuzz_engine::mutate::Mutator;
-use modelfuzz_target::Target;
-use modelfuzz_target::schedule::Schedule;
-use modelfuzz_target::schedule::codec::CHOICE_BYTES;
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 
 use crate::driver::{self, DEBUG_PATH_VARIABLE, Driver};
 use crate::flags::{CommandLine, OPTIONS_VARIABLE};

@@ -3,10 +3,10 @@
 use std::fmt::Write;
 
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_target::cluster::System;
-use modelfuzz_target::schedule::{Rng, Schedule};
-use modelfuzz_target::trace::Trace;
-use modelfuzz_target::{Options, Target};
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::schedule::{Rng, Schedule};
+use modelfuzz_adapter::trace::Trace;
+use modelfuzz_adapter::{Options, Target};
 
 /// The number of schedules for each number of nodes.
 const SCHEDULES: u64 = 300;

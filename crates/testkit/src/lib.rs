@@ -14,8 +14,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use modelfuzz_engine::execution::Execution;
-use modelfuzz_target::schedule::Schedule;
-use modelfuzz_target::{Options, Target};
+use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::{Options, Target};
 
 pub use determinism::{check_determinism, random_traces};
 pub use stories::{check_cluster_stories, check_stories};

@@ -7,10 +7,10 @@ use std::fmt::Write;
 use std::fs;
 use std::path::Path;
 
-use modelfuzz_target::Target;
-use modelfuzz_target::cluster::{Applied, System};
-use modelfuzz_target::schedule::Schedule;
-use modelfuzz_target::trace::{Event, Trace, Value};
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::trace::{Event, Trace, Value};
 
 /// Checks all stories in `tests/stories/FOLDER` of the tested package.
 ///

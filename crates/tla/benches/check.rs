@@ -20,7 +20,7 @@ use modelfuzz_tla::loader::Directories;
 
 /// The name of each model, its folder, its module and its configuration.
 const MODELS: &[(&str, &str, &str, &str)] = &[
-    ("raft", "targets/raft", "MCRaft", "MCRaft"),
+    ("raft", "specs/raft", "MCRaft", "MCRaft"),
     ("paxos", "tests/tla/specs", "Paxos", "PaxosBench"),
     ("two-phase commit", "tests/tla/specs", "TwoPhase", "TwoPhaseBench"),
     ("dining philosophers", "tests/tla/specs", "Philosophers", "PhilosophersBench"),

@@ -8,7 +8,7 @@ use std::io::BufReader;
 use std::path::Path;
 
 use modelfuzz_engine::oracle;
-use modelfuzz_target::trace::Event;
+use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::checker::{LastState, LineCounter, TraceVerdict, Verdict as Stopped, check_trace};
 use modelfuzz_tla::source::FileId;
 use modelfuzz_tla::value::Value;

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use modelfuzz_engine::model::{Model, Violations};
 use modelfuzz_engine::oracle::{self, Failure};
-use modelfuzz_target::Options;
+use modelfuzz_adapter::Options;
 use modelfuzz_tla::value::{Symbol, Value};
 use modelfuzz_tla::{Comparison, EvalError, Evaluator, LoadError, Spec, State, shorten, state_changes};
 

@@ -7,7 +7,7 @@
 use std::borrow::Cow;
 use std::rc::Rc;
 
-use modelfuzz_target::trace::Value;
+use modelfuzz_adapter::trace::Value;
 use modelfuzz_tla::cfg::{Constant, ConstantKind};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::{Set, Symbol, Value as Tla};

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use modelfuzz_target::schedule::Schedule;
+use modelfuzz_adapter::schedule::Schedule;
 
 use crate::runner::{DIFFERS, FAILURE, Folder, Output, SUCCESS, USAGE};
 

@@ -1,7 +1,7 @@
 //! All kinds of failure. Fuzzing finds each failure, reports it and keeps the input; `minimize` and
 //! `triage` work on the input.
 
-use modelfuzz_target::schedule::Schedule;
+use modelfuzz_adapter::schedule::Schedule;
 
 use crate::runner::{CRASH, FAILURE, Folder, SUCCESS, TIMEOUT};
 

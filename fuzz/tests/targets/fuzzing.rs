@@ -1,6 +1,6 @@
 //! Fuzz runs: coverage, schedulers, the flags of libFuzzer and corpora.
 
-use modelfuzz_target::schedule::{Choice, NodeRef, Schedule};
+use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
 
 use crate::runner::{CRASH, FAILURE, Folder, Output, SUCCESS, USAGE};
 

@@ -24,7 +24,7 @@ const CONFIG: &str = "CONSTANTS n1 = n1 n2 = n2 n3 = n3\nINIT Init\nNEXT Next\n"
 fn compile(folder: &Folder, source: &str, macros: &[String]) {
     let mut command = Command::new("cc");
     command.args(["-shared", "-fPIC", "-O1", "-Wall", "-Wextra", "-Werror", "-o", "libsystem.so", "-I"]);
-    command.arg(repository("targets")).arg(repository(source)).args(macros).current_dir(&folder.0);
+    command.arg(repository("sdk/c")).arg(repository(source)).args(macros).current_dir(&folder.0);
     Output::of(&mut command).with_code(0);
 }
 
@@ -68,7 +68,7 @@ fn a_correct_library_passes_and_its_injected_bug_is_found() {
 #[test]
 fn libraries_that_cannot_be_used_are_rejected() {
     for (bug, message) in [
-        ("VERSION", "the library uses version 2 of targets/modelfuzz.h, but this program uses version 1"),
+        ("VERSION", "the library uses version 2 of sdk/c/modelfuzz.h, but this program uses version 1"),
         ("NO_SCHEMA", "mf_schema returned NULL"),
         ("SCHEMA", "invalid line 2 of mf_schema `evnt Read`: expected `event NAME FIELD ...`"),
         ("CREATE", "out of licences"),

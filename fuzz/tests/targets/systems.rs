@@ -7,8 +7,8 @@
 
 use std::fs;
 
-use modelfuzz_target::Target;
-use modelfuzz_target::schedule::Schedule;
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::Schedule;
 
 use crate::runner::{CRASH, FAILURE, Folder, Output, SUCCESS, USAGE, repository};
 

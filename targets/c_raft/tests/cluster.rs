@@ -1,7 +1,7 @@
 //! Tests of simulated clusters. They are skipped if C-Raft is not installed.
 
 use c_raft_target::{CRaft, IS_BUILT};
-use modelfuzz_target::Target;
+use modelfuzz_adapter::Target;
 use modelfuzz_testkit::{check_cluster_stories, check_determinism, is_built};
 
 #[test]

@@ -1,11 +1,11 @@
 //! A replicated register in C: an example of a system behind the C interface. README.md describes it.
 
-use modelfuzz_target::cluster::System;
-use modelfuzz_target::cluster::foreign::{Foreign, Settings};
-use modelfuzz_target::linked_library;
-use modelfuzz_target::observation::{Observe, declared};
-use modelfuzz_target::schedule::Kind;
-use modelfuzz_target::{Options, SpecFiles, Target};
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
+use modelfuzz_adapter::linked_library;
+use modelfuzz_adapter::observation::{Observe, declared};
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::{Options, SpecFiles, Target};
 
 /// The target `c_register`.
 #[derive(Clone, Copy, Debug, Default)]

@@ -1,7 +1,7 @@
 //! Tests of simulated clusters.
 
 use c_register_target::CRegister;
-use modelfuzz_target::Target;
+use modelfuzz_adapter::Target;
 use modelfuzz_testkit::check_determinism;
 
 #[test]

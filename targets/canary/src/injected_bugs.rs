@@ -7,7 +7,7 @@ use std::hint;
 use std::sync::OnceLock;
 use std::time::SystemTime;
 
-use modelfuzz_target::schedule::Rng;
+use modelfuzz_adapter::schedule::Rng;
 
 /// The names of the bugs and their descriptions.
 pub const NAMES: &[(&str, &str)] = &[

@@ -4,9 +4,9 @@
 mod injected_bugs;
 mod system;
 
-use modelfuzz_target::cluster::System;
-use modelfuzz_target::schedule::Kind;
-use modelfuzz_target::{Options, SpecFiles, Target};
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::{Options, SpecFiles, Target};
 
 pub use injected_bugs::Bug;
 

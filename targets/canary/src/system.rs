@@ -1,7 +1,7 @@
-use modelfuzz_target::cluster::{Applied, System};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::{Choice, LinkRef, NodeRef};
-use modelfuzz_target::trace::{Event, Trace, Value};
+use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
+use modelfuzz_adapter::trace::{Event, Trace, Value};
 
 use crate::NODES;
 use crate::injected_bugs::Bug;

@@ -1,7 +1,7 @@
 package main
 
 /*
-#cgo CFLAGS: -I${SRCDIR}/../..
+#cgo CFLAGS: -I${SRCDIR}/../../../sdk/c
 #define MF_TYPES_ONLY
 #include "modelfuzz.h"
 */

@@ -1,9 +1,9 @@
 //! etcd's raft library (go.etcd.io/raft) as a target. The library runs behind the C interface and is checked against
 //! the spec that the Raft targets share. README.md describes the adapter.
 
-use modelfuzz_target::cluster::System;
-use modelfuzz_target::observation::Observe;
-use modelfuzz_target::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::observation::Observe;
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
 use raft_spec::{EVENTS, PAPER, Parts, RAFT, RETRIED_READS};
 
 /// The target `etcd_raft`.
@@ -66,8 +66,8 @@ impl Target for EtcdRaft {
 
 #[cfg(go)]
 fn system(options: &Options) -> Result<Box<dyn System>, String> {
-    use modelfuzz_target::cluster::foreign::{Foreign, Settings};
-    let library = modelfuzz_target::linked_library!().map_err(|error| error.to_string())?;
+    use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
+    let library = modelfuzz_adapter::linked_library!().map_err(|error| error.to_string())?;
     let settings = Settings { library, seed: 0, options: Parts::from_options(options)?.library_options() };
     Ok(Box::new(Foreign::new(options.nodes, settings)?))
 }

@@ -1,7 +1,7 @@
 //! Tests of simulated clusters. They are skipped if Go is not installed.
 
 use etcd_raft_target::{CONTEXTS_NAME_READS, EtcdRaft, IS_BUILT};
-use modelfuzz_target::Target;
+use modelfuzz_adapter::Target;
 use modelfuzz_testkit::{check_determinism, failure, is_built, options};
 
 const GO: &str = "Go 1.26 or newer";
@@ -22,7 +22,7 @@ fn the_system_is_deterministic() {
 #[test]
 fn an_old_heartbeat_response_confirms_a_read_only_in_old_releases() {
     if is_built(IS_BUILT, GO) {
-        let schedule = include_str!("../../known_bugs/schedules/B4.txt").parse().unwrap();
+        let schedule = include_str!("../../../benches/known_bugs/schedules/B4.txt").parse().unwrap();
         let class = failure(&EtcdRaft, &schedule, &options(&EtcdRaft, &["retry-reads=on", "oracles=all"]));
         assert_eq!(class.as_deref(), CONTEXTS_NAME_READS.then_some("invariant: ReadsAreFresh"));
     }

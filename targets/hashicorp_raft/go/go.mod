@@ -19,4 +19,4 @@ require (
 	golang.org/x/sys v0.47.0 // indirect
 )
 
-replace modelfuzz => ../../go
+replace modelfuzz => ../../../sdk/go

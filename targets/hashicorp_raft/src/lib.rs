@@ -1,11 +1,11 @@
 //! hashicorp/raft as a target: an unmodified Go library with its goroutines, timers and random numbers. README.md describes
 //! the adapter.
 
-use modelfuzz_target::cluster::System;
-use modelfuzz_target::observation::{Entry, Observation, Observe, declared};
-use modelfuzz_target::schedule::Kind;
-use modelfuzz_target::trace::{Event, Fields};
-use modelfuzz_target::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::observation::{Entry, Observation, Observe, declared};
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::trace::{Event, Fields};
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
 use raft_spec::{EVENTS, RAFT, known_bugs};
 
 /// The target `hashicorp_raft`.

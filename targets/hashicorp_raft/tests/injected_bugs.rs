@@ -13,8 +13,8 @@ use hashicorp_raft_target::{HashicorpRaft, IS_BUILT};
 use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::minimise::{FailedRun, Runner, minimise};
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_target::cluster::Applied;
-use modelfuzz_target::schedule::{Choice, Rng, Schedule};
+use modelfuzz_adapter::cluster::Applied;
+use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_testkit::{is_built, options};
 
 /// A change of the library, and the event that the spec rejects.

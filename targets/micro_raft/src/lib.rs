@@ -12,10 +12,10 @@ mod node;
 mod observe;
 mod report;
 
-use modelfuzz_target::cluster::{Cluster, System};
-use modelfuzz_target::observation::Observe;
-use modelfuzz_target::schedule::Kind;
-use modelfuzz_target::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::cluster::{Cluster, System};
+use modelfuzz_adapter::observation::Observe;
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
 
 use injected_bugs::Bug;
 use node::{MicroRaft as Node, Settings};

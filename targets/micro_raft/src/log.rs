@@ -1,7 +1,7 @@
 //! The log: a snapshot and the entries after it.
 
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::Value;
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::Value;
 
 /// An entry of the log. Indices start at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -181,7 +181,7 @@ fn bit(node: NodeId) -> u16 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modelfuzz_target::node::NodeId;
+    use modelfuzz_adapter::node::NodeId;
 
     fn entry(term: u64, request: u64) -> Entry {
         Entry { term, request, members: Nodes::default() }

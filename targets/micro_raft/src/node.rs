@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
-use modelfuzz_target::cluster::{Boot, Context, Durable, Node};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::Value;
+use modelfuzz_adapter::cluster::{Boot, Context, Durable, Node};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::Value;
 
 use crate::injected_bugs::Bug;
 use crate::leader::Read;

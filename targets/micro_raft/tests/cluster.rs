@@ -1,7 +1,7 @@
 //! Tests of simulated clusters.
 
 use micro_raft_target::MicroRaft;
-use modelfuzz_target::Target;
+use modelfuzz_adapter::Target;
 use modelfuzz_testkit::{check_cluster_stories, check_determinism};
 
 #[test]

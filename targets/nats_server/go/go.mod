@@ -21,4 +21,4 @@ require (
 	golang.org/x/time v0.16.0 // indirect
 )
 
-replace modelfuzz => ../../go
+replace modelfuzz => ../../../sdk/go

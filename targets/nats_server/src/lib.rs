@@ -1,10 +1,10 @@
 //! nats-server as a target: an unmodified server in Go, with its files and connections. README.md describes the adapter.
 
-use modelfuzz_target::cluster::System;
-use modelfuzz_target::observation::{Entry, Observation, Observe};
-use modelfuzz_target::schedule::Kind;
-use modelfuzz_target::trace::{Event, Fields, Value};
-use modelfuzz_target::{Options, SpecFiles, Target, configuration};
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::observation::{Entry, Observation, Observe};
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::trace::{Event, Fields, Value};
+use modelfuzz_adapter::{Options, SpecFiles, Target, configuration};
 
 /// The target `nats_server`.
 #[derive(Clone, Copy, Debug, Default)]

@@ -9,10 +9,10 @@ mod observe;
 mod report;
 mod storage;
 
-use modelfuzz_target::cluster::{Cluster, System};
-use modelfuzz_target::observation::Observe;
-use modelfuzz_target::schedule::Kind;
-use modelfuzz_target::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::cluster::{Cluster, System};
+use modelfuzz_adapter::observation::Observe;
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
 
 use injected_bugs::Bug;
 use node::{Server, Settings};

@@ -1,8 +1,8 @@
 //! A node that runs a server of the omnipaxos crate.
 
-use modelfuzz_target::cluster::{Boot, Context, Node};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::{Event, Value as Term};
+use modelfuzz_adapter::cluster::{Boot, Context, Node};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Value as Term};
 use omnipaxos::messages::Message;
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 

@@ -1,7 +1,7 @@
 //! Translates events into observations for the oracles that need no spec. Entries in Omni-Paxos have no terms.
 
-use modelfuzz_target::observation::{Entry, Observation};
-use modelfuzz_target::trace::{Event, Fields, Value};
+use modelfuzz_adapter::observation::{Entry, Observation};
+use modelfuzz_adapter::trace::{Event, Fields, Value};
 
 pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
     let of = Fields(&event.fields);
@@ -81,7 +81,7 @@ fn decides(of: &Fields<'_>, seen: &mut Vec<Observation>) {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_target::node::NodeId;
+    use modelfuzz_adapter::node::NodeId;
 
     use super::*;
 

@@ -2,8 +2,8 @@
 
 use std::fmt::Display;
 
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::{Event, Text, Value as Term};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Text, Value as Term};
 use omnipaxos::util::LogEntry;
 
 use crate::message::{self, Wire};

@@ -14,10 +14,10 @@ mod storage;
 mod types;
 mod watched;
 
-use modelfuzz_target::cluster::{Cluster, System};
-use modelfuzz_target::observation::Observe;
-use modelfuzz_target::schedule::Kind;
-use modelfuzz_target::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::cluster::{Cluster, System};
+use modelfuzz_adapter::observation::Observe;
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
 use raft_spec::{EVENTS, RAFT, known_bugs};
 
 use injected_bugs::Bug;

@@ -1,7 +1,7 @@
 //! Messages and their representation in the spec.
 
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::{Text, Value};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Text, Value};
 
 use crate::network::{Answer, Appended, Request};
 use crate::storage::Record;

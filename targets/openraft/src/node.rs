@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use modelfuzz_target::cluster::{Boot, Context, Node};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::{Event, Value};
+use modelfuzz_adapter::cluster::{Boot, Context, Node};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Value};
 use openraft::raft::ClientWriteResult;
 use openraft::{Config, ServerState};
 use tokio::sync::oneshot;

@@ -1,7 +1,7 @@
 //! The events that a node reports.
 
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::{Event, Value};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Value};
 use openraft::ServerState;
 
 use crate::message::{self, Content, Wire};

@@ -15,9 +15,9 @@ use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::mutate::Mutator;
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_target::schedule::{Rng, Schedule};
-use modelfuzz_target::trace::Event;
-use modelfuzz_target::{Options, SpecFiles, Target};
+use modelfuzz_adapter::schedule::{Rng, Schedule};
+use modelfuzz_adapter::trace::Event;
+use modelfuzz_adapter::{Options, SpecFiles, Target};
 use raft_rs_target::RaftRs;
 
 /// The percentage of macros in random schedules. It is the default of the schedulers on the command line.

@@ -1,7 +1,7 @@
 //! Members and changes of members.
 
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::{Text, Value};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Text, Value};
 use raft::eraftpb::{ConfChange, ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, ConfState};
 use raft_spec::Transition;
 

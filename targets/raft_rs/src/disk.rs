@@ -1,6 +1,6 @@
 //! The contents of a node's disk.
 
-use modelfuzz_target::cluster::Durable;
+use modelfuzz_adapter::cluster::Durable;
 use raft::eraftpb::{Entry, EntryType, Snapshot};
 
 use crate::change::{Change, Members};
@@ -167,7 +167,7 @@ impl Durable for Contents {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_target::node::NodeId;
+    use modelfuzz_adapter::node::NodeId;
 
     use super::*;
 

@@ -12,9 +12,9 @@ mod report;
 mod report_change;
 mod storage;
 
-use modelfuzz_target::cluster::{Cluster, System};
-use modelfuzz_target::observation::Observe;
-use modelfuzz_target::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::cluster::{Cluster, System};
+use modelfuzz_adapter::observation::Observe;
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
 use raft_spec::{EVENTS, Parts, RAFT, RETRIED_READS, WITH_PARTS, known_bugs};
 use slog::{Discard, Logger};
 

@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
-use modelfuzz_target::cluster::{Boot, Context, Node};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::Value;
+use modelfuzz_adapter::cluster::{Boot, Context, Node};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::Value;
 use raft::eraftpb::{Entry, Message, MessageType};
 use raft::{Config, RawNode, StateRole};
 use raft_spec::{Part, Parts, Transition, changed_member, retried, transferee, wanted_members};

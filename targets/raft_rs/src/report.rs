@@ -1,7 +1,7 @@
 //! The events that a node reports.
 
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::{Event, Text, Value};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Text, Value};
 use raft::eraftpb::{Entry, Message, MessageType};
 use raft::{Raft, ReadState, StateRole};
 

@@ -1,6 +1,6 @@
 //! The events about changes of members.
 
-use modelfuzz_target::trace::{Event, Value};
+use modelfuzz_adapter::trace::{Event, Value};
 use raft::StateRole;
 
 use crate::change::{Change, Members};

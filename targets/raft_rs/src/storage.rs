@@ -109,7 +109,7 @@ impl Storage for Log {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_target::cluster::Durable;
+    use modelfuzz_adapter::cluster::Durable;
 
     use super::*;
     use crate::disk::{NO_OP, Write};

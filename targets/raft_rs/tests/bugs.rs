@@ -24,7 +24,7 @@ fn next_index_not_above_match() {
 /// etcd issue 20418, which the crate has, too. Only clients that repeat reads are affected.
 #[test]
 fn an_old_heartbeat_response_confirms_a_read() {
-    let schedule = include_str!("../../known_bugs/schedules/B4.txt");
+    let schedule = include_str!("../../../benches/known_bugs/schedules/B4.txt");
     assert_eq!(class(schedule, &["retry-reads=on"]).as_deref(), Some("invariant: ReadsAreFresh"));
     let without_spec = class(schedule, &["retry-reads=on", "model=off", "oracles=linearizability"]);
     assert_eq!(without_spec.as_deref(), Some("linearizability: a read contradicts earlier results"));

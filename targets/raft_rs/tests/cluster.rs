@@ -1,6 +1,6 @@
 //! Tests of simulated clusters.
 
-use modelfuzz_target::Target;
+use modelfuzz_adapter::Target;
 use modelfuzz_testkit::{check_cluster_stories, check_determinism, options};
 use raft_rs_target::RaftRs;
 

@@ -4,7 +4,7 @@
 
 use modelfuzz_engine::execution::{Execution, Observer, Visit};
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_target::schedule::{Rng, Schedule};
+use modelfuzz_adapter::schedule::{Rng, Schedule};
 use raft_rs_target::RaftRs;
 
 /// The number of schedules. Half of them start like an earlier one.

@@ -1,10 +1,10 @@
 //! RedisRaft's raft library as a target. The library runs behind the C interface and is checked against the spec that
 //! the Raft targets share. Users must provide the library. README.md describes how, and lists the known bugs.
 
-use modelfuzz_target::cluster::System;
-use modelfuzz_target::observation::Observe;
-use modelfuzz_target::schedule::Kind;
-use modelfuzz_target::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::observation::Observe;
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
 use raft_spec::{EVENTS, PAPER, RAFT, known_bugs};
 
 /// The target `redis_raft`.
@@ -65,8 +65,8 @@ impl Target for RedisRaft {
 
 #[cfg(redis_raft)]
 fn system(nodes: u8) -> Result<Box<dyn System>, String> {
-    use modelfuzz_target::cluster::foreign::{Foreign, Settings};
-    let library = modelfuzz_target::linked_library!().map_err(|error| error.to_string())?;
+    use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
+    let library = modelfuzz_adapter::linked_library!().map_err(|error| error.to_string())?;
     Ok(Box::new(Foreign::new(nodes, Settings { library, seed: 0, options: Vec::new() })?))
 }
 

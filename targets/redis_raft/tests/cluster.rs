@@ -1,6 +1,6 @@
 //! Tests of simulated clusters. They are skipped if the build does not contain the library.
 
-use modelfuzz_target::Target;
+use modelfuzz_adapter::Target;
 use modelfuzz_testkit::{check_determinism, failure, options, recorded_schedule, skip_optional};
 use redis_raft_target::{IS_BUILT, RedisRaft};
 

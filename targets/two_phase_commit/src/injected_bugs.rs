@@ -1,6 +1,6 @@
 //! The injected bugs: realistic mistakes in an implementation of two-phase commit.
 
-modelfuzz_target::injected_bugs! {
+modelfuzz_adapter::injected_bugs! {
     "two_phase_commit",
     DecisionNotLogged("decision_not_logged", "the manager does not log that it commits"),
     DecisionNotForced("decision_not_forced", "the manager sends a commit before its record is durable"),

@@ -1,7 +1,7 @@
 //! Messages and their representation in the spec.
 
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::{Text, Value};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Text, Value};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Message {

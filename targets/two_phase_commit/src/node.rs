@@ -1,8 +1,8 @@
 //! A node: the first one is the transaction manager, and the others are resource managers.
 
-use modelfuzz_target::cluster::{Boot, Context, Node};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::Value;
+use modelfuzz_adapter::cluster::{Boot, Context, Node};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::Value;
 
 use crate::disk::{Contents, Record};
 use crate::injected_bugs::Bug;

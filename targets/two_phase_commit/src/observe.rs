@@ -2,9 +2,9 @@
 //! transactions. The transaction for whose outcome a resource manager waits is the next entry of its log. If the
 //! transaction is aborted, the entry is removed.
 
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::observation::{Entry, Observation};
-use modelfuzz_target::trace::{Event, Fields, Value};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::observation::{Entry, Observation};
+use modelfuzz_adapter::trace::{Event, Fields, Value};
 
 use crate::node::MANAGER;
 

@@ -1,7 +1,7 @@
 //! Creates the events that nodes report.
 
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::{Event, Value};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Value};
 
 use crate::disk::Decisions;
 use crate::message::{self, Message};

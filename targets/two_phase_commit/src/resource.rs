@@ -1,8 +1,8 @@
 //! A resource manager. It votes on a transaction. After a vote to commit, it waits for the outcome, however long it
 //! takes.
 
-use modelfuzz_target::cluster::Boot;
-use modelfuzz_target::node::NodeId;
+use modelfuzz_adapter::cluster::Boot;
+use modelfuzz_adapter::node::NodeId;
 
 use crate::disk::{Ledger, Record};
 use crate::injected_bugs::Bug;

@@ -12,8 +12,8 @@ use crate::Settings;
 use crate::log;
 use modelfuzz_cli::{CommandError, Console, CoverageArgs, Exit, Outcome, Progress, ReportFormat};
 use modelfuzz_engine::model::Model;
-use modelfuzz_target::Target;
-use modelfuzz_target::schedule::Schedule;
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_tla::source::Span;
 
 use report::Report;

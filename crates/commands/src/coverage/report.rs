@@ -10,8 +10,8 @@ use crate::log::Sample;
 use crate::report::{Curve, Plot};
 use modelfuzz_cli::{Block, Document};
 use modelfuzz_engine::model::{Condition, Model};
-use modelfuzz_target::schedule::Kind;
-use modelfuzz_target::{self as target, Target};
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::{self as target, Target};
 
 /// A coverage report. Its JSON form has the names of these fields.
 #[derive(Debug, Serialize)]

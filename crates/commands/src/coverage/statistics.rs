@@ -6,9 +6,9 @@ use std::rc::Rc;
 use serde::Serialize;
 
 use modelfuzz_engine::execution::{Observer, Visit};
-use modelfuzz_target::cluster::Applied;
-use modelfuzz_target::schedule::{Choice, Kind};
-use modelfuzz_target::trace::Event;
+use modelfuzz_adapter::cluster::Applied;
+use modelfuzz_adapter::schedule::{Choice, Kind};
+use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::hash::{Map, Set, stable64};
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::{Spec, State};
@@ -302,7 +302,7 @@ mod tests {
     use super::*;
     use crate::Runner;
     use crate::toy::Toy;
-    use modelfuzz_target::Target;
+    use modelfuzz_adapter::Target;
 
     #[test]
     fn the_next_state_relation_is_not_an_action_that_was_never_taken() {

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use super::recording::{Message, Messages, Recording, SpecStep, Step, add_implied_messages, ends};
 use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_engine::oracle::{Failure, INVARIANT};
-use modelfuzz_target::cluster::Moved;
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::oracle::Kind;
-use modelfuzz_target::schedule::{Choice, NodeRef, Schedule};
+use modelfuzz_adapter::cluster::Moved;
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::oracle::Kind;
+use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
 use modelfuzz_tla::State;
 use modelfuzz_tla::value::Symbol;
 

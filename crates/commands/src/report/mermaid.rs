@@ -7,8 +7,8 @@ use std::fmt::Write;
 
 use super::explanation::{Explanation, choice_node};
 use super::recording::{Message, Step};
-use modelfuzz_target::cluster::{Moved, Movement};
-use modelfuzz_target::schedule::Choice;
+use modelfuzz_adapter::cluster::{Moved, Movement};
+use modelfuzz_adapter::schedule::Choice;
 
 /// The maximum number of columns for an event or a message.
 const COLUMNS: usize = 80;

@@ -18,8 +18,8 @@ use serde_json::{Map, Value as Json, json};
 
 use super::explanation::Explanation;
 use super::recording::Step;
-use modelfuzz_target::cluster::{Moved, Movement};
-use modelfuzz_target::trace::{Event, Text, Value};
+use modelfuzz_adapter::cluster::{Moved, Movement};
+use modelfuzz_adapter::trace::{Event, Text, Value};
 use modelfuzz_tla::state_changes;
 
 /// The version of the schema. It increases when a field changes its meaning or is removed.
@@ -114,7 +114,7 @@ fn json(value: &Value) -> Json {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modelfuzz_target::node::NodeId;
+    use modelfuzz_adapter::node::NodeId;
 
     #[test]
     fn all_values_have_a_json_form() {

@@ -2,10 +2,10 @@
 
 use modelfuzz_engine::execution::{ModelState, Observer, Visit};
 use modelfuzz_engine::model::INTERNAL_ACTION;
-use modelfuzz_target::cluster::{Applied, Moved, Movement};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::{Choice, LinkRef};
-use modelfuzz_target::trace::{Event, Value};
+use modelfuzz_adapter::cluster::{Applied, Moved, Movement};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, LinkRef};
+use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_tla::State;
 
 /// The start of the system or a choice, with everything that it caused.

@@ -8,9 +8,9 @@ use std::fmt::Write;
 
 use super::explanation::{Explanation, choice_node};
 use super::recording::Step;
-use modelfuzz_target::cluster::Moved;
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::Choice;
+use modelfuzz_adapter::cluster::Moved;
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::Choice;
 
 /// Returns the log.
 pub fn shiviz(explanation: &Explanation) -> String {

@@ -7,8 +7,8 @@ use super::counters::Counters;
 use super::distinct_counter::{Distinct, DistinctCounter, MinHash};
 use super::features::{Capacities, Domain, Partition};
 use crate::execution::{Observer, Visit};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::{Event, Value};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_tla::hash::stable64;
 
 /// The coverage that decides which inputs libFuzzer keeps. The mutator and the statistics are the same for all

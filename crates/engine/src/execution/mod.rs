@@ -12,12 +12,12 @@ pub use observer::{ModelState, Observer, Visit};
 use crate::model::{Model, SYMMETRIC_NODES_MAX};
 use crate::oracle::{Failure, Oracles, wrong};
 use crate::scheduler::{Chooser, choose_effective};
-use modelfuzz_target::cluster::{Applied, Movement, System};
-use modelfuzz_target::observation::{Observation, Observe};
-use modelfuzz_target::oracle::{Kind, Selection};
-use modelfuzz_target::schedule::{Choice, Kind as ChoiceKind, Rng, Schedule};
-use modelfuzz_target::trace::{Event, Trace};
-use modelfuzz_target::{Options, Target};
+use modelfuzz_adapter::cluster::{Applied, Movement, System};
+use modelfuzz_adapter::observation::{Observation, Observe};
+use modelfuzz_adapter::oracle::{Kind, Selection};
+use modelfuzz_adapter::schedule::{Choice, Kind as ChoiceKind, Rng, Schedule};
+use modelfuzz_adapter::trace::{Event, Trace};
+use modelfuzz_adapter::{Options, Target};
 use modelfuzz_tla::LoadError;
 use progress::Progress;
 
@@ -48,10 +48,10 @@ impl std::error::Error for SetUpError {}
 ///
 /// ```
 /// use modelfuzz_engine::execution::Execution;
-/// use modelfuzz_target::cluster::{Applied, System};
-/// use modelfuzz_target::schedule::Choice;
-/// use modelfuzz_target::trace::{Event, Trace, Value};
-/// use modelfuzz_target::{Options, SpecFiles, Target};
+/// use modelfuzz_adapter::cluster::{Applied, System};
+/// use modelfuzz_adapter::schedule::Choice;
+/// use modelfuzz_adapter::trace::{Event, Trace, Value};
+/// use modelfuzz_adapter::{Options, SpecFiles, Target};
 ///
 /// /// Should count writes, but never gets beyond 1.
 /// struct Counter;

@@ -9,7 +9,7 @@ use std::str::FromStr;
 
 use super::observer::Observer;
 use crate::event_patterns::EventPatterns;
-use modelfuzz_target::trace::Event;
+use modelfuzz_adapter::trace::Event;
 
 /// The model also checks one of this many executions without new event patterns, because some bugs have no pattern of
 /// their own. Compared with the best setting for each kind of bug, 4 needs at most twice the time.

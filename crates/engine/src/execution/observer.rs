@@ -1,8 +1,8 @@
 //! Observers see everything that happens in an execution.
 
-use modelfuzz_target::cluster::{Applied, Movement};
-use modelfuzz_target::schedule::Choice;
-use modelfuzz_target::trace::Event;
+use modelfuzz_adapter::cluster::{Applied, Movement};
+use modelfuzz_adapter::schedule::Choice;
+use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::State;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 

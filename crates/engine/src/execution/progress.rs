@@ -2,10 +2,10 @@
 
 use super::{Execution, Observer};
 use crate::oracle::{Class, Failure};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::observation::{Observation, StoreOperation};
-use modelfuzz_target::oracle::Kind;
-use modelfuzz_target::schedule::{Choice, LinkRef, NodeRef};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::observation::{Observation, StoreOperation};
+use modelfuzz_adapter::oracle::Kind;
+use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
 
 /// The number of rounds in which all timers fire before the system counts as stuck.
 ///

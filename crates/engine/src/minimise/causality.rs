@@ -1,7 +1,7 @@
 //! Finds the choices that can have influenced the last choice of a schedule.
 
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::{Choice, LinkRef, NodeRef};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
 
 /// Returns the choices that can have influenced the last one: choices at its nodes, at nodes that sent a delivered
 /// message to these nodes, and so on (Lamport, 1978).
@@ -78,7 +78,7 @@ fn ends(choice: Choice) -> Ends {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modelfuzz_target::schedule::Schedule;
+    use modelfuzz_adapter::schedule::Schedule;
 
     #[test]
     fn only_what_can_have_led_to_the_end_stays() {

@@ -14,7 +14,7 @@
 mod causality;
 
 use crate::oracle::Class;
-use modelfuzz_target::schedule::{Choice, LinkRef, NodeRef, Schedule, Unsynced};
+use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef, Schedule, Unsynced};
 use modelfuzz_tla::hash::{Set, stable128};
 
 /// A failure and the schedule that led to it.

@@ -8,7 +8,7 @@ use super::Model;
 use super::invariant_checker::Aspect;
 use crate::execution::{ModelState, Observer, Visit};
 use crate::oracle::{self, Failure};
-use modelfuzz_target::trace::Event;
+use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 use modelfuzz_tla::hash::Set;
 use modelfuzz_tla::value::Value;

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use modelfuzz_target::trace::{Event, OBSERVATION, Text, Value};
+use modelfuzz_adapter::trace::{Event, OBSERVATION, Text, Value};
 use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::level::Level;

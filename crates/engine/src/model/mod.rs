@@ -20,8 +20,8 @@ use std::collections::BTreeSet;
 
 use crate::execution::{ModelState, Observer, Visit};
 use crate::oracle::{self, Failure};
-use modelfuzz_target::trace::Event;
-use modelfuzz_target::{Options, SpecFiles};
+use modelfuzz_adapter::trace::Event;
+use modelfuzz_adapter::{Options, SpecFiles};
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::loader::Memory as Files;
 use modelfuzz_tla::source::Span;

@@ -1,8 +1,8 @@
 //! Tests with a small spec: nodes pass on a token, and a coin shows sides that events do not mention.
 
 use super::*;
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::trace::Value;
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::Value;
 use modelfuzz_tla::value::Value as Tla;
 
 const SPEC: &str = "

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::{Class, Failure};
-use modelfuzz_target::trace::Event;
+use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::source::SourceMap;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{EvalError, FailedCondition};

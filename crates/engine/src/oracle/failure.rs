@@ -82,7 +82,7 @@ fn panic_class(message: &str, place: Option<(&str, u32)>) -> String {
 /// The name of the oracle for checks inside the system.
 pub const CHECK: &str = "check";
 
-/// Converts a message of [`System::check`](modelfuzz_target::cluster::System::check) to a failure. The first line is
+/// Converts a message of [`System::check`](modelfuzz_adapter::cluster::System::check) to a failure. The first line is
 /// the class.
 pub fn wrong(message: &str) -> Failure {
     let detail = message.lines().next().unwrap_or("no message").to_owned();

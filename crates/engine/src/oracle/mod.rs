@@ -12,9 +12,9 @@ mod replication;
 pub use conformance::{INVARIANT, SPEC, ambiguous, broken, faulty, forbidden, is_ambiguous, unmapped, unmatched};
 pub use failure::{CHECK, CRASH, Class, Failure, panicked, wrong};
 
-use modelfuzz_target::observation::Observation;
-use modelfuzz_target::oracle::{Kind, Selection};
-use modelfuzz_target::trace::Event;
+use modelfuzz_adapter::observation::Observation;
+use modelfuzz_adapter::oracle::{Kind, Selection};
+use modelfuzz_adapter::trace::Event;
 
 use linearizability::Linearizability;
 use replication::{Agreement, Commit, Durability, Leaders, Quorum};

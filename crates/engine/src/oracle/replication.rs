@@ -1,8 +1,8 @@
 //! Oracles for replicated logs: leaders, commit indices, applied entries, quorums and durability.
 
 use super::{Oracle, Violation};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::observation::{Entry, Observation};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::observation::{Entry, Observation};
 use modelfuzz_tla::hash::Map;
 
 /// At most one node leads in each term.

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::path::Path;
 
 use super::Scheduler;
-use modelfuzz_target::schedule::{Rng, Schedule};
+use modelfuzz_adapter::schedule::{Rng, Schedule};
 use modelfuzz_tla::hash::stable128;
 
 /// The number of files that [`write()`] created or found.

@@ -3,8 +3,8 @@
 //! A bug that needs thirty exact choices may need only six or seven macros. A macro has a first node and one to four
 //! peers: the nodes after the first one. Node numbers wrap around, so the same macro works in clusters of any size.
 
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::{Choice, LinkRef, NodeRef, Rng, Unsynced};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef, Rng, Unsynced};
 
 /// The maximum number of peers.
 pub const MOST_PEERS: u8 = 4;
@@ -155,7 +155,7 @@ fn heal_and_exchange(group: Group) -> Vec<Choice> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use modelfuzz_target::schedule::Schedule;
+    use modelfuzz_adapter::schedule::Schedule;
 
     fn text(name: &str, first: u8, peers: u8) -> String {
         let idiom = ALL.iter().find(|idiom| idiom.name == name).unwrap();

@@ -17,9 +17,9 @@ pub use novelty::NoveltyScheduler;
 pub use pct::Pct;
 pub use random::{Random, another, random_choice};
 
-use modelfuzz_target::cluster::{Applied, Movement, System};
-use modelfuzz_target::schedule::{Choice, Rng, Schedule};
-use modelfuzz_target::trace::{Event, Trace};
+use modelfuzz_adapter::cluster::{Applied, Movement, System};
+use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
+use modelfuzz_adapter::trace::{Event, Trace};
 
 /// Draws schedules.
 pub trait Scheduler {

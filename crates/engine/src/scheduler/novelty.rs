@@ -2,10 +2,10 @@
 
 use super::{Chooser, Random, another};
 use crate::event_patterns::words;
-use modelfuzz_target::cluster::{Moved, Movement, Pending, System};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::{Choice, Kind, LinkRef, NodeRef, Rng};
-use modelfuzz_target::trace::{Event, Value};
+use modelfuzz_adapter::cluster::{Moved, Movement, Pending, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, NodeRef, Rng};
+use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_tla::hash::{Map, stable64};
 
 /// The percentage of draws that are macros, as in random schedules.
@@ -227,7 +227,7 @@ mod tests {
     use super::*;
     use crate::scheduler::Scheduler as _;
     use crate::scheduler::toy::{Relay, pending};
-    use modelfuzz_target::trace::Trace;
+    use modelfuzz_adapter::trace::Trace;
 
     /// Returns the choices of several executions with 60 choices each.
     fn choices(same_kind: bool, executions: u64) -> Vec<Choice> {

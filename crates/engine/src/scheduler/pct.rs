@@ -1,9 +1,9 @@
 //! PCT: a scheduler that delivers messages by random priorities.
 
 use super::{Chooser, Random, Scheduler};
-use modelfuzz_target::cluster::{Pending, System};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::{Choice, Kind, LinkRef, Rng};
+use modelfuzz_adapter::cluster::{Pending, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};
 
 /// Probabilistic concurrency testing, with links instead of threads (Burckhardt, Kothari, Musuvathi, Nagarakatte: "A
 /// Randomized Scheduler with Probabilistic Guarantees of Finding Bugs", 2010).

@@ -2,7 +2,7 @@
 
 use super::Scheduler;
 use crate::scheduler::macros::Macro;
-use modelfuzz_target::schedule::{Choice, Kind, Rng, Schedule};
+use modelfuzz_adapter::schedule::{Choice, Kind, Rng, Schedule};
 
 /// The percentage of draws that are optional choices, if the target has some.
 const OPTIONAL: u8 = 4;

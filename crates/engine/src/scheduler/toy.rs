@@ -1,9 +1,9 @@
 //! A system for tests, whose nodes pass on the messages that they receive.
 
-use modelfuzz_target::cluster::{Applied, Pending, System};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::Choice;
-use modelfuzz_target::trace::Trace;
+use modelfuzz_adapter::cluster::{Applied, Pending, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::Choice;
+use modelfuzz_adapter::trace::Trace;
 
 /// Returns links with pending messages.
 pub fn pending(links: &[(u8, u8, &[u64])]) -> Vec<Pending> {

@@ -4,4 +4,4 @@ go 1.26.0
 
 require modelfuzz v0.0.0
 
-replace modelfuzz => ../../../../targets/go
+replace modelfuzz => ../../../../sdk/go

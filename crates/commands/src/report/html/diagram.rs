@@ -8,8 +8,8 @@ use modelfuzz_cli::escape;
 use super::Row;
 use crate::report::explanation::{Explanation, active_nodes, choice_node};
 use crate::report::recording::{End, Message};
-use modelfuzz_target::node::NodeId;
-use modelfuzz_target::schedule::{Choice, NodeRef};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, NodeRef};
 
 /// The distance between two lanes in pixels. The names of the lanes must fit.
 const DISTANCE: usize = 64;

@@ -13,7 +13,7 @@ use super::explanation::Explanation;
 use super::recording::{RecordedEvent, Step};
 use diagram::{Lanes, draw};
 use modelfuzz_cli::escape;
-use modelfuzz_target::cluster::Moved;
+use modelfuzz_adapter::cluster::Moved;
 use modelfuzz_tla::state_changes;
 
 /// Returns the page.

@@ -3,7 +3,7 @@
 //! Each key is an object of its own, and a history is linearizable if the operations on each object are (Herlihy and
 //! Wing, 1990). So the operations on other keys do not matter.
 
-use modelfuzz_target::observation::StoreOperation;
+use modelfuzz_adapter::observation::StoreOperation;
 
 use super::super::Violation;
 use super::search::{CONFIGURATIONS, Operation, Sequential, Verdict, search};

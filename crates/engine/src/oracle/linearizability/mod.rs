@@ -9,7 +9,7 @@ mod search;
 
 use super::{Oracle, Violation};
 use key_value::KeyValueStore;
-use modelfuzz_target::observation::{Observation, ReadResult};
+use modelfuzz_adapter::observation::{Observation, ReadResult};
 use search::{CONFIGURATIONS, Operation, Sequential, Verdict, search};
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,0 +1,104 @@
+//! The data that a server keeps on its disk. The crate expects that every write is durable when it returns.
+
+use std::cell::RefCell;
+
+use async_raft::raft::{Entry, EntryConfigChange, EntryNormal, EntryPayload, MembershipConfig};
+use async_raft::storage::HardState;
+use async_raft::{AppData, AppDataResponse};
+use modelfuzz_adapter::cluster::Durable;
+use serde::{Deserialize, Serialize};
+
+/// The value of a client, greater than 0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Write(pub u64);
+
+impl AppData for Write {}
+
+/// The answer to a client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Done;
+
+impl AppDataResponse for Done {}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Content {
+    /// The entry of a new leader.
+    Blank,
+    /// The first entry, with the members.
+    Members,
+    /// The value of a client.
+    Value(u64),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Record {
+    pub term: u64,
+    pub content: Content,
+}
+
+impl Record {
+    pub fn of(entry: &Entry<Write>) -> Record {
+        let content = match &entry.payload {
+            EntryPayload::Normal(normal) => Content::Value(normal.data.0),
+            EntryPayload::ConfigChange(_) => Content::Members,
+            EntryPayload::Blank | EntryPayload::SnapshotPointer(_) => Content::Blank,
+        };
+        Record { term: entry.term, content }
+    }
+
+    pub fn entry(self, index: u64, nodes: u8) -> Entry<Write> {
+        let payload = match self.content {
+            Content::Blank => EntryPayload::Blank,
+            Content::Members => EntryPayload::ConfigChange(EntryConfigChange { membership: members(nodes) }),
+            Content::Value(value) => EntryPayload::Normal(EntryNormal { data: Write(value) }),
+        };
+        Entry { term: self.term, index, payload }
+    }
+
+    pub fn value(self) -> Option<u64> {
+        if let Content::Value(value) = self.content { Some(value) } else { None }
+    }
+}
+
+thread_local! {
+    static MEMBERS: RefCell<Option<MembershipConfig>> = const { RefCell::new(None) };
+}
+
+/// Returns a configuration with all nodes as members. The crate contacts nodes in the order of its hash set, so this
+/// function creates sets until the order is that of the ids.
+pub fn members(nodes: u8) -> MembershipConfig {
+    let fits = |all: &MembershipConfig| all.members.len() == usize::from(nodes) && all.members.iter().is_sorted();
+    MEMBERS.with_borrow_mut(|known| {
+        loop {
+            match known {
+                Some(all) if fits(all) => return all.clone(),
+                _ => {
+                    let members = (0..u64::from(nodes)).collect();
+                    *known = Some(MembershipConfig { members, members_after_consensus: None });
+                }
+            }
+        }
+    })
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Contents {
+    pub state: HardState,
+    pub log: Vec<Record>,
+    /// The index of the last applied entry. The state machine is as durable as the log.
+    pub applied: u64,
+}
+
+impl Default for Contents {
+    fn default() -> Contents {
+        Contents { state: HardState { current_term: 0, voted_for: None }, log: Vec::new(), applied: 0 }
+    }
+}
+
+impl Durable for Contents {
+    type Write = Contents;
+
+    fn apply(&mut self, write: &Contents) {
+        self.clone_from(write);
+    }
+}

@@ -1,0 +1,149 @@
+//! The storage of a server. The crate expects that every write is durable when it returns.
+
+use std::cell::{Ref, RefCell};
+use std::rc::Rc;
+
+use modelfuzz_adapter::cluster::Durable;
+use omnipaxos::ballot_leader_election::Ballot;
+use omnipaxos::storage::{Entry, NoSnapshot, StopSign, Storage, StorageResult};
+
+/// An entry of the log: the value of a client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Value(pub u64);
+
+impl Entry for Value {
+    type Snapshot = NoSnapshot;
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Contents {
+    pub promise: Option<Ballot>,
+    pub accepted: Option<Ballot>,
+    /// The length of the decided part of the log.
+    pub decided: usize,
+    pub log: Vec<Value>,
+}
+
+impl Durable for Contents {
+    type Write = Contents;
+
+    fn apply(&mut self, write: &Contents) {
+        self.clone_from(write);
+    }
+}
+
+/// A storage that the server and its node share.
+#[derive(Clone, Debug, Default)]
+pub struct Memory(Rc<RefCell<Contents>>);
+
+impl Memory {
+    pub fn load(contents: Contents) -> Memory {
+        Memory(Rc::new(RefCell::new(contents)))
+    }
+
+    pub fn contents(&self) -> Ref<'_, Contents> {
+        self.0.borrow()
+    }
+
+    #[allow(clippy::unnecessary_wraps, reason = "what the crate's trait wants")]
+    fn write(&self, write: impl FnOnce(&mut Contents)) -> StorageResult<()> {
+        write(&mut self.0.borrow_mut());
+        Ok(())
+    }
+
+    fn place(&self, from: usize, entries: &[Value]) -> StorageResult<u64> {
+        self.write(|contents| {
+            contents.log.truncate(from);
+            contents.log.extend_from_slice(entries);
+        })?;
+        self.get_log_len()
+    }
+}
+
+fn position(index: u64) -> usize {
+    usize::try_from(index).unwrap_or(usize::MAX)
+}
+
+/// Snapshots and reconfigurations are not used.
+fn unused<T>(what: &str) -> StorageResult<T> {
+    Err(format!("{what} is not supported by this storage").into())
+}
+
+impl Storage<Value> for Memory {
+    fn append_entry(&mut self, entry: Value) -> StorageResult<u64> {
+        self.append_entries(vec![entry])
+    }
+
+    fn append_entries(&mut self, entries: Vec<Value>) -> StorageResult<u64> {
+        let from = self.contents().log.len();
+        self.place(from, &entries)
+    }
+
+    fn append_on_prefix(&mut self, from: u64, entries: Vec<Value>) -> StorageResult<u64> {
+        self.place(position(from), &entries)
+    }
+
+    fn set_promise(&mut self, promise: Ballot) -> StorageResult<()> {
+        self.write(|contents| contents.promise = Some(promise))
+    }
+
+    fn set_decided_idx(&mut self, index: u64) -> StorageResult<()> {
+        self.write(|contents| contents.decided = position(index))
+    }
+
+    fn get_decided_idx(&self) -> StorageResult<u64> {
+        Ok(self.contents().decided as u64)
+    }
+
+    fn set_accepted_round(&mut self, ballot: Ballot) -> StorageResult<()> {
+        self.write(|contents| contents.accepted = Some(ballot))
+    }
+
+    fn get_accepted_round(&self) -> StorageResult<Option<Ballot>> {
+        Ok(self.contents().accepted)
+    }
+
+    fn get_entries(&self, from: u64, to: u64) -> StorageResult<Vec<Value>> {
+        Ok(self.contents().log.get(position(from)..position(to)).unwrap_or_default().to_vec())
+    }
+
+    fn get_log_len(&self) -> StorageResult<u64> {
+        Ok(self.contents().log.len() as u64)
+    }
+
+    fn get_suffix(&self, from: u64) -> StorageResult<Vec<Value>> {
+        Ok(self.contents().log.get(position(from)..).unwrap_or_default().to_vec())
+    }
+
+    fn get_promise(&self) -> StorageResult<Option<Ballot>> {
+        Ok(self.contents().promise)
+    }
+
+    fn set_stopsign(&mut self, stopsign: Option<StopSign>) -> StorageResult<()> {
+        stopsign.map_or(Ok(()), |_| unused("reconfiguration"))
+    }
+
+    fn get_stopsign(&self) -> StorageResult<Option<StopSign>> {
+        Ok(None)
+    }
+
+    fn trim(&mut self, _: u64) -> StorageResult<()> {
+        unused("trimming")
+    }
+
+    fn set_compacted_idx(&mut self, _: u64) -> StorageResult<()> {
+        unused("compaction")
+    }
+
+    fn get_compacted_idx(&self) -> StorageResult<u64> {
+        Ok(0)
+    }
+
+    fn set_snapshot(&mut self, snapshot: Option<NoSnapshot>) -> StorageResult<()> {
+        snapshot.map_or(Ok(()), |_| unused("a snapshot"))
+    }
+
+    fn get_snapshot(&self) -> StorageResult<Option<NoSnapshot>> {
+        Ok(None)
+    }
+}

@@ -1,0 +1,147 @@
+//! The types and functions of the C interface, as `sdk/c/modelfuzz.h` declares them.
+
+use std::ffi::{c_char, c_void};
+
+/// The version of the interface that this program supports: `MF_ABI`.
+pub const ABI: u32 = 1;
+
+/// `mf_system`: a cluster inside the library.
+#[repr(C)]
+#[derive(Debug)]
+pub struct Opaque {
+    _private: [u8; 0],
+}
+
+/// `mf_config`: the settings of a cluster.
+#[repr(C)]
+#[derive(Debug)]
+pub struct Config {
+    /// The size of this struct in bytes.
+    pub size: u32,
+    /// The number of nodes.
+    pub nodes: u32,
+    /// The seed for random numbers that the system draws.
+    pub seed: u64,
+    /// Lines of the form `key=value`, terminated by a zero byte.
+    pub options: *const c_char,
+}
+
+/// `enum mf_kind`: the kind of a step.
+#[repr(u8)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepKind {
+    /// Start for the first time.
+    Start = 0,
+    /// Handle a message.
+    Receive = 1,
+    /// Fire the timer.
+    Timeout = 2,
+    /// Advance the clock by one tick.
+    Tick = 3,
+    /// Handle a write of a client.
+    Write = 4,
+    /// Handle a read of a client.
+    Read = 5,
+    /// Continue after the disk was synced.
+    Sync = 6,
+    /// Crash.
+    Crash = 7,
+    /// Restart from the disk.
+    Restart = 8,
+}
+
+/// `mf_step`: one step of one node.
+#[repr(C)]
+#[derive(Debug)]
+pub struct Step {
+    /// The kind of the step.
+    pub kind: StepKind,
+    /// The node.
+    pub node: u8,
+    /// The sender, if the step delivers a message.
+    pub from: u8,
+    /// Always zero.
+    pub reserved: u8,
+    /// The length of the message in bytes.
+    pub length: u32,
+    /// The value of a write, the number of a read, or whether a crash keeps unsynced writes (0 or 1).
+    pub value: u64,
+    /// The message, or null.
+    pub bytes: *const c_void,
+}
+
+/// `enum mf_accept`: the bits that say what a node accepts now.
+#[repr(u32)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Accepts {
+    /// Writes of clients.
+    Writes = 1,
+    /// Reads of clients.
+    Reads = 2,
+    /// Ticks.
+    Ticks = 4,
+}
+
+/// The functions that a library exports.
+#[derive(Clone, Copy, Debug)]
+#[allow(missing_docs, reason = "sdk/c/modelfuzz.h documents the functions")]
+pub struct Functions {
+    pub mf_abi: unsafe extern "C" fn() -> u32,
+    pub mf_schema: unsafe extern "C" fn() -> *const c_char,
+    pub mf_create: unsafe extern "C" fn(*const Config) -> *mut Opaque,
+    pub mf_apply: unsafe extern "C" fn(*mut Opaque, *const Step, usize) -> i32,
+    pub mf_take: unsafe extern "C" fn(*mut Opaque, *mut usize) -> *const u64,
+    pub mf_accepts: unsafe extern "C" fn(*mut Opaque, u8) -> u32,
+    pub mf_describe: unsafe extern "C" fn(*mut Opaque, *const c_void, u32, *mut usize) -> *const u64,
+    pub mf_digest: unsafe extern "C" fn(*mut Opaque) -> u64,
+    pub mf_check: unsafe extern "C" fn(*mut Opaque) -> *const c_char,
+    pub mf_error: unsafe extern "C" fn(*mut Opaque) -> *const c_char,
+    pub mf_reset: unsafe extern "C" fn(*mut Opaque),
+    pub mf_destroy: unsafe extern "C" fn(*mut Opaque),
+}
+
+/// Returns the [`Library`](crate::cluster::foreign::Library) that is linked into the program.
+///
+/// A build script compiles the library with `sdk/c/modelfuzz.h`. See `targets/c_register` for an example.
+///
+/// # Errors
+///
+/// Returns the errors of [`Library::linked`](crate::cluster::foreign::Library::linked).
+#[macro_export]
+macro_rules! linked_library {
+    () => {{
+        use std::ffi::{c_char, c_void};
+        use $crate::cluster::foreign::{Config, Functions, Library, Opaque, Step};
+        // SAFETY: the library was compiled with sdk/c/modelfuzz.h, which declares these signatures.
+        unsafe extern "C" {
+            fn mf_abi() -> u32;
+            fn mf_schema() -> *const c_char;
+            fn mf_create(config: *const Config) -> *mut Opaque;
+            fn mf_apply(system: *mut Opaque, steps: *const Step, count: usize) -> i32;
+            fn mf_take(system: *mut Opaque, words: *mut usize) -> *const u64;
+            fn mf_accepts(system: *mut Opaque, node: u8) -> u32;
+            fn mf_describe(system: *mut Opaque, bytes: *const c_void, length: u32, words: *mut usize) -> *const u64;
+            fn mf_digest(system: *mut Opaque) -> u64;
+            fn mf_check(system: *mut Opaque) -> *const c_char;
+            fn mf_error(system: *mut Opaque) -> *const c_char;
+            fn mf_reset(system: *mut Opaque);
+            fn mf_destroy(system: *mut Opaque);
+        }
+        let functions = Functions {
+            mf_abi,
+            mf_schema,
+            mf_create,
+            mf_apply,
+            mf_take,
+            mf_accepts,
+            mf_describe,
+            mf_digest,
+            mf_check,
+            mf_error,
+            mf_reset,
+            mf_destroy,
+        };
+        // SAFETY: as above. The header documents the rules that the library must follow.
+        unsafe { Library::linked(functions) }
+    }};
+}

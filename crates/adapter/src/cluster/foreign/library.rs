@@ -1,0 +1,137 @@
+//! Libraries that export the C interface. They are linked into the program or loaded from a shared object.
+
+use std::ffi::{CStr, OsStr};
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use super::abi::{ABI, Functions};
+use super::records::{self, Line, SchemaError};
+
+/// A library that can create clusters.
+#[derive(Clone, Debug)]
+pub struct Library {
+    pub(super) functions: Functions,
+    pub(super) names: Rc<[Line]>,
+}
+
+/// The error for a library that cannot be used.
+#[derive(Debug)]
+pub enum LibraryError {
+    /// The operating system cannot load the library.
+    Load(libloading::Error),
+    /// The library does not export a function that the header requires.
+    Missing(PathBuf, &'static str),
+    /// The library was compiled with another version of the header.
+    Version(u32),
+    /// `mf_schema` returned `NULL`.
+    NoSchema,
+    /// The schema has an invalid line.
+    Schema(SchemaError),
+}
+
+impl fmt::Display for LibraryError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            LibraryError::Load(error) => f.write_str(&reason(error)),
+            LibraryError::Missing(path, name) => {
+                write!(f, "{} does not export `{name}`: ", path.display())?;
+                f.write_str("a library must export all functions at the end of sdk/c/modelfuzz.h")
+            }
+            LibraryError::Version(found) => {
+                write!(
+                    f,
+                    "the library uses version {found} of sdk/c/modelfuzz.h, but this program uses version {ABI}: "
+                )?;
+                f.write_str("compile the library with the header of this program")
+            }
+            LibraryError::NoSchema => f.write_str("mf_schema returned NULL: it must return the names of events"),
+            LibraryError::Schema(error) => error.fmt(f),
+        }
+    }
+}
+
+impl std::error::Error for LibraryError {}
+
+/// Returns the message of the operating system, which names the file.
+fn reason(error: &libloading::Error) -> String {
+    std::error::Error::source(error).map_or_else(|| error.to_string(), ToString::to_string)
+}
+
+impl Library {
+    /// Creates a library from its functions. The macro [`linked_library!`](crate::linked_library) calls it.
+    ///
+    /// # Safety
+    ///
+    /// The functions must follow the rules in `sdk/c/modelfuzz.h`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the library uses another version of the header, or if its schema is invalid.
+    pub unsafe fn linked(functions: Functions) -> Result<Library, LibraryError> {
+        // SAFETY: the caller guarantees it. The function has no arguments.
+        let version = unsafe { (functions.mf_abi)() };
+        if version != ABI {
+            return Err(LibraryError::Version(version));
+        }
+        // SAFETY: the caller guarantees it. The text is always valid.
+        let text = unsafe { (functions.mf_schema)() };
+        if text.is_null() {
+            return Err(LibraryError::NoSchema);
+        }
+        // SAFETY: the text is not null, and the header requires a zero byte at its end.
+        let text = unsafe { CStr::from_ptr(text) }.to_string_lossy();
+        let names = records::parse_schema(&text).map_err(LibraryError::Schema)?;
+        Ok(Library { functions, names: names.into() })
+    }
+
+    /// Loads a shared library. It is never unloaded.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the library cannot be loaded or lacks a function, and in the cases of [`Library::linked`].
+    pub fn open(path: &Path) -> Result<Library, LibraryError> {
+        // The loader searches the system's folders for a name without a folder, but not the current folder.
+        let here = if path.components().count() == 1 { Path::new(".").join(path) } else { path.to_path_buf() };
+        // SAFETY: the user asked to run the code of this library.
+        let library = unsafe { libloading::Library::new(AsRef::<OsStr>::as_ref(&here)) }.map_err(LibraryError::Load)?;
+        let library: &'static libloading::Library = Box::leak(Box::new(library));
+        // SAFETY: the header declares the function with this type.
+        let abi = unsafe { library.get::<unsafe extern "C" fn() -> u32>(b"mf_abi\0") };
+        // SAFETY: as above. The function is called first, because other versions may declare the other functions differently.
+        let version = abi.ok().map(|abi| unsafe { abi() });
+        if let Some(version) = version.filter(|version| *version != ABI) {
+            return Err(LibraryError::Version(version));
+        }
+        let functions = find(library).map_err(|name| LibraryError::Missing(path.to_path_buf(), name))?;
+        // SAFETY: a library that exports all functions of the header must follow its rules.
+        unsafe { Library::linked(functions) }
+    }
+}
+
+/// Finds all functions. If one is missing, returns its name.
+fn find(library: &'static libloading::Library) -> Result<Functions, &'static str> {
+    macro_rules! functions {
+        ($($name:ident),* $(,)?) => {
+            Functions {
+                // SAFETY: the header declares each function with the type of its field.
+                $($name: *unsafe { library.get(concat!(stringify!($name), "\0").as_bytes()) }
+                    .map_err(|_| stringify!($name))?),*
+            }
+        };
+    }
+    Ok(functions![
+        mf_abi,
+        mf_schema,
+        mf_create,
+        mf_apply,
+        mf_take,
+        mf_accepts,
+        mf_describe,
+        mf_digest,
+        mf_check,
+        mf_error,
+        mf_reset,
+        mf_destroy,
+    ])
+}

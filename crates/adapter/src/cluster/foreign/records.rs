@@ -1,0 +1,292 @@
+//! The records that a library writes: events, messages and writes to the disk, encoded as words of 64 bits.
+//!
+//! `sdk/c/modelfuzz.h` documents the format. Words refer to names by their line in the schema of the library.
+
+use std::fmt;
+
+use crate::node::NodeId;
+use crate::trace::{Event, OBSERVATION, Text, Value};
+
+/// The maximum depth of nested values. Values in specs have only a few levels.
+const MAX_DEPTH: usize = 64;
+
+/// The kind of a line in a schema.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Declares {
+    /// An event.
+    Event,
+    /// An observation: an event for the oracles that need no spec.
+    Observation,
+    /// A constant, a string, or a field of a record.
+    Name,
+}
+
+/// A line of a schema. The texts are never freed, because libraries are never unloaded and comparing names by their address
+/// is fast.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Line {
+    pub(super) declares: Declares,
+    pub(super) name: &'static str,
+    pub(super) fields: Vec<&'static str>,
+}
+
+/// The error for an invalid line in a schema.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SchemaError {
+    /// The number of the line, starting at 1.
+    pub line: usize,
+    /// The text of the line.
+    pub text: String,
+}
+
+impl fmt::Display for SchemaError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "invalid line {} of mf_schema `{}`: ", self.line, self.text)?;
+        f.write_str("expected `event NAME FIELD ...`, `observe NAME FIELD ...` or `name NAME`")
+    }
+}
+
+/// Parses a schema.
+pub(super) fn parse_schema(text: &str) -> Result<Vec<Line>, SchemaError> {
+    let text: &'static str = Box::leak(text.to_owned().into_boxed_str());
+    let lines = text.lines().enumerate();
+    lines
+        .map(|(index, line)| parse_line(line).ok_or_else(|| SchemaError { line: index + 1, text: line.to_owned() }))
+        .collect()
+}
+
+fn parse_line(line: &'static str) -> Option<Line> {
+    let mut words = line.split_ascii_whitespace();
+    let declares = match words.next()? {
+        "event" => Declares::Event,
+        "observe" => Declares::Observation,
+        "name" => Declares::Name,
+        _ => return None,
+    };
+    let name = match declares {
+        Declares::Observation => Box::leak(format!("{OBSERVATION}{}", words.next()?).into_boxed_str()),
+        _ => words.next()?,
+    };
+    let fields: Vec<&str> = words.collect();
+    let is_valid = declares != Declares::Name || fields.is_empty();
+    is_valid.then_some(Line { declares, name, fields })
+}
+
+/// Something that a node did.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Record<'a> {
+    /// The node reported an event.
+    Event(Event),
+    /// The node sent a message. The message is the first `length` bytes of `words`.
+    Send { to: NodeId, words: &'a [u64], length: u32, synced: bool },
+    /// The node wrote to its disk.
+    Wrote,
+}
+
+/// Decodes records.
+pub(super) struct Reader<'a> {
+    words: &'a [u64],
+    names: &'a [Line],
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(words: &'a [u64], names: &'a [Line]) -> Reader<'a> {
+        Reader { words, names }
+    }
+
+    /// Decodes the next record and the node that wrote it. Returns `None` at the end.
+    pub(super) fn record(&mut self) -> Option<Result<(NodeId, Record<'a>), String>> {
+        (!self.words.is_empty()).then(|| self.read_record())
+    }
+
+    fn read_record(&mut self) -> Result<(NodeId, Record<'a>), String> {
+        let head = self.next()?;
+        let [.., kind_low, kind_high, node, to] = head.to_le_bytes();
+        let length = (head & 0xffff_ffff) as usize;
+        let body = self
+            .words
+            .get(..length)
+            .ok_or_else(|| format!("a record has {length} words, but only {} are left", self.words.len()))?;
+        self.words = self.words.get(length..).unwrap_or(&[]);
+        let mut inner = Reader { words: body, names: self.names };
+        let record = match u16::from_le_bytes([kind_low, kind_high]) {
+            1 => Record::Event(inner.event()?),
+            kind @ (2 | 3) => inner.message(NodeId(to), kind == 3)?,
+            4 => Record::Wrote,
+            kind => return Err(format!("unknown record kind {kind}")),
+        };
+        match inner.words.len() {
+            0 => Ok((NodeId(node), record)),
+            left => Err(format!("{left} unexpected words at the end of {}", describe(&record))),
+        }
+    }
+
+    fn event(&mut self) -> Result<Event, String> {
+        let number = self.next()?;
+        let line = self.line(number)?;
+        if line.declares == Declares::Name {
+            return Err(format!("`{}` is used as an event, but the schema declares a name", line.name));
+        }
+        let mut event = Event { fields: Vec::with_capacity(line.fields.len()), ..Event::new(line.name) };
+        for field in &line.fields {
+            let value = self.value(0).map_err(|message| format!("{message}, in field {field} of {}", line.name))?;
+            event.fields.push(((*field).into(), value));
+        }
+        Ok(event)
+    }
+
+    fn message(&mut self, to: NodeId, synced: bool) -> Result<Record<'a>, String> {
+        let length = self.next()?;
+        let words = std::mem::take(&mut self.words);
+        let valid = u32::try_from(length).ok().filter(|length| (*length as usize).div_ceil(8) == words.len());
+        let length = valid.ok_or_else(|| format!("a message of {length} bytes has {} words", words.len()))?;
+        Ok(Record::Send { to, words, length, synced })
+    }
+
+    /// Decodes the next value, which is nested in `depth` others.
+    pub(super) fn value(&mut self, depth: usize) -> Result<Value, String> {
+        if depth > MAX_DEPTH {
+            return Err(format!("a value is nested more than {MAX_DEPTH} levels deep"));
+        }
+        let tag = self.next()?;
+        let number = tag >> 8;
+        match tag & 0xff {
+            0 => Ok(Value::Bool(number != 0)),
+            1 => Ok(Value::Int(self.next()?.cast_signed())),
+            2 => {
+                u8::try_from(number).map(|node| Value::Node(NodeId(node))).map_err(|_| format!("invalid node {number}"))
+            }
+            3 => Ok(Value::Constant(self.name(number)?)),
+            4 => Ok(Value::Str(self.name(number)?)),
+            5 => Ok(Value::Seq(self.items(number, depth)?)),
+            6 => Ok(Value::Set(self.items(number, depth)?)),
+            7 => Ok(Value::Record(self.fields(number, depth)?)),
+            kind => Err(format!("unknown value kind {kind}")),
+        }
+    }
+
+    // The vectors get their final capacity at once, because every event passes through here.
+    fn items(&mut self, count: u64, depth: usize) -> Result<Vec<Value>, String> {
+        let count = self.count(count)?;
+        let mut items = Vec::with_capacity(count);
+        for _ in 0..count {
+            items.push(self.value(depth + 1)?);
+        }
+        Ok(items)
+    }
+
+    fn fields(&mut self, count: u64, depth: usize) -> Result<Vec<(Text, Value)>, String> {
+        let count = self.count(count)?;
+        let mut fields = Vec::with_capacity(count);
+        for _ in 0..count {
+            let number = self.next()?;
+            fields.push((self.name(number)?, self.value(depth + 1)?));
+        }
+        Ok(fields)
+    }
+
+    /// Checks a number of values. Each value has at least one word.
+    fn count(&self, count: u64) -> Result<usize, String> {
+        let left = self.words.len();
+        let valid = usize::try_from(count).ok().filter(|count| *count <= left);
+        valid.ok_or_else(|| format!("{count} values are announced, but only {left} words are left"))
+    }
+
+    fn name(&self, number: u64) -> Result<Text, String> {
+        self.line(number).map(|line| line.name.into())
+    }
+
+    fn line(&self, number: u64) -> Result<&'a Line, String> {
+        let line = usize::try_from(number).ok().and_then(|index| self.names.get(index));
+        line.ok_or_else(|| format!("unknown name {number}: the schema has {} lines, starting at 0", self.names.len()))
+    }
+
+    fn next(&mut self) -> Result<u64, String> {
+        let (word, rest) = self.words.split_first().ok_or_else(|| "the record ends too early".to_owned())?;
+        self.words = rest;
+        Ok(*word)
+    }
+}
+
+fn describe(record: &Record<'_>) -> String {
+    match record {
+        Record::Event(event) => format!("the event {}", event.name),
+        Record::Send { .. } => "a message".to_owned(),
+        Record::Wrote => "MF_WROTE".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_schema_declares_events_observations_and_names() {
+        let lines = parse_schema("event Timeout i term\nobserve Applied node index\nname Nil\n").unwrap();
+        assert_eq!(lines.len(), 3);
+        assert_eq!((lines[0].name, lines[0].fields.as_slice()), ("Timeout", ["i", "term"].as_slice()));
+        assert_eq!((lines[1].declares, lines[1].name), (Declares::Observation, "observe Applied"));
+        assert_eq!((lines[2].declares, lines[2].name), (Declares::Name, "Nil"));
+    }
+
+    #[test]
+    fn errors_name_the_invalid_line_of_a_schema() {
+        for text in ["event A\nevnt B", "event A\nname B c", "event A\nevent"] {
+            let message = parse_schema(text).unwrap_err().to_string();
+            assert!(message.starts_with("invalid line 2 of mf_schema `"), "{text}");
+        }
+        assert!(parse_schema("event A\n").is_ok());
+    }
+
+    fn decode(words: &[u64]) -> Result<Vec<String>, String> {
+        let names = parse_schema("event Timeout i log\nname Nil\nname term").unwrap();
+        let mut reader = Reader::new(words, &names);
+        let mut records = Vec::new();
+        while let Some(record) = reader.record() {
+            records.push(match record?.1 {
+                Record::Event(event) => event.to_string(),
+                Record::Send { to, words, length, synced } => format!("to {to}: {words:?} {length} {synced}"),
+                Record::Wrote => "wrote".to_owned(),
+            });
+        }
+        Ok(records)
+    }
+
+    #[test]
+    fn values_of_every_kind_are_decoded() {
+        let mut words =
+            vec![1 << 32 | 10, 0, 1 << 8 | 2, 2 << 8 | 5, 1 << 8, 1 << 8 | 7, 2, 2 << 8 | 6, 1, 3, 1 << 8 | 3];
+        assert_eq!(decode(&words).unwrap(), ["Timeout(i = n2, log = <<TRUE, [term |-> {3, Nil}]>>)"]);
+        words[0] += 1;
+        words.push(0);
+        assert_eq!(decode(&words).unwrap_err(), "1 unexpected words at the end of the event Timeout");
+    }
+
+    #[test]
+    fn messages_and_writes_are_decoded_in_order() {
+        let words = [4 << 32, 1 << 56 | 2 << 32 | 3, 9, 7, 8, 2 << 56 | 3 << 32 | 1, 0];
+        assert_eq!(decode(&words).unwrap(), ["wrote", "to n2: [7, 8] 9 false", "to n3: [] 0 true"]);
+    }
+
+    #[test]
+    fn invalid_records_are_errors() {
+        let cases: [(&[u64], &str); 8] = [
+            (&[9 << 32], "unknown record kind 9"),
+            (&[1 << 32 | 2, 0], "a record has 2 words, but only 1 are left"),
+            (&[1 << 32 | 1, 7], "unknown name 7: the schema has 3 lines, starting at 0"),
+            (&[1 << 32 | 1, 1], "`Nil` is used as an event, but the schema declares a name"),
+            (&[1 << 32 | 1, 0], "the record ends too early, in field i of Timeout"),
+            (&[1 << 32 | 2, 0, 99], "unknown value kind 99, in field i of Timeout"),
+            (
+                &[1 << 32 | 2, 0, u64::MAX << 8 | 5],
+                "72057594037927935 values are announced, but only 0 words are left, in field i of Timeout",
+            ),
+            (&[2 << 32 | 2, 99, 0], "a message of 99 bytes has 1 words"),
+        ];
+        for (words, message) in cases {
+            assert_eq!(decode(words).unwrap_err(), message);
+        }
+        let deep: Vec<u64> = [1 << 32 | 101, 0].into_iter().chain([1 << 8 | 5; 100]).collect();
+        assert_eq!(decode(&deep).unwrap_err(), "a value is nested more than 64 levels deep, in field i of Timeout");
+    }
+}

@@ -1,0 +1,222 @@
+//! The interface of a node, and the disk on which it stores its state.
+
+use crate::node::NodeId;
+use crate::schedule::Unsynced;
+use crate::trace::{Event, Value};
+
+/// The contents of a node's disk.
+pub trait Durable: Default {
+    /// One write to the disk.
+    type Write;
+
+    /// Applies a write to the contents.
+    fn apply(&mut self, write: &Self::Write);
+}
+
+/// A simulated disk. A crash may lose all writes since the last sync.
+///
+/// ```
+/// use modelfuzz_adapter::cluster::{Disk, Durable};
+///
+/// #[derive(Default)]
+/// struct Term(u64);
+///
+/// impl Durable for Term {
+///     type Write = u64;
+///
+///     fn apply(&mut self, term: &u64) {
+///         self.0 = *term;
+///     }
+/// }
+///
+/// let mut disk: Disk<Term> = Disk::default();
+/// disk.write(7);
+/// assert_eq!(disk.contents().0, 0);
+/// disk.sync();
+/// assert_eq!(disk.contents().0, 7);
+/// ```
+#[derive(Debug)]
+pub struct Disk<D: Durable> {
+    synced: D,
+    unsynced: Vec<D::Write>,
+}
+
+// A derived implementation would require that writes implement `Default`, too.
+impl<D: Durable> Default for Disk<D> {
+    fn default() -> Disk<D> {
+        Disk { synced: D::default(), unsynced: Vec::new() }
+    }
+}
+
+impl<D: Durable> Disk<D> {
+    /// Writes to the disk. The write is durable after the next sync.
+    pub fn write(&mut self, write: D::Write) {
+        self.unsynced.push(write);
+    }
+
+    /// Makes all writes durable.
+    pub fn sync(&mut self) {
+        for write in self.unsynced.drain(..) {
+            self.synced.apply(&write);
+        }
+    }
+
+    /// Returns whether the disk has writes that are not synced.
+    pub fn is_dirty(&self) -> bool {
+        !self.unsynced.is_empty()
+    }
+
+    /// Discards all writes since the last sync.
+    pub fn lose_unsynced(&mut self) {
+        self.unsynced.clear();
+    }
+
+    /// Empties the disk.
+    pub(super) fn wipe(&mut self) {
+        self.synced = D::default();
+        self.unsynced.clear();
+    }
+
+    /// Returns the synced contents.
+    pub fn contents(&self) -> &D {
+        &self.synced
+    }
+}
+
+/// The environment of a node while it handles something. The node uses it to send messages, write to its disk and report
+/// events.
+pub struct Context<'a, N: Node> {
+    /// The node's disk.
+    pub disk: &'a mut Disk<N::Durable>,
+    pub(super) sent: &'a mut Vec<(NodeId, N::Message, SendWhen)>,
+    pub(super) trace: &'a mut Vec<Event>,
+}
+
+/// The time at which a message leaves its node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum SendWhen {
+    Now,
+    AfterSync,
+}
+
+impl<N: Node> Context<'_, N> {
+    /// Sends a message immediately. A message from a node to itself, or to a node that does not exist, is lost.
+    pub fn send(&mut self, to: NodeId, message: N::Message) {
+        self.sent.push((to, message, SendWhen::Now));
+    }
+
+    /// Sends a message after everything written so far is synced.
+    ///
+    /// Use it for messages that promise something about the disk, for example a vote. If the node crashes before the sync,
+    /// the message is never sent.
+    pub fn send_after_sync(&mut self, to: NodeId, message: N::Message) {
+        let when = if self.disk.is_dirty() { SendWhen::AfterSync } else { SendWhen::Now };
+        self.sent.push((to, message, when));
+    }
+
+    /// Reports an event.
+    pub fn emit(&mut self, event: Event) {
+        self.trace.push(event);
+    }
+}
+
+/// The reason for which a node starts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Boot {
+    /// The node starts for the first time in an execution. Its disk is empty.
+    First,
+    /// The node restarts after a crash, with the contents of its disk.
+    Again,
+}
+
+/// One node of the system under test: a deterministic state machine.
+///
+/// Equal calls must always have equal effects. The [`Cluster`](super::Cluster) simulates links, message loss, duplicates,
+/// partitions, crashes and disks.
+///
+/// The cluster syncs the disk as late as possible, so that a crash can lose as many writes as possible. It syncs before the
+/// node handles the next message, timeout, tick or request, and before it sends a message that waits for the disk. So
+/// [`Node::receive`], [`Node::timeout`], [`Node::tick`], [`Node::write`] and [`Node::read`] always start with a synced disk.
+/// If [`Node::synced`] writes again, the cluster syncs again, at most 16 times in a row.
+///
+/// The documentation of the [crate](crate) has a complete example.
+pub trait Node: Sized {
+    /// The messages that nodes send to each other.
+    type Message: Clone;
+    /// The contents of a node's disk.
+    type Durable: Durable;
+    /// The settings that all nodes of a cluster share.
+    type Options;
+
+    /// Whether the system has a clock that advances in ticks. If not, [`Node::tick`] is never called.
+    const HAS_TICKS: bool = false;
+
+    /// Whether links deliver messages in order and exactly once, like TCP connections. If so, the cluster never reorders or
+    /// duplicates messages. It still drops them.
+    const ORDERED_LINKS: bool = false;
+
+    /// Starts a node from the contents of its disk, `cx.disk.contents()`.
+    fn start(id: NodeId, nodes: u8, options: &Self::Options, boot: Boot, cx: &mut Context<'_, Self>) -> Self;
+
+    /// Handles a message.
+    fn receive(&mut self, from: NodeId, message: Self::Message, cx: &mut Context<'_, Self>);
+
+    /// Fires the node's timer, for example to start an election or to send a message again.
+    fn timeout(&mut self, cx: &mut Context<'_, Self>);
+
+    /// Returns whether the node can handle a tick now.
+    fn accepts_tick(&self) -> bool {
+        Self::HAS_TICKS
+    }
+
+    /// Advances the node's clock by one tick.
+    fn tick(&mut self, cx: &mut Context<'_, Self>) {
+        let _ = cx;
+    }
+
+    /// Returns whether the node accepts writes of clients now.
+    fn accepts_write(&self) -> bool;
+
+    /// Handles a write of a client. The values of an execution are 1, 2, 3 and so on.
+    ///
+    /// The node accepted writes when the cluster selected it. Since then, its disk may have been synced.
+    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>);
+
+    /// Returns whether the node accepts reads of clients now.
+    fn accepts_read(&self) -> bool {
+        false
+    }
+
+    /// Handles a read of a client. `read` is the number of the request: 1, 2, 3 and so on.
+    ///
+    /// The node accepted reads when the cluster selected it. Since then, its disk may have been synced.
+    fn read(&mut self, read: u64, cx: &mut Context<'_, Self>) {
+        let _ = (read, cx);
+    }
+
+    /// Continues after a sync: everything written before is durable, and the messages that waited for the disk are sent.
+    ///
+    /// This method is not called when the node crashes, even if its unsynced writes reach the disk.
+    fn synced(&mut self, cx: &mut Context<'_, Self>) {
+        let _ = cx;
+    }
+
+    /// Checks the node's own invariants. It is called after every choice: see [`System::check`](super::System::check).
+    ///
+    /// # Errors
+    ///
+    /// Returns a description of the bug. Failures with the same first line count as the same bug.
+    fn check(&mut self) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Releases resources outside of this process when the node crashes. `unsynced` is the fate of its unsynced writes.
+    ///
+    /// The node can still report events that happened before the crash. Its messages and writes are discarded.
+    fn crash(self, unsynced: Unsynced, cx: &mut Context<'_, Self>) {
+        let _ = (unsynced, cx);
+    }
+
+    /// Returns the message as it appears in events, usually as the record that the spec uses.
+    fn describe(message: &Self::Message) -> Value;
+}

@@ -1,0 +1,55 @@
+//! A target's table of injected bugs: bugs that are put into the system on purpose, to test that fuzzing finds them.
+
+/// Defines the injected bugs of a target. Each bug has a name for `--inject` and a line that describes it.
+///
+/// The macro defines the enum `Bug` with the function `Bug::from_name`, and the constant `DESCRIPTIONS` for
+/// [`Target::injected_bugs`](crate::Target::injected_bugs):
+///
+/// ```
+/// modelfuzz_adapter::injected_bugs! {
+///     "my_raft",
+///     VoteTwice("vote_twice", "a node votes for every candidate"),
+///     EvenQuorum("even_quorum", "half of the nodes count as a quorum"),
+/// }
+///
+/// assert_eq!(Bug::from_name("vote_twice"), Ok(Bug::VoteTwice));
+/// assert_eq!(DESCRIPTIONS[0], ("vote_twice", "a node votes for every candidate"));
+/// let error = Bug::from_name("six").unwrap_err();
+/// assert_eq!(error, "my_raft has no injected bug `six`: expected one of vote_twice, even_quorum");
+/// ```
+#[macro_export]
+macro_rules! injected_bugs {
+    ($target:literal, $($bug:ident($name:literal, $description:literal),)+) => {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Bug {
+            $(#[doc = $description] $bug,)+
+        }
+
+        pub const DESCRIPTIONS: &[(&str, &str)] = &[$(($name, $description)),+];
+
+        impl Bug {
+            pub fn from_name(name: &str) -> Result<Bug, String> {
+                match name {
+                    $($name => Ok(Bug::$bug),)+
+                    _ => Err($crate::injected_bug::unknown($target, DESCRIPTIONS, name)),
+                }
+            }
+        }
+
+        #[cfg(test)]
+        #[test]
+        fn every_injected_bug_has_its_own_name() {
+            for (index, (name, description)) in DESCRIPTIONS.iter().enumerate() {
+                assert!(!description.is_empty(), "{name}");
+                assert_eq!(Bug::from_name(name).map(|bug| bug as usize), Ok(index), "{name}");
+            }
+            assert!(Bug::from_name("nonsense").unwrap_err().contains(DESCRIPTIONS[0].0));
+        }
+    };
+}
+
+/// Returns the error for an unknown name, which lists the known names.
+pub fn unknown(target: &str, descriptions: &[(&str, &str)], name: &str) -> String {
+    let names: Vec<&str> = descriptions.iter().map(|(name, _)| *name).collect();
+    format!("{target} has no injected bug `{name}`: expected {}", crate::target::one_of(&names))
+}

@@ -1,0 +1,256 @@
+//! Observations: events in terms of logs, leaders and clients, for the oracles that need no spec.
+
+use crate::node::NodeId;
+use crate::trace::{Event, Fields, OBSERVATION, Value};
+
+/// Translates an event into observations and appends them to the list. Most events give none.
+///
+/// ```
+/// use modelfuzz_adapter::node::NodeId;
+/// use modelfuzz_adapter::observation::Observation;
+/// use modelfuzz_adapter::trace::{Event, Fields, Value};
+///
+/// fn observe(event: &Event, observations: &mut Vec<Observation>) {
+///     let fields = Fields(&event.fields);
+///     if event.name == "BecomeLeader" {
+///         observations.push(Observation::Leader { node: fields.node("i"), term: fields.number("term") });
+///     }
+/// }
+///
+/// let event = Event::new("BecomeLeader").with("i", Value::Node(NodeId(0))).with("term", Value::Int(2));
+/// let mut observations = Vec::new();
+/// observe(&event, &mut observations);
+/// assert_eq!(observations, [Observation::Leader { node: NodeId(0), term: 2 }]);
+/// ```
+pub type Observe = fn(&Event, &mut Vec<Observation>);
+
+/// An entry of a replicated log. Two entries are equal if both fields are equal.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Entry {
+    /// The term, view, ballot or round in which the entry was proposed. It is 0 in systems without terms.
+    pub term: u64,
+    /// The value that a client wrote, or 0 if the entry comes from no client.
+    pub value: u64,
+}
+
+/// The result of a client's read.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum ReadResult {
+    /// The last value written to a register, or 0 if there is none.
+    Register(u64),
+    /// All values appended to a log, oldest first.
+    Log(Vec<u64>),
+}
+
+/// An operation on one key of a store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum StoreOperation {
+    /// Sets the value. The result does not matter.
+    Set(u64),
+    /// Returns the value.
+    Get,
+    /// Sets the value if it is the expected one. The result is 1 if the value was set, otherwise 0.
+    CompareAndSet {
+        /// The expected value.
+        expected: u64,
+        /// The new value.
+        new: u64,
+    },
+    /// Adds a number to the value. The result is the sum.
+    Add(u64),
+}
+
+/// Something that a system did, in terms that the oracles understand. Log indices start at 1.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Observation {
+    /// A node stores an entry in its log.
+    Stored {
+        /// The node.
+        node: NodeId,
+        /// The index of the entry.
+        index: u64,
+        /// The entry.
+        entry: Entry,
+    },
+    /// A node's log ends at an index. Entries that the node stored after this index are gone.
+    Ends {
+        /// The node.
+        node: NodeId,
+        /// The last index, or 0 for an empty log.
+        last: u64,
+    },
+    /// A node installed a snapshot, which contains the effect of all entries up to an index.
+    Installed {
+        /// The node.
+        node: NodeId,
+        /// The index of the last entry in the snapshot.
+        index: u64,
+    },
+    /// A node decided that its entries up to an index are committed, because a quorum stores them.
+    Decided {
+        /// The node.
+        node: NodeId,
+        /// The index of the last committed entry.
+        index: u64,
+        /// The voters. A majority of them must store the entries.
+        voters: Vec<NodeId>,
+    },
+    /// A node knows that the entries up to an index are committed.
+    Committed {
+        /// The node.
+        node: NodeId,
+        /// The index of the last committed entry.
+        index: u64,
+    },
+    /// A node applied an entry to its state machine.
+    Applied {
+        /// The node.
+        node: NodeId,
+        /// The index of the entry.
+        index: u64,
+        /// The entry.
+        entry: Entry,
+    },
+    /// A node became the leader of a term, view or ballot.
+    Leader {
+        /// The node.
+        node: NodeId,
+        /// The term.
+        term: u64,
+    },
+    /// A node restarted after it lost its memory.
+    Restarted {
+        /// The node.
+        node: NodeId,
+    },
+    /// A client asked to write a value. Each write of an execution has a different value.
+    WriteAsked {
+        /// The value.
+        value: u64,
+    },
+    /// A client received the confirmation of its write.
+    WriteDone {
+        /// The value.
+        value: u64,
+    },
+    /// A client asked to read.
+    ReadAsked {
+        /// The number of the read.
+        read: u64,
+    },
+    /// A client received the result of its read.
+    ReadDone {
+        /// The number of the read.
+        read: u64,
+        /// The result.
+        seen: ReadResult,
+    },
+    /// A client called an operation of a key-value store.
+    Called {
+        /// The number of the call.
+        call: u64,
+        /// The number of the key.
+        key: u64,
+        /// The operation.
+        operation: StoreOperation,
+    },
+    /// A client received the result of a call.
+    Returned {
+        /// The number of the call.
+        call: u64,
+        /// The result. A key without a value has the value 0.
+        result: u64,
+    },
+}
+
+impl ReadResult {
+    /// Returns whether the result contains `value`.
+    pub fn shows(&self, value: u64) -> bool {
+        match self {
+            ReadResult::Register(last) => *last == value,
+            ReadResult::Log(values) => values.contains(&value),
+        }
+    }
+}
+
+/// Translates the events that libraries behind the C interface report as observations.
+///
+/// The name of such an event is [`OBSERVATION`] followed by the name of a variant of [`Observation`], for example
+/// `observe Applied`. Its fields have the names of the variant's fields. A missing field counts as zero or empty.
+pub fn declared(event: &Event, observations: &mut Vec<Observation>) {
+    let name = event.name.strip_prefix(OBSERVATION);
+    observations.extend(name.and_then(|name| parse_observation(name, &Fields(&event.fields))));
+}
+
+fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
+    let node: NodeId = fields.node("node");
+    let index = fields.number("index");
+    let entry = Entry { term: fields.number("term"), value: fields.number("value") };
+    let value = entry.value;
+    Some(match name {
+        "Stored" => Observation::Stored { node, index, entry },
+        "Ends" => Observation::Ends { node, last: fields.number("last") },
+        "Installed" => Observation::Installed { node, index },
+        "Decided" => {
+            let voters = fields.items("voters").iter().filter_map(Value::to_node).collect();
+            Observation::Decided { node, index, voters }
+        }
+        "Committed" => Observation::Committed { node, index },
+        "Applied" => Observation::Applied { node, index, entry },
+        "Leader" => Observation::Leader { node, term: entry.term },
+        "Restarted" => Observation::Restarted { node },
+        "WriteAsked" => Observation::WriteAsked { value },
+        "WriteDone" => Observation::WriteDone { value },
+        "ReadAsked" => Observation::ReadAsked { read: fields.number("read") },
+        "ReadDone" => Observation::ReadDone { read: fields.number("read"), seen: parse_read_result(fields) },
+        "Called" => {
+            let operation = match fields.get("operation") {
+                Some(Value::Str(name)) if name == "set" => StoreOperation::Set(value),
+                Some(Value::Str(name)) if name == "add" => StoreOperation::Add(value),
+                Some(Value::Str(name)) if name == "compare_and_set" => {
+                    StoreOperation::CompareAndSet { expected: fields.number("expected"), new: value }
+                }
+                _ => StoreOperation::Get,
+            };
+            Observation::Called { call: fields.number("call"), key: fields.number("key"), operation }
+        }
+        "Returned" => Observation::Returned { call: fields.number("call"), result: fields.number("result") },
+        _ => return None,
+    })
+}
+
+fn parse_read_result(fields: &Fields<'_>) -> ReadResult {
+    match fields.get("log") {
+        Some(_) => ReadResult::Log(fields.items("log").iter().map(Value::to_uint).collect()),
+        None => ReadResult::Register(fields.number("register")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn observations(event: Event) -> Vec<Observation> {
+        let mut observations = Vec::new();
+        declared(&event, &mut observations);
+        observations
+    }
+
+    #[test]
+    fn events_named_after_an_observation_are_translated() {
+        let event = Event::new("observe Applied").with("node", Value::Node(NodeId(1))).with("index", Value::Int(3));
+        let event = event.with("term", Value::Int(2)).with("value", Value::Int(7));
+        let entry = Entry { term: 2, value: 7 };
+        assert_eq!(observations(event), [Observation::Applied { node: NodeId(1), index: 3, entry }]);
+        assert_eq!(observations(Event::new("Applied")), []);
+    }
+
+    #[test]
+    fn a_read_returns_a_register_or_a_log() {
+        let read = Event::new("observe ReadDone").with("read", Value::Int(4));
+        let register = observations(read.clone().with("register", Value::Int(2)));
+        assert_eq!(register, [Observation::ReadDone { read: 4, seen: ReadResult::Register(2) }]);
+        let log = observations(read.with("log", Value::Seq(vec![Value::Int(2), Value::Int(5)])));
+        assert_eq!(log, [Observation::ReadDone { read: 4, seen: ReadResult::Log(vec![2, 5]) }]);
+    }
+}

@@ -1,0 +1,98 @@
+//! Schedules: lists of scheduling choices. libFuzzer mutates them as bytes, and people read them as text.
+//!
+//! [`codec`] defines the byte format, and [`text`] the text format.
+
+mod choice;
+pub mod codec;
+mod rng;
+pub mod text;
+
+use std::fmt;
+
+use arbitrary::{Arbitrary, Unstructured};
+
+pub use choice::{Choice, DiskFault, Kind, LinkRef, NodeRef, Unsynced};
+pub use rng::Rng;
+
+/// The choices of one execution, in order. This is the input that the fuzzer mutates.
+///
+/// ```
+/// use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
+///
+/// let schedule: Schedule = "timeout n1\ndeliver n1->n2 3".parse()?;
+/// assert_eq!(schedule.0[0], Choice::Timeout { node: NodeRef(0) });
+/// assert_eq!(Schedule::from_bytes(&schedule.to_bytes(), usize::MAX), schedule);
+/// # Ok::<(), modelfuzz_adapter::schedule::text::TextError>(())
+/// ```
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
+pub struct Schedule(pub Vec<Choice>);
+
+impl Schedule {
+    /// Decodes a schedule and keeps at most `max_choices` choices. Every byte string is a valid schedule.
+    pub fn from_bytes(bytes: &[u8], max_choices: usize) -> Schedule {
+        Schedule(codec::decode(bytes, max_choices))
+    }
+
+    /// Encodes the schedule.
+    pub fn to_bytes(&self) -> Vec<u8> {
+        codec::encode(&self.0)
+    }
+}
+
+impl fmt::Display for Schedule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (index, choice) in self.0.iter().enumerate() {
+            let separator = if index == 0 { "" } else { "\n" };
+            write!(f, "{separator}{choice}")?;
+        }
+        Ok(())
+    }
+}
+
+// `cargo fuzz fmt` prints inputs with `{:#?}`, so the debug output is the text format too.
+impl fmt::Debug for Schedule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
+// A derived implementation would use several bytes for each choice, and changing one byte could change every choice
+// after it. Both methods read all remaining bytes, so they always return the same schedule.
+impl<'a> Arbitrary<'a> for Schedule {
+    fn arbitrary(u: &mut Unstructured<'a>) -> arbitrary::Result<Schedule> {
+        let bytes = u.bytes(u.len())?;
+        Ok(Schedule::from_bytes(bytes, usize::MAX))
+    }
+
+    fn arbitrary_take_rest(u: Unstructured<'a>) -> arbitrary::Result<Schedule> {
+        Ok(Schedule::from_bytes(u.take_rest(), usize::MAX))
+    }
+
+    fn size_hint(_depth: usize) -> (usize, Option<usize>) {
+        (0, None)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn arbitrary_reads_all_bytes(bytes in proptest::collection::vec(any::<u8>(), 0..100)) {
+            let expected = Schedule::from_bytes(&bytes, usize::MAX);
+            let mut input = Unstructured::new(&bytes);
+            prop_assert_eq!(&Schedule::arbitrary(&mut input).unwrap(), &expected);
+            prop_assert!(input.is_empty());
+            prop_assert_eq!(&Schedule::arbitrary_take_rest(Unstructured::new(&bytes)).unwrap(), &expected);
+            prop_assert_eq!(Schedule::from_bytes(&expected.to_bytes(), usize::MAX), expected);
+        }
+    }
+
+    #[test]
+    fn no_input_is_too_short() {
+        assert_eq!(Schedule::size_hint(0), (0, None));
+        assert_eq!(Schedule::from_bytes(&[7], usize::MAX), Schedule::default());
+    }
+}

@@ -1,0 +1,398 @@
+//! The text format of schedules, with one choice per line:
+//!
+//! ```text
+//! deliver n1->n2 3      deliver the next 3 messages from n1 to n2
+//! reorder n1->n2 2      move the message 2 places behind the head of the link to the head
+//! drop n1->n2 1         drop the next message
+//! duplicate n1->n2      append a copy of the next message
+//! timeout n1            fire the timer of n1
+//! tick n1 4             advance the clock of n1 by 4 ticks
+//! write n1 1            send one write of a client to n1
+//! read n1               send a read of a client to n1
+//! crash n1 lose         crash n1 and lose its unsynced writes
+//! crash n1 keep         crash n1 and keep its unsynced writes
+//! restart n1            restart n1 from its disk
+//! partition {n1, n3}    separate n1 and n3 from the other nodes
+//! heal                  end the partition, and repair disks
+//! disk n1 fails         let the next write of n1 to its disk fail
+//! disk n1 full          fill the disk of n1
+//! late n1 2             let only one thread of n1 run while n1 handles its next 2 messages
+//! ```
+//!
+//! A missing count means 1. The parser ignores blank lines, extra spaces and comments, which start with `#`:
+//!
+//! ```
+//! use modelfuzz_adapter::schedule::Schedule;
+//!
+//! let schedule: Schedule = "timeout n1  # starts an election\n\ndeliver n1->n2".parse()?;
+//! assert_eq!(schedule.to_string(), "timeout n1\ndeliver n1->n2 1");
+//! # Ok::<(), modelfuzz_adapter::schedule::text::TextError>(())
+//! ```
+//!
+//! The text shows operands as they are stored, so parsing it returns exactly the same choices. A schedule for three nodes
+//! may therefore contain `n14->n3`. [`LinkRef::resolve`] says which link this means.
+
+use std::error::Error;
+use std::fmt;
+use std::str::FromStr;
+
+use super::{Choice, DiskFault, Kind, LinkRef, NodeRef, Schedule, Unsynced};
+use crate::node::NodeId;
+
+/// The error for a text that is not a schedule.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TextError {
+    /// The line, starting at 1.
+    pub line: usize,
+    /// The column in characters, starting at 1.
+    pub column: usize,
+    /// A description of the text that the parser expected at this place.
+    pub expected: String,
+    /// The text that the parser found instead.
+    pub found: String,
+}
+
+impl fmt::Display for TextError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let TextError { line, column, expected, found } = self;
+        write!(f, "line {line}, column {column}: expected {expected}, found {found}")
+    }
+}
+
+impl Error for TextError {}
+
+impl fmt::Display for NodeRef {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        NodeId(self.0).fmt(f)
+    }
+}
+
+impl fmt::Display for LinkRef {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}->{}", NodeId(self.0 >> 4), NodeId(self.0 & 15))
+    }
+}
+
+impl fmt::Display for Unsynced {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Unsynced::Lost => "lose",
+            Unsynced::Kept => "keep",
+        })
+    }
+}
+
+impl fmt::Display for DiskFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            DiskFault::Fails => "fails",
+            DiskFault::Full => "full",
+        })
+    }
+}
+
+impl fmt::Display for Choice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.kind().word())?;
+        match self {
+            Choice::Deliver { link, count } | Choice::Reorder { link, depth: count } | Choice::Drop { link, count } => {
+                write!(f, " {link} {count}")
+            }
+            Choice::Duplicate { link } => write!(f, " {link}"),
+            Choice::Tick { node, count } | Choice::Write { node, count } | Choice::Late { node, count } => {
+                write!(f, " {node} {count}")
+            }
+            Choice::Timeout { node } | Choice::Read { node } | Choice::Restart { node } => write!(f, " {node}"),
+            Choice::Crash { node, unsynced } => write!(f, " {node} {unsynced}"),
+            Choice::Partition { sides } => write_sides(f, *sides),
+            Choice::Heal => Ok(()),
+            Choice::Disk { node, fault } => write!(f, " {node} {fault}"),
+        }
+    }
+}
+
+fn write_sides(f: &mut fmt::Formatter<'_>, sides: u8) -> fmt::Result {
+    f.write_str(" {")?;
+    let nodes = (0..8).filter(|bit| sides >> bit & 1 == 1).map(NodeId);
+    for (index, node) in nodes.enumerate() {
+        let separator = if index == 0 { "" } else { ", " };
+        write!(f, "{separator}{node}")?;
+    }
+    f.write_str("}")
+}
+
+impl FromStr for Schedule {
+    type Err = TextError;
+
+    fn from_str(text: &str) -> Result<Schedule, TextError> {
+        let mut choices = Vec::new();
+        for (index, line) in text.lines().enumerate() {
+            let mut line = Line::new(index + 1, line);
+            if !line.peek().text.is_empty() {
+                choices.push(parse_choice(&mut line)?);
+            }
+        }
+        Ok(Schedule(choices))
+    }
+}
+
+impl FromStr for Choice {
+    type Err = TextError;
+
+    fn from_str(text: &str) -> Result<Choice, TextError> {
+        parse_choice(&mut Line::new(1, text))
+    }
+}
+
+fn parse_choice(line: &mut Line<'_>) -> Result<Choice, TextError> {
+    let choice = match parse_kind(line)? {
+        Kind::Deliver => Choice::Deliver { link: parse_link(line)?, count: parse_count(line)? },
+        Kind::Reorder => Choice::Reorder { link: parse_link(line)?, depth: parse_count(line)? },
+        Kind::Drop => Choice::Drop { link: parse_link(line)?, count: parse_count(line)? },
+        Kind::Duplicate => Choice::Duplicate { link: parse_link(line)? },
+        Kind::Timeout => Choice::Timeout { node: parse_node(line)? },
+        Kind::Tick => Choice::Tick { node: parse_node(line)?, count: parse_count(line)? },
+        Kind::Write => Choice::Write { node: parse_node(line)?, count: parse_count(line)? },
+        Kind::Read => Choice::Read { node: parse_node(line)? },
+        Kind::Crash => Choice::Crash { node: parse_node(line)?, unsynced: parse_unsynced(line)? },
+        Kind::Restart => Choice::Restart { node: parse_node(line)? },
+        Kind::Partition => Choice::Partition { sides: parse_sides(line)? },
+        Kind::Heal => Choice::Heal,
+        Kind::Disk => Choice::Disk { node: parse_first_node(line)?, fault: parse_fault(line)? },
+        Kind::Late => Choice::Late { node: parse_first_node(line)?, count: parse_count(line)? },
+    };
+    let token = line.next();
+    if token.text.is_empty() { Ok(choice) } else { Err(line.error(token, "the end of the line")) }
+}
+
+fn parse_kind(line: &mut Line<'_>) -> Result<Kind, TextError> {
+    let token = line.next();
+    let found = Kind::ALL.into_iter().find(|kind| kind.word() == token.text);
+    found.ok_or_else(|| line.error(token, format!("one of {}", Kind::ALL.map(Kind::word).join(", "))))
+}
+
+/// Parses one of the first `nodes` nodes and returns its number, which starts at 0.
+fn parse_node_number(line: &mut Line<'_>, nodes: u16) -> Result<u8, TextError> {
+    let token = line.next();
+    let found = token.text.parse::<NodeId>().ok().filter(|node| u16::from(node.0) < nodes);
+    found.map(|node| node.0).ok_or_else(|| line.error(token, format!("a node from n1 to n{nodes}")))
+}
+
+fn parse_node(line: &mut Line<'_>) -> Result<NodeRef, TextError> {
+    parse_node_number(line, 256).map(NodeRef)
+}
+
+/// Parses one of the nodes that optional choices can name.
+fn parse_first_node(line: &mut Line<'_>) -> Result<NodeRef, TextError> {
+    parse_node_number(line, 16).map(NodeRef)
+}
+
+fn parse_link(line: &mut Line<'_>) -> Result<LinkRef, TextError> {
+    let from = parse_node_number(line, 16)?;
+    line.expect("->")?;
+    let to = parse_node_number(line, 16)?;
+    Ok(LinkRef::between(NodeId(from), NodeId(to)))
+}
+
+fn parse_count(line: &mut Line<'_>) -> Result<u8, TextError> {
+    let token = line.peek();
+    if token.text.is_empty() {
+        return Ok(1);
+    }
+    line.next();
+    let found = token.text.parse().ok().filter(|count| (1..=Choice::MAX_COUNT).contains(count));
+    found.ok_or_else(|| line.error(token, format!("a count from 1 to {}", Choice::MAX_COUNT)))
+}
+
+fn parse_unsynced(line: &mut Line<'_>) -> Result<Unsynced, TextError> {
+    let token = line.next();
+    let found = [Unsynced::Lost, Unsynced::Kept].into_iter().find(|unsynced| unsynced.to_string() == token.text);
+    found.ok_or_else(|| line.error(token, "`lose` or `keep`"))
+}
+
+fn parse_fault(line: &mut Line<'_>) -> Result<DiskFault, TextError> {
+    let token = line.next();
+    let found = [DiskFault::Fails, DiskFault::Full].into_iter().find(|fault| fault.to_string() == token.text);
+    found.ok_or_else(|| line.error(token, "`fails` or `full`"))
+}
+
+/// Parses a set of nodes and returns one bit for each node.
+fn parse_sides(line: &mut Line<'_>) -> Result<u8, TextError> {
+    line.expect("{")?;
+    if line.accept("}") {
+        return Ok(0);
+    }
+    let mut sides = 0;
+    loop {
+        sides |= 1 << parse_node_number(line, 8)?;
+        let token = line.next();
+        match token.text {
+            "," => {}
+            "}" => return Ok(sides),
+            _ => return Err(line.error(token, "`,` or `}`")),
+        }
+    }
+}
+
+/// A word of letters and digits, `->`, or one other character. At the end of a line, the token is empty.
+#[derive(Clone, Copy)]
+struct Token<'a> {
+    text: &'a str,
+    /// The column in characters, starting at 1.
+    column: usize,
+}
+
+/// The rest of a line, without its comment.
+#[derive(Clone)]
+struct Line<'a> {
+    number: usize,
+    rest: &'a str,
+    /// The column of the first character of `rest`.
+    column: usize,
+}
+
+impl<'a> Line<'a> {
+    fn new(number: usize, text: &'a str) -> Line<'a> {
+        let rest = text.split_once('#').map_or(text, |(before, _comment)| before);
+        Line { number, rest, column: 1 }
+    }
+
+    /// Consumes the next token.
+    fn next(&mut self) -> Token<'a> {
+        self.advance(self.rest.len() - self.rest.trim_start().len());
+        let column = self.column;
+        Token { text: self.advance(token_length(self.rest)), column }
+    }
+
+    fn peek(&self) -> Token<'a> {
+        self.clone().next()
+    }
+
+    /// Consumes and returns a number of bytes.
+    fn advance(&mut self, bytes: usize) -> &'a str {
+        let (consumed, rest) = self.rest.split_at_checked(bytes).unwrap_or((self.rest, ""));
+        self.column += consumed.chars().count();
+        self.rest = rest;
+        consumed
+    }
+
+    /// Consumes the next token if its text is `text`.
+    fn accept(&mut self, text: &str) -> bool {
+        let found = self.peek().text == text;
+        if found {
+            self.next();
+        }
+        found
+    }
+
+    fn expect(&mut self, text: &str) -> Result<(), TextError> {
+        let token = self.next();
+        if token.text == text { Ok(()) } else { Err(self.error(token, format!("`{text}`"))) }
+    }
+
+    fn error(&self, token: Token<'_>, expected: impl Into<String>) -> TextError {
+        let found = if token.text.is_empty() { "the end of the line".into() } else { format!("`{}`", token.text) };
+        TextError { line: self.number, column: token.column, expected: expected.into(), found }
+    }
+}
+
+/// Returns the length in bytes of the token at the start of a text.
+fn token_length(text: &str) -> usize {
+    let word = text.find(|character: char| !character.is_alphanumeric()).unwrap_or(text.len());
+    if word > 0 {
+        word
+    } else if text.starts_with("->") {
+        2
+    } else {
+        text.chars().next().map_or(0, char::len_utf8)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    #[test]
+    fn errors_have_a_place_and_the_expected_text() {
+        let kinds = "deliver, reorder, drop, duplicate, timeout, tick, write, read, crash, restart, partition, heal, \
+                     disk, late";
+        let unknown = format!("1, column 1: expected one of {kinds}, found `delivr`");
+        let cases = [
+            ("delivr n1->n2", unknown.as_str()),
+            ("deliver", "1, column 8: expected a node from n1 to n16, found the end of the line"),
+            ("deliver n17->n2", "1, column 9: expected a node from n1 to n16, found `n17`"),
+            ("deliver n1=>n2", "1, column 11: expected `->`, found `=`"),
+            ("heal\n\n deliver n1->x", "3, column 14: expected a node from n1 to n16, found `x`"),
+            ("deliver n1->n2 9", "1, column 16: expected a count from 1 to 8, found `9`"),
+            ("tick n1 0 # none", "1, column 9: expected a count from 1 to 8, found `0`"),
+            ("write n1 1 2", "1, column 12: expected the end of the line, found `2`"),
+            ("timeout n0", "1, column 9: expected a node from n1 to n256, found `n0`"),
+            ("timeout n257", "1, column 9: expected a node from n1 to n256, found `n257`"),
+            ("crash n1", "1, column 9: expected `lose` or `keep`, found the end of the line"),
+            ("crash n1 all", "1, column 10: expected `lose` or `keep`, found `all`"),
+            ("disk n1", "1, column 8: expected `fails` or `full`, found the end of the line"),
+            ("late n17", "1, column 6: expected a node from n1 to n16, found `n17`"),
+            ("partition n1", "1, column 11: expected `{`, found `n1`"),
+            ("partition {n9}", "1, column 12: expected a node from n1 to n8, found `n9`"),
+            ("partition {n1 n2}", "1, column 15: expected `,` or `}`, found `n2`"),
+            ("partition {n1,}", "1, column 15: expected a node from n1 to n8, found `}`"),
+            ("partition {n1", "1, column 14: expected `,` or `}`, found the end of the line"),
+            ("heal é", "1, column 6: expected the end of the line, found `é`"),
+        ];
+        for (text, expected) in cases {
+            let message = text.parse::<Schedule>().unwrap_err().to_string();
+            assert_eq!(message, format!("line {expected}"), "{text}");
+        }
+        let message = "é\u{301}→".parse::<Schedule>().unwrap_err().to_string();
+        assert!(message.ends_with("found `é`"), "{message}");
+    }
+
+    #[test]
+    fn comments_blank_lines_spaces_and_missing_counts_are_allowed() {
+        let text = "# a comment\n\n  deliver n1 -> n2   # another\r\npartition{ n1,n3 }\n\tcrash n2 keep";
+        let schedule: Schedule = text.parse().unwrap();
+        assert_eq!(schedule.to_string(), "deliver n1->n2 1\npartition {n1, n3}\ncrash n2 keep");
+    }
+
+    #[test]
+    fn a_text_without_choices_is_an_empty_schedule() {
+        assert_eq!("".parse::<Schedule>().unwrap(), Schedule(Vec::new()));
+        assert_eq!("# nothing\n".parse::<Schedule>().unwrap(), Schedule(Vec::new()));
+        assert_eq!(Schedule(Vec::new()).to_string(), "");
+    }
+
+    #[test]
+    fn every_choice_prints_and_parses_back() {
+        for head in 0..=255 {
+            for operand in 0..=255 {
+                let choice = Choice::decode([head, operand]);
+                assert_eq!(choice.to_string().parse(), Ok(choice));
+            }
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn schedules_print_and_parse_back(bytes in proptest::collection::vec(any::<u8>(), 0..100)) {
+            let schedule = Schedule::from_bytes(&bytes, usize::MAX);
+            prop_assert_eq!(schedule.to_string().parse(), Ok(schedule.clone()));
+            prop_assert_eq!(format!("{schedule:#?}"), schedule.to_string());
+        }
+
+        #[test]
+        fn any_text_parses_or_fails_with_a_line(text in "[a-z0-9{},> #\\-\\n]{0,40}|\\PC{0,20}") {
+            if let Err(error) = text.parse::<Schedule>() {
+                prop_assert!(error.line <= text.lines().count());
+            }
+        }
+
+        #[test]
+        fn any_line_that_parses_prints_and_parses_back(kind in 0usize..14, text in "[n0-9{},>lk #\\-]{0,20}") {
+            let line = format!("{} {text}", Kind::ALL[kind].word());
+            if let Ok(choice) = line.parse::<Choice>() {
+                prop_assert_eq!(choice.to_string().parse(), Ok(choice));
+            }
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! Messages between servers, as they appear in events.
+
+use std::collections::BTreeMap;
+
+use modelfuzz_adapter::trace::Value;
+
+use crate::client::Protocol;
+use crate::network::{End, Packet};
+
+/// The length of a message in an event, in characters.
+const LENGTH: usize = 32;
+
+/// Something that happens to a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Step {
+    Send,
+    Deliver,
+}
+
+/// Splits the bytes between servers into messages.
+#[derive(Clone, Debug)]
+pub struct Splitter {
+    protocol: Protocol,
+    /// The incomplete messages, by the end of the connection that sent them.
+    rest: BTreeMap<(End, Step), Vec<u8>>,
+}
+
+impl Splitter {
+    pub fn new(protocol: Protocol) -> Splitter {
+        Splitter { protocol, rest: BTreeMap::new() }
+    }
+
+    /// Adds bytes that were sent or delivered. Returns the messages that are complete now, each as one line.
+    pub fn split(&mut self, step: Step, from: End, bytes: &[u8]) -> Vec<String> {
+        let rest = self.rest.entry((from, step)).or_default();
+        rest.extend(bytes);
+        let messages = std::iter::from_fn(|| self.protocol.take_reply(rest));
+        messages.map(|message| message.text().replace(|c: char| c.is_control(), " ")).collect()
+    }
+}
+
+/// Describes a packet by its words. Numbers are left out, so that messages of the same kind look the same.
+pub fn describe(packet: &Packet) -> Value {
+    match packet {
+        Packet::Connect(_) => Value::str("connect"),
+        Packet::Close => Value::str("close"),
+        Packet::Data(bytes) => Value::Str(words(bytes).into()),
+    }
+}
+
+/// Returns the first words of a message, separated by spaces.
+fn words(bytes: &[u8]) -> String {
+    let words = bytes.split(|byte| !byte.is_ascii_alphabetic() && !b"_-.".contains(byte));
+    let mut text = String::new();
+    for word in words.filter(|word| word.len() > 1 && word.iter().any(u8::is_ascii_alphabetic)) {
+        if text.len() + word.len() >= LENGTH {
+            break;
+        }
+        if !text.is_empty() {
+            text.push(' ');
+        }
+        text.push_str(&String::from_utf8_lossy(word));
+    }
+    if text.is_empty() { "data".to_owned() } else { text }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn messages_of_the_same_kind_look_the_same() {
+        let message = |number: u32| {
+            let text = format!("*3\r\n$8\r\nREPLCONF\r\n$3\r\nACK\r\n${number}\r\n");
+            describe(&Packet::Data(text.into_bytes())).to_string()
+        };
+        assert_eq!(message(1), "\"REPLCONF ACK\"");
+        assert_eq!(message(1), message(20_000));
+        assert_eq!(describe(&Packet::Data(vec![0, 1, 2])).to_string(), "\"data\"");
+    }
+}

@@ -1,0 +1,64 @@
+//! The option `ignore-bug`: it makes the spec accept known bugs of an implementation, so that fuzzing continues past them.
+
+use std::collections::BTreeMap;
+
+use modelfuzz_adapter::Options;
+
+/// The name of the option.
+const OPTION: &str = "ignore-bug";
+
+/// The value that ignores no bug.
+pub const NOTHING: &str = "nothing";
+
+/// One line of help for [`Target::option_help`](modelfuzz_adapter::Target::option_help).
+pub const HELP: (&str, &str) = (OPTION, "known bugs to ignore, separated by commas, or `nothing`");
+
+/// Returns the option with its default, for [`Options::extra`].
+pub fn defaults() -> BTreeMap<String, String> {
+    BTreeMap::from([(OPTION.to_owned(), NOTHING.to_owned())])
+}
+
+/// Adds the ignored bugs to the constant `KnownBugs` of a configuration. `known` contains the name of each bug for users
+/// and its name in the spec.
+///
+/// # Errors
+///
+/// Returns a message for the user if the option names an unknown bug.
+pub fn configure(config: &str, options: &Options, known: &[(&str, &str)]) -> Result<String, String> {
+    let value = options.extra.get(OPTION).map_or(NOTHING, String::as_str);
+    let names = value.split(',').filter(|name| *name != NOTHING);
+    let elements = names.map(|name| element(name, known)).collect::<Result<Vec<_>, String>>();
+    let elements = elements.map_err(|message| format!("invalid value `{value}` for `--{OPTION}`: {message}"))?;
+    Ok(config.replace("KnownBugs = {}", &format!("KnownBugs = {{{}}}", elements.join(", "))))
+}
+
+/// Returns a bug as an element of the set in the spec.
+fn element(name: &str, known: &[(&str, &str)]) -> Result<String, String> {
+    let found = known.iter().find(|(option, _)| *option == name);
+    found.map(|(_, spec)| format!("\"{spec}\"")).ok_or_else(|| {
+        let names: Vec<&str> = known.iter().map(|(option, _)| *option).collect();
+        format!("expected {NOTHING} or some of {}", names.join(", "))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn ignoring(value: &str) -> Result<String, String> {
+        let extra = BTreeMap::from([(OPTION.to_owned(), value.to_owned())]);
+        let options = Options { extra, ..Options::default() };
+        configure("KnownBugs = {}", &options, &[("one_thing", "OneThing"), ("another", "Another")])
+    }
+
+    #[test]
+    fn ignored_bugs_are_added_to_the_configuration() {
+        assert_eq!(ignoring("nothing"), Ok("KnownBugs = {}".to_owned()));
+        assert_eq!(ignoring("another,one_thing"), Ok(r#"KnownBugs = {"Another", "OneThing"}"#.to_owned()));
+        let message = ignoring("another,other").unwrap_err();
+        assert_eq!(
+            message,
+            "invalid value `another,other` for `--ignore-bug`: expected nothing or some of one_thing, another"
+        );
+    }
+}
