@@ -34,21 +34,28 @@ impl Engine {
     ///
     /// Returns an error if there is no such engine, or if the engine does not know a flag of libFuzzer.
     pub fn take(arguments: &mut Vec<OsString>) -> Result<Engine, CommandError> {
-        let is_engine =
-            |argument: &OsString| argument.to_str().is_some_and(|text| text.split('=').next() == Some("--engine"));
-        let Some(place) = arguments.iter().position(is_engine) else { return Ok(Engine::LibFuzzer) };
+        let is_engine = |argument: &OsString| {
+            argument
+                .to_str()
+                .is_some_and(|text| text.split('=').next() == Some("--engine"))
+        };
+        let Some(place) = arguments.iter().position(is_engine) else {
+            return Ok(Engine::LibFuzzer);
+        };
         let option = arguments.remove(place).into_string().unwrap_or_default();
         let name = match option.split_once('=') {
             Some((_, name)) => name.to_owned(),
-            None if place < arguments.len() => arguments.remove(place).to_string_lossy().into_owned(),
+            None if place < arguments.len() => {
+                arguments.remove(place).to_string_lossy().into_owned()
+            }
             None => String::new(),
         };
         match name.as_str() {
             "libfuzzer" => Ok(Engine::LibFuzzer),
             "libafl" => Ok(Engine::LibAfl),
-            _ => {
-                Err(CommandError::usage(format!("invalid value '{name}' for '--engine': expected libfuzzer or libafl")))
-            }
+            _ => Err(CommandError::usage(format!(
+                "invalid value '{name}' for '--engine': expected libfuzzer or libafl"
+            ))),
         }
     }
 
@@ -68,19 +75,29 @@ impl Project {
     /// Returns an error if neither the current folder nor one above has a `fuzz/Cargo.toml`.
     pub fn find() -> Result<Project, CommandError> {
         let folder = std::env::current_dir();
-        Project::above(
-            &folder.map_err(|error| CommandError::usage(format!("could not read the current folder: {error}")))?,
-        )
+        Project::above(&folder.map_err(|error| {
+            CommandError::usage(format!("could not read the current folder: {error}"))
+        })?)
     }
 
     fn above(folder: &Path) -> Result<Project, CommandError> {
-        let root = folder.ancestors().find(|folder| folder.join("fuzz/Cargo.toml").is_file());
+        let root = folder
+            .ancestors()
+            .find(|folder| folder.join("fuzz/Cargo.toml").is_file());
         let none = || {
             let folder = folder.display();
-            CommandError::usage(format!("could not find `fuzz/Cargo.toml` in `{folder}` or any parent folder"))
+            CommandError::usage(format!(
+                "could not find `fuzz/Cargo.toml` in `{folder}` or any parent folder"
+            ))
         };
         let root = root.ok_or_else(none)?;
-        Ok(Project { root: if root == folder { PathBuf::new() } else { root.to_owned() } })
+        Ok(Project {
+            root: if root == folder {
+                PathBuf::new()
+            } else {
+                root.to_owned()
+            },
+        })
     }
 
     /// Builds the binary of a target, optimised and without instrumentation, and returns its path. The output of cargo
@@ -107,21 +124,38 @@ impl Project {
         if let Some(features) = features {
             cargo.args(["--no-default-features", "--features", &features]);
         }
-        let output = cargo.stderr(Stdio::inherit()).output().map_err(|error| no_cargo(&error))?;
+        let output = cargo
+            .stderr(Stdio::inherit())
+            .output()
+            .map_err(|error| no_cargo(&error))?;
         if !output.status.success() {
-            return Err(CommandError::Internal(format!("could not build the target {name}")));
+            return Err(CommandError::Internal(format!(
+                "could not build the target {name}"
+            )));
         }
-        let built = String::from_utf8_lossy(&output.stdout).lines().find_map(|line| executable(line, name));
-        built.ok_or_else(|| CommandError::Internal(format!("cargo did not report the path of the binary {name}")))
+        let built = String::from_utf8_lossy(&output.stdout)
+            .lines()
+            .find_map(|line| executable(line, name));
+        built.ok_or_else(|| {
+            CommandError::Internal(format!(
+                "cargo did not report the path of the binary {name}"
+            ))
+        })
     }
 }
 
 /// Checks that there is a C++ compiler, which libFuzzer needs: without one, cargo prints a long and unclear error.
-#[expect(clippy::disallowed_methods, reason = "compilers are found through the environment")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "compilers are found through the environment"
+)]
 fn check_compiler() -> Result<(), CommandError> {
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let is_there = |name: &str| std::env::split_paths(&path).any(|folder| folder.join(name).is_file());
-    if std::env::vars_os().any(|(name, _)| name.to_string_lossy().starts_with("CXX")) || is_there("c++") {
+    let is_there =
+        |name: &str| std::env::split_paths(&path).any(|folder| folder.join(name).is_file());
+    if std::env::vars_os().any(|(name, _)| name.to_string_lossy().starts_with("CXX"))
+        || is_there("c++")
+    {
         return Ok(());
     }
     Err(CommandError::Usage(
@@ -139,7 +173,10 @@ fn check_compiler() -> Result<(), CommandError> {
 pub fn run_program(binary: &Path, arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Ended {
     use std::os::unix::process::CommandExt;
     let error = Command::new(binary).args(arguments).exec();
-    Err(CommandError::Internal(format!("could not run {}: {error}", binary.display())))
+    Err(CommandError::Internal(format!(
+        "could not run {}: {error}",
+        binary.display()
+    )))
 }
 
 fn no_cargo(error: &io::Error) -> CommandError {
@@ -170,18 +207,34 @@ struct BuildTarget {
 impl Package {
     fn read(manifest: &Path) -> Result<Package, CommandError> {
         let mut cargo = Command::new("cargo");
-        cargo.args(["metadata", "--no-deps", "--format-version=1", "--manifest-path"]).arg(manifest);
-        let output = cargo.stderr(Stdio::inherit()).output().map_err(|error| no_cargo(&error))?;
+        cargo
+            .args([
+                "metadata",
+                "--no-deps",
+                "--format-version=1",
+                "--manifest-path",
+            ])
+            .arg(manifest);
+        let output = cargo
+            .stderr(Stdio::inherit())
+            .output()
+            .map_err(|error| no_cargo(&error))?;
         let shown = manifest.display();
         if !output.status.success() {
-            return Err(CommandError::Internal(format!("cargo could not read {shown}")));
+            return Err(CommandError::Internal(format!(
+                "cargo could not read {shown}"
+            )));
         }
         let metadata: Result<Metadata, _> = serde_json::from_slice(&output.stdout);
-        let metadata =
-            metadata.map_err(|error| CommandError::Internal(format!("could not parse `cargo metadata`: {error}")))?;
+        let metadata = metadata.map_err(|error| {
+            CommandError::Internal(format!("could not parse `cargo metadata`: {error}"))
+        })?;
         // The manifest may be a link.
         let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
-        let package = metadata.packages.into_iter().find(|package| real(&package.manifest_path) == real(manifest));
+        let package = metadata
+            .packages
+            .into_iter()
+            .find(|package| real(&package.manifest_path) == real(manifest));
         package.ok_or_else(|| CommandError::usage(format!("{shown} has no [package]")))
     }
 
@@ -192,8 +245,12 @@ impl Package {
         let Some(target) = binaries().find(|target| target.name == name) else {
             let names: Vec<&str> = binaries().map(|target| target.name.as_str()).collect();
             let similar = nearest(name, names.iter().copied());
-            let similar = similar.map(|name| format!("\nhelp: a target with a similar name exists: `{name}`"));
-            let all = format!("no such target: `{name}`; expected one of {}", names.join(", "));
+            let similar = similar
+                .map(|name| format!("\nhelp: a target with a similar name exists: `{name}`"));
+            let all = format!(
+                "no such target: `{name}`; expected one of {}",
+                names.join(", ")
+            );
             return Err(CommandError::usage(all + &similar.unwrap_or_default()));
         };
         if target.required_features.is_empty() && engine == Engine::LibFuzzer {
@@ -203,7 +260,11 @@ impl Package {
         match self.features.contains_key(engine.feature()) {
             true => features.push(engine.feature().to_owned()),
             false if engine == Engine::LibFuzzer => {}
-            false => return Err(CommandError::usage("the package of this target has no feature `libafl`")),
+            false => {
+                return Err(CommandError::usage(
+                    "the package of this target has no feature `libafl`",
+                ));
+            }
         }
         Ok(Some(features.join(",")))
     }
@@ -218,7 +279,9 @@ struct Artifact {
 
 fn executable(line: &str, name: &str) -> Option<PathBuf> {
     let artifact: Artifact = serde_json::from_str(line).ok()?;
-    artifact.executable.filter(|_| artifact.target.is_some_and(|target| target.name == name))
+    artifact
+        .executable
+        .filter(|_| artifact.target.is_some_and(|target| target.name == name))
 }
 
 #[cfg(test)]
@@ -231,28 +294,55 @@ mod tests {
         assert_eq!(Project::above(root).unwrap().root, PathBuf::new());
         assert_eq!(Project::above(&root.join("src/check")).unwrap().root, root);
         let message = Project::above(Path::new("/")).unwrap_err().to_string();
-        assert_eq!(message, "could not find `fuzz/Cargo.toml` in `/` or any parent folder");
+        assert_eq!(
+            message,
+            "could not find `fuzz/Cargo.toml` in `/` or any parent folder"
+        );
     }
 
     #[test]
     fn a_target_is_built_with_the_features_that_it_needs() {
-        let package = Package::read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz/Cargo.toml")).unwrap();
-        let features = |name, engine| package.features_for(name, engine).map_err(|error| error.to_string());
-        assert_eq!(features("canary", Engine::LibFuzzer), Ok(Some("canary,libfuzzer".to_owned())));
-        assert_eq!(features("raft_rs", Engine::LibAfl), Ok(Some("raft_rs,libafl".to_owned())));
+        let package =
+            Package::read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz/Cargo.toml")).unwrap();
+        let features = |name, engine| {
+            package
+                .features_for(name, engine)
+                .map_err(|error| error.to_string())
+        };
+        assert_eq!(
+            features("canary", Engine::LibFuzzer),
+            Ok(Some("canary,libfuzzer".to_owned()))
+        );
+        assert_eq!(
+            features("raft_rs", Engine::LibAfl),
+            Ok(Some("raft_rs,libafl".to_owned()))
+        );
         let message = features("cannary", Engine::LibFuzzer).unwrap_err();
-        assert!(message.starts_with("no such target: `cannary`; expected one of "), "{message}");
-        assert!(message.ends_with("\nhelp: a target with a similar name exists: `canary`"), "{message}");
+        assert!(
+            message.starts_with("no such target: `cannary`; expected one of "),
+            "{message}"
+        );
+        assert!(
+            message.ends_with("\nhelp: a target with a similar name exists: `canary`"),
+            "{message}"
+        );
     }
 
     #[test]
     fn the_engine_is_removed_from_the_arguments() {
-        let mut arguments = ["-runs=3", "--engine", "libafl", "corpus"].map(OsString::from).to_vec();
+        let mut arguments = ["-runs=3", "--engine", "libafl", "corpus"]
+            .map(OsString::from)
+            .to_vec();
         assert_eq!(Engine::take(&mut arguments).unwrap(), Engine::LibAfl);
         assert_eq!(arguments, ["-runs=3", "corpus"]);
         assert_eq!(Engine::take(&mut arguments).unwrap(), Engine::LibFuzzer);
-        let message = Engine::take(&mut vec!["--engine=afl".into()]).unwrap_err().to_string();
-        assert_eq!(message, "invalid value 'afl' for '--engine': expected libfuzzer or libafl");
+        let message = Engine::take(&mut vec!["--engine=afl".into()])
+            .unwrap_err()
+            .to_string();
+        assert_eq!(
+            message,
+            "invalid value 'afl' for '--engine': expected libfuzzer or libafl"
+        );
     }
 
     #[test]

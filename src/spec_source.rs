@@ -23,21 +23,37 @@ impl SpecSource {
     /// # Errors
     ///
     /// Fails if a file or a folder does not exist.
-    pub fn new(spec: &Path, config: Option<&Path>, library: Option<&Path>) -> Result<SpecSource, CommandError> {
+    pub fn new(
+        spec: &Path,
+        config: Option<&Path>,
+        library: Option<&Path>,
+    ) -> Result<SpecSource, CommandError> {
         let config = config.map_or_else(|| default_config(spec), Path::to_owned);
         for path in [spec, &config] {
             regular(path)?;
         }
         if let Some(library) = library.filter(|library| !library.is_dir()) {
-            return Err(CommandError::usage(format!("no such folder: {}", library.display())));
+            return Err(CommandError::usage(format!(
+                "no such folder: {}",
+                library.display()
+            )));
         }
         let mut folders = vec![folder(spec), folder(&config)];
         folders.dedup();
         // The loader joins each folder with the name. An absolute name selects this configuration in any case.
-        let absolute = || std::path::absolute(&config).map(|path| path.to_string_lossy().into_owned());
-        let config = if folders.len() == 1 { name(&config) } else { absolute()? };
+        let absolute =
+            || std::path::absolute(&config).map(|path| path.to_string_lossy().into_owned());
+        let config = if folders.len() == 1 {
+            name(&config)
+        } else {
+            absolute()?
+        };
         folders.extend(library.map(Path::to_owned));
-        Ok(SpecSource { loader: Snapshot::new(Directories::new(folders)), root: name(spec), config })
+        Ok(SpecSource {
+            loader: Snapshot::new(Directories::new(folders)),
+            root: name(spec),
+            config,
+        })
     }
 
     /// Loads the spec.
@@ -68,17 +84,32 @@ impl SpecSource {
 pub fn inputs(env: &[String], mut folders: Vec<PathBuf>) -> Result<Inputs, CommandError> {
     let parse = |variable: &String| match variable.split_once('=') {
         Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
-        _ => Err(CommandError::usage(format!("invalid value '{variable}' for '--env': expected NAME=VALUE"))),
+        _ => Err(CommandError::usage(format!(
+            "invalid value '{variable}' for '--env': expected NAME=VALUE"
+        ))),
     };
-    let variables: Vec<(String, String)> = env.iter().map(parse).collect::<Result<_, CommandError>>()?;
-    let files = variables.iter().map(|(_, value)| PathBuf::from(value)).filter(|path| path.is_file());
+    let variables: Vec<(String, String)> =
+        env.iter().map(parse).collect::<Result<_, CommandError>>()?;
+    let files = variables
+        .iter()
+        .map(|(_, value)| PathBuf::from(value))
+        .filter(|path| path.is_file());
     folders.extend(files.map(|path| folder(&path)));
-    Ok(variables.iter().fold(Inputs::new(folders), |inputs, (name, value)| inputs.with_variable(name, value)))
+    Ok(variables
+        .iter()
+        .fold(Inputs::new(folders), |inputs, (name, value)| {
+            inputs.with_variable(name, value)
+        }))
 }
 
 /// Returns `SPEC.cfg`, or the spec itself if only its own file has a configuration.
 fn default_config(spec: &Path) -> PathBuf {
     let config = spec.with_extension("cfg");
-    let contains_config = || embedded_config(&fs::read_to_string(spec).ok()?, spec.file_stem()?.to_str()?);
-    if !config.exists() && contains_config().is_some() { spec.to_owned() } else { config }
+    let contains_config =
+        || embedded_config(&fs::read_to_string(spec).ok()?, spec.file_stem()?.to_str()?);
+    if !config.exists() && contains_config().is_some() {
+        spec.to_owned()
+    } else {
+        config
+    }
 }

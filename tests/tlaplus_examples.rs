@@ -11,8 +11,16 @@
 //! Known differences have a reason in the field `differs`. The test fails at other differences, and if a known difference
 //! no longer exists. A model that reaches the time limit is not a failure.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test panics when it fails")]
-#![expect(clippy::disallowed_methods, reason = "the developer sets environment variables and time limits")]
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "a test panics when it fails"
+)]
+#![expect(
+    clippy::disallowed_methods,
+    reason = "the developer sets environment variables and time limits"
+)]
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -49,29 +57,52 @@ fn variable(name: &str) -> Option<String> {
 
 fn seconds(name: &str, default: u64) -> u64 {
     let number = |value: String| {
-        value.parse().unwrap_or_else(|_| panic!("invalid value `{value}` for {name}: expected a number"))
+        value
+            .parse()
+            .unwrap_or_else(|_| panic!("invalid value `{value}` for {name}: expected a number"))
     };
     variable(name).map_or(default, number)
 }
 
 #[test]
 fn models_have_the_same_results_as_with_tlc() {
-    let Some(checkout) = variable("TLAPLUS_EXAMPLES").map(|checkout| fs::canonicalize(checkout).unwrap()) else {
+    let Some(checkout) =
+        variable("TLAPLUS_EXAMPLES").map(|checkout| fs::canonicalize(checkout).unwrap())
+    else {
         skip_optional("set TLAPLUS_EXAMPLES to a checkout of github.com/tlaplus/Examples");
         return;
     };
-    assert!(checkout.join("specifications").is_dir(), "{} has no folder specifications", checkout.display());
-    let facts = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/tlaplus-examples.json")).unwrap();
+    assert!(
+        checkout.join("specifications").is_dir(),
+        "{} has no folder specifications",
+        checkout.display()
+    );
+    let facts = fs::read_to_string(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/tlaplus-examples.json"
+    ))
+    .unwrap();
     let facts: Value = serde_json::from_str(&facts).unwrap();
     let only = variable("TLAPLUS_EXAMPLES_ONLY").unwrap_or_default();
     let tlc_limit = seconds("TLAPLUS_EXAMPLES_TLC_SECONDS", u64::MAX) as f64;
     let is_selected = |model: &&Value| {
-        text(model, "cfg").contains(&only) && model["tlc_seconds"].as_f64().is_none_or(|seconds| seconds <= tlc_limit)
+        text(model, "cfg").contains(&only)
+            && model["tlc_seconds"]
+                .as_f64()
+                .is_none_or(|seconds| seconds <= tlc_limit)
     };
-    let models: Vec<&Value> = facts["models"].as_array().unwrap().iter().filter(is_selected).collect();
+    let models: Vec<&Value> = facts["models"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(is_selected)
+        .collect();
     let limit = Duration::from_secs(seconds("TLAPLUS_EXAMPLES_SECONDS", 60));
     let (mut agreed, mut unfinished, mut differences) = (0, 0, Vec::new());
-    println!("{:<9} {:>8} {:>10} {:>9} {:>5}  model", "", "seconds", "generated", "distinct", "depth");
+    println!(
+        "{:<9} {:>8} {:>10} {:>9} {:>5}  model",
+        "", "seconds", "generated", "distinct", "depth"
+    );
     for model in &models {
         let started = Instant::now();
         let ours = run(&checkout, model, limit);
@@ -79,25 +110,36 @@ fn models_have_the_same_results_as_with_tlc() {
         print_row(model, ours.as_ref(), &comparison, started.elapsed());
         match (&comparison, model["differs"].as_str()) {
             (Comparison::Agrees, None) => agreed += 1,
-            (Comparison::Agrees, Some(why)) => {
-                differences.push(format!("{} agrees now, but has a known difference: {why}", text(model, "cfg")))
-            }
+            (Comparison::Agrees, Some(why)) => differences.push(format!(
+                "{} agrees now, but has a known difference: {why}",
+                text(model, "cfg")
+            )),
             (Comparison::Differs(_), Some(_)) => {}
-            (Comparison::Differs(how), None) => differences.push(format!("{}: {how}", text(model, "cfg"))),
+            (Comparison::Differs(how), None) => {
+                differences.push(format!("{}: {how}", text(model, "cfg")))
+            }
             (Comparison::Unfinished, _) => unfinished += 1,
         }
     }
-    println!("{agreed} of {} models agree; {unfinished} reached the limit of {limit:?}", models.len());
+    println!(
+        "{agreed} of {} models agree; {unfinished} reached the limit of {limit:?}",
+        models.len()
+    );
     assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
 fn text<'m>(model: &'m Value, key: &str) -> &'m str {
-    model[key].as_str().unwrap_or_else(|| panic!("{key} is missing: {model}"))
+    model[key]
+        .as_str()
+        .unwrap_or_else(|| panic!("{key} is missing: {model}"))
 }
 
 /// Prints one line of the table.
 fn print_row(model: &Value, ours: Option<&Outcome>, comparison: &Comparison, time: Duration) {
-    let number = |of: fn(&Outcome) -> Option<u64>| ours.and_then(of).map_or_else(|| "-".to_owned(), |n| n.to_string());
+    let number = |of: fn(&Outcome) -> Option<u64>| {
+        ours.and_then(of)
+            .map_or_else(|| "-".to_owned(), |n| n.to_string())
+    };
     let (word, why) = match comparison {
         Comparison::Agrees => ("agrees", ""),
         Comparison::Unfinished => ("too long", ""),
@@ -128,25 +170,51 @@ fn expected(model: &Value) -> Outcome {
     };
     match text(model, "result") {
         verdict @ ("success" | "liveness failure") => all(verdict),
-        "safety failure" => Outcome { generated: None, distinct: None, ..all("safety failure") },
-        other => Outcome { verdict: other.to_owned(), generated: None, distinct: None, depth: None },
+        "safety failure" => Outcome {
+            generated: None,
+            distinct: None,
+            ..all("safety failure")
+        },
+        other => Outcome {
+            verdict: other.to_owned(),
+            generated: None,
+            distinct: None,
+            depth: None,
+        },
     }
 }
 
 fn compare(model: &Value, ours: Option<&Outcome>) -> Comparison {
-    let Some(ours) = ours else { return Comparison::Unfinished };
+    let Some(ours) = ours else {
+        return Comparison::Unfinished;
+    };
     let tlc = expected(model);
     let same = |ours: Option<u64>, tlc: Option<u64>| tlc.is_none() || ours == tlc;
     // TLC prints no depth if there are no states.
     let deep = tlc.distinct == Some(0) || same(ours.depth, tlc.depth);
-    if ours.verdict == tlc.verdict && same(ours.generated, tlc.generated) && same(ours.distinct, tlc.distinct) && deep {
+    if ours.verdict == tlc.verdict
+        && same(ours.generated, tlc.generated)
+        && same(ours.distinct, tlc.distinct)
+        && deep
+    {
         return Comparison::Agrees;
     }
     let number = |n: Option<u64>| n.map_or_else(|| "-".to_owned(), |n| n.to_string());
     let counts = |o: &Outcome| {
-        format!("generated {}, distinct {}, depth {}", number(o.generated), number(o.distinct), number(o.depth))
+        format!(
+            "generated {}, distinct {}, depth {}",
+            number(o.generated),
+            number(o.distinct),
+            number(o.depth)
+        )
     };
-    Comparison::Differs(format!("{}; {}\nTLC: {}; {}", ours.verdict, counts(ours), tlc.verdict, counts(&tlc)))
+    Comparison::Differs(format!(
+        "{}; {}\nTLC: {}; {}",
+        ours.verdict,
+        counts(ours),
+        tlc.verdict,
+        counts(&tlc)
+    ))
 }
 
 /// Runs `modelfuzz check`. Returns `None` if it reaches the time limit.
@@ -159,7 +227,11 @@ fn run(checkout: &Path, model: &Value, limit: Duration) -> Option<Outcome> {
     let mut child = Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
         .arg("check")
         .arg(format!("--config={}", config.display()))
-        .args(model["workers"].as_u64().map(|workers| format!("--workers={workers}")))
+        .args(
+            model["workers"]
+                .as_u64()
+                .map(|workers| format!("--workers={workers}")),
+        )
         .arg(&spec)
         // Some specs read files by a path from here.
         .current_dir(checkout)
@@ -186,47 +258,83 @@ fn run(checkout: &Path, model: &Value, limit: Duration) -> Option<Outcome> {
 }
 
 fn outcome(code: Option<i32>, stdout: &str, stderr: &str) -> Outcome {
-    let counts = stdout.lines().rev().find(|line| line.contains("states generated"));
+    let counts = stdout
+        .lines()
+        .rev()
+        .find(|line| line.contains("states generated"));
     let numbers: Vec<u64> = counts.map(numbers_in).unwrap_or_default();
     let found = |index: usize| numbers.get(index).copied();
-    let states = stdout.lines().filter_map(|line| line.strip_prefix("state ")?.split_whitespace().next()?.parse().ok());
+    let states = stdout.lines().filter_map(|line| {
+        line.strip_prefix("state ")?
+            .split_whitespace()
+            .next()?
+            .parse()
+            .ok()
+    });
     let length = states.max();
     let assumption = stdout.lines().any(|line| line.starts_with("assumption "));
-    let is_loop = |line: &str| line.ends_with("and so on forever") || line.starts_with("nothing changes after state");
+    let is_loop = |line: &str| {
+        line.ends_with("and so on forever") || line.starts_with("nothing changes after state")
+    };
     let is_repeated = stdout.lines().any(is_loop);
     let verdict = match code {
         Some(0) => "success".to_owned(),
         // The length of the counterexample is not the depth of the search.
         Some(1) if is_repeated => {
             let verdict = "liveness failure".to_owned();
-            return Outcome { verdict, generated: found(0), distinct: found(1), depth: found(3) };
+            return Outcome {
+                verdict,
+                generated: found(0),
+                distinct: found(1),
+                depth: found(3),
+            };
         }
         Some(1) if assumption => "assumption failure".to_owned(),
         Some(1) => "safety failure".to_owned(),
         _ => {
             let all = format!("{stderr}\n{stdout}");
-            format!("exit code {code:?}: {}", all.trim().lines().take(12).collect::<Vec<_>>().join("\n"))
+            format!(
+                "exit code {code:?}: {}",
+                all.trim().lines().take(12).collect::<Vec<_>>().join("\n")
+            )
         }
     };
-    Outcome { verdict, generated: found(0), distinct: found(1), depth: length.or(found(3)) }
+    Outcome {
+        verdict,
+        generated: found(0),
+        distinct: found(1),
+        depth: length.or(found(3)),
+    }
 }
 
 fn numbers_in(line: &str) -> Vec<u64> {
-    line.split(|c: char| !c.is_ascii_digit()).filter_map(|digits| digits.parse().ok()).collect()
+    line.split(|c: char| !c.is_ascii_digit())
+        .filter_map(|digits| digits.parse().ok())
+        .collect()
 }
 
 /// Loads all modules of the checkouts in `TLAPLUS_EXAMPLES` and `TLAPLUS_COMMUNITY_MODULES`. Modules for the checker
 /// Apalache are only parsed: their names start with `AP`, or they extend the module Apalache.
 #[test]
 fn all_modules_load() {
-    let folder = |(name, inner): &(&str, &str)| variable(name).map(|checkout| Path::new(&checkout).join(inner));
-    let folders = [("TLAPLUS_EXAMPLES", "specifications"), ("TLAPLUS_COMMUNITY_MODULES", "modules")];
+    let folder = |(name, inner): &(&str, &str)| {
+        variable(name).map(|checkout| Path::new(&checkout).join(inner))
+    };
+    let folders = [
+        ("TLAPLUS_EXAMPLES", "specifications"),
+        ("TLAPLUS_COMMUNITY_MODULES", "modules"),
+    ];
     let folders: Vec<PathBuf> = folders.iter().filter_map(folder).collect();
     if folders.is_empty() {
-        skip_optional("set TLAPLUS_EXAMPLES and TLAPLUS_COMMUNITY_MODULES to checkouts of these repositories");
+        skip_optional(
+            "set TLAPLUS_EXAMPLES and TLAPLUS_COMMUNITY_MODULES to checkouts of these repositories",
+        );
         return;
     }
-    let paths: Vec<PathBuf> = folders.iter().flat_map(|folder| modules_below(folder)).collect();
+    let paths: Vec<PathBuf> = folders
+        .iter()
+        .flat_map(|folder| modules_below(folder))
+        .collect();
     let (mut errors, mut parsed_only) = (Vec::new(), 0);
     for path in &paths {
         let text = fs::read_to_string(path).unwrap();
@@ -235,12 +343,17 @@ fn all_modules_load() {
             continue;
         }
         let name = path.file_name().unwrap().to_str().unwrap();
-        if name.starts_with("AP") || text.lines().any(|line| line.starts_with("EXTENDS") && line.contains("Apalache")) {
+        if name.starts_with("AP")
+            || text
+                .lines()
+                .any(|line| line.starts_with("EXTENDS") && line.contains("Apalache"))
+        {
             parsed_only += 1;
             continue;
         }
         let loader = Directories::new(vec![path.parent().unwrap().to_owned()]);
-        errors.extend(load_error(&loader, name).map(|error| format!("{}\n{error}", path.display())));
+        errors
+            .extend(load_error(&loader, name).map(|error| format!("{}\n{error}", path.display())));
     }
     println!(
         "{} of {} modules are valid; {parsed_only} of them were only parsed",
@@ -252,10 +365,14 @@ fn all_modules_load() {
 
 /// Returns the first error in a module or in a module that it needs.
 fn load_error(loader: &Directories, name: &str) -> Option<String> {
-    let first = |errors: &[Diagnostic], sources: &SourceMap| errors.first().map(|error| error.render(sources));
+    let first = |errors: &[Diagnostic], sources: &SourceMap| {
+        errors.first().map(|error| error.render(sources))
+    };
     let loaded = match load_modules(loader, name) {
         Ok(loaded) => loaded,
         Err((sources, errors)) => return first(&errors, &sources),
     };
-    check_modules(&loaded.modules).err().and_then(|errors| first(&errors, &loaded.sources))
+    check_modules(&loaded.modules)
+        .err()
+        .and_then(|errors| first(&errors, &loaded.sources))
 }

@@ -23,7 +23,9 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 REASONS = Path(__file__).with_name("tlc-models.json")
-COUNTS = re.compile(r"(\d+) states generated, (\d+) distinct states found, (\d+) states left on queue")
+COUNTS = re.compile(
+    r"(\d+) states generated, (\d+) distinct states found, (\d+) states left on queue"
+)
 # The exit code of `modelfuzz check` for each exit status of TLC. All other statuses are errors in the spec.
 CODES = {"SUCCESS": 0, "SAFETY": 1, "LIVENESS": 1, "DEADLOCK": 1, "ASSUMPTION": 1}
 
@@ -99,7 +101,9 @@ def read_tests(checkout: Path) -> Iterator[Model]:
 
 def command(model: Model, models: Path, jar: Path | None, work: Path) -> list[str] | str:
     """Returns the command for a model, or the reason why it cannot run."""
-    if unsupported := next((one for one in model.arguments if one in ("-simulate", "-dfid", "-recover")), None):
+    if unsupported := next(
+        (one for one in model.arguments if one in ("-simulate", "-dfid", "-recover")), None
+    ):
         return f"uses {unsupported}"
     folder = models / model.folder
     if not (folder / f"{model.spec}.tla").is_file():
@@ -109,7 +113,13 @@ def command(model: Model, models: Path, jar: Path | None, work: Path) -> list[st
             return "needs the PlusCal translator: set TLA2TOOLS_JAR"
         folder = Path(shutil.copytree(folder, work / model.name))
         translator = ["java", "-cp", str(jar), "pcal.trans", *model.translate, f"{model.spec}.tla"]
-        subprocess.run(translator, cwd=folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False)
+        subprocess.run(
+            translator,
+            cwd=folder,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            check=False,
+        )
     line = [f"{folder / model.spec}.tla", f"--library={models}", "--workers=1", "--no-coverage"]
     if "-config" in model.arguments:
         config = folder / model.arguments[model.arguments.index("-config") + 1]
@@ -123,7 +133,11 @@ def difference(model: Model, line: list[str], args: argparse.Namespace) -> str |
     """Runs a model. Returns how the result differs from the one of TLC."""
     try:
         run = subprocess.run(
-            [args.modelfuzz, "check", *line], capture_output=True, text=True, errors="replace", timeout=args.seconds
+            [args.modelfuzz, "check", *line],
+            capture_output=True,
+            text=True,
+            errors="replace",
+            timeout=args.seconds,
         )
     except subprocess.TimeoutExpired:
         return "too long"
@@ -143,24 +157,38 @@ def main() -> int:
         "TLAPLUS names a checkout of github.com/tlaplus/tlaplus, and TLA2TOOLS_JAR the file that translates PlusCal. "
         "Exit with status 1 at a difference that is not in tests/tlc-models.json."
     )
-    parser.add_argument("names", nargs="*", metavar="TEST", help="parts of the names of tests [default: all]")
-    parser.add_argument("--seconds", type=int, default=60, metavar="N", help="time for each model [default: 60]")
-    parser.add_argument("--modelfuzz", default=ROOT / "target/release/modelfuzz", metavar="FILE", help="the program")
-    parser.add_argument("--verbose", action="store_true", help="print the whole output of models that differ")
+    parser.add_argument(
+        "names", nargs="*", metavar="TEST", help="parts of the names of tests [default: all]"
+    )
+    parser.add_argument(
+        "--seconds", type=int, default=60, metavar="N", help="time for each model [default: 60]"
+    )
+    parser.add_argument(
+        "--modelfuzz", default=ROOT / "target/release/modelfuzz", metavar="FILE", help="the program"
+    )
+    parser.add_argument(
+        "--verbose", action="store_true", help="print the whole output of models that differ"
+    )
     args = parser.parse_args()
     if "TLAPLUS" not in os.environ:
         parser.error("set TLAPLUS to a checkout of github.com/tlaplus/tlaplus")
     checkout = Path(os.environ["TLAPLUS"]).resolve() / "tlatools/org.lamport.tlatools"
     jar = Path(os.environ.get("TLA2TOOLS_JAR", ROOT / "target/tools/tla2tools.jar")).resolve()
     reasons = json.loads(REASONS.read_text())
-    tests = [test for test in read_tests(checkout) if not args.names or any(name in test.name for name in args.names)]
+    tests = [
+        test
+        for test in read_tests(checkout)
+        if not args.names or any(name in test.name for name in args.names)
+    ]
 
     def run(model: Model, work: Path) -> str | None:
         line = command(model, checkout / "test-model", jar if jar.is_file() else None, work)
         return f"cannot run: {line}" if isinstance(line, str) else difference(model, line, args)
 
     with tempfile.TemporaryDirectory() as work, ThreadPoolExecutor(1) as pool:
-        results = list(zip(tests, pool.map(lambda model: run(model, Path(work)), tests), strict=True))
+        results = list(
+            zip(tests, pool.map(lambda model: run(model, Path(work)), tests), strict=True)
+        )
     kinds: Counter[str] = Counter()
     for model, how in results:
         reason = reasons.get(model.name)

@@ -2,14 +2,14 @@
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
-use modelfuzz_engine::execution::Execution;
-use modelfuzz_engine::oracle::Failure;
-use modelfuzz_engine::scheduler::{Random, Scheduler};
 use modelfuzz_adapter::cluster::{Boot, Cluster, Context, Durable, Node, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Rng;
 use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_engine::execution::Execution;
+use modelfuzz_engine::oracle::Failure;
+use modelfuzz_engine::scheduler::{Random, Scheduler};
 
 const SPEC: &str = r"
 ---------------------------- MODULE Lock ----------------------------
@@ -95,17 +95,41 @@ impl Node for LockNode {
             let holder = stored.holder.map_or(Value::constant("Nil"), Value::Node);
             cx.emit(Event::new("Recover").with("h", holder));
         }
-        LockNode { id, stored, holding: false, forgetful: *forgetful, decision: None }
+        LockNode {
+            id,
+            stored,
+            holding: false,
+            forgetful: *forgetful,
+            decision: None,
+        }
     }
 
     fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
         match message {
             Message::Acquire if self.stored.holder.is_none() => {
-                self.decide("Grant", from, Stored { holder: Some(from), grant: self.stored.grant + 1 }, cx);
+                self.decide(
+                    "Grant",
+                    from,
+                    Stored {
+                        holder: Some(from),
+                        grant: self.stored.grant + 1,
+                    },
+                    cx,
+                );
                 cx.send_after_sync(from, Message::Grant(self.stored.grant));
             }
-            Message::Release(grant) if self.stored.holder == Some(from) && grant == self.stored.grant => {
-                self.decide("Free", from, Stored { holder: None, grant }, cx);
+            Message::Release(grant)
+                if self.stored.holder == Some(from) && grant == self.stored.grant =>
+            {
+                self.decide(
+                    "Free",
+                    from,
+                    Stored {
+                        holder: None,
+                        grant,
+                    },
+                    cx,
+                );
             }
             Message::Grant(grant) if grant > self.stored.grant => {
                 self.stored.grant = grant;
@@ -153,7 +177,13 @@ impl Node for LockNode {
 
 impl LockNode {
     /// Gives the lock to a client or takes it back. The event is emitted when the decision is on disk.
-    fn decide(&mut self, name: &'static str, node: NodeId, stored: Stored, cx: &mut Context<'_, Self>) {
+    fn decide(
+        &mut self,
+        name: &'static str,
+        node: NodeId,
+        stored: Stored,
+        cx: &mut Context<'_, Self>,
+    ) {
         let event = Event::new(name).with("i", Value::Node(node));
         self.stored = stored;
         if self.forgetful {
@@ -177,7 +207,11 @@ impl Target for Lock {
     }
 
     fn spec(&self, _: &Options) -> Result<SpecFiles, String> {
-        Ok(SpecFiles::new([("Lock.tla", SPEC)], "Lock.tla", ("Lock.cfg", CONFIG)))
+        Ok(SpecFiles::new(
+            [("Lock.tla", SPEC)],
+            "Lock.tla",
+            ("Lock.cfg", CONFIG),
+        ))
     }
 
     fn ignored_events(&self) -> &'static [&'static str] {
@@ -185,7 +219,10 @@ impl Target for Lock {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
-        Ok(Box::new(Cluster::<LockNode>::new(options.nodes, options.injected_bug.is_some())?))
+        Ok(Box::new(Cluster::<LockNode>::new(
+            options.nodes,
+            options.injected_bug.is_some(),
+        )?))
     }
 }
 
@@ -206,7 +243,13 @@ fn the_lock_server_follows_its_spec() {
 
 #[test]
 fn the_injected_bug_is_found() {
-    let options = Options { injected_bug: Some("forgetful".to_owned()), ..Lock.defaults() };
+    let options = Options {
+        injected_bug: Some("forgetful".to_owned()),
+        ..Lock.defaults()
+    };
     let failure = search(&options, 3_000).unwrap();
-    assert_eq!(failure.class.to_string(), "conformance: Recover needs i \\notin holds");
+    assert_eq!(
+        failure.class.to_string(),
+        "conformance: Recover needs i \\notin holds"
+    );
 }

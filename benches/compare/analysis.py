@@ -13,10 +13,17 @@ from .stats import ALPHA, Estimate, Times
 from .trial import SAMPLE, STATES_KEPT
 
 # The units of effort: the name, the field of a trial that has the total, and the column of its samples with a factor.
-UNITS = (("executions", "executions", 0, 1), ("seconds", "seconds", 1, 1000), ("CPU seconds", "cpu_seconds", 2, 1000))
+UNITS = (
+    ("executions", "executions", 0, 1),
+    ("seconds", "seconds", 1, 1000),
+    ("CPU seconds", "cpu_seconds", 2, 1000),
+)
 
 # The coverage that is compared, with the column of a sample.
-MEASURES = tuple((name.replace("_", " "), SAMPLE.index(name)) for name in ("states", "transitions", "coverage_keys"))
+MEASURES = tuple(
+    (name.replace("_", " "), SAMPLE.index(name))
+    for name in ("states", "transitions", "coverage_keys")
+)
 
 
 @dataclass
@@ -30,7 +37,9 @@ class Comparison:
 
     def of(self, contender: str, bug: str | None) -> list[dict]:
         """Returns the trials of a contender that looked for a bug, or for none."""
-        return [trial for trial in self.trials if (trial["contender"], trial["bug"]) == (contender, bug)]
+        return [
+            trial for trial in self.trials if (trial["contender"], trial["bug"]) == (contender, bug)
+        ]
 
     def pairs(self) -> list[tuple[str, str]]:
         """Returns the pairs of contenders to compare: the first with each other one, or all."""
@@ -41,7 +50,8 @@ class Comparison:
         """Returns the times until the contender found the bug."""
         trials = self.of(contender, bug)
         return Times(
-            np.array([trial[key] for trial in trials]), np.array([trial["found"] is not None for trial in trials])
+            np.array([trial[key] for trial in trials]),
+            np.array([trial["found"] is not None for trial in trials]),
         )
 
 
@@ -72,7 +82,14 @@ def bug_tables(comparison: Comparison) -> list[Table]:
             "limit",
         ]
         tables.append(Table(f"{unit[0].upper()}{unit[1:]} until the bug is found", columns, rows))
-        columns = ["bug", "pair", "ratio of means", "difference of means", "A12: first is sooner", "log-rank p"]
+        columns = [
+            "bug",
+            "pair",
+            "ratio of means",
+            "difference of means",
+            "A12: first is sooner",
+            "log-rank p",
+        ]
         tables.append(Table("", [*columns, "corrected p", "sooner"], correct(pairs)))
     return tables
 
@@ -81,9 +98,17 @@ def compare_times(first: str, a: Times, second: str, b: Times) -> list:
     """Compares how soon two contenders find a bug."""
     end = stats.horizon([a, b])
     # Trials that did not find the bug before the limit count as later than all others.
-    sooner_a, sooner_b = (np.where(times.found & (times.time <= end), times.time, 1e300).tolist() for times in (a, b))
+    sooner_a, sooner_b = (
+        np.where(times.found & (times.time <= end), times.time, 1e300).tolist() for times in (a, b)
+    )
     effect = stats.a12(sooner_b, sooner_a)
-    return [(first, second), stats.ratio(a, b), stats.difference(a, b), effect, stats.log_rank(a, b)]
+    return [
+        (first, second),
+        stats.ratio(a, b),
+        stats.difference(a, b),
+        effect,
+        stats.log_rank(a, b),
+    ]
 
 
 def coverage_tables(comparison: Comparison) -> list[Table]:
@@ -94,12 +119,16 @@ def coverage_tables(comparison: Comparison) -> list[Table]:
     for unit, key, column, factor in UNITS if every else ():
         end = min(trial["samples"][-1][column] for trial in every) / factor
         measures = {
-            name: {who: [at(trial, column, field, end * factor) for trial in group] for who, group in trials.items()}
+            name: {
+                who: [at(trial, column, field, end * factor) for trial in group]
+                for who, group in trials.items()
+            }
             for name, field in MEASURES
         }
         if key != "executions":
             measures[f"executions per {unit[:-1]}"] = {
-                who: [trial["executions"] / trial[key] for trial in group] for who, group in trials.items()
+                who: [trial["executions"] / trial[key] for trial in group]
+                for who, group in trials.items()
             }
         rows, pairs = [], []
         for name, groups in measures.items():
@@ -111,9 +140,20 @@ def coverage_tables(comparison: Comparison) -> list[Table]:
                 a, b = groups[first], groups[second]
                 pairs.append([name, (first, second), stats.a12(a, b), stats.mann_whitney(a, b)])
         tables.append(
-            Table(f"Coverage after {number(end)} {unit}", ["measure", "contender", "median", "least", "greatest"], rows)
+            Table(
+                f"Coverage after {number(end)} {unit}",
+                ["measure", "contender", "median", "least", "greatest"],
+                rows,
+            )
         )
-        columns = ["measure", "pair", "A12: first has more", "Mann-Whitney p", "corrected p", "more"]
+        columns = [
+            "measure",
+            "pair",
+            "A12: first has more",
+            "Mann-Whitney p",
+            "corrected p",
+            "more",
+        ]
         tables.append(Table("", columns, correct(pairs)))
     return tables
 
@@ -149,8 +189,12 @@ def failure_table(comparison: Comparison) -> Table:
             lengths = [trial["minimised"] for trial in found if trial["minimised"] is not None]
             for failure in sorted({trial["found"] for trial in found}):
                 count = sum(trial["found"] == failure for trial in found)
-                rows.append([bug, name, failure, count, float(np.median(lengths)) if lengths else "-"])
-    return Table("Failures", ["bug", "contender", "failure", "trials", "choices after minimising"], rows)
+                rows.append(
+                    [bug, name, failure, count, float(np.median(lengths)) if lengths else "-"]
+                )
+    return Table(
+        "Failures", ["bug", "contender", "failure", "trials", "choices after minimising"], rows
+    )
 
 
 def overlap_table(comparison: Comparison) -> Table:
@@ -190,8 +234,12 @@ def warnings(comparison: Comparison, trials: int) -> list[str]:
     elif tests and trials < 20:
         notes.append(f"{trials} trials show only large differences: 20 to 30 trials are usual")
     for bug in comparison.bugs:
-        if not any(trial["found"] for name in comparison.contenders for trial in comparison.of(name, bug)):
+        if not any(
+            trial["found"] for name in comparison.contenders for trial in comparison.of(name, bug)
+        ):
             notes.append(f"no contender found `{bug}`: the budget is too small to compare them")
     if others := sum(bool(trial["others"]) for trial in comparison.trials):
-        notes.append(f"{others} trials had other failures; each costs a trial the time to start a new process")
+        notes.append(
+            f"{others} trials had other failures; each costs a trial the time to start a new process"
+        )
     return notes

@@ -51,8 +51,12 @@ def contender(text: str) -> Contender:
         raise argparse.ArgumentTypeError(f"invalid contender '{text}': expected 'NAME: OPTIONS'")
     for option in options[options[:1] == ["random"] :]:
         if not option.startswith("-"):
-            raise argparse.ArgumentTypeError(f"invalid option '{option}' of `{name}`: write --KEY=VALUE")
-    binaries = [Path(option.partition("=")[2]) for option in options if option.startswith("--binary=")]
+            raise argparse.ArgumentTypeError(
+                f"invalid option '{option}' of `{name}`: write --KEY=VALUE"
+            )
+    binaries = [
+        Path(option.partition("=")[2]) for option in options if option.startswith("--binary=")
+    ]
     options = [option for option in options if not option.startswith("--binary=")]
     return Contender(name.strip(), options, binaries[-1] if binaries else None)
 
@@ -92,11 +96,30 @@ def parse(arguments: list[str] | None) -> argparse.Namespace:
         metavar="BUGS",
         help="injected bugs to look for; `none` measures coverage [default: none]",
     )
-    add("--known", type=names, default=[], metavar="BUGS", help="known bugs to look for, from benches/known_bugs")
+    add(
+        "--known",
+        type=names,
+        default=[],
+        metavar="BUGS",
+        help="known bugs to look for, from benches/known_bugs",
+    )
     add("--options", default="", help="options of all contenders, as in --options='--choices=60'")
-    add("--trials", type=positive, default=20, metavar="N", help="trials for each contender and bug [default: 20]")
-    add("--seed", type=positive, default=1, metavar="N", help="seed of the first trial [default: 1]")
-    add("--runs", type=positive, metavar="N", help="executions of a trial [default: 100000 without --seconds]")
+    add(
+        "--trials",
+        type=positive,
+        default=20,
+        metavar="N",
+        help="trials for each contender and bug [default: 20]",
+    )
+    add(
+        "--seed", type=positive, default=1, metavar="N", help="seed of the first trial [default: 1]"
+    )
+    add(
+        "--runs",
+        type=positive,
+        metavar="N",
+        help="executions of a trial [default: 100000 without --seconds]",
+    )
     add("--seconds", type=positive, metavar="N", help="seconds of a trial")
     add(
         "--jobs",
@@ -105,10 +128,23 @@ def parse(arguments: list[str] | None) -> argparse.Namespace:
         metavar="N",
         help="trials that run at a time [default: all cores]",
     )
-    add("--all-pairs", action="store_true", help="compare all pairs, not only the first contender with each other one")
-    add("--minimise", action="store_true", help="minimise the schedules of the failures and show their lengths")
+    add(
+        "--all-pairs",
+        action="store_true",
+        help="compare all pairs, not only the first contender with each other one",
+    )
+    add(
+        "--minimise",
+        action="store_true",
+        help="minimise the schedules of the failures and show their lengths",
+    )
     add("--binary", type=Path, metavar="FILE", help="fuzz binary, instead of building one")
-    add("--out", type=Path, metavar="FOLDER", help="folder for trials and results [default: target/comparisons/TARGET]")
+    add(
+        "--out",
+        type=Path,
+        metavar="FOLDER",
+        help="folder for trials and results [default: target/comparisons/TARGET]",
+    )
     args = parser.parse_args(arguments)
     called = [one.name for one in args.contender]
     if len(set(called)) < len(called):
@@ -132,14 +168,20 @@ def goals(args: argparse.Namespace, store: Store) -> list[Goal]:
     for bug in known_bugs.read(args.known) if args.known else []:
         if bug.target != args.target:
             raise TargetError(f"`{bug.name}` is a bug of {bug.target}, not of {args.target}")
-        found.append(Goal(bug.name, store.keep_binary(bug.build(), bug.name), bug.options, bug.classes))
+        found.append(
+            Goal(bug.name, store.keep_binary(bug.build(), bug.name), bug.options, bug.classes)
+        )
     return found
 
 
 def run_trials(args: argparse.Namespace, store: Store, goals: list[Goal]) -> list[dict]:
     """Runs the trials that are missing and returns all trials of this comparison."""
     budget, trials, missing = Budget(args.runs, args.seconds), [], []
-    own = {one.name: store.keep_binary(one.binary, f"of-{one.name}") for one in args.contender if one.binary}
+    own = {
+        one.name: store.keep_binary(one.binary, f"of-{one.name}")
+        for one in args.contender
+        if one.binary
+    }
     # Contenders take turns, so that a change in the load of the machine affects all of them.
     for seed in range(args.seed, args.seed + args.trials):
         for goal in goals:
@@ -150,7 +192,10 @@ def run_trials(args: argparse.Namespace, store: Store, goals: list[Goal]) -> lis
                     continue
                 binary = own.get(one.name, goal.binary)
                 missing.append(
-                    ((one.name, goal.name, seed, options, budget), Trial(binary, options, seed, budget, goal.classes))
+                    (
+                        (one.name, goal.name, seed, options, budget),
+                        Trial(binary, options, seed, budget, goal.classes),
+                    )
                 )
     if missing:
         print(f"{len(missing)} trials to run, {args.jobs} at a time", file=sys.stderr)
@@ -183,11 +228,18 @@ def compare(args: argparse.Namespace) -> str:
     finally:
         store.close()
     comparison = analysis.Comparison(
-        [one.name for one in args.contender], [goal.name for goal in bugs if goal.name], trials, args.all_pairs
+        [one.name for one in args.contender],
+        [goal.name for goal in bugs if goal.name],
+        trials,
+        args.all_pairs,
     )
-    budget = [f"{args.runs} executions"] * bool(args.runs) + [f"{args.seconds} s"] * bool(args.seconds)
+    budget = [f"{args.runs} executions"] * bool(args.runs) + [f"{args.seconds} s"] * bool(
+        args.seconds
+    )
     title = f"# {args.target}: {args.trials} trials each, of {' or '.join(budget)}, from seed {args.seed}\n"
-    rows = [[one.name, f"`{' '.join([*one.options, *args.options.split()])}`"] for one in args.contender]
+    rows = [
+        [one.name, f"`{' '.join([*one.options, *args.options.split()])}`"] for one in args.contender
+    ]
     tables = [report.Table("Contenders", ["contender", "options"], rows)]
     tables += [*analysis.bug_tables(comparison), *analysis.coverage_tables(comparison)]
     tables += [analysis.failure_table(comparison), analysis.overlap_table(comparison)]

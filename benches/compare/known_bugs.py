@@ -51,7 +51,9 @@ class Bug:
         if self.package:
             return build_apart(target, name, self.package, version)
         binary = build_target(target, {self.variable: version} if self.variable else None)
-        kept = OUTPUT / "binaries" / name  # The next build, of another version, replaces the binary.
+        kept = (
+            OUTPUT / "binaries" / name
+        )  # The next build, of another version, replaces the binary.
         kept.parent.mkdir(parents=True, exist_ok=True)
         kept.unlink(missing_ok=True)
         return Path(shutil.copy(binary, kept))
@@ -59,7 +61,10 @@ class Bug:
 
 def read(names: list[str] | None = None) -> list[Bug]:
     """Returns the bugs with these names, or all of them."""
-    bugs = {entry["name"]: Bug(**entry) for entry in tomllib.loads(TABLE.read_text(encoding="utf-8"))["bugs"]}
+    bugs = {
+        entry["name"]: Bug(**entry)
+        for entry in tomllib.loads(TABLE.read_text(encoding="utf-8"))["bugs"]
+    }
     if unknown := [name for name in names or [] if name not in bugs]:
         raise TargetError(f"no such known bug: `{unknown[0]}` (known bugs: {', '.join(bugs)})")
     return [bugs[name] for name in names or bugs]
@@ -90,7 +95,9 @@ def manifests(name: str, adapter: dict, package: str, version: str) -> tuple[dic
     manifest = tomllib.loads((source / "Cargo.toml").read_text(encoding="utf-8"))
     manifest["lib"]["path"] = str(source / manifest["lib"]["path"])
 
-    dependencies = {key: absolute(value) for key, value in project["workspace"]["dependencies"].items()}
+    dependencies = {
+        key: absolute(value) for key, value in project["workspace"]["dependencies"].items()
+    }
     for table in (dependencies, manifest["dependencies"]):
         dependency = table.get(package)
         if isinstance(dependency, str):
@@ -127,7 +134,11 @@ def to_toml(manifest: dict) -> str:
 
     def value(item) -> str:
         if isinstance(item, dict):
-            return "{" + ", ".join(f"{json.dumps(key)} = {value(inner)}" for key, inner in item.items()) + "}"
+            return (
+                "{"
+                + ", ".join(f"{json.dumps(key)} = {value(inner)}" for key, inner in item.items())
+                + "}"
+            )
         if isinstance(item, list):
             return "[" + ", ".join(map(value, item)) + "]"
         return json.dumps(item)

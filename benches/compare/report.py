@@ -18,7 +18,11 @@ class Table:
     rows: list[list]
 
     def __str__(self) -> str:
-        lines = [self.columns, ["---"] * len(self.columns), *([cell(value) for value in row] for row in self.rows)]
+        lines = [
+            self.columns,
+            ["---"] * len(self.columns),
+            *([cell(value) for value in row] for row in self.rows),
+        ]
         title = f"## {self.title}\n\n" if self.title else ""
         return title + "\n".join(f"| {' | '.join(line)} |" for line in lines) + "\n"
 
@@ -63,13 +67,24 @@ def draw(comparison, folder: Path) -> list[Path]:
         figure, axes = pyplot.subplots(figsize=(8, 5))
         for name in comparison.contenders:
             if bug:
-                comparison.times(name, bug, "executions").curve().plot_survival_function(ax=axes, label=name)
+                comparison.times(name, bug, "executions").curve().plot_survival_function(
+                    ax=axes, label=name
+                )
             for index, trial in enumerate([] if bug else comparison.of(name, None)):
                 color = f"C{comparison.contenders.index(name)}"
                 samples = trial["samples"]
-                axes.plot([s[0] for s in samples], [s[3] for s in samples], color, lw=0.8, label="" if index else name)
+                axes.plot(
+                    [s[0] for s in samples],
+                    [s[3] for s in samples],
+                    color,
+                    lw=0.8,
+                    label="" if index else name,
+                )
         if axes.has_data():
-            axes.set(xlabel="executions", ylabel=f"share of trials without {bug}" if bug else "model states")
+            axes.set(
+                xlabel="executions",
+                ylabel=f"share of trials without {bug}" if bug else "model states",
+            )
             axes.legend()
             paths.append(folder / f"{bug or 'states'}.svg")
             figure.savefig(paths[-1])

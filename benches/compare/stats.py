@@ -42,7 +42,9 @@ class Times:
 
     def known_until(self) -> float:
         """Returns the time up to which the curve is known. It has no end if the last trial found the bug."""
-        return math.inf if self.curve().survival_function_.iloc[-1, 0] <= 0 else float(max(self.time))
+        return (
+            math.inf if self.curve().survival_function_.iloc[-1, 0] <= 0 else float(max(self.time))
+        )
 
     def median(self) -> Estimate:
         """Returns the median time with the interval of Brookmeyer and Crowley, or infinity for unknown times."""
@@ -67,7 +69,9 @@ class Times:
 
 def horizon(groups: list[Times]) -> float:
     """Returns the time up to which the curves of all groups are known."""
-    return min(min(group.known_until() for group in groups), max(max(group.time) for group in groups))
+    return min(
+        min(group.known_until() for group in groups), max(max(group.time) for group in groups)
+    )
 
 
 def difference(first: Times, second: Times) -> Estimate:
@@ -111,12 +115,16 @@ def time_per_bug(total: float, found: int) -> Estimate:
         stats.chi2.ppf(ALPHA / 2, 2 * found) / 2 if found else 0.0,
         stats.chi2.ppf(1 - ALPHA / 2, 2 * found + 2) / 2,
     )
-    return Estimate(total / found if found else math.inf, total / high, total / low if found else math.inf)
+    return Estimate(
+        total / found if found else math.inf, total / high, total / low if found else math.inf
+    )
 
 
 def median(values: list[float]) -> Estimate:
     """Returns the median with a distribution-free interval. With fewer than six values, it spans all of them."""
-    interval = stats.quantile_test(values, q=np.median(values), p=0.5).confidence_interval(confidence_level=1 - ALPHA)
+    interval = stats.quantile_test(values, q=np.median(values), p=0.5).confidence_interval(
+        confidence_level=1 - ALPHA
+    )
     low, high = (min(values), max(values)) if len(values) < 6 else interval
     return Estimate(float(np.median(values)), float(low), float(high))
 
@@ -150,7 +158,14 @@ def a12(first: list[float], second: list[float]) -> Estimate:
 def magnitude(effect: float) -> str:
     """Returns the name of an effect size, with the thresholds of Vargha and Delaney."""
     size = max(effect, 1 - effect)
-    return next((name for bound, name in ((0.71, "large"), (0.64, "medium"), (0.56, "small")) if size >= bound), "")
+    return next(
+        (
+            name
+            for bound, name in ((0.71, "large"), (0.64, "medium"), (0.56, "small"))
+            if size >= bound
+        ),
+        "",
+    )
 
 
 def holm(p_values: list[float]) -> list[float]:
@@ -172,4 +187,6 @@ def overlap(first: set[int], second: set[int], kept: int) -> tuple[int, int, int
     bound = min(bounds, default=2**64 - 1)
     first, second = ({value for value in hashes if value <= bound} for hashes in (first, second))
     scale = 2**64 / bound if bounds else 1
-    return tuple(round(len(part) * scale) for part in (first - second, first & second, second - first))
+    return tuple(
+        round(len(part) * scale) for part in (first - second, first & second, second - first)
+    )

@@ -25,7 +25,9 @@ class Store:
 
     def __init__(self, folder: Path):
         if folder.exists() and any(folder.iterdir()) and not (folder / TRIALS).exists():
-            raise TargetError(f"{folder} has files, but no {TRIALS}: choose another folder with --out")
+            raise TargetError(
+                f"{folder} has files, but no {TRIALS}: choose another folder with --out"
+            )
         folder.mkdir(parents=True, exist_ok=True)
         self.folder, self.path = folder.resolve(), folder.resolve() / TRIALS
         self.path.touch()
@@ -46,7 +48,9 @@ class Store:
         """Lets other processes add trials."""
         self._lock.close()
 
-    def find(self, contender: str, bug: str | None, seed: int, options: list[str], budget: Budget) -> dict | None:
+    def find(
+        self, contender: str, bug: str | None, seed: int, options: list[str], budget: Budget
+    ) -> dict | None:
         """Returns a stored trial.
 
         Raises an error if this contender has trials with other options or another budget, because such trials cannot be
@@ -67,7 +71,13 @@ class Store:
         return None
 
     def add(
-        self, contender: str, bug: str | None, seed: int, options: list[str], budget: Budget, result: Result
+        self,
+        contender: str,
+        bug: str | None,
+        seed: int,
+        options: list[str],
+        budget: Budget,
+        result: Result,
     ) -> dict:
         """Stores a trial."""
         key = {"contender": contender, "bug": bug, "seed": seed, "options": options}
@@ -83,7 +93,9 @@ class Store:
         if kept.exists() and filecmp.cmp(binary, kept, shallow=False):
             return kept
         if kept.exists() and self.trials:
-            print(f"note: {binary} has changed; the comparison continues with {kept}", file=sys.stderr)
+            print(
+                f"note: {binary} has changed; the comparison continues with {kept}", file=sys.stderr
+            )
             return kept
         kept.parent.mkdir(exist_ok=True)
         part = kept.with_suffix(".part")

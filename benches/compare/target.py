@@ -35,9 +35,17 @@ class TargetError(Exception):
     """A target binary cannot be built, or it rejects its arguments."""
 
 
-def fuzz_arguments(seed: int, runs: int | None, seconds: int | None, corpus: Path, artifacts: Path) -> list[str]:
+def fuzz_arguments(
+    seed: int, runs: int | None, seconds: int | None, corpus: Path, artifacts: Path
+) -> list[str]:
     """Returns the libFuzzer flags of a trial. Runs with the same flags execute the same inputs."""
-    flags = [f"-seed={seed}", "-print_final_stats=1", "-verbosity=0", "-reload=0", f"-artifact_prefix={artifacts}/"]
+    flags = [
+        f"-seed={seed}",
+        "-print_final_stats=1",
+        "-verbosity=0",
+        "-reload=0",
+        f"-artifact_prefix={artifacts}/",
+    ]
     flags += [f"-runs={runs}"] if runs else []
     flags += [f"-max_total_time={seconds}"] if seconds else []
     return [*flags, str(corpus)]
@@ -47,17 +55,40 @@ def random_arguments(
     seed: int, first: int, runs: int | None, seconds: int | None, classes: list[str], out: Path
 ) -> list[str]:
     """Returns the arguments of `random`. The command stops at a failure whose class contains one of `classes`."""
-    arguments = [f"--seed={seed}", f"--first={first}", f"--runs={runs or 2**64 - 1}", f"--out={out}"]
+    arguments = [
+        f"--seed={seed}",
+        f"--first={first}",
+        f"--runs={runs or 2**64 - 1}",
+        f"--out={out}",
+    ]
     arguments += [f"--seconds={seconds}"] if seconds else []
     arguments += [f"--until={','.join(classes)}"] if classes else []
     return arguments
 
 
-def build(binary: str, arguments: list[str], environment: dict[str, str] | None = None, cwd: Path = PROJECT) -> Path:
+def build(
+    binary: str,
+    arguments: list[str],
+    environment: dict[str, str] | None = None,
+    cwd: Path = PROJECT,
+) -> Path:
     """Builds a fuzz binary with cargo, optimised, and returns its path."""
-    command = ["cargo", "build", "--release", "--message-format=json-render-diagnostics", "--bin", binary, *arguments]
+    command = [
+        "cargo",
+        "build",
+        "--release",
+        "--message-format=json-render-diagnostics",
+        "--bin",
+        binary,
+        *arguments,
+    ]
     output = subprocess.run(
-        command, cwd=cwd, env={**os.environ, **(environment or {})}, stdout=subprocess.PIPE, text=True, check=False
+        command,
+        cwd=cwd,
+        env={**os.environ, **(environment or {})},
+        stdout=subprocess.PIPE,
+        text=True,
+        check=False,
     )
     messages = [json.loads(line) for line in output.stdout.splitlines() if line.startswith("{")]
     built = [message["executable"] for message in messages if message.get("executable")]

@@ -13,7 +13,10 @@ TREATED = Times(
     np.array([6, 6, 6, 7, 10, 13, 16, 22, 23, 6, 9, 10, 11, 17, 19, 20, 25, 32, 32, 34, 35]),
     np.array([1] * 9 + [0] * 12),
 )
-PLACEBO = Times(np.array([1, 1, 2, 2, 3, 4, 4, 5, 5, 8, 8, 8, 8, 11, 11, 12, 12, 15, 17, 22, 23]), np.array([1] * 21))
+PLACEBO = Times(
+    np.array([1, 1, 2, 2, 3, 4, 4, 5, 5, 8, 8, 8, 8, 11, 11, 12, 12, 15, 17, 22, 23]),
+    np.array([1] * 21),
+)
 
 
 def values(estimate):
@@ -42,7 +45,9 @@ def test_restricted_means():
 def test_log_rank():
     assert stats.log_rank(TREATED, PLACEBO) == pytest.approx(4.168809109e-5)  # chi square 16.79
     first, second = (Times(np.array(time), np.ones(3)) for time in ([1, 2, 3], [4, 5, 6]))
-    assert stats.log_rank(first, second) == pytest.approx(0.1), "2 of the 20 orders of the six values"
+    assert stats.log_rank(first, second) == pytest.approx(0.1), (
+        "2 of the 20 orders of the six values"
+    )
     censored = Times(np.array([5, 5]), np.zeros(2))
     assert stats.log_rank(censored, censored) == 1
 
@@ -57,9 +62,18 @@ def test_mann_whitney():
 def test_a12():
     males, females = [19, 22, 16, 29, 24], [20, 11, 17, 12]
     assert values(stats.a12(males, females)) == pytest.approx((0.85, 0.452053, 0.971818), abs=1e-6)
-    assert values(stats.a12(list(range(20, 40)), list(range(20)))) == pytest.approx((1, 0.898668, 1), abs=1e-6)
-    assert values(stats.a12([1] * 20, [1] * 20)) == pytest.approx((0.5, 0.331488, 0.668512), abs=1e-6)
-    assert [stats.magnitude(effect) for effect in (0.55, 0.44, 0.35, 0.71)] == ["", "small", "medium", "large"]
+    assert values(stats.a12(list(range(20, 40)), list(range(20)))) == pytest.approx(
+        (1, 0.898668, 1), abs=1e-6
+    )
+    assert values(stats.a12([1] * 20, [1] * 20)) == pytest.approx(
+        (0.5, 0.331488, 0.668512), abs=1e-6
+    )
+    assert [stats.magnitude(effect) for effect in (0.55, 0.44, 0.35, 0.71)] == [
+        "",
+        "small",
+        "medium",
+        "large",
+    ]
 
 
 def test_holm():

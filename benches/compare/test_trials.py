@@ -41,7 +41,14 @@ def test_rejected_options_are_an_error():
 
 
 def test_the_log_of_two_processes(tmp_path):
-    sample = {"executions": 5, "millis": 10, "cpu_millis": 10, "states": 7, "transitions": 8, "features": 9}
+    sample = {
+        "executions": 5,
+        "millis": 10,
+        "cpu_millis": 10,
+        "states": 7,
+        "transitions": 8,
+        "features": 9,
+    }
     lines = ["start", {"sample": sample}, "start", {"sample": {**sample, "states": 3}}]
     text = "".join(json.dumps(line) + "\n" for line in lines)
     (tmp_path / "log").write_text(text + '{"reached": {"actions": ["A"], "states": [2, 1]}}\n{"sam')
@@ -81,8 +88,25 @@ def test_comparing_configurations_of_the_canary(tmp_path, capsys):
     if not CANARY.exists():
         warnings.warn(f"SKIPPED: {CANARY} does not exist; build the target `canary` or set CANARY")
         pytest.skip("no canary")
-    arguments = ["canary", "--binary", str(CANARY), "--out", str(tmp_path / "out"), "--runs", "2000", "--jobs", "2"]
-    arguments += ["--contender", "guided:", "--contender", "random: random", "--inject", "none,panic"]
+    arguments = [
+        "canary",
+        "--binary",
+        str(CANARY),
+        "--out",
+        str(tmp_path / "out"),
+        "--runs",
+        "2000",
+        "--jobs",
+        "2",
+    ]
+    arguments += [
+        "--contender",
+        "guided:",
+        "--contender",
+        "random: random",
+        "--inject",
+        "none,panic",
+    ]
     assert cli.main([*arguments, "--trials", "2"]) == 0
     trials = [json.loads(line) for line in (tmp_path / "out/trials.jsonl").read_text().splitlines()]
     assert len(trials) == 8
@@ -94,7 +118,10 @@ def test_comparing_configurations_of_the_canary(tmp_path, capsys):
             assert trial["samples"][-1][3] == len(trial["states"]) > 100, trial
     output = capsys.readouterr()
     assert output.err.startswith("8 trials to run, 2 at a time\n")
-    assert "| panic | guided | 2/2 |" in output.out and "## Coverage after 2,000 executions" in output.out
+    assert (
+        "| panic | guided | 2/2 |" in output.out
+        and "## Coverage after 2,000 executions" in output.out
+    )
     assert (tmp_path / "out/states.svg").exists()
     # Another run only adds what is missing.
     assert cli.main([*arguments, "--trials", "3", "--minimise"]) == 0

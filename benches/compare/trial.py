@@ -15,7 +15,15 @@ from . import target
 from .target import TargetError
 
 # The fields of a sample in the order in which trials store them.
-SAMPLE = ("executions", "millis", "cpu_millis", "states", "transitions", "features", "coverage_keys")
+SAMPLE = (
+    "executions",
+    "millis",
+    "cpu_millis",
+    "states",
+    "transitions",
+    "features",
+    "coverage_keys",
+)
 
 # A log has the smallest 1,024 hashes of the model states that the run visited.
 STATES_KEPT = 1024
@@ -83,7 +91,9 @@ class Trial:
     the trial looks for no bug and always uses its whole budget.
     """
 
-    def __init__(self, binary: Path, options: list[str], seed: int, budget: Budget, classes: list[str]):
+    def __init__(
+        self, binary: Path, options: list[str], seed: int, budget: Budget, classes: list[str]
+    ):
         self.binary, self.seed, self.budget, self.classes = binary, seed, budget, classes
         self.is_random = "random" in options
         self.options = [option for option in options if option != "random"]
@@ -98,11 +108,15 @@ class Trial:
 
     def _search(self, folder: Path) -> Result:
         result, others, start, rounds = Result(), Counter(), time.monotonic(), 0
-        while (rest := self.budget.rest(result.executions, time.monotonic() - start)) and rounds < OTHERS_MAX:
+        while (
+            rest := self.budget.rest(result.executions, time.monotonic() - start)
+        ) and rounds < OTHERS_MAX:
             end = self._run_process(folder, rounds, result.executions, rest, start)
             result.samples, result.actions, result.states = read_log(folder / "log")
             logged = result.samples[-1][0] if result.samples else 0
-            result.executions = logged if end.executions is None else result.executions + end.executions
+            result.executions = (
+                logged if end.executions is None else result.executions + end.executions
+            )
             others += end.others
             if end.found is None:
                 break
@@ -125,7 +139,9 @@ class Trial:
     def _is_wanted(self, name: str) -> bool:
         return any(part in name for part in self.classes)
 
-    def _run_process(self, folder: Path, rounds: int, done: int, rest: Budget, start: float) -> Exit:
+    def _run_process(
+        self, folder: Path, rounds: int, done: int, rest: Budget, start: float
+    ) -> Exit:
         failures, corpus = folder / "failures", folder / "corpus"
         for path in (failures, corpus):
             path.mkdir(exist_ok=True)
@@ -133,10 +149,14 @@ class Trial:
             path.unlink()
         log = target.LOG.format(folder / "log")
         if self.is_random:
-            more = target.random_arguments(self.seed, done, rest.runs, rest.seconds, self.classes, failures)
+            more = target.random_arguments(
+                self.seed, done, rest.runs, rest.seconds, self.classes, failures
+            )
             command = [str(self.binary), "random", *self.options, log, *more]
         else:
-            more = target.fuzz_arguments(self.seed + rounds * 1_000_000, rest.runs, rest.seconds, corpus, failures)
+            more = target.fuzz_arguments(
+                self.seed + rounds * 1_000_000, rest.runs, rest.seconds, corpus, failures
+            )
             command = [str(self.binary), *self.options, log, *more]
         environment = {**os.environ, target.PARENT_VARIABLE: str(os.getpid())}
         with (
@@ -155,7 +175,9 @@ class Trial:
             if self.is_random:
                 end = self._read_random(out.read(), end)
         if code != 0 and end.found is None and not (self.is_random and code == 1):
-            raise TargetError(f"`{' '.join(command)}` failed with exit status {code}:\n{''.join(lines)}")
+            raise TargetError(
+                f"`{' '.join(command)}` failed with exit status {code}:\n{''.join(lines)}"
+            )
         return end
 
     def _read_random(self, text: str, died: Exit) -> Exit:

@@ -29,21 +29,37 @@ def parse() -> argparse.Namespace:
         "replay the schedule that shows it, and fuzz from an empty corpus. Then fuzz the fixed version, which must "
         "have no failure. Exit with status 1 if a result differs."
     )
-    parser.add_argument("names", nargs="*", metavar="BUG", help="names of bugs, such as B3 [default: all]")
-    parser.add_argument("--replay", action="store_true", help="only replay the schedules, do not fuzz")
-    parser.add_argument("--seconds", type=int, default=600, metavar="N", help="seconds of a trial [default: 600]")
-    parser.add_argument("--trials", type=int, default=3, metavar="N", help="trials for each bug [default: 3]")
     parser.add_argument(
-        "--control", type=int, default=60, metavar="N", help="seconds in the fixed version [default: 60]"
+        "names", nargs="*", metavar="BUG", help="names of bugs, such as B3 [default: all]"
     )
-    parser.add_argument("--jobs", type=int, default=2, metavar="N", help="trials that run at a time [default: 2]")
+    parser.add_argument(
+        "--replay", action="store_true", help="only replay the schedules, do not fuzz"
+    )
+    parser.add_argument(
+        "--seconds", type=int, default=600, metavar="N", help="seconds of a trial [default: 600]"
+    )
+    parser.add_argument(
+        "--trials", type=int, default=3, metavar="N", help="trials for each bug [default: 3]"
+    )
+    parser.add_argument(
+        "--control",
+        type=int,
+        default=60,
+        metavar="N",
+        help="seconds in the fixed version [default: 60]",
+    )
+    parser.add_argument(
+        "--jobs", type=int, default=2, metavar="N", help="trials that run at a time [default: 2]"
+    )
     return parser.parse_args()
 
 
 def replays(binary: Path, bug: Bug, options: list[str]) -> bool:
     """Returns whether the schedule of the bug shows it."""
     command = [str(binary), "replay", str(TABLE.parent / bug.schedule), *options]
-    output = subprocess.run(command, stdout=subprocess.PIPE, text=True, errors="replace", check=False).stdout
+    output = subprocess.run(
+        command, stdout=subprocess.PIPE, text=True, errors="replace", check=False
+    ).stdout
     failures = filter(None, map(target.CLASS.match, output.splitlines()))
     return any(part in failure[1] for failure in failures for part in bug.classes)
 
@@ -51,12 +67,17 @@ def replays(binary: Path, bug: Bug, options: list[str]) -> bool:
 def search(binary: Path, bug: Bug, args: argparse.Namespace) -> list[Result]:
     """Looks for the bug from an empty corpus and stores the schedules of the failures."""
     trials = [
-        Trial(binary, bug.options, seed, Budget(None, args.seconds), bug.classes) for seed in range(1, args.trials + 1)
+        Trial(binary, bug.options, seed, Budget(None, args.seconds), bug.classes)
+        for seed in range(1, args.trials + 1)
     ]
     with ThreadPoolExecutor(args.jobs) as pool:
         results = list(pool.map(Trial.run, trials))
     for schedule in filter(None, (result.schedule for result in results)):
-        path = OUTPUT / "found" / f"{bug.name}-{hashlib.sha256(schedule.encode()).hexdigest()[:16]}.txt"
+        path = (
+            OUTPUT
+            / "found"
+            / f"{bug.name}-{hashlib.sha256(schedule.encode()).hexdigest()[:16]}.txt"
+        )
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(schedule, encoding="utf-8")
         print(f"{bug.name}: wrote {path}", file=sys.stderr)
@@ -74,7 +95,11 @@ def check(bug: Bug, args: argparse.Namespace) -> tuple[str, bool]:
         elsewhere = bool(fixed) and not bug.fixed_target and replays(fixed, bug, bug.options)
         expected = shown and not elsewhere
         schedule = (
-            "shows the bug" if expected else "also fails in the fixed version" if shown else "does NOT show the bug"
+            "shows the bug"
+            if expected
+            else "also fails in the fixed version"
+            if shown
+            else "does NOT show the bug"
         )
     if not args.replay:
         results = search(binary, bug, args)
@@ -93,7 +118,9 @@ def check(bug: Bug, args: argparse.Namespace) -> tuple[str, bool]:
         options = bug.fixed_options if bug.fixed_target else bug.options
         result = Trial(fixed, options, 1, Budget(None, args.control), ANY_FAILURE).run()
         expected = expected and result.found is None
-        control = f"{bug.fixed}: {result.found or f'no failure in {result.executions} executions'}".replace("|", "\\|")
+        control = f"{bug.fixed}: {result.found or f'no failure in {result.executions} executions'}".replace(
+            "|", "\\|"
+        )
     row = [
         bug.name,
         f"{bug.target} {bug.version}",

@@ -1,6 +1,9 @@
 //! Sets `cfg(sanitized)` in builds with a sanitizer, which has signal handlers of its own.
 
-#[expect(clippy::disallowed_methods, reason = "cargo configures build scripts with environment variables")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "cargo configures build scripts with environment variables"
+)]
 fn main() {
     println!("cargo::rustc-check-cfg=cfg(sanitized)");
     println!("cargo::rustc-check-cfg=cfg(fuzzing)");

@@ -1,15 +1,16 @@
 /* modelfuzz.h: the C interface for systems under test.
  *
- * A library contains the state machines of all nodes and the contents of their disks. It exports the functions at
- * the end of this file, as a shared library or as an archive. modelfuzz simulates everything else: links, lost and
- * duplicated messages, partitions, syncs of disks, and crashes. targets/c_register is an example.
+ * A library contains the state machines of all nodes and the contents of their disks. It exports
+ * the functions at the end of this file, as a shared library or as an archive. modelfuzz simulates
+ * everything else: links, lost and duplicated messages, partitions, syncs of disks, and crashes.
+ * targets/c_register is an example.
  *
- * The library must be deterministic: the same steps give the same words in every run and on every machine. It must
- * not read files, clocks or random numbers other than mf_config.seed. It runs on the calling thread, and other
- * threads may use other clusters.
+ * The library must be deterministic: the same steps give the same words in every run and on every
+ * machine. It must not read files, clocks or random numbers other than mf_config.seed. It runs on
+ * the calling thread, and other threads may use other clusters.
  *
- * If a failed assertion, abort or a segmentation fault ends the process, or if the library hangs, modelfuzz reports
- * a failure and keeps the input.
+ * If a failed assertion, abort or a segmentation fault ends the process, or if the library hangs,
+ * modelfuzz reports a failure and keeps the input.
  */
 #ifndef MODELFUZZ_H
 #define MODELFUZZ_H
@@ -26,142 +27,180 @@ extern "C" {
 /* The version of this interface. modelfuzz rejects libraries with another version. */
 #define MF_ABI 1u
 
-/* ---- Input: modelfuzz to library --------------------------------------------------------------------------------- */
+/* ---- Input: modelfuzz to library
+ * --------------------------------------------------------------------------------- */
 
 /* The settings of a cluster. */
 typedef struct mf_config {
-  uint32_t size;       /* sizeof(mf_config) in modelfuzz; later versions may add fields at the end */
-  uint32_t nodes;      /* the number of nodes, 1 to 16; the first node is 0 */
-  uint64_t seed;       /* the seed for random numbers */
-  const char *options; /* lines of the form "key=value", or ""; valid only during mf_create */
+    uint32_t size;  /* sizeof(mf_config) in modelfuzz; later versions may add fields at the end */
+    uint32_t nodes; /* the number of nodes, 1 to 16; the first node is 0 */
+    uint64_t seed;  /* the seed for random numbers */
+    const char *options; /* lines of the form "key=value", or ""; valid only during mf_create */
 } mf_config;
 
 /* The kinds of steps. */
 enum mf_kind {
-  MF_START = 0,   /* start for the first time with an empty disk */
-  MF_RECEIVE = 1, /* handle the message in `bytes` from the node `from` */
-  MF_TIMEOUT = 2, /* fire the timer */
-  MF_TICK = 3,    /* advance the clock by one tick */
-  MF_WRITE = 4,   /* handle a write of a client; the values of an execution are 1, 2, 3, ... */
-  MF_READ = 5,    /* handle a read of a client; `value` is its number: 1, 2, 3, ... */
-  MF_SYNC = 6,    /* everything that the node wrote (MF_WROTE) is now durable */
-  MF_CRASH = 7,   /* crash: clear the memory; unsynced writes are kept if `value` is 1, and lost if it is 0;
-                     modelfuzz ignores the records of this step */
-  MF_RESTART = 8  /* restart from the disk */
+    MF_START = 0,   /* start for the first time with an empty disk */
+    MF_RECEIVE = 1, /* handle the message in `bytes` from the node `from` */
+    MF_TIMEOUT = 2, /* fire the timer */
+    MF_TICK = 3,    /* advance the clock by one tick */
+    MF_WRITE = 4,   /* handle a write of a client; the values of an execution are 1, 2, 3, ... */
+    MF_READ = 5,    /* handle a read of a client; `value` is its number: 1, 2, 3, ... */
+    MF_SYNC = 6,    /* everything that the node wrote (MF_WROTE) is now durable */
+    MF_CRASH = 7,  /* crash: clear the memory; unsynced writes are kept if `value` is 1, and lost if
+                      it is 0;  modelfuzz ignores the records of this step */
+    MF_RESTART = 8 /* restart from the disk */
 };
 
-/* A step of one node. After a node has written, its next step is MF_SYNC or MF_CRASH. After a crash, its next step is
- * MF_RESTART. */
+/* A step of one node. After a node has written, its next step is MF_SYNC or MF_CRASH. After a
+ * crash, its next step is MF_RESTART. */
 typedef struct mf_step {
-  uint8_t kind;      /* enum mf_kind */
-  uint8_t node;      /* the node */
-  uint8_t from;      /* MF_RECEIVE: the sender; otherwise 0 */
-  uint8_t reserved;  /* 0 */
-  uint32_t length;   /* MF_RECEIVE: the length of the message in bytes; otherwise 0 */
-  uint64_t value;    /* see the kinds; otherwise 0 */
-  const void *bytes; /* MF_RECEIVE: the message, aligned to 8 bytes, valid only during mf_apply; otherwise NULL */
+    uint8_t kind;      /* enum mf_kind */
+    uint8_t node;      /* the node */
+    uint8_t from;      /* MF_RECEIVE: the sender; otherwise 0 */
+    uint8_t reserved;  /* 0 */
+    uint32_t length;   /* MF_RECEIVE: the length of the message in bytes; otherwise 0 */
+    uint64_t value;    /* see the kinds; otherwise 0 */
+    const void *bytes; /* MF_RECEIVE: the message, aligned to 8 bytes, valid only during mf_apply;
+                          otherwise NULL */
 } mf_step;
 
 /* The bits of mf_accepts: what a node accepts now. */
 enum mf_accept { MF_WRITES = 1, MF_READS = 2, MF_TICKS = 4 };
 
-/* ---- Output: library to modelfuzz -------------------------------------------------------------------------------- */
+/* ---- Output: library to modelfuzz
+ * -------------------------------------------------------------------------------- */
 
-/* The output is a sequence of records, which consist of 64-bit words. The first word of a record contains:
- *   bits 0-31  the number of words that follow
- *   bits 32-47 enum mf_record
- *   bits 48-55 the node
- *   bits 56-63 the receiver (MF_SEND, MF_SEND_SYNCED), otherwise 0 */
+/* The output is a sequence of records, which consist of 64-bit words. The first word of a record
+ * contains: bits 0-31  the number of words that follow bits 32-47 enum mf_record bits 48-55 the
+ * node bits 56-63 the receiver (MF_SEND, MF_SEND_SYNCED), otherwise 0 */
 enum mf_record {
-  MF_EVENT = 1,      /* an event: the number of its name, then one value for each field */
-  MF_SEND = 2,       /* a message to another node: its length in bytes, then the bytes, padded to whole words */
-  MF_SEND_SYNCED = 3, /* the same, but modelfuzz sends the message only after everything written so far is durable.
-                         If the library creates the message only in MF_SYNC, it can send a number here and replace it
-                         by the message later */
-  MF_WROTE = 4       /* the node wrote to its disk; nothing follows */
+    MF_EVENT = 1, /* an event: the number of its name, then one value for each field */
+    MF_SEND = 2,  /* a message to another node: its length in bytes, then the bytes, padded to whole
+                     words */
+    MF_SEND_SYNCED = 3, /* the same, but modelfuzz sends the message only after everything written
+                           so far is durable. If the library creates the message only in MF_SYNC, it
+                           can send a number here and replace it by the message later */
+    MF_WROTE = 4        /* the node wrote to its disk; nothing follows */
 };
 
-/* A value starts with a tag. Bits 0-7 of the tag are the kind of the value, and the other bits are a number. */
+/* A value starts with a tag. Bits 0-7 of the tag are the kind of the value, and the other bits are
+ * a number. */
 enum mf_value {
-  MF_BOOL = 0,     /* the number is 0 for FALSE and 1 for TRUE */
-  MF_INT = 1,      /* the next word is a signed integer */
-  MF_NODE = 2,     /* the number is a node; the spec calls node 0 n1 */
-  MF_CONSTANT = 3, /* the number is the name of a constant or model value in the spec */
-  MF_STRING = 4,   /* the number is the name that contains the string */
-  MF_SEQ = 5,      /* the number is the length of a sequence; the values follow */
-  MF_SET = 6,      /* the number is the size of a set; the values follow */
-  MF_FIELDS = 7    /* the number of fields in a record; each field is the number of its name and a value */
+    MF_BOOL = 0,     /* the number is 0 for FALSE and 1 for TRUE */
+    MF_INT = 1,      /* the next word is a signed integer */
+    MF_NODE = 2,     /* the number is a node; the spec calls node 0 n1 */
+    MF_CONSTANT = 3, /* the number is the name of a constant or model value in the spec */
+    MF_STRING = 4,   /* the number is the name that contains the string */
+    MF_SEQ = 5,      /* the number is the length of a sequence; the values follow */
+    MF_SET = 6,      /* the number is the size of a set; the values follow */
+    MF_FIELDS =
+        7 /* the number of fields in a record; each field is the number of its name and a value */
 };
 
-/* ---- Helpers for writing words (libraries do not have to use them) ----------------------------------------------- */
+/* ---- Helpers for writing words (libraries do not have to use them)
+ * ----------------------------------------------- */
 
-/* A growing list of words. Initialise it with {0}. mf_clear keeps the memory, and mf_free frees it. */
+/* A growing list of words. Initialise it with {0}. mf_clear keeps the memory, and mf_free frees it.
+ */
 typedef struct mf_words {
-  uint64_t *at;
-  size_t length, capacity;
+    uint64_t *at;
+    size_t length, capacity;
 } mf_words;
 
 static inline void mf_put(mf_words *w, uint64_t word) {
-  if (w->length == w->capacity) {
-    w->capacity = w->capacity ? 2 * w->capacity : 64;
-    w->at = (uint64_t *)realloc(w->at, w->capacity * sizeof *w->at);
-    if (!w->at) abort();
-  }
-  w->at[w->length++] = word;
+    if (w->length == w->capacity) {
+        w->capacity = w->capacity ? 2 * w->capacity : 64;
+        w->at = (uint64_t *)realloc(w->at, w->capacity * sizeof *w->at);
+        if (!w->at)
+            abort();
+    }
+    w->at[w->length++] = word;
 }
-static inline void mf_clear(mf_words *w) { w->length = 0; }
-static inline void mf_free(mf_words *w) { free(w->at); w->at = NULL; w->length = w->capacity = 0; }
+static inline void mf_clear(mf_words *w) {
+    w->length = 0;
+}
+static inline void mf_free(mf_words *w) {
+    free(w->at);
+    w->at = NULL;
+    w->length = w->capacity = 0;
+}
 
-/* Implements mf_take: returns the words in `out` and empties it. `returned` keeps the returned words until the next
- * call. */
+/* Implements mf_take: returns the words in `out` and empties it. `returned` keeps the returned
+ * words until the next call. */
 static inline const uint64_t *mf_hand_out(mf_words *out, mf_words *returned, size_t *words) {
-  mf_words written = *out;
-  *out = *returned, *returned = written;
-  mf_clear(out);
-  return *words = written.length, written.at;
+    mf_words written = *out;
+    *out = *returned, *returned = written;
+    mf_clear(out);
+    return *words = written.length, written.at;
 }
 
 /* Starts a record. Pass the result to mf_end to end it. */
 static inline size_t mf_begin(mf_words *w, enum mf_record kind, uint8_t node, uint8_t to) {
-  mf_put(w, (uint64_t)kind << 32 | (uint64_t)node << 48 | (uint64_t)to << 56);
-  return w->length - 1;
+    mf_put(w, (uint64_t)kind << 32 | (uint64_t)node << 48 | (uint64_t)to << 56);
+    return w->length - 1;
 }
-static inline void mf_end(mf_words *w, size_t begun) { w->at[begun] |= (uint64_t)(w->length - begun - 1) & 0xffffffffu; }
+static inline void mf_end(mf_words *w, size_t begun) {
+    w->at[begun] |= (uint64_t)(w->length - begun - 1) & 0xffffffffu;
+}
 
 /* Starts an event. Write the values of its fields next, and call mf_end. */
 static inline size_t mf_event(mf_words *w, uint8_t node, uint32_t name) {
-  size_t begun = mf_begin(w, MF_EVENT, node, 0);
-  mf_put(w, name);
-  return begun;
+    size_t begun = mf_begin(w, MF_EVENT, node, 0);
+    mf_put(w, name);
+    return begun;
 }
-static inline void mf_bool(mf_words *w, int truth) { mf_put(w, MF_BOOL | (uint64_t)(truth != 0) << 8); }
-static inline void mf_int(mf_words *w, int64_t number) { mf_put(w, MF_INT); mf_put(w, (uint64_t)number); }
-static inline void mf_node(mf_words *w, uint8_t node) { mf_put(w, MF_NODE | (uint64_t)node << 8); }
-static inline void mf_constant(mf_words *w, uint32_t name) { mf_put(w, MF_CONSTANT | (uint64_t)name << 8); }
-static inline void mf_string(mf_words *w, uint32_t name) { mf_put(w, MF_STRING | (uint64_t)name << 8); }
-static inline void mf_seq(mf_words *w, uint32_t items) { mf_put(w, MF_SEQ | (uint64_t)items << 8); }
-static inline void mf_set(mf_words *w, uint32_t items) { mf_put(w, MF_SET | (uint64_t)items << 8); }
-static inline void mf_fields(mf_words *w, uint32_t fields) { mf_put(w, MF_FIELDS | (uint64_t)fields << 8); }
-static inline void mf_field(mf_words *w, uint32_t name) { mf_put(w, name); }
+static inline void mf_bool(mf_words *w, int truth) {
+    mf_put(w, MF_BOOL | (uint64_t)(truth != 0) << 8);
+}
+static inline void mf_int(mf_words *w, int64_t number) {
+    mf_put(w, MF_INT);
+    mf_put(w, (uint64_t)number);
+}
+static inline void mf_node(mf_words *w, uint8_t node) {
+    mf_put(w, MF_NODE | (uint64_t)node << 8);
+}
+static inline void mf_constant(mf_words *w, uint32_t name) {
+    mf_put(w, MF_CONSTANT | (uint64_t)name << 8);
+}
+static inline void mf_string(mf_words *w, uint32_t name) {
+    mf_put(w, MF_STRING | (uint64_t)name << 8);
+}
+static inline void mf_seq(mf_words *w, uint32_t items) {
+    mf_put(w, MF_SEQ | (uint64_t)items << 8);
+}
+static inline void mf_set(mf_words *w, uint32_t items) {
+    mf_put(w, MF_SET | (uint64_t)items << 8);
+}
+static inline void mf_fields(mf_words *w, uint32_t fields) {
+    mf_put(w, MF_FIELDS | (uint64_t)fields << 8);
+}
+static inline void mf_field(mf_words *w, uint32_t name) {
+    mf_put(w, name);
+}
 
 /* Writes a record for a message. `kind` is MF_SEND or MF_SEND_SYNCED. */
-static inline void mf_send(mf_words *w, enum mf_record kind, uint8_t from, uint8_t to, const void *bytes, uint32_t length) {
-  size_t begun = mf_begin(w, kind, from, to), words = ((size_t)length + 7) / 8;
-  mf_put(w, length);
-  for (size_t i = 0; i < words; i++) {
-    uint64_t word = 0;
-    size_t left = length - 8 * i;
-    memcpy(&word, (const char *)bytes + 8 * i, left < 8 ? left : 8);
-    mf_put(w, word);
-  }
-  mf_end(w, begun);
+static inline void mf_send(mf_words *w, enum mf_record kind, uint8_t from, uint8_t to,
+                           const void *bytes, uint32_t length) {
+    size_t begun = mf_begin(w, kind, from, to), words = ((size_t)length + 7) / 8;
+    mf_put(w, length);
+    for (size_t i = 0; i < words; i++) {
+        uint64_t word = 0;
+        size_t left = length - 8 * i;
+        memcpy(&word, (const char *)bytes + 8 * i, left < 8 ? left : 8);
+        mf_put(w, word);
+    }
+    mf_end(w, begun);
 }
-static inline void mf_wrote(mf_words *w, uint8_t node) { mf_begin(w, MF_WROTE, node, 0); }
+static inline void mf_wrote(mf_words *w, uint8_t node) {
+    mf_begin(w, MF_WROTE, node, 0);
+}
 
 /* A cluster. The library defines this type. */
 typedef struct mf_system mf_system;
 
-/* ---- Functions that the library must export ---------------------------------------------------------------------- */
+/* ---- Functions that the library must export
+ * ---------------------------------------------------------------------- */
 
 /* cgo declares the functions itself, without const. Go code therefore defines MF_TYPES_ONLY. */
 #ifndef MF_TYPES_ONLY
@@ -169,18 +208,16 @@ typedef struct mf_system mf_system;
 /* Returns MF_ABI. */
 uint32_t mf_abi(void);
 
-/* Returns the names that words refer to by number, one on each line. The first line has number 0. The text must stay valid.
- *   event NAME FIELD ...    an event with its fields
- *   name NAME               a constant, a string, or a field of a record
- *   observe NAME FIELD ...  an event for the checks that need no spec; the fields are nodes and integers:
- *     Stored node index term value    the node stores an entry in its log
- *     Ends node last                  the log of the node ends at this index
- *     Decided node index voters       the node saw that a majority of the set `voters` stores the entries up to the index
- *     Committed node index            the node knows that the entries up to the index are committed
- *     Applied node index term value   the node applied an entry
- *     Installed node index            the node installed a snapshot of the entries up to the index
- *     Leader node term                the node became the leader of a term, view or ballot
- *     Restarted node                  the node restarted
+/* Returns the names that words refer to by number, one on each line. The first line has number 0.
+ * The text must stay valid. event NAME FIELD ...    an event with its fields name NAME a constant,
+ * a string, or a field of a record observe NAME FIELD ...  an event for the checks that need no
+ * spec; the fields are nodes and integers: Stored node index term value    the node stores an entry
+ * in its log Ends node last                  the log of the node ends at this index Decided node
+ * index voters       the node saw that a majority of the set `voters` stores the entries up to the
+ * index Committed node index            the node knows that the entries up to the index are
+ * committed Applied node index term value   the node applied an entry Installed node index the node
+ * installed a snapshot of the entries up to the index Leader node term                the node
+ * became the leader of a term, view or ballot Restarted node                  the node restarted
  *     WriteAsked value                a client sent a write
  *     WriteDone value                 a client received the confirmation of its write
  *     ReadAsked read                  a client sent a read
@@ -188,37 +225,40 @@ uint32_t mf_abi(void);
  *     ReadDone read log               a client received the sequence of all values */
 const char *mf_schema(void);
 
-/* Creates a cluster. Its nodes wait for MF_START. After an error, returns NULL, and mf_error(NULL) returns the
- * reason. */
+/* Creates a cluster. Its nodes wait for MF_START. After an error, returns NULL, and mf_error(NULL)
+ * returns the reason. */
 mf_system *mf_create(const mf_config *config);
 
-/* Applies steps in order. Returns 0 for success. Any other result is a failure, which mf_error describes. modelfuzz
- * then calls only mf_take, mf_error and mf_destroy. */
+/* Applies steps in order. Returns 0 for success. Any other result is a failure, which mf_error
+ * describes. modelfuzz then calls only mf_take, mf_error and mf_destroy. */
 int32_t mf_apply(mf_system *system, const mf_step *steps, size_t count);
 
-/* Returns the records since the last call, in order. They must stay valid until the next call of any function. */
+/* Returns the records since the last call, in order. They must stay valid until the next call of
+ * any function. */
 const uint64_t *mf_take(mf_system *system, size_t *words);
 
 /* Returns what a running node accepts now: bits of enum mf_accept. */
 uint32_t mf_accepts(mf_system *system, uint8_t node);
 
-/* Returns a message as a value, for reports and for the events DropMessage and DuplicateMessage. Returns NULL and 0
- * words if this is not implemented. The words must stay valid until the next call of any function. */
+/* Returns a message as a value, for reports and for the events DropMessage and DuplicateMessage.
+ * Returns NULL and 0 words if this is not implemented. The words must stay valid until the next
+ * call of any function. */
 const uint64_t *mf_describe(mf_system *system, const void *bytes, uint32_t length, size_t *words);
 
-/* Returns a hash of the complete state, including the disks. If two runs of the same steps have different hashes, the
- * system is not deterministic. Returns 0 if this is not implemented. */
+/* Returns a hash of the complete state, including the disks. If two runs of the same steps have
+ * different hashes, the system is not deterministic. Returns 0 if this is not implemented. */
 uint64_t mf_digest(mf_system *system);
 
-/* Checks the system's own invariants. Returns a description of a failure, or NULL. modelfuzz calls it after each
- * choice. Failures with the same first line count as the same bug. */
+/* Checks the system's own invariants. Returns a description of a failure, or NULL. modelfuzz calls
+ * it after each choice. Failures with the same first line count as the same bug. */
 const char *mf_check(mf_system *system);
 
-/* Returns the reason why the last mf_apply failed, or for NULL, the last mf_create. Failures with the same first line
- * count as the same bug. */
+/* Returns the reason why the last mf_apply failed, or for NULL, the last mf_create. Failures with
+ * the same first line count as the same bug. */
 const char *mf_error(mf_system *system);
 
-/* Resets the cluster to its state after mf_create. All disks are empty, and all nodes wait for MF_START. */
+/* Resets the cluster to its state after mf_create. All disks are empty, and all nodes wait for
+ * MF_START. */
 void mf_reset(mf_system *system);
 
 /* Frees the cluster. */

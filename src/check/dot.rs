@@ -11,19 +11,41 @@ const MAX_VALUE: usize = 200;
 
 /// Writes the beginning of a graph.
 pub(super) fn start(out: &mut dyn Write) -> io::Result<()> {
-    writeln!(out, "digraph states {{\n  node [shape=box, fontname=monospace]")
+    writeln!(
+        out,
+        "digraph states {{\n  node [shape=box, fontname=monospace]"
+    )
 }
 
 /// Writes a step, and its second state if the state is new.
 pub(super) fn step(spec: &Spec, step: &Step<'_>, out: &mut dyn Write) -> io::Result<()> {
     if step.is_new {
-        let line = |(name, value): (&_, &Value)| format!("{name} = {}\\l", escape(&value.brief(MAX_VALUE).to_string()));
-        let label: String = spec.variables().iter().zip(step.state.values()).map(line).collect();
-        let style = if step.from.is_none() { ", style=filled" } else { "" };
+        let line = |(name, value): (&_, &Value)| {
+            format!(
+                "{name} = {}\\l",
+                escape(&value.brief(MAX_VALUE).to_string())
+            )
+        };
+        let label: String = spec
+            .variables()
+            .iter()
+            .zip(step.state.values())
+            .map(line)
+            .collect();
+        let style = if step.from.is_none() {
+            ", style=filled"
+        } else {
+            ""
+        };
         writeln!(out, "  {} [label=\"{label}\"{style}]", step.to)?;
     }
     match step.from {
-        Some(from) => writeln!(out, "  {from} -> {} [label=\"{}\"]", step.to, escape(&shorten(step.action))),
+        Some(from) => writeln!(
+            out,
+            "  {from} -> {} [label=\"{}\"]",
+            step.to,
+            escape(&shorten(step.action))
+        ),
         None => Ok(()),
     }
 }

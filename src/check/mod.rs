@@ -15,7 +15,8 @@ use std::time::Duration;
 use clap::{Args, ValueEnum, value_parser};
 use modelfuzz_cli::{CommandError, Console, Exit, creatable, folder, positive, print_message};
 use modelfuzz_tla::checker::{
-    CheckLimits, Limit, Progress, Simulation, Verdict, Workers, check_with, liveness_error, simulate, visit_steps,
+    CheckLimits, Limit, Progress, Simulation, Verdict, Workers, check_with, liveness_error,
+    simulate, visit_steps,
 };
 use modelfuzz_tla::{EvalError, Spec, itf};
 
@@ -101,14 +102,21 @@ pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
     }
     let source = SpecSource::new(&args.spec, args.config.as_deref(), args.library.as_deref())?;
     // Like TLC, let the spec read files, such as a log.
-    let folders = [Some(PathBuf::from(".")), Some(folder(&args.spec)), args.library.clone()];
+    let folders = [
+        Some(PathBuf::from(".")),
+        Some(folder(&args.spec)),
+        args.library.clone(),
+    ];
     let inputs = inputs(&args.env, folders.into_iter().flatten().collect())?;
     let load = || source.load_with_inputs(inputs.clone());
     let spec = load().map_err(|error| CommandError::Usage(error.render()))?;
-    spec.check_behaviour().map_err(|error| CommandError::Usage(error.render(spec.sources())))?;
+    spec.check_behaviour()
+        .map_err(|error| CommandError::Usage(error.render(spec.sources())))?;
     warn(&spec, console)?;
     check_liveness(args, &spec, console)?;
-    let memory = args.memory.map(|mebibytes| mebibytes.saturating_mul(1 << 20));
+    let memory = args
+        .memory
+        .map(|mebibytes| mebibytes.saturating_mul(1 << 20));
     let monitor = Arc::new(Monitor::new(args.seconds.map(Duration::from_secs), memory));
     let watching = monitor.clone();
     let cores = || std::thread::available_parallelism().map_or(1, usize::from);
@@ -119,20 +127,44 @@ pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
         print: &|line| print_message(format_args!("{line}\n")),
         interrupt: Some(Arc::new(move || watching.is_over())),
     };
-    let (limits, watch) = (limits(args, &spec), |progress: &Progress| monitor.look(progress));
+    let (limits, watch) = (limits(args, &spec), |progress: &Progress| {
+        monitor.look(progress)
+    });
     let found = match args.simulate {
         Some(behaviours) => {
-            let depth = if args.depth.is_some() { limits.depth } else { SIMULATED_DEPTH };
-            simulate(&spec, Simulation { behaviours, depth, seed: args.seed }, limits, &workers, &watch)
+            let depth = if args.depth.is_some() {
+                limits.depth
+            } else {
+                SIMULATED_DEPTH
+            };
+            simulate(
+                &spec,
+                Simulation {
+                    behaviours,
+                    depth,
+                    seed: args.seed,
+                },
+                limits,
+                &workers,
+                &watch,
+            )
         }
         None => check_with(&spec, limits, &workers, &watch),
     };
     monitor.clear();
     if matches!(found.verdict, Verdict::Ok) && found.generated == 0 && spec.init().is_some() {
-        writeln!(console.err, "warning: no state satisfies the initial predicate; nothing was checked")?;
+        writeln!(
+            console.err,
+            "warning: no state satisfies the initial predicate; nothing was checked"
+        )?;
     }
     let shown = Shown::new(&spec, &found.verdict);
-    let result = Result { spec: &spec, found: &found, shown: &shown, memory: monitor.allowed() };
+    let result = Result {
+        spec: &spec,
+        found: &found,
+        shown: &shown,
+        memory: monitor.allowed(),
+    };
     match args.format {
         Format::Text => result.print_text(!args.no_coverage, console.out)?,
         Format::Json => result.print_json(console.out)?,
@@ -141,15 +173,26 @@ pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
         write_itf(file, &result, console)?;
     }
     if let Some(file) = &args.dot {
-        write_dot(file, &spec, CheckLimits { depth: found.depth, ..limits }, &workers)?;
+        write_dot(
+            file,
+            &spec,
+            CheckLimits {
+                depth: found.depth,
+                ..limits
+            },
+            &workers,
+        )?;
     }
     Ok(exit(&found.verdict, args.memory.is_some()).into())
 }
 
 fn limits(args: &CheckArgs, spec: &Spec) -> CheckLimits {
     let defaults = CheckLimits::default();
-    let number =
-        |given: Option<u64>, default| given.map_or(default, |given| usize::try_from(given).unwrap_or(usize::MAX));
+    let number = |given: Option<u64>, default| {
+        given.map_or(default, |given| {
+            usize::try_from(given).unwrap_or(usize::MAX)
+        })
+    };
     let configured = spec.config().check_deadlock.map(|(check, _)| check);
     CheckLimits {
         states: number(args.states, defaults.states),
@@ -164,31 +207,44 @@ fn limits(args: &CheckArgs, spec: &Spec) -> CheckLimits {
 /// Prints the warnings about the configuration.
 fn warn(spec: &Spec, console: &mut Console<'_>) -> io::Result<()> {
     for warning in spec.warnings() {
-        let warning = warning.render(spec.sources()).replacen("error: ", "warning: ", 1);
+        let warning = warning
+            .render(spec.sources())
+            .replacen("error: ", "warning: ", 1);
         writeln!(console.err, "{}", warning.trim_end())?;
     }
     Ok(())
 }
 
 /// Rejects liveness properties that cannot be checked. Warns if the answer may be wrong.
-fn check_liveness(args: &CheckArgs, spec: &Spec, console: &mut Console<'_>) -> std::result::Result<(), CommandError> {
+fn check_liveness(
+    args: &CheckArgs,
+    spec: &Spec,
+    console: &mut Console<'_>,
+) -> std::result::Result<(), CommandError> {
     if spec.properties().liveness.is_empty() {
         return Ok(());
     }
     if args.skip_liveness || args.simulate.is_some() {
         for part in &spec.properties().liveness {
-            writeln!(console.err, "skipped: the liveness formula in the property {}", part.name.name)?;
+            writeln!(
+                console.err,
+                "skipped: the liveness formula in the property {}",
+                part.name.name
+            )?;
         }
         return Ok(());
     }
     if let Some(error) = liveness_error(spec) {
-        let error = error.note("help: `--skip-liveness` checks invariants and the parts []P and [][A]_v of properties");
+        let error = error.note(
+            "help: `--skip-liveness` checks invariants and the parts []P and [][A]_v of properties",
+        );
         return Err(CommandError::Usage(error.render(spec.sources())));
     }
     let constraints = spec.constraints().iter().chain(spec.action_constraints());
     if let Some((name, _)) = constraints.into_iter().next() {
-        let warning =
-            format!("the constraint {name} removes behaviours, so violations of liveness properties may be missed");
+        let warning = format!(
+            "the constraint {name} removes behaviours, so violations of liveness properties may be missed"
+        );
         writeln!(console.err, "warning: {warning}")?;
     }
     if spec.view().is_some() {
@@ -196,7 +252,10 @@ fn check_liveness(args: &CheckArgs, spec: &Spec, console: &mut Console<'_>) -> s
         writeln!(console.err, "warning: {warning}")?;
     }
     if spec.symmetry().is_some() {
-        writeln!(console.err, "note: SYMMETRY does not reduce the states for liveness properties")?;
+        writeln!(
+            console.err,
+            "note: SYMMETRY does not reduce the states for liveness properties"
+        )?;
     }
     Ok(())
 }
@@ -221,7 +280,9 @@ fn exit(verdict: &Verdict, is_memory_limited: bool) -> Exit {
 
 fn unwritable(file: &Path, error: &io::Error) -> CommandError {
     match error.kind() {
-        ErrorKind::AlreadyExists => CommandError::usage(format!("the file {} already exists", file.display())),
+        ErrorKind::AlreadyExists => {
+            CommandError::usage(format!("the file {} already exists", file.display()))
+        }
         _ => CommandError::usage(format!("could not write {}: {error}", file.display())),
     }
 }
@@ -252,17 +313,30 @@ fn write_dot(
 }
 
 /// Writes the counterexample, if there is one.
-fn write_itf(file: &Path, result: &Result<'_>, console: &mut Console<'_>) -> std::result::Result<(), CommandError> {
+fn write_itf(
+    file: &Path,
+    result: &Result<'_>,
+    console: &mut Console<'_>,
+) -> std::result::Result<(), CommandError> {
     let path = result.found.verdict.path();
     if path.is_empty() {
         return Ok(());
     }
-    let names: Vec<&str> = result.spec.variables().iter().map(|name| name.as_str()).collect();
-    let trace = with_loop(itf::trace(&names, path, &result.found.actions), &result.found.verdict);
+    let names: Vec<&str> = result
+        .spec
+        .variables()
+        .iter()
+        .map(|name| name.as_str())
+        .collect();
+    let trace = with_loop(
+        itf::trace(&names, path, &result.found.actions),
+        &result.found.verdict,
+    );
     if let Some(cut) = itf::cut(&trace) {
         writeln!(console.err, "note: {}: {cut}", file.display())?;
     }
     // Another process may have created the file during the search.
-    let written = File::create_new(file).and_then(|mut created| created.write_all(format!("{trace:#}\n").as_bytes()));
+    let written = File::create_new(file)
+        .and_then(|mut created| created.write_all(format!("{trace:#}\n").as_bytes()));
     written.map_err(|error| unwritable(file, &error))
 }

@@ -32,12 +32,25 @@ struct State {
 
 impl Monitor {
     /// Creates a monitor. The default memory limit is the free memory of the machine.
-    #[expect(clippy::disallowed_methods, reason = "progress and time limits need a clock")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "progress and time limits need a clock"
+    )]
     pub(super) fn new(time: Option<Duration>, memory: Option<u64>) -> Monitor {
         let start = Instant::now();
-        let state =
-            Mutex::new(State { printed: start, line: StatusLine::new(), looked: start, last: Progress::default() });
-        Monitor { start, time, allowed: memory.or_else(available), state, over: OnceLock::new() }
+        let state = Mutex::new(State {
+            printed: start,
+            line: StatusLine::new(),
+            looked: start,
+            last: Progress::default(),
+        });
+        Monitor {
+            start,
+            time,
+            allowed: memory.or_else(available),
+            state,
+            over: OnceLock::new(),
+        }
     }
 
     /// Returns the memory limit, in bytes.
@@ -46,7 +59,10 @@ impl Monitor {
     }
 
     /// Prints progress at intervals. Returns the limit that was reached, if any; all later calls return it again.
-    #[expect(clippy::disallowed_methods, reason = "progress and time limits need a clock")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "progress and time limits need a clock"
+    )]
     pub(super) fn look(&self, progress: &Progress) -> Option<Limit> {
         let now = Instant::now();
         if let Some(limit) = self.reached(now) {
@@ -54,11 +70,17 @@ impl Monitor {
         }
         // If the state is locked, another worker is looking.
         let mut state = self.state.try_lock().ok()?;
-        let interval = if state.line.is_terminal() { Duration::from_secs(1) } else { LOG_INTERVAL };
+        let interval = if state.line.is_terminal() {
+            Duration::from_secs(1)
+        } else {
+            LOG_INTERVAL
+        };
         if now.duration_since(state.printed) >= interval {
             let seconds = now.duration_since(state.printed).as_secs_f64();
             let rate = progress.generated.saturating_sub(state.last.generated) as f64 / seconds;
-            state.line.update(&line(progress, now.duration_since(self.start), rate));
+            state
+                .line
+                .update(&line(progress, now.duration_since(self.start), rate));
             (state.printed, state.last) = (now, *progress);
         }
         self.look_at_memory(&mut state, now)
@@ -72,7 +94,10 @@ impl Monitor {
     }
 
     /// Returns whether a limit was reached, so that a single long evaluation can stop.
-    #[expect(clippy::disallowed_methods, reason = "progress and time limits need a clock")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "progress and time limits need a clock"
+    )]
     pub(super) fn is_over(&self) -> bool {
         let now = Instant::now();
         let look = || self.look_at_memory(&mut *self.state.try_lock().ok()?, now);
@@ -81,7 +106,9 @@ impl Monitor {
 
     /// Returns the memory limit if it was reached before, or the time limit if it is reached now.
     fn reached(&self, now: Instant) -> Option<Limit> {
-        let late = self.time.is_some_and(|time| now.duration_since(self.start) >= time);
+        let late = self
+            .time
+            .is_some_and(|time| now.duration_since(self.start) >= time);
         self.over.get().copied().or(late.then_some(Limit::Time))
     }
 
@@ -90,31 +117,55 @@ impl Monitor {
             return None;
         }
         state.looked = now;
-        let over = self.allowed.zip(resident()).is_some_and(|(allowed, taken)| taken > allowed);
+        let over = self
+            .allowed
+            .zip(resident())
+            .is_some_and(|(allowed, taken)| taken > allowed);
         over.then(|| *self.over.get_or_init(|| Limit::Memory))
     }
 }
 
 fn line(progress: &Progress, elapsed: Duration, rate: f64) -> String {
-    let Progress { generated, distinct, depth, queued, stage } = progress;
-    let generated = format!("{} s: {generated} states generated ({rate:.0}/s)", elapsed.as_secs());
+    let Progress {
+        generated,
+        distinct,
+        depth,
+        queued,
+        stage,
+    } = progress;
+    let generated = format!(
+        "{} s: {generated} states generated ({rate:.0}/s)",
+        elapsed.as_secs()
+    );
     match stage {
-        Stage::Search => format!("{generated}, {distinct} distinct states, {queued} on queue, depth {depth}"),
-        Stage::Liveness => format!("{generated} for liveness, {distinct} distinct states, {queued} on queue"),
+        Stage::Search => {
+            format!("{generated}, {distinct} distinct states, {queued} on queue, depth {depth}")
+        }
+        Stage::Liveness => {
+            format!("{generated} for liveness, {distinct} distinct states, {queued} on queue")
+        }
         Stage::Simulation => format!("{generated}, {distinct} random behaviours"),
     }
 }
 
 /// Returns the memory of this process in bytes, if the system reports it.
 fn resident() -> Option<u64> {
-    field(&std::fs::read_to_string("/proc/self/status").ok()?, "VmRSS:")
+    field(
+        &std::fs::read_to_string("/proc/self/status").ok()?,
+        "VmRSS:",
+    )
 }
 
 /// Returns nine tenths of the memory that this process can use, in bytes: the free memory of the machine, or the limit of
 /// the control group if that is less.
 fn available() -> Option<u64> {
-    let free = field(&std::fs::read_to_string("/proc/meminfo").ok()?, "MemAvailable:")?;
-    let group = std::fs::read_to_string("/sys/fs/cgroup/memory.max").ok().and_then(|text| text.trim().parse().ok());
+    let free = field(
+        &std::fs::read_to_string("/proc/meminfo").ok()?,
+        "MemAvailable:",
+    )?;
+    let group = std::fs::read_to_string("/sys/fs/cgroup/memory.max")
+        .ok()
+        .and_then(|text| text.trim().parse().ok());
     let all = free.saturating_add(resident().unwrap_or(0));
     Some(group.map_or(all, |group: u64| group.min(all)) / 10 * 9)
 }
@@ -132,7 +183,10 @@ mod tests {
 
     #[test]
     fn fields_are_read_in_bytes() {
-        assert_eq!(field("VmPeak:  5 kB\nVmRSS:\t    1234 kB\n", "VmRSS:"), Some(1234 * 1024));
+        assert_eq!(
+            field("VmPeak:  5 kB\nVmRSS:\t    1234 kB\n", "VmRSS:"),
+            Some(1234 * 1024)
+        );
         assert_eq!(field("VmRSS: much\n", "VmRSS:"), None);
     }
 
@@ -150,14 +204,25 @@ mod tests {
         let monitor = Monitor::new(None, Some(1));
         std::thread::sleep(LOOK);
         assert!(monitor.is_over());
-        assert_eq!(monitor.look(&Progress::default()), Some(Limit::Memory), "it stays a reason");
+        assert_eq!(
+            monitor.look(&Progress::default()),
+            Some(Limit::Memory),
+            "it stays a reason"
+        );
         assert!(available().is_some_and(|bytes| bytes > 1 << 20));
     }
 
     #[test]
     fn progress_has_all_counts() {
-        let progress = Progress { generated: 1000, distinct: 30, depth: 4, queued: 5, stage: Stage::Search };
-        let expected = "10 s: 1000 states generated (100/s), 30 distinct states, 5 on queue, depth 4";
+        let progress = Progress {
+            generated: 1000,
+            distinct: 30,
+            depth: 4,
+            queued: 5,
+            stage: Stage::Search,
+        };
+        let expected =
+            "10 s: 1000 states generated (100/s), 30 distinct states, 5 on queue, depth 4";
         assert_eq!(line(&progress, Duration::from_secs(10), 100.0), expected);
     }
 }

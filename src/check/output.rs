@@ -36,19 +36,39 @@ pub(super) struct Shown {
 impl Shown {
     pub(super) fn new(spec: &Spec, verdict: &Verdict) -> Shown {
         let path = verdict.path();
-        let after_last =
-            if let Verdict::Liveness { repeats_from, .. } = verdict { path.get(*repeats_from) } else { None };
+        let after_last = if let Verdict::Liveness { repeats_from, .. } = verdict {
+            path.get(*repeats_from)
+        } else {
+            None
+        };
         match aliased(spec, path, after_last) {
-            Ok(Some(states)) => Shown { states, trouble: None },
-            Ok(None) => Shown { states: plain(spec, path), trouble: None },
-            Err(trouble) => Shown { states: plain(spec, path), trouble: Some(trouble) },
+            Ok(Some(states)) => Shown {
+                states,
+                trouble: None,
+            },
+            Ok(None) => Shown {
+                states: plain(spec, path),
+                trouble: None,
+            },
+            Err(trouble) => Shown {
+                states: plain(spec, path),
+                trouble: Some(trouble),
+            },
         }
     }
 }
 
 fn plain(spec: &Spec, path: &[State]) -> Vec<Fields> {
     let names: Vec<String> = spec.variables().iter().map(ToString::to_string).collect();
-    path.iter().map(|state| names.iter().cloned().zip(state.values().iter().cloned()).collect()).collect()
+    path.iter()
+        .map(|state| {
+            names
+                .iter()
+                .cloned()
+                .zip(state.values().iter().cloned())
+                .collect()
+        })
+        .collect()
 }
 
 /// Evaluates the ALIAS in each state. Without a loop, the last state is its own successor, as in TLC.
@@ -57,7 +77,9 @@ fn aliased(
     path: &[State],
     after_last: Option<&State>,
 ) -> std::result::Result<Option<Vec<Fields>>, String> {
-    let Some(alias) = spec.alias() else { return Ok(None) };
+    let Some(alias) = spec.alias() else {
+        return Ok(None);
+    };
     let mut evaluator = Evaluator::new(spec);
     let mut states = Vec::new();
     for (at, state) in path.iter().enumerate() {
@@ -65,9 +87,19 @@ fn aliased(
         let value = evaluator.eval_between(spec, alias, state, next);
         match value.map_err(|error| error.to_diagnostic().render(spec.sources()))? {
             Value::Record(record) => {
-                states.push(record.fields().map(|(name, value)| (name.to_string(), value.clone())).collect());
+                states.push(
+                    record
+                        .fields()
+                        .map(|(name, value)| (name.to_string(), value.clone()))
+                        .collect(),
+                );
             }
-            other => return Err(format!("expected a record as the ALIAS, found {}\n", other.kind())),
+            other => {
+                return Err(format!(
+                    "expected a record as the ALIAS, found {}\n",
+                    other.kind()
+                ));
+            }
         }
     }
     Ok(Some(states))
@@ -80,15 +112,30 @@ impl Result<'_> {
         let found = self.found;
         for other in &self.others() {
             let shown = Shown::new(self.spec, &other.verdict);
-            Result { found: other, shown: &shown, ..*self }.print_verdict(out)?;
+            Result {
+                found: other,
+                shown: &shown,
+                ..*self
+            }
+            .print_verdict(out)?;
         }
         if let Some(behaviours) = found.behaviours {
-            return writeln!(out, "{behaviours} random behaviours, {} states generated", found.generated);
+            return writeln!(
+                out,
+                "{behaviours} random behaviours, {} states generated",
+                found.generated
+            );
         }
         if coverage && !found.coverage.is_empty() {
             writeln!(out, "Actions (distinct states : generated states)")?;
             for action in &found.coverage {
-                writeln!(out, "    {}: {}:{}", shorten(&action.action), action.distinct, action.generated)?;
+                writeln!(
+                    out,
+                    "    {}: {}:{}",
+                    shorten(&action.action),
+                    action.distinct,
+                    action.generated
+                )?;
             }
         }
         if found.distinct > 0 {
@@ -98,7 +145,11 @@ impl Result<'_> {
                 probability(found.collision.calculated)
             )?;
             match found.collision.actual {
-                Some(actual) => writeln!(out, ", {} based on the actual fingerprints", probability(actual))?,
+                Some(actual) => writeln!(
+                    out,
+                    ", {} based on the actual fingerprints",
+                    probability(actual)
+                )?,
                 None => writeln!(out)?,
             }
         }
@@ -113,7 +164,12 @@ impl Result<'_> {
     fn others(&self) -> Vec<CheckResult> {
         let result = |(verdict, actions): &(Verdict, Vec<String>)| {
             let (verdict, actions) = (verdict.clone(), actions.clone());
-            CheckResult { verdict, actions, others: Vec::new(), ..self.found.clone() }
+            CheckResult {
+                verdict,
+                actions,
+                others: Vec::new(),
+                ..self.found.clone()
+            }
         };
         self.found.others.iter().map(result).collect()
     }
@@ -123,8 +179,18 @@ impl Result<'_> {
         writeln!(out, "{}", shorten(&self.message()))?;
         path(self, out)?;
         match &self.found.verdict {
-            Verdict::Liveness { path, repeats_from, .. } => {
-                writeln!(out, "{}\n", repetition(path.len(), *repeats_from, self.found.actions.get(path.len())))
+            Verdict::Liveness {
+                path, repeats_from, ..
+            } => {
+                writeln!(
+                    out,
+                    "{}\n",
+                    repetition(
+                        path.len(),
+                        *repeats_from,
+                        self.found.actions.get(path.len())
+                    )
+                )
             }
             _ => Ok(()),
         }
@@ -148,8 +214,11 @@ impl Result<'_> {
             .iter()
             .map(|one| json!({"action": one.action, "distinct": one.distinct, "generated": one.generated}))
             .collect();
-        let counterexample =
-            if self.shown.states.is_empty() { Json::Null } else { itf::trace_of(&self.shown.states, &found.actions) };
+        let counterexample = if self.shown.states.is_empty() {
+            Json::Null
+        } else {
+            itf::trace_of(&self.shown.states, &found.actions)
+        };
         let counterexample = with_loop(counterexample, &found.verdict);
         let object = json!({
             "schema": SCHEMA,
@@ -191,25 +260,44 @@ impl Result<'_> {
         match &self.found.verdict {
             Verdict::Ok => "no error found".to_owned(),
             Verdict::Invariant { name, .. } => format!("invariant {name} is violated"),
-            Verdict::Property { name, .. } | Verdict::Liveness { name, .. } => format!("property {name} is violated"),
+            Verdict::Property { name, .. } | Verdict::Liveness { name, .. } => {
+                format!("property {name} is violated")
+            }
             Verdict::Impossible { name } => {
-                let is_step = self.spec.possible().iter().any(|possible| possible.name == *name && possible.is_step);
-                format!("no {} satisfies {name}, which is _POSSIBLE", if is_step { "step" } else { "state" })
+                let is_step = self
+                    .spec
+                    .possible()
+                    .iter()
+                    .any(|possible| possible.name == *name && possible.is_step);
+                format!(
+                    "no {} satisfies {name}, which is _POSSIBLE",
+                    if is_step { "step" } else { "state" }
+                )
             }
             Verdict::Postcondition { name } => format!("postcondition {name} is false"),
             Verdict::Deadlock { .. } => "deadlock reached".to_owned(),
             Verdict::Assumption { index } => self.assumption(*index),
-            Verdict::Error { error, .. } => error.to_diagnostic().render(self.spec.sources()).trim_end().to_owned(),
+            Verdict::Error { error, .. } => error
+                .to_diagnostic()
+                .render(self.spec.sources())
+                .trim_end()
+                .to_owned(),
             Verdict::LimitReached(limit) => self.limit(*limit),
         }
     }
 
     fn assumption(&self, index: usize) -> String {
         let spec = self.spec;
-        let place = spec.assumptions().get(index).map(|(_, id)| spec.expression_place(*id).0);
+        let place = spec
+            .assumptions()
+            .get(index)
+            .map(|(_, id)| spec.expression_place(*id).0);
         let message = format!("assumption {} is false", index + 1);
         let fault = Diagnostic::new(place.unwrap_or_default(), message);
-        fault.render(spec.sources()).trim_end().replacen("error: ", "", 1)
+        fault
+            .render(spec.sources())
+            .trim_end()
+            .replacen("error: ", "", 1)
     }
 
     fn limit(&self, limit: Limit) -> String {
@@ -222,7 +310,9 @@ impl Result<'_> {
                 let mebibytes = self.memory.unwrap_or_default() >> 20;
                 format!("memory limit reached: the process uses more than {mebibytes} MiB")
             }
-            Limit::InternalError => "internal error: a worker was lost; please report this with the spec".to_owned(),
+            Limit::InternalError => {
+                "internal error: a worker was lost; please report this with the spec".to_owned()
+            }
         };
         format!("{reached}; the search is incomplete")
     }
@@ -239,14 +329,20 @@ pub(super) fn with_loop(mut trace: Json, verdict: &Verdict) -> Json {
 /// Describes the end of a behaviour: the states from index `from` on are repeated forever.
 fn repetition(states: usize, from: usize, action: Option<&String>) -> String {
     if from + 1 >= states {
-        return format!("nothing changes after state {states}, and no fairness condition forbids this");
+        return format!(
+            "nothing changes after state {states}, and no fairness condition forbids this"
+        );
     }
     let action = action.map_or(String::new(), |action| format!(" ({})", shorten(action)));
     format!("back to state {}{action}, and so on forever", from + 1)
 }
 
 fn probability(value: f64) -> String {
-    if value == 0.0 { "0".to_owned() } else { format!("{value:.1E}") }
+    if value == 0.0 {
+        "0".to_owned()
+    } else {
+        format!("{value:.1E}")
+    }
 }
 
 /// The states of a counterexample: the first in full, then what changes, and the last in full again.
@@ -257,7 +353,11 @@ fn path(result: &Result<'_>, out: &mut dyn Write) -> io::Result<()> {
     }
     let mut before: Option<&Vec<(String, Value)>> = None;
     for (index, state) in states.iter().enumerate() {
-        let action = result.found.actions.get(index).map_or(String::new(), |action| format!(" ({})", shorten(action)));
+        let action = result
+            .found
+            .actions
+            .get(index)
+            .map_or(String::new(), |action| format!(" ({})", shorten(action)));
         writeln!(out, "\nstate {}{action}", index + 1)?;
         if let Some(before) = before {
             changed(before, state, out)?;
@@ -267,10 +367,18 @@ fn path(result: &Result<'_>, out: &mut dyn Write) -> io::Result<()> {
         }
         before = Some(state);
     }
-    if states.is_empty() { Ok(()) } else { writeln!(out) }
+    if states.is_empty() {
+        Ok(())
+    } else {
+        writeln!(out)
+    }
 }
 
-fn changed(before: &[(String, Value)], after: &[(String, Value)], out: &mut dyn Write) -> io::Result<()> {
+fn changed(
+    before: &[(String, Value)],
+    after: &[(String, Value)],
+    out: &mut dyn Write,
+) -> io::Result<()> {
     let mut any = false;
     for ((name, old), (_, new)) in before.iter().zip(after) {
         for line in changes(name, old, new) {
@@ -278,17 +386,30 @@ fn changed(before: &[(String, Value)], after: &[(String, Value)], out: &mut dyn 
             writeln!(out, "    {}", cut(line))?;
         }
     }
-    if any { Ok(()) } else { writeln!(out, "    nothing changes") }
+    if any {
+        Ok(())
+    } else {
+        writeln!(out, "    nothing changes")
+    }
 }
 
 fn full(state: &[(String, Value)], out: &mut dyn Write) -> io::Result<()> {
-    state.iter().try_for_each(|(name, value)| writeln!(out, "/\\ {} = {}", shorten(name), value.brief(MAX_VALUE)))
+    state.iter().try_for_each(|(name, value)| {
+        writeln!(out, "/\\ {} = {}", shorten(name), value.brief(MAX_VALUE))
+    })
 }
 
 fn cut(line: String) -> String {
     if line.len() <= MAX_VALUE {
         return line;
     }
-    let end = (0..=MAX_VALUE).rev().find(|at| line.is_char_boundary(*at)).unwrap_or(0);
-    format!("{}... (cut: {} bytes in all)", line.get(..end).unwrap_or_default(), line.len())
+    let end = (0..=MAX_VALUE)
+        .rev()
+        .find(|at| line.is_char_boundary(*at))
+        .unwrap_or(0);
+    format!(
+        "{}... (cut: {} bytes in all)",
+        line.get(..end).unwrap_or_default(),
+        line.len()
+    )
 }

@@ -15,17 +15,27 @@ struct TestCli {
 /// Runs the command and returns its output, its errors and its exit code.
 fn run_line(line: &str) -> (String, String, ExitCode) {
     let (mut out, mut err) = (Vec::new(), Vec::new());
-    let mut console = Console { out: &mut out, err: &mut err };
+    let mut console = Console {
+        out: &mut out,
+        err: &mut err,
+    };
     let args = TestCli::try_parse_from(["check"].into_iter().chain(line.split_whitespace()));
-    let args = args.map(|cli| cli.args).map_err(|error| CommandError::usage(error.to_string()));
+    let args = args
+        .map(|cli| cli.args)
+        .map_err(|error| CommandError::usage(error.to_string()));
     let ended = args.and_then(|args| run(&args, &mut console));
     let code = ended.unwrap_or_else(|error| console.conclude(Err(error)).into());
-    (String::from_utf8(out).unwrap(), String::from_utf8(err).unwrap(), code)
+    (
+        String::from_utf8(out).unwrap(),
+        String::from_utf8(err).unwrap(),
+        code,
+    )
 }
 
 /// Writes a spec that counts to three, and its configuration. Returns the path of the spec.
 fn counting(test: &str, config: &str) -> String {
-    let folder = std::env::temp_dir().join(format!("modelfuzz-check-{test}-{}", std::process::id()));
+    let folder =
+        std::env::temp_dir().join(format!("modelfuzz-check-{test}-{}", std::process::id()));
     std::fs::create_dir_all(&folder).unwrap();
     let spec = "---- MODULE Count ----\nEXTENDS Naturals\nVARIABLES n, m\nInit == n = 0 /\\ m = \"a\"\n\
                 Add == n < 3 /\\ n' = n + 1 /\\ m' = m\nNever == n > 9 /\\ UNCHANGED <<n, m>>\nNext == Add \\/ Never\n\
@@ -33,14 +43,21 @@ fn counting(test: &str, config: &str) -> String {
                 Al == [twice |-> 2 * n, next |-> n']\nNot == n\nEmpty == n = 0 /\\ n = 1 /\\ m = n\nPost == 1 = 2\n\
                 ASSUME 1 + 1 = 2\nFalse == FALSE\nGrown == n' > n\n====\n";
     std::fs::write(folder.join("Count.tla"), spec).unwrap();
-    let relations = if config.contains("INIT") { "" } else { "INIT Init\nNEXT Next\n" };
+    let relations = if config.contains("INIT") {
+        ""
+    } else {
+        "INIT Init\nNEXT Next\n"
+    };
     std::fs::write(folder.join("Count.cfg"), format!("{relations}{config}\n")).unwrap();
     folder.join("Count.tla").to_str().unwrap().to_owned()
 }
 
 #[test]
 fn a_correct_spec_has_counts_coverage_and_a_probability() {
-    let (out, err, code) = run_line(&format!("{} --no-deadlock --workers=2", counting("explores", "")));
+    let (out, err, code) = run_line(&format!(
+        "{} --no-deadlock --workers=2",
+        counting("explores", "")
+    ));
     let start = "no error found\nActions (distinct states : generated states)\n    Init: 1:1\n    Add: 3:3\n    Never: 0:0\n\
                  Probability of a fingerprint collision: 0 calculated, ";
     assert!(out.starts_with(start), "{out}");
@@ -53,7 +70,10 @@ fn a_correct_spec_has_counts_coverage_and_a_probability() {
 #[test]
 fn the_configuration_and_an_option_disable_the_deadlock_check() {
     let (out, _, code) = run_line(&counting("deadlock", ""));
-    assert!(out.starts_with("deadlock reached\n\nstate 1 (Init)\n/\\ n = 0\n/\\ m = \"a\"\n"), "{out}");
+    assert!(
+        out.starts_with("deadlock reached\n\nstate 1 (Init)\n/\\ n = 0\n/\\ m = \"a\"\n"),
+        "{out}"
+    );
     assert_eq!(code, Exit::Failure.into());
     let configured = counting("deadlock_off", "CHECK_DEADLOCK FALSE");
     assert_eq!(run_line(&configured).2, ExitCode::SUCCESS);
@@ -64,24 +84,40 @@ fn the_configuration_and_an_option_disable_the_deadlock_check() {
 #[test]
 fn a_search_stops_at_its_limits() {
     let spec = counting("bounds", "CHECK_DEADLOCK FALSE");
-    for (option, message, left) in
-        [("depth", "depth limit reached", 1), ("states", "limit of distinct states reached", 0)]
-    {
+    for (option, message, left) in [
+        ("depth", "depth limit reached", 1),
+        ("states", "limit of distinct states reached", 0),
+    ] {
         let (out, _, code) = run_line(&format!("{spec} --{option}=2"));
-        assert!(out.starts_with(message) && code == ExitCode::SUCCESS, "{out}");
-        assert!(out.contains(&format!(" 2 distinct states found, {left} states left on queue, depth 2\n")), "{out}");
+        assert!(
+            out.starts_with(message) && code == ExitCode::SUCCESS,
+            "{out}"
+        );
+        assert!(
+            out.contains(&format!(
+                " 2 distinct states found, {left} states left on queue, depth 2\n"
+            )),
+            "{out}"
+        );
     }
     for value in ["0", "many"] {
         let (_, err, code) = run_line(&format!("{spec} --depth={value}"));
-        let expected = format!("invalid value '{value}' for '--depth <N>': expected a positive number");
-        assert!(err.contains(&expected) && code == Exit::Usage.into(), "{err}");
+        let expected =
+            format!("invalid value '{value}' for '--depth <N>': expected a positive number");
+        assert!(
+            err.contains(&expected) && code == Exit::Usage.into(),
+            "{err}"
+        );
     }
 }
 
 #[test]
 fn a_counterexample_shows_changes_and_the_last_state() {
     let (out, _, code) = run_line(&counting("invariant", "INVARIANT Small"));
-    assert!(out.starts_with("invariant Small is violated\n\nstate 1 (Init)\n/\\ n = 0\n"), "{out}");
+    assert!(
+        out.starts_with("invariant Small is violated\n\nstate 1 (Init)\n/\\ n = 0\n"),
+        "{out}"
+    );
     assert!(
         out.contains("\n\nstate 3 (Add)\n    n: 1 -> 2\n\nstate 4 (Add)\n    n: 2 -> 3\n/\\ n = 3\n/\\ m = \"a\"\n\n"),
         "{out}"
@@ -92,9 +128,15 @@ fn a_counterexample_shows_changes_and_the_last_state() {
 #[test]
 fn the_safety_parts_of_properties_are_checked_first() {
     let (out, _, code) = run_line(&counting("grows", "PROPERTY Grows CHECK_DEADLOCK FALSE"));
-    assert!(out.starts_with("no error found") && code == ExitCode::SUCCESS, "{out}");
+    assert!(
+        out.starts_with("no error found") && code == ExitCode::SUCCESS,
+        "{out}"
+    );
     let (out, _, code) = run_line(&counting("both", "PROPERTY Both CHECK_DEADLOCK FALSE"));
-    assert!(out.starts_with("property Both is violated\n") && out.contains("\n/\\ n = 3\n"), "{out}");
+    assert!(
+        out.starts_with("property Both is violated\n") && out.contains("\n/\\ n = 3\n"),
+        "{out}"
+    );
     assert_eq!(code, Exit::Failure.into());
 }
 
@@ -103,11 +145,18 @@ fn a_counterexample_to_liveness_ends_in_a_loop() {
     let spec = counting("live", "PROPERTY Live CHECK_DEADLOCK FALSE");
     let (out, _, code) = run_line(&spec);
     let end = "nothing changes after state 1, and no fairness condition forbids this\n";
-    assert!(out.starts_with("property Live is violated\n\nstate 1 (Init)\n/\\ n = 0\n") && out.contains(end), "{out}");
+    assert!(
+        out.starts_with("property Live is violated\n\nstate 1 (Init)\n/\\ n = 0\n")
+            && out.contains(end),
+        "{out}"
+    );
     assert_eq!(code, Exit::Failure.into());
     let (out, err, code) = run_line(&format!("{spec} --skip-liveness"));
     assert_eq!(err, "skipped: the liveness formula in the property Live\n");
-    assert!(out.starts_with("no error found") && code == ExitCode::SUCCESS, "{out}");
+    assert!(
+        out.starts_with("no error found") && code == ExitCode::SUCCESS,
+        "{out}"
+    );
     let text = std::fs::read_to_string(&spec).unwrap();
     let text = text.replace(
         "Small ==",
@@ -125,10 +174,22 @@ fn a_counterexample_to_liveness_ends_in_a_loop() {
 
 #[test]
 fn a_possible_condition_must_be_true_somewhere() {
-    let (out, _, code) = run_line(&counting("possible", "_POSSIBLE Small Grown CHECK_DEADLOCK FALSE"));
-    assert!(out.starts_with("no error found") && code == ExitCode::SUCCESS, "{out}");
-    let (out, _, code) = run_line(&counting("impossible", "_POSSIBLE Small Never CHECK_DEADLOCK FALSE"));
-    assert!(out.starts_with("no step satisfies Never, which is _POSSIBLE\n"), "{out}");
+    let (out, _, code) = run_line(&counting(
+        "possible",
+        "_POSSIBLE Small Grown CHECK_DEADLOCK FALSE",
+    ));
+    assert!(
+        out.starts_with("no error found") && code == ExitCode::SUCCESS,
+        "{out}"
+    );
+    let (out, _, code) = run_line(&counting(
+        "impossible",
+        "_POSSIBLE Small Never CHECK_DEADLOCK FALSE",
+    ));
+    assert!(
+        out.starts_with("no step satisfies Never, which is _POSSIBLE\n"),
+        "{out}"
+    );
     assert_eq!(code, Exit::Failure.into());
 }
 
@@ -136,11 +197,33 @@ fn a_possible_condition_must_be_true_somewhere() {
 fn the_search_can_continue_after_violations() {
     let spec = counting("continue", "INVARIANTS Small NotOne PROPERTY Still");
     let text = std::fs::read_to_string(&spec).unwrap();
-    std::fs::write(&spec, text.replace("Small ==", "NotOne == n # 1\nStill == [][n' = n]_n\nSmall ==")).unwrap();
+    std::fs::write(
+        &spec,
+        text.replace(
+            "Small ==",
+            "NotOne == n # 1\nStill == [][n' = n]_n\nSmall ==",
+        ),
+    )
+    .unwrap();
     let (out, _, code) = run_line(&format!("{spec} --continue --workers=2"));
-    let messages = ["Still is violated", "NotOne is violated", "deadlock reached", "Small is violated"];
-    assert!(messages.iter().all(|message| out.matches(message).count() == 1), "{out}");
-    assert!(out.contains("\n4 states generated, 4 distinct states found, 0 states left on queue, depth 4\n"), "{out}");
+    let messages = [
+        "Still is violated",
+        "NotOne is violated",
+        "deadlock reached",
+        "Small is violated",
+    ];
+    assert!(
+        messages
+            .iter()
+            .all(|message| out.matches(message).count() == 1),
+        "{out}"
+    );
+    assert!(
+        out.contains(
+            "\n4 states generated, 4 distinct states found, 0 states left on queue, depth 4\n"
+        ),
+        "{out}"
+    );
     assert_eq!(code, Exit::Failure.into());
     let (out, _, _) = run_line(&format!("{spec} --continue --format=json"));
     let json: serde_json::Value = serde_json::from_str(&out).unwrap();
@@ -152,14 +235,26 @@ fn random_behaviours_are_reproducible() {
     let spec = counting("simulate", "INVARIANT Small");
     let line = format!("{spec} --simulate=50 --seed=3");
     let (out, _, code) = run_line(&format!("{line} --workers=1"));
-    assert!(out.starts_with("invariant Small is violated\n\nstate 1 (Init)\n"), "{out}");
-    assert!(out.ends_with("1 random behaviours, 4 states generated\n"), "{out}");
+    assert!(
+        out.starts_with("invariant Small is violated\n\nstate 1 (Init)\n"),
+        "{out}"
+    );
+    assert!(
+        out.ends_with("1 random behaviours, 4 states generated\n"),
+        "{out}"
+    );
     assert_eq!(code, Exit::Failure.into());
     let (out, _, code) = run_line(&format!("{line} --depth=3 --workers=2"));
-    assert_eq!(out, "no error found\n50 random behaviours, 150 states generated\n");
+    assert_eq!(
+        out,
+        "no error found\n50 random behaviours, 150 states generated\n"
+    );
     assert_eq!(code, ExitCode::SUCCESS);
     let (_, err, code) = run_line(&format!("{spec} --seed=3"));
-    assert!(err.contains("--simulate <N>") && code == Exit::Usage.into(), "{err}");
+    assert!(
+        err.contains("--simulate <N>") && code == Exit::Usage.into(),
+        "{err}"
+    );
 }
 
 #[test]
@@ -171,7 +266,10 @@ fn the_graph_of_states_is_written_for_graphviz() {
     assert_eq!(code, ExitCode::SUCCESS, "{out}{err}");
     let graph = std::fs::read_to_string(&file).unwrap();
     let state = r#"  0 [label="n = 0\lm = \"a\"\l", style=filled]"#;
-    assert!(graph.starts_with("digraph states {\n") && graph.contains(state), "{graph}");
+    assert!(
+        graph.starts_with("digraph states {\n") && graph.contains(state),
+        "{graph}"
+    );
     assert_eq!(graph.matches(" -> ").count(), 2, "{graph}");
     assert!(graph.ends_with("  1 -> 2 [label=\"Add\"]\n}\n"), "{graph}");
 }
@@ -179,15 +277,23 @@ fn the_graph_of_states_is_written_for_graphviz() {
 #[test]
 fn specs_can_read_files_and_variables() {
     let spec = counting("inputs", "CHECK_DEADLOCK FALSE INVARIANT Read");
-    let text = std::fs::read_to_string(&spec).unwrap().replace("EXTENDS Naturals", "EXTENDS Naturals, IOUtils, Json");
+    let text = std::fs::read_to_string(&spec)
+        .unwrap()
+        .replace("EXTENDS Naturals", "EXTENDS Naturals, IOUtils, Json");
     let read = "Read == JsonDeserialize(IOEnv.LOG) = <<1, 2>>\nSmall ==";
     std::fs::write(&spec, text.replace("Small ==", read)).unwrap();
     let log = std::path::Path::new(&spec).with_file_name("log.json");
     std::fs::write(&log, "[1, 2]").unwrap();
     let (out, err, code) = run_line(&format!("{spec} --env=LOG=log.json"));
-    assert!(out.starts_with("no error found") && code == ExitCode::SUCCESS, "{out}{err}");
+    assert!(
+        out.starts_with("no error found") && code == ExitCode::SUCCESS,
+        "{out}{err}"
+    );
     let (_, err, code) = run_line(&format!("{spec} --env=LOG"));
-    assert!(err.contains("invalid value 'LOG' for '--env'") && code == Exit::Usage.into(), "{err}");
+    assert!(
+        err.contains("invalid value 'LOG' for '--env'") && code == Exit::Usage.into(),
+        "{err}"
+    );
 }
 
 #[test]
@@ -203,52 +309,93 @@ fn the_file_of_the_spec_may_contain_the_configuration() {
     std::fs::remove_file(&config).unwrap();
     for line in [spec.clone(), format!("{spec} --config={spec}")] {
         let (out, err, code) = run_line(&line);
-        assert!(out.starts_with("no error found") && code == ExitCode::SUCCESS, "{out}{err}");
+        assert!(
+            out.starts_with("no error found") && code == ExitCode::SUCCESS,
+            "{out}{err}"
+        );
     }
 }
 
 #[test]
 fn the_alias_replaces_the_variables() {
     let (out, _, _) = run_line(&counting("alias", "INVARIANT Small ALIAS Al"));
-    assert!(out.contains("state 1 (Init)\n/\\ next = 1\n/\\ twice = 0\n"), "{out}");
-    assert!(out.contains("state 4 (Add)\n    twice: 4 -> 6\n/\\ next = 3\n/\\ twice = 6\n"), "{out}");
+    assert!(
+        out.contains("state 1 (Init)\n/\\ next = 1\n/\\ twice = 0\n"),
+        "{out}"
+    );
+    assert!(
+        out.contains("state 4 (Add)\n    twice: 4 -> 6\n/\\ next = 3\n/\\ twice = 6\n"),
+        "{out}"
+    );
     let (out, _, _) = run_line(&counting("no_alias", "INVARIANT Small ALIAS Not"));
-    assert!(out.contains("could not evaluate the ALIAS:\nexpected a record as the ALIAS, found an integer\n"), "{out}");
+    assert!(
+        out.contains(
+            "could not evaluate the ALIAS:\nexpected a record as the ALIAS, found an integer\n"
+        ),
+        "{out}"
+    );
 }
 
 #[test]
 fn postconditions_assumptions_and_initial_states_are_checked() {
     let (out, _, code) = run_line(&counting("post", "POSTCONDITION Post CHECK_DEADLOCK FALSE"));
-    assert!(out.starts_with("postcondition Post is false\n") && code == Exit::Failure.into(), "{out}");
+    assert!(
+        out.starts_with("postcondition Post is false\n") && code == Exit::Failure.into(),
+        "{out}"
+    );
     let spec = counting("assume", "");
-    let text = std::fs::read_to_string(&spec).unwrap().replace("ASSUME 1 + 1 = 2", "ASSUME 1 + 1 = 3");
+    let text = std::fs::read_to_string(&spec)
+        .unwrap()
+        .replace("ASSUME 1 + 1 = 2", "ASSUME 1 + 1 = 3");
     std::fs::write(&spec, text).unwrap();
     let (out, _, code) = run_line(&spec);
-    assert!(out.starts_with("assumption 1 is false\n  --> ") && out.contains("Count.tla:17:8\n"), "{out}");
+    assert!(
+        out.starts_with("assumption 1 is false\n  --> ") && out.contains("Count.tla:17:8\n"),
+        "{out}"
+    );
     assert_eq!(code, Exit::Failure.into());
     let (out, err, code) = run_line(&counting("empty", "INIT Empty NEXT Next"));
-    assert!(err.starts_with("warning: no state satisfies the initial predicate"), "{err}");
-    assert!(out.starts_with("no error found") && code == ExitCode::SUCCESS, "{out}");
+    assert!(
+        err.starts_with("warning: no state satisfies the initial predicate"),
+        "{err}"
+    );
+    assert!(
+        out.starts_with("no error found") && code == ExitCode::SUCCESS,
+        "{out}"
+    );
 }
 
 #[test]
 fn errors_name_the_place_or_the_argument() {
-    for (test, config, place) in
-        [("wrong", "INVARIANT Wrong", "Count.tla:9:"), ("unknown", "INVARIANT Smal", "Count.cfg:3:")]
-    {
+    for (test, config, place) in [
+        ("wrong", "INVARIANT Wrong", "Count.tla:9:"),
+        ("unknown", "INVARIANT Smal", "Count.cfg:3:"),
+    ] {
         let (out, err, code) = run_line(&counting(test, config));
         assert!(format!("{out}{err}").contains(place), "{out}{err}");
         assert_eq!(code, Exit::Usage.into());
     }
     let (_, err, code) = run_line("Nowhere.tla");
-    assert!(err.starts_with("error: could not read Nowhere.tla: ") && code == Exit::Usage.into(), "{err}");
+    assert!(
+        err.starts_with("error: could not read Nowhere.tla: ") && code == Exit::Usage.into(),
+        "{err}"
+    );
     let (_, err, _) = run_line("src");
-    assert!(err.starts_with("error: src is a folder, expected a file"), "{err}");
+    assert!(
+        err.starts_with("error: src is a folder, expected a file"),
+        "{err}"
+    );
     let (_, err, code) = run_line(&format!("{} --config=/dev/null", counting("device", "")));
     let device = "error: /dev/null is a pipe, a socket or a device, expected a regular file";
-    assert!(err.starts_with(device) && code == Exit::Usage.into(), "{err}");
+    assert!(
+        err.starts_with(device) && code == Exit::Usage.into(),
+        "{err}"
+    );
     let (_, err, _) = run_line(&format!("{} --no-deadlok", counting("option", "")));
-    assert!(err.contains("a similar argument exists: '--no-deadlock'"), "{err}");
+    assert!(
+        err.contains("a similar argument exists: '--no-deadlock'"),
+        "{err}"
+    );
 }
 
 #[test]
@@ -259,26 +406,52 @@ fn results_can_be_json_and_trace_files_are_not_overwritten() {
     let line = format!("{spec} --format=json --itf={}", file.display());
     let (out, _, code) = run_line(&line);
     let json: serde_json::Value = serde_json::from_str(&out).unwrap();
-    assert_eq!((&json["schema"], &json["verdict"]), (&"modelfuzz-check/1".into(), &"invariant".into()));
-    assert_eq!((&json["generated"], &json["counterexample"]["states"][3]["n"]), (&4.into(), &3.into()));
+    assert_eq!(
+        (&json["schema"], &json["verdict"]),
+        (&"modelfuzz-check/1".into(), &"invariant".into())
+    );
+    assert_eq!(
+        (
+            &json["generated"],
+            &json["counterexample"]["states"][3]["n"]
+        ),
+        (&4.into(), &3.into())
+    );
     assert_eq!(code, Exit::Failure.into());
-    let trace: serde_json::Value = serde_json::from_str(&std::fs::read_to_string(&file).unwrap()).unwrap();
+    let trace: serde_json::Value =
+        serde_json::from_str(&std::fs::read_to_string(&file).unwrap()).unwrap();
     assert_eq!(trace["states"][1]["#meta"]["action"], "Add");
     let (_, err, code) = run_line(&line);
-    assert!(err.contains("trace.itf.json already exists") && code == Exit::Usage.into(), "{err}");
+    assert!(
+        err.contains("trace.itf.json already exists") && code == Exit::Usage.into(),
+        "{err}"
+    );
     // The error is reported before the search, which may take hours.
     let (out, err, code) = run_line(&format!("{spec} --itf={spec}/below.json"));
     assert!(
-        err.contains("could not write ") && err.contains("Count.tla/below.json: ") && code == Exit::Usage.into(),
+        err.contains("could not write ")
+            && err.contains("Count.tla/below.json: ")
+            && code == Exit::Usage.into(),
         "{err}"
     );
     assert_eq!(out, "");
     let other = file.with_file_name("other.itf.json");
-    assert_eq!(run_line(&format!("{} --itf={}", counting("json", ""), other.display())).2, Exit::Failure.into());
+    assert_eq!(
+        run_line(&format!(
+            "{} --itf={}",
+            counting("json", ""),
+            other.display()
+        ))
+        .2,
+        Exit::Failure.into()
+    );
     assert!(other.exists());
     std::fs::remove_file(&other).unwrap();
     let fine = counting("json", "CHECK_DEADLOCK FALSE");
-    assert_eq!(run_line(&format!("{fine} --itf={}", other.display())).2, ExitCode::SUCCESS);
+    assert_eq!(
+        run_line(&format!("{fine} --itf={}", other.display())).2,
+        ExitCode::SUCCESS
+    );
     assert!(!other.exists(), "there is no counterexample");
 }
 
@@ -306,9 +479,19 @@ fn modules_are_found_in_the_library() {
     std::fs::write(&root, "---- MODULE Checked ----\nEXTENDS Count\n====\n").unwrap();
     std::fs::rename(folder.join("Count.cfg"), folder.join("Checked.cfg")).unwrap();
     let (_, err, code) = run_line(&root.display().to_string());
-    assert!(err.contains("there is no module `Count`") && code == Exit::Usage.into(), "{err}");
-    let (out, err, _) = run_line(&format!("{} --library={}", root.display(), library.display()));
+    assert!(
+        err.contains("there is no module `Count`") && code == Exit::Usage.into(),
+        "{err}"
+    );
+    let (out, err, _) = run_line(&format!(
+        "{} --library={}",
+        root.display(),
+        library.display()
+    ));
     assert!(out.contains(" distinct states"), "{out}{err}");
     let (_, err, code) = run_line(&format!("{} --library=nowhere", root.display()));
-    assert!(err.contains("no such folder: nowhere") && code == Exit::Usage.into(), "{err}");
+    assert!(
+        err.contains("no such folder: nowhere") && code == Exit::Usage.into(),
+        "{err}"
+    );
 }

@@ -44,7 +44,12 @@ pub struct Parameter {
 impl Parameter {
     /// Returns the condition on the value, such as `m \in messages` or `i = m.mdest`.
     pub fn condition(&self) -> String {
-        format!("{} {} {}", self.name, if self.is_determined { "=" } else { "\\in" }, self.range)
+        format!(
+            "{} {} {}",
+            self.name,
+            if self.is_determined { "=" } else { "\\in" },
+            self.range
+        )
     }
 }
 
@@ -72,8 +77,15 @@ impl std::fmt::Display for Action {
 
 /// Returns the names of parameters in parentheses, or nothing if there are no parameters.
 pub fn parameter_list<'a>(parameters: impl IntoIterator<Item = &'a Parameter>) -> String {
-    let names: Vec<&str> = parameters.into_iter().map(|parameter| parameter.name.as_str()).collect();
-    if names.is_empty() { String::new() } else { format!("({})", names.join(", ")) }
+    let names: Vec<&str> = parameters
+        .into_iter()
+        .map(|parameter| parameter.name.as_str())
+        .collect();
+    if names.is_empty() {
+        String::new()
+    } else {
+        format!("({})", names.join(", "))
+    }
 }
 
 /// Finds the actions of a next-state relation.
@@ -109,16 +121,27 @@ impl<'a> ActionFinder<'a> {
             ExprKind::Apply { op, args } if args.is_empty() => self.definitions.get(&op.name.name),
             _ => None,
         };
-        self.visit(definition.map_or(next, |definition| &definition.body), &mut Vec::new(), 0);
+        self.visit(
+            definition.map_or(next, |definition| &definition.body),
+            &mut Vec::new(),
+            0,
+        );
     }
 
     fn visit(&mut self, expr: &'a Expr, scope: &mut Scope<'a>, depth: usize) {
         let outside = scope.len();
         match &*expr.kind {
             ExprKind::Or(parts) => parts.iter().for_each(|part| self.visit(part, scope, depth)),
-            ExprKind::Quantifier { quantifier: Quantifier::Exists, bounds, body } => {
+            ExprKind::Quantifier {
+                quantifier: Quantifier::Exists,
+                bounds,
+                body,
+            } => {
                 for bound in bounds {
-                    let depends = bound.set.as_ref().is_some_and(|set| self.reads_state(set, scope));
+                    let depends = bound
+                        .set
+                        .as_ref()
+                        .is_some_and(|set| self.reads_state(set, scope));
                     scope.push((Part::Bound(bound), depends));
                 }
                 self.visit(body, scope, depth);
@@ -128,7 +151,9 @@ impl<'a> ActionFinder<'a> {
                 self.visit(body, scope, depth);
             }
             ExprKind::Label { body, .. } => self.visit(body, scope, depth),
-            ExprKind::If { then, otherwise, .. } => {
+            ExprKind::If {
+                then, otherwise, ..
+            } => {
                 self.visit(then, scope, depth);
                 self.visit(otherwise, scope, depth);
             }
@@ -142,11 +167,23 @@ impl<'a> ActionFinder<'a> {
     }
 
     /// Visits a conjunction, such as `leader = Nil /\ Elect(i)`. It is a step of `Elect(i)` if no other part is an action.
-    fn visit_conjunction(&mut self, whole: &'a Expr, parts: &'a [Expr], scope: &mut Scope<'a>, depth: usize) {
-        let mut steps = parts.iter().enumerate().filter(|(_, part)| self.contains_action(part));
+    fn visit_conjunction(
+        &mut self,
+        whole: &'a Expr,
+        parts: &'a [Expr],
+        scope: &mut Scope<'a>,
+        depth: usize,
+    ) {
+        let mut steps = parts
+            .iter()
+            .enumerate()
+            .filter(|(_, part)| self.contains_action(part));
         match (steps.next(), steps.next()) {
             (Some((position, step)), None) => {
-                let mut others = parts.iter().enumerate().filter(|(other, _)| *other != position);
+                let mut others = parts
+                    .iter()
+                    .enumerate()
+                    .filter(|(other, _)| *other != position);
                 let depends = others.any(|(_, part)| self.reads_state(part, scope));
                 scope.push((Part::Conjunction(parts, position), depends));
                 self.visit(step, scope, depth);
@@ -161,15 +198,22 @@ impl<'a> ActionFinder<'a> {
             let mut depending = scope.iter().filter(|(_, depends)| *depends);
             depending.any(|(part, _)| matches!(part, Part::Bound(bound) if binds(bound, word)))
         };
-        words(&pretty::expression(expr)).any(|word| self.state_names.contains(word) || is_bound(word))
+        words(&pretty::expression(expr))
+            .any(|word| self.state_names.contains(word) || is_bound(word))
     }
 
     /// Returns whether one of the alternatives of an expression is a named action.
     fn contains_action(&self, expr: &Expr) -> bool {
         match &*expr.kind {
             ExprKind::Or(parts) => parts.iter().any(|part| self.contains_action(part)),
-            ExprKind::Quantifier { quantifier: Quantifier::Exists, body, .. } => self.contains_action(body),
-            ExprKind::Apply { op, .. } => op.path.is_empty() && self.action_names.contains(&*op.name.name),
+            ExprKind::Quantifier {
+                quantifier: Quantifier::Exists,
+                body,
+                ..
+            } => self.contains_action(body),
+            ExprKind::Apply { op, .. } => {
+                op.path.is_empty() && self.action_names.contains(&*op.name.name)
+            }
             _ => false,
         }
     }
@@ -178,24 +222,56 @@ impl<'a> ActionFinder<'a> {
     fn only_lists_actions(&self, expr: &Expr) -> bool {
         match &*expr.kind {
             ExprKind::Or(parts) => parts.iter().all(|part| self.only_lists_actions(part)),
-            ExprKind::Quantifier { quantifier: Quantifier::Exists, body, .. } => self.only_lists_actions(body),
-            ExprKind::Apply { op, .. } => op.path.is_empty() && self.action_names.contains(&*op.name.name),
+            ExprKind::Quantifier {
+                quantifier: Quantifier::Exists,
+                body,
+                ..
+            } => self.only_lists_actions(body),
+            ExprKind::Apply { op, .. } => {
+                op.path.is_empty() && self.action_names.contains(&*op.name.name)
+            }
             _ => false,
         }
     }
 
-    fn visit_operator(&mut self, expr: &'a Expr, name: &'a str, args: &'a [Expr], scope: &mut Scope<'a>, depth: usize) {
-        let Some(definition) = self.definitions.get(name).filter(|_| self.action_names.contains(name)) else {
+    fn visit_operator(
+        &mut self,
+        expr: &'a Expr,
+        name: &'a str,
+        args: &'a [Expr],
+        scope: &mut Scope<'a>,
+        depth: usize,
+    ) {
+        let Some(definition) = self
+            .definitions
+            .get(name)
+            .filter(|_| self.action_names.contains(name))
+        else {
             return self.add_unnamed(expr);
         };
         if args.is_empty() && depth < MAX_DEPTH && self.only_lists_actions(&definition.body) {
             return self.visit(&definition.body, scope, depth + 1);
         }
-        let names: Vec<(&str, &Expr)> = definition.params.iter().map(|param| &*param.name.name).zip(args).collect();
-        let parameters = names.iter().map(|(name, arg)| self.argument(name, arg, &names, scope)).collect();
-        let plain = Action { name: name.to_owned(), event: name.to_owned(), parameters, definition: None };
+        let names: Vec<(&str, &Expr)> = definition
+            .params
+            .iter()
+            .map(|param| &*param.name.name)
+            .zip(args)
+            .collect();
+        let parameters = names
+            .iter()
+            .map(|(name, arg)| self.argument(name, arg, &names, scope))
+            .collect();
+        let plain = Action {
+            name: name.to_owned(),
+            event: name.to_owned(),
+            parameters,
+            definition: None,
+        };
         let is_free = !CLUSTER_EVENTS.contains(&name);
-        let guarded = is_free.then(|| self.guarded(definition, expr, scope)).flatten();
+        let guarded = is_free
+            .then(|| self.guarded(definition, expr, scope))
+            .flatten();
         let action = guarded.unwrap_or_else(|| plain.clone());
         match self.actions.iter_mut().find(|action| action.name == name) {
             None => self.actions.push(action),
@@ -215,18 +291,31 @@ impl<'a> ActionFinder<'a> {
                 Part::Bound(bound) => {
                     let text = pretty::expression(&conjunction(step.clone()));
                     let (names, conditions) = memberships(bound, &text);
-                    parameters.extend(names.iter().rev().map(|name| self.parameter(name, &reference(name), scope)));
-                    let missing =
-                        conditions.into_iter().filter(|one| *depends && !own.contains(&pretty::expression(one)));
+                    parameters.extend(
+                        names
+                            .iter()
+                            .rev()
+                            .map(|name| self.parameter(name, &reference(name), scope)),
+                    );
+                    let missing = conditions
+                        .into_iter()
+                        .filter(|one| *depends && !own.contains(&pretty::expression(one)));
                     let missing: Vec<Expr> = missing.collect();
                     is_guarded |= !missing.is_empty();
                     step.splice(0..0, missing);
                 }
                 Part::Conjunction(parts, position) if *depends => {
-                    let (before, after) = (parts.iter().take(*position), parts.iter().skip(position + 1));
+                    let (before, after) = (
+                        parts.iter().take(*position),
+                        parts.iter().skip(position + 1),
+                    );
                     // A condition outside of a quantifier may bind the same name. A parameter must not have this name.
-                    let is_parameter = |word: &str| parameters.iter().any(|one: &Parameter| one.name == word);
-                    if before.clone().chain(after.clone()).any(|one| words(&pretty::expression(one)).any(is_parameter))
+                    let is_parameter =
+                        |word: &str| parameters.iter().any(|one: &Parameter| one.name == word);
+                    if before
+                        .clone()
+                        .chain(after.clone())
+                        .any(|one| words(&pretty::expression(one)).any(is_parameter))
                     {
                         continue;
                     }
@@ -245,23 +334,43 @@ impl<'a> ActionFinder<'a> {
             event.push('_');
         }
         let definition = Some(pretty::expression(&conjunction(step)));
-        is_guarded.then_some(Action { name, event, parameters, definition })
+        is_guarded.then_some(Action {
+            name,
+            event,
+            parameters,
+            definition,
+        })
     }
 
     /// Returns the parameter for one of the arguments of a call.
-    fn argument(&self, name: &str, arg: &Expr, args: &[(&str, &Expr)], scope: &Scope<'_>) -> Parameter {
+    fn argument(
+        &self,
+        name: &str,
+        arg: &Expr,
+        args: &[(&str, &Expr)],
+        scope: &Scope<'_>,
+    ) -> Parameter {
         let mut parameter = self.parameter(name, arg, scope);
         if !parameter.is_determined {
             return parameter;
         }
         // The quantified names in the argument, such as `m` in `m.mdest`. Parameters may have other names for them.
         let text = pretty::expression(arg);
-        let bounds =
-            scope.iter().filter_map(|(part, _)| if let Part::Bound(bound) = part { Some(*bound) } else { None });
-        let bounds: Vec<&Bound> = bounds.filter(|bound| words(&text).any(|word| binds(bound, word))).collect();
+        let bounds = scope.iter().filter_map(|(part, _)| {
+            if let Part::Bound(bound) = part {
+                Some(*bound)
+            } else {
+                None
+            }
+        });
+        let bounds: Vec<&Bound> = bounds
+            .filter(|bound| words(&text).any(|word| binds(bound, word)))
+            .collect();
         let is_bound = |word: &str| bounds.iter().any(|bound| binds(bound, word));
         let passed = |word: &str| {
-            let mut args = args.iter().filter(|(_, arg)| is_bound(word) && pretty::expression(arg) == word);
+            let mut args = args
+                .iter()
+                .filter(|(_, arg)| is_bound(word) && pretty::expression(arg) == word);
             args.next().map(|(name, _)| *name)
         };
         let is_passed = |word: &str| passed(word).is_some() || !is_bound(word);
@@ -274,7 +383,8 @@ impl<'a> ActionFinder<'a> {
             parameter.range = renamed.map(rename).collect();
         } else {
             let sets: Vec<String> = bounds.iter().map(|bound| bound_text(bound)).collect();
-            (parameter.range, parameter.is_determined) = (format!("{{{text} : {}}}", sets.join(", ")), false);
+            (parameter.range, parameter.is_determined) =
+                (format!("{{{text} : {}}}", sets.join(", ")), false);
         }
         parameter
     }
@@ -286,15 +396,24 @@ impl<'a> ActionFinder<'a> {
             Part::Bound(bound) if binds(bound, &text) => Some(range(bound)),
             _ => None,
         });
-        let domain = range.as_deref().map_or(Domain::Other, |range| self.domain(range));
+        let domain = range
+            .as_deref()
+            .map_or(Domain::Other, |range| self.domain(range));
         let is_determined = range.is_none();
-        Parameter { name: name.to_owned(), range: shorten_expression(&range.unwrap_or(text)), is_determined, domain }
+        Parameter {
+            name: name.to_owned(),
+            range: shorten_expression(&range.unwrap_or(text)),
+            is_determined,
+            domain,
+        }
     }
 
     /// Returns the type of the elements of a set.
     fn domain(&self, range: &str) -> Domain {
-        let is_nodes =
-            |set: &str| self.nodes.is_some_and(|nodes| set == nodes || set.starts_with(&format!("{nodes} \\ ")));
+        let is_nodes = |set: &str| {
+            self.nodes
+                .is_some_and(|nodes| set == nodes || set.starts_with(&format!("{nodes} \\ ")))
+        };
         match range {
             "BOOLEAN" => Domain::Boolean,
             "Nat" | "Int" => Domain::Integer,
@@ -306,14 +425,21 @@ impl<'a> ActionFinder<'a> {
     }
 
     fn add_unnamed(&mut self, expr: &Expr) {
-        self.unnamed.push(shorten_expression(&pretty::expression(expr)));
+        self.unnamed
+            .push(shorten_expression(&pretty::expression(expr)));
     }
 }
 
 /// Returns the conditions that an action checks itself, if the names in the call are the names of its parameters.
 fn own_conditions(called: &OpDef, call: &Expr) -> Vec<String> {
-    let ExprKind::Apply { args, .. } = &*call.kind else { return Vec::new() };
-    let same = called.params.iter().zip(args).all(|(param, arg)| *param.name.name == pretty::expression(arg));
+    let ExprKind::Apply { args, .. } = &*call.kind else {
+        return Vec::new();
+    };
+    let same = called
+        .params
+        .iter()
+        .zip(args)
+        .all(|(param, arg)| *param.name.name == pretty::expression(arg));
     match &*called.body.kind {
         ExprKind::And(parts) if same => parts.iter().map(pretty::expression).collect(),
         _ => Vec::new(),
@@ -334,7 +460,11 @@ fn binds(bound: &Bound, word: &str) -> bool {
 fn bound_text(bound: &Bound) -> String {
     let (Pattern::Names(names) | Pattern::Tuple(names)) = &bound.pattern;
     let names: Vec<&str> = names.iter().map(|name| &*name.name).collect();
-    let set = bound.set.as_ref().map(pretty::expression).unwrap_or_default();
+    let set = bound
+        .set
+        .as_ref()
+        .map(pretty::expression)
+        .unwrap_or_default();
     match &bound.pattern {
         Pattern::Names(_) => format!("{} \\in {set}", names.join(", ")),
         Pattern::Tuple(_) => format!("<<{}>> \\in {set}", names.join(", ")),
@@ -343,7 +473,11 @@ fn bound_text(bound: &Bound) -> String {
 
 /// Returns the set of a bound as text.
 fn range(bound: &Bound) -> String {
-    let set = bound.set.as_ref().map(pretty::expression).unwrap_or_default();
+    let set = bound
+        .set
+        .as_ref()
+        .map(pretty::expression)
+        .unwrap_or_default();
     match &bound.pattern {
         Pattern::Names(_) => set,
         Pattern::Tuple(_) => format!("a part of {set}"),
@@ -356,7 +490,11 @@ fn memberships<'a>(bound: &'a Bound, text: &str) -> (Vec<&'a str>, Vec<Expr>) {
     let occurs = |name: &&str| words(text).any(|word| word == *name);
     let (names, elements) = match &bound.pattern {
         Pattern::Names(names) => {
-            let names: Vec<&str> = names.iter().map(|name| &*name.name).filter(occurs).collect();
+            let names: Vec<&str> = names
+                .iter()
+                .map(|name| &*name.name)
+                .filter(occurs)
+                .collect();
             let elements = names.iter().map(|name| reference(name)).collect();
             (names, elements)
         }
@@ -370,7 +508,14 @@ fn memberships<'a>(bound: &'a Bound, text: &str) -> (Vec<&'a str>, Vec<Expr>) {
         }
     };
     let set = bound.set.iter().cycle();
-    (names, elements.into_iter().zip(set).map(|(element, set)| apply("\\in", vec![element, set.clone()])).collect())
+    (
+        names,
+        elements
+            .into_iter()
+            .zip(set)
+            .map(|(element, set)| apply("\\in", vec![element, set.clone()]))
+            .collect(),
+    )
 }
 
 fn reference(name: &str) -> Expr {
@@ -378,8 +523,17 @@ fn reference(name: &str) -> Expr {
 }
 
 fn apply(name: &str, args: Vec<Expr>) -> Expr {
-    let name = Ident { name: name.into(), span: Span::default() };
-    expression(ExprKind::Apply { op: OpName { path: Vec::new(), name }, args })
+    let name = Ident {
+        name: name.into(),
+        span: Span::default(),
+    };
+    expression(ExprKind::Apply {
+        op: OpName {
+            path: Vec::new(),
+            name,
+        },
+        args,
+    })
 }
 
 fn conjunction(parts: Vec<Expr>) -> Expr {
@@ -387,5 +541,8 @@ fn conjunction(parts: Vec<Expr>) -> Expr {
 }
 
 fn expression(kind: ExprKind) -> Expr {
-    Expr { kind: Box::new(kind), span: Span::default() }
+    Expr {
+        kind: Box::new(kind),
+        span: Span::default(),
+    }
 }

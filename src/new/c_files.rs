@@ -28,21 +28,43 @@ pub fn files(outline: &Outline, name: &str, place: &Place) -> Vec<(String, Strin
                    use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};\n\
                    use modelfuzz_adapter::linked_library;\n\
                    use modelfuzz_adapter::observation::{Observe, declared};\n";
-    let system =
-        [("imports", imports.to_owned()), ("observe", OBSERVE.to_owned()), ("system", LINKED_SYSTEM.to_owned())];
+    let system = [
+        ("imports", imports.to_owned()),
+        ("observe", OBSERVE.to_owned()),
+        ("system", LINKED_SYSTEM.to_owned()),
+    ];
     vec![
-        ("src/lib.rs".to_owned(), library(outline, name, place, &system)),
-        ("build.rs".to_owned(), fill(include_str!("templates/build.rs.txt"), &[("name", name.to_owned())])),
-        ("modelfuzz.h".to_owned(), include_str!("../../sdk/c/modelfuzz.h").to_owned()),
+        (
+            "src/lib.rs".to_owned(),
+            library(outline, name, place, &system),
+        ),
+        (
+            "build.rs".to_owned(),
+            fill(
+                include_str!("templates/build.rs.txt"),
+                &[("name", name.to_owned())],
+            ),
+        ),
+        (
+            "modelfuzz.h".to_owned(),
+            include_str!("../../sdk/c/modelfuzz.h").to_owned(),
+        ),
         (format!("{name}.c"), source(outline)),
     ]
 }
 
 fn source(outline: &Outline) -> String {
     let names = distinct_names(outline.actions.iter().map(|action| action.name.as_str()));
-    let numbers: Vec<String> = names.iter().map(|name| format!("{}, ", event_number(name))).collect();
+    let numbers: Vec<String> = names
+        .iter()
+        .map(|name| format!("{}, ", event_number(name)))
+        .collect();
     let schema: String = outline.actions.iter().map(schema_line).collect();
-    let reports: String = names.iter().zip(&outline.actions).map(|(name, action)| report(name, action)).collect();
+    let reports: String = names
+        .iter()
+        .zip(&outline.actions)
+        .map(|(name, action)| report(name, action))
+        .collect();
     let values = [
         ("module", outline.module.clone()),
         ("numbers", numbers.concat()),
@@ -58,7 +80,11 @@ fn event_number(name: &str) -> String {
 }
 
 fn schema_line(action: &Action) -> String {
-    let fields: String = action.parameters.iter().map(|one| format!(" {}", one.name)).collect();
+    let fields: String = action
+        .parameters
+        .iter()
+        .map(|one| format!(" {}", one.name))
+        .collect();
     format!("    \"event {}{fields}\\n\"\n", action.event)
 }
 
@@ -67,9 +93,16 @@ fn report(action_name: &str, action: &Action) -> String {
     let (number, parameters) = (event_number(action_name), &action.parameters);
     let names = distinct_names(parameters.iter().map(|one| one.name.as_str()));
     // The underscore avoids keywords of C and the other names in the function.
-    let names: Vec<String> = names.iter().map(|name| format!("{}_", name.trim_end_matches('_'))).collect();
+    let names: Vec<String> = names
+        .iter()
+        .map(|name| format!("{}_", name.trim_end_matches('_')))
+        .collect();
     let named = names.iter().zip(parameters);
-    let Some(types) = named.clone().map(|(name, one)| declaration(name, one)).collect::<Option<Vec<String>>>() else {
+    let Some(types) = named
+        .clone()
+        .map(|(name, one)| declaration(name, one))
+        .collect::<Option<Vec<String>>>()
+    else {
         let ranges: Vec<String> = parameters.iter().map(|one| one.condition()).collect();
         return format!(
             "\n/* TODO: report {action}, where {}:\n   call mf_event(&s->out, node, {number}), write one value for each \
@@ -78,7 +111,9 @@ fn report(action_name: &str, action: &Action) -> String {
         );
     };
     let declared: String = types.iter().map(|one| format!(", {one}")).collect();
-    let values: String = named.map(|(name, one)| format!("  {};\n", write_value(name, one))).collect();
+    let values: String = named
+        .map(|(name, one)| format!("  {};\n", write_value(name, one)))
+        .collect();
     format!(
         "\nstatic void report_{action_name}(mf_system *s, uint8_t node{declared}) {{\n  size_t event = mf_event(&s->out, node, {number});\n{values}  \
          mf_end(&s->out, event);\n}}\n",

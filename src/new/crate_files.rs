@@ -47,22 +47,40 @@ impl Source {
         match self {
             Source::Version(version) => format!("version = \"{version}\""),
             Source::Folder(folder) => {
-                format!("path = {}", toml_edit::value(folder.join("crates").join(name).to_string_lossy().as_ref()))
+                format!(
+                    "path = {}",
+                    toml_edit::value(folder.join("crates").join(name).to_string_lossy().as_ref())
+                )
             }
         }
     }
 }
 
 /// Returns the files of a target's crate, as pairs of path and text.
-pub fn crate_files(outline: &Outline, name: &str, system: System, place: &Place) -> Vec<(String, String)> {
+pub fn crate_files(
+    outline: &Outline,
+    name: &str,
+    system: System,
+    place: &Place,
+) -> Vec<(String, String)> {
     let mut files = vec![
         ("Cargo.toml".to_owned(), manifest(name, system, place)),
         ("README.md".to_owned(), readme(outline, name, system)),
-        (format!("spec/{}.tla", mapping::module_name(outline)), mapping::module(outline)),
-        (format!("spec/Nodes{}.cfg", outline.node_count), outline.config.clone()),
+        (
+            format!("spec/{}.tla", mapping::module_name(outline)),
+            mapping::module(outline),
+        ),
+        (
+            format!("spec/Nodes{}.cfg", outline.node_count),
+            outline.config.clone(),
+        ),
         ("tests/random_schedules.rs".to_owned(), test(name)),
     ];
-    let copied = outline.files.iter().zip(&place.spec).filter(|(_, path)| path.is_none());
+    let copied = outline
+        .files
+        .iter()
+        .zip(&place.spec)
+        .filter(|(_, path)| path.is_none());
     files.extend(copied.map(|(file, _)| (format!("spec/{}", file.name), file.text.clone())));
     files.extend(match system {
         System::Rust => rust_files(outline, name, place),
@@ -98,18 +116,30 @@ fn manifest(name: &str, system: System, place: &Place) -> String {
 }
 
 fn test(name: &str) -> String {
-    fill(include_str!("templates/test.rs.txt"), &[("crate", crate_name(name)), ("type", type_name(name))])
+    fill(
+        include_str!("templates/test.rs.txt"),
+        &[("crate", crate_name(name)), ("type", type_name(name))],
+    )
 }
 
 fn readme(outline: &Outline, name: &str, system: System) -> String {
-    let actions: String = outline.actions.iter().map(|action| format!("   - `{action}`\n")).collect();
+    let actions: String = outline
+        .actions
+        .iter()
+        .map(|action| format!("   - `{action}`\n"))
+        .collect();
     let node_set = match &outline.nodes {
         Some(constant) => format!("`{constant}` is the set of nodes."),
-        None => "If a constant is the set of nodes, its value\n   must be `{n1, n2, n3}`.".to_owned(),
+        None => {
+            "If a constant is the set of nodes, its value\n   must be `{n1, n2, n3}`.".to_owned()
+        }
     };
     let guesses = match outline.guessed.is_empty() {
         true => String::new(),
-        false => format!("   modelfuzz guessed the values of these constants: {}.\n", outline.guessed.join(", ")),
+        false => format!(
+            "   modelfuzz guessed the values of these constants: {}.\n",
+            outline.guessed.join(", ")
+        ),
     };
     let crashes = match mapping::has_crash(outline) {
         true => String::new(),
@@ -182,14 +212,27 @@ const LEFT_OUT_CHOICES: &str = "
 ";
 
 /// Returns `src/lib.rs`, which implements the trait `Target`. `system` has the values that depend on the language.
-pub fn library(outline: &Outline, name: &str, place: &Place, system: &[(&'static str, String)]) -> String {
+pub fn library(
+    outline: &Outline,
+    name: &str,
+    place: &Place,
+    system: &[(&'static str, String)],
+) -> String {
     let root = mapping::module_name(outline);
     let files = outline.files.iter().zip(&place.spec).map(|(file, path)| {
         let copied = || format!("../spec/{}", file.name);
-        format!("    (\"{}\", include_str!(\"{}\")),\n", file.name, path.clone().unwrap_or_else(copied))
+        format!(
+            "    (\"{}\", include_str!(\"{}\")),\n",
+            file.name,
+            path.clone().unwrap_or_else(copied)
+        )
     });
     let mapping = format!("    (\"{root}.tla\", include_str!(\"../spec/{root}.tla\")),\n");
-    let left_out = if mapping::has_crash(outline) { "" } else { LEFT_OUT_CHOICES };
+    let left_out = if mapping::has_crash(outline) {
+        ""
+    } else {
+        LEFT_OUT_CHOICES
+    };
     let defaults = match outline.node_count {
         3 => String::new(),
         nodes => format!(
@@ -216,12 +259,24 @@ fn rust_files(outline: &Outline, name: &str, place: &Place) -> Vec<(String, Stri
     let node = format!("{}Node", type_name(name));
     let system = [
         ("modules", "pub mod events;\nmod node;\n\n".to_owned()),
-        ("imports", "use modelfuzz_adapter::cluster::{Cluster, System};\n".to_owned()),
-        ("system", format!("Ok(Box::new(Cluster::<node::{node}>::new(options.nodes, ())?))")),
+        (
+            "imports",
+            "use modelfuzz_adapter::cluster::{Cluster, System};\n".to_owned(),
+        ),
+        (
+            "system",
+            format!("Ok(Box::new(Cluster::<node::{node}>::new(options.nodes, ())?))"),
+        ),
     ];
     vec![
-        ("src/lib.rs".to_owned(), library(outline, name, place, &system)),
-        ("src/node.rs".to_owned(), fill(include_str!("templates/node.rs.txt"), &[("node", node)])),
+        (
+            "src/lib.rs".to_owned(),
+            library(outline, name, place, &system),
+        ),
+        (
+            "src/node.rs".to_owned(),
+            fill(include_str!("templates/node.rs.txt"), &[("node", node)]),
+        ),
         ("src/events.rs".to_owned(), events(outline)),
     ]
 }
@@ -233,19 +288,31 @@ fn events(outline: &Outline) -> String {
         outline.module
     );
     if mapping::has_crash(outline) {
-        text += "//!\n//! `Crash` has no function, because the simulated cluster reports crashes.\n";
+        text +=
+            "//!\n//! `Crash` has no function, because the simulated cluster reports crashes.\n";
     }
     text += "\n";
     let has_node = |parameter: &Parameter| matches!(parameter.domain, Domain::Node | Domain::Nodes);
-    if outline.actions.iter().any(|action| action.parameters.iter().any(has_node)) {
+    if outline
+        .actions
+        .iter()
+        .any(|action| action.parameters.iter().any(has_node))
+    {
         text += "use modelfuzz_adapter::node::NodeId;\n";
     }
-    text += match outline.actions.iter().any(|action| !action.parameters.is_empty()) {
+    text += match outline
+        .actions
+        .iter()
+        .any(|action| !action.parameters.is_empty())
+    {
         true => "use modelfuzz_adapter::trace::{Event, Value};\n",
         false => "use modelfuzz_adapter::trace::Event;\n",
     };
     let names = distinct_names(outline.actions.iter().map(|action| action.name.as_str()));
-    let reported = names.iter().zip(&outline.actions).filter(|(_, action)| action.name != "Crash");
+    let reported = names
+        .iter()
+        .zip(&outline.actions)
+        .filter(|(_, action)| action.name != "Crash");
     reported.for_each(|(name, action)| text += &event(name, action));
     text
 }
@@ -254,13 +321,30 @@ fn events(outline: &Outline) -> String {
 fn event(function: &str, action: &Action) -> String {
     let names = distinct_names(action.parameters.iter().map(|one| one.name.as_str()));
     let parameters = names.iter().zip(&action.parameters);
-    let ranges: Vec<String> = action.parameters.iter().map(|one| format!("`{}`", one.condition())).collect();
-    let ranges = if ranges.is_empty() { String::new() } else { format!(", where {}", ranges.join(", ")) };
-    let declared: Vec<String> = parameters.clone().map(|(name, one)| format!("{name}: {}", rust_type(one))).collect();
+    let ranges: Vec<String> = action
+        .parameters
+        .iter()
+        .map(|one| format!("`{}`", one.condition()))
+        .collect();
+    let ranges = if ranges.is_empty() {
+        String::new()
+    } else {
+        format!(", where {}", ranges.join(", "))
+    };
+    let declared: Vec<String> = parameters
+        .clone()
+        .map(|(name, one)| format!("{name}: {}", rust_type(one)))
+        .collect();
     let mut calls = vec![format!("Event::new(\"{}\")", action.event)];
-    calls.extend(parameters.map(|(name, one)| format!(".with(\"{}\", {})", one.name, value(name, one))));
+    calls.extend(
+        parameters.map(|(name, one)| format!(".with(\"{}\", {})", one.name, value(name, one))),
+    );
     // rustfmt puts longer chains on several lines.
-    let separator = if calls.concat().len() > 60 { "\n        " } else { "" };
+    let separator = if calls.concat().len() > 60 {
+        "\n        "
+    } else {
+        ""
+    };
     format!(
         "\n/// Creates the event of a step `{action}`{ranges}.\npub fn {function}({}) -> Event {{\n    {}\n}}\n",
         declared.join(", "),
@@ -282,7 +366,9 @@ fn rust_type(parameter: &Parameter) -> &'static str {
 fn value(name: &str, parameter: &Parameter) -> String {
     match parameter.domain {
         Domain::Node => format!("Value::Node({name})"),
-        Domain::Nodes => format!("Value::Set({name}.iter().map(|node| Value::Node(*node)).collect())"),
+        Domain::Nodes => {
+            format!("Value::Set({name}.iter().map(|node| Value::Node(*node)).collect())")
+        }
         Domain::Integer => format!("Value::Int({name})"),
         Domain::Boolean => format!("Value::Bool({name})"),
         Domain::Other => name.to_owned(),
@@ -311,6 +397,9 @@ mod tests {
     #[test]
     fn values_are_not_filled_again() {
         let values = [("x", "{{y}}".to_owned()), ("y", "2".to_owned())];
-        assert_eq!(fill("a {{x}} { {{y}}{{x}}\n", &values), "a {{y}} { 2{{y}}\n");
+        assert_eq!(
+            fill("a {{x}} { {{y}}{{x}}\n", &values),
+            "a {{y}} { 2{{y}}\n"
+        );
     }
 }

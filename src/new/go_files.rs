@@ -12,8 +12,14 @@ const PACKAGE: [(&str, &str); 8] = [
     ("host.go", include_str!("../../sdk/go/host.go")),
     ("tcp.go", include_str!("../../sdk/go/tcp.go")),
     ("memory.go", include_str!("../../sdk/go/memory.go")),
-    ("order_default.go", include_str!("../../sdk/go/order_default.go")),
-    ("order_random.go", include_str!("../../sdk/go/order_random.go")),
+    (
+        "order_default.go",
+        include_str!("../../sdk/go/order_default.go"),
+    ),
+    (
+        "order_random.go",
+        include_str!("../../sdk/go/order_random.go"),
+    ),
     ("order/main.go", include_str!("../../sdk/go/order/main.go")),
 ];
 
@@ -58,19 +64,37 @@ pub fn files(outline: &Outline, name: &str, place: &Place) -> Vec<(String, Strin
     let imports = "use std::path::Path;\n\n\
                    use modelfuzz_go::Program;\n\
                    use modelfuzz_adapter::cluster::System;\n";
-    let system = [("imports", imports.to_owned()), ("system", SYSTEM.to_owned())];
-    let values = [("name", name.to_owned()), ("module", outline.module.clone())];
+    let system = [
+        ("imports", imports.to_owned()),
+        ("system", SYSTEM.to_owned()),
+    ];
+    let values = [
+        ("name", name.to_owned()),
+        ("module", outline.module.clone()),
+    ];
     let library = library(outline, name, place, &system)
         .replace(
             "The system has no clock, and clients never read.",
             "Messages arrive in order, and clients never read.",
         )
-        .replace("vec![Kind::Tick, Kind::Read]", "vec![Kind::Duplicate, Kind::Reorder, Kind::Read]");
+        .replace(
+            "vec![Kind::Tick, Kind::Read]",
+            "vec![Kind::Duplicate, Kind::Reorder, Kind::Read]",
+        );
     let mut files = vec![
         ("src/lib.rs".to_owned(), library),
-        ("build.rs".to_owned(), include_str!("templates/go_build.rs.txt").to_owned()),
-        ("go/go.mod".to_owned(), format!("module {name}\n\ngo 1.26\n")),
-        ("go/main.go".to_owned(), fill(include_str!("templates/main.go.txt"), &values)),
+        (
+            "build.rs".to_owned(),
+            include_str!("templates/go_build.rs.txt").to_owned(),
+        ),
+        (
+            "go/go.mod".to_owned(),
+            format!("module {name}\n\ngo 1.26\n"),
+        ),
+        (
+            "go/main.go".to_owned(),
+            fill(include_str!("templates/main.go.txt"), &values),
+        ),
         ("go/report.go".to_owned(), reports(outline, name)),
     ];
     files.extend(PACKAGE.map(|(file, text)| (format!("go/modelfuzz/{file}"), text.to_owned())));
@@ -80,8 +104,13 @@ pub fn files(outline: &Outline, name: &str, place: &Place) -> Vec<(String, Strin
 /// Returns `go/report.go`, which has a function for each action except `Crash`. The simulated cluster reports crashes.
 fn reports(outline: &Outline, name: &str) -> String {
     let names = distinct_names(outline.actions.iter().map(|action| action.name.as_str()));
-    let reported = names.iter().zip(&outline.actions).filter(|(_, action)| action.name != "Crash");
-    let functions: String = reported.map(|(name, action)| report(name, action)).collect();
+    let reported = names
+        .iter()
+        .zip(&outline.actions)
+        .filter(|(_, action)| action.name != "Crash");
+    let functions: String = reported
+        .map(|(name, action)| report(name, action))
+        .collect();
     format!("package main\n\nimport \"{name}/modelfuzz\"\n{functions}")
 }
 
@@ -90,9 +119,18 @@ fn report(function: &str, action: &Action) -> String {
     let names: Vec<String> = names.iter().map(|name| parameter_name(name)).collect();
     let parameters = names.iter().zip(&action.parameters);
     let ranges: Vec<String> = action.parameters.iter().map(Parameter::condition).collect();
-    let ranges = if ranges.is_empty() { String::new() } else { format!(", where {}", ranges.join(", ")) };
-    let declared: Vec<String> = parameters.clone().map(|(name, one)| format!("{name} {}", go_type(one))).collect();
-    let fields: String = parameters.map(|(name, one)| format!(", \"{}\", {name}", one.name)).collect();
+    let ranges = if ranges.is_empty() {
+        String::new()
+    } else {
+        format!(", where {}", ranges.join(", "))
+    };
+    let declared: Vec<String> = parameters
+        .clone()
+        .map(|(name, one)| format!("{name} {}", go_type(one)))
+        .collect();
+    let fields: String = parameters
+        .map(|(name, one)| format!(", \"{}\", {name}", one.name))
+        .collect();
     let function = camel(function);
     format!(
         "\n// report{function} reports a step {action}{ranges}.\nfunc report{function}({}) {{\n\tmodelfuzz.Event(\"{}\"{fields})\n}}\n",
@@ -102,7 +140,11 @@ fn report(function: &str, action: &Action) -> String {
 }
 
 fn parameter_name(name: &str) -> String {
-    if RESERVED.contains(&name) { format!("{name}_") } else { name.to_owned() }
+    if RESERVED.contains(&name) {
+        format!("{name}_")
+    } else {
+        name.to_owned()
+    }
 }
 
 fn go_type(parameter: &Parameter) -> &'static str {

@@ -15,8 +15,13 @@ pub fn has_crash(outline: &Outline) -> bool {
 
 /// Returns a note for the user if the spec has no action `Crash`.
 pub fn crash_note(outline: &Outline) -> Option<String> {
-    let similar = outline.actions.iter().find(|action| action.name.to_lowercase().contains("crash"));
-    let similar = similar.map(|action| format!(", unless `{action}` describes a crash")).unwrap_or_default();
+    let similar = outline
+        .actions
+        .iter()
+        .find(|action| action.name.to_lowercase().contains("crash"));
+    let similar = similar
+        .map(|action| format!(", unless `{action}` describes a crash"))
+        .unwrap_or_default();
     (!has_crash(outline)).then(|| {
         format!(
             "the spec has no action `Crash`, so nodes never crash{similar}\n\
@@ -48,7 +53,9 @@ pub fn module(outline: &Outline) -> String {
     if outline.integer_nodes {
         text += &node_numbers(outline);
     }
-    text += &outline.view.map_or(String::new(), |name| view(name, outline));
+    text += &outline
+        .view
+        .map_or(String::new(), |name| view(name, outline));
     if !has_crash(outline) {
         text += CRASH;
     }
@@ -57,18 +64,29 @@ pub fn module(outline: &Outline) -> String {
 }
 
 fn has_unknown_parameter(action: &Action) -> bool {
-    action.parameters.iter().any(|parameter| parameter.domain == Domain::Other)
+    action
+        .parameters
+        .iter()
+        .any(|parameter| parameter.domain == Domain::Other)
 }
 
 /// Returns the operator that repeats the conditions around an action in the next-state relation.
 fn guarded(action: &Action, definition: &str, spec: &str) -> String {
-    let Action { name, event, parameters, .. } = action;
+    let Action {
+        name,
+        event,
+        parameters,
+        ..
+    } = action;
     let fields = parameter_list(parameters);
     let mut text = format!(
         "\n\\* The next-state relation of {spec}.tla has conditions that {name} does not check. modelfuzz does not evaluate this\n\
          \\* relation, so the operator for the events repeats the conditions.\n"
     );
-    let unknown: Vec<&Parameter> = parameters.iter().filter(|one| one.domain == Domain::Other).collect();
+    let unknown: Vec<&Parameter> = parameters
+        .iter()
+        .filter(|one| one.domain == Domain::Other)
+        .collect();
     if !unknown.is_empty() {
         let names: Vec<&str> = unknown.iter().map(|one| one.name.as_str()).collect();
         let ranges: Vec<String> = unknown.iter().map(|one| one.condition()).collect();
@@ -83,21 +101,41 @@ fn guarded(action: &Action, definition: &str, spec: &str) -> String {
 
 /// Returns the names of the nodes for a spec that numbers its nodes.
 fn node_numbers(outline: &Outline) -> String {
-    let names: String = (1..=outline.node_count).map(|number| format!("n{number} == {number}\n")).collect();
-    format!("\n\\* The nodes in events are called n1, n2 and so on. The spec uses numbers instead.\n{names}")
+    let names: String = (1..=outline.node_count)
+        .map(|number| format!("n{number} == {number}\n"))
+        .collect();
+    format!(
+        "\n\\* The nodes in events are called n1, n2 and so on. The spec uses numbers instead.\n{names}"
+    )
 }
 
 /// Returns a comment with an operator for an action with parameters that the code may not know.
 fn suggestion(action: &Action) -> String {
-    let (known, unknown): (Vec<_>, Vec<_>) =
-        action.parameters.iter().partition(|parameter| parameter.domain != Domain::Other);
+    let (known, unknown): (Vec<_>, Vec<_>) = action
+        .parameters
+        .iter()
+        .partition(|parameter| parameter.domain != Domain::Other);
     let conditions: Vec<String> = unknown.iter().map(|one| one.condition()).collect();
     let names: Vec<&str> = unknown.iter().map(|one| one.name.as_str()).collect();
     let (conditions, names) = (conditions.join(", "), names.join(", "));
     let fields = parameter_list(known);
-    let sets: Vec<String> = unknown.iter().filter(|one| !one.is_determined).map(|one| one.condition()).collect();
-    let sets = if sets.is_empty() { String::new() } else { format!("\\E {} : ", sets.join(", ")) };
-    let argument = |one: &Parameter| if one.is_determined { one.range.clone() } else { one.name.clone() };
+    let sets: Vec<String> = unknown
+        .iter()
+        .filter(|one| !one.is_determined)
+        .map(|one| one.condition())
+        .collect();
+    let sets = if sets.is_empty() {
+        String::new()
+    } else {
+        format!("\\E {} : ", sets.join(", "))
+    };
+    let argument = |one: &Parameter| {
+        if one.is_determined {
+            one.range.clone()
+        } else {
+            one.name.clone()
+        }
+    };
     let arguments: Vec<String> = action.parameters.iter().map(argument).collect();
     format!(
         "\n\\* TODO: report the event {action} with {conditions}.\n\

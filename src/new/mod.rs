@@ -54,7 +54,9 @@ fn parse_name(name: &str) -> Result<String, String> {
 /// Runs the command.
 pub fn run(args: &NewArgs, console: &mut Console<'_>) -> Ended {
     let folder = std::env::current_dir();
-    let folder = folder.map_err(|error| CommandError::usage(format!("could not read the current folder: {error}")))?;
+    let folder = folder.map_err(|error| {
+        CommandError::usage(format!("could not read the current folder: {error}"))
+    })?;
     let outline = read_spec(args)?;
     let written = create(args, &Project::around(&folder), &outline)?;
     print_result(args, &outline, &written, console)?;
@@ -69,11 +71,15 @@ fn read_spec(args: &NewArgs) -> Result<Outline, CommandError> {
     let config = config.map(|path| {
         regular(&path)?;
         let text = fs::read_to_string(&path);
-        let text = text.map_err(|error| CommandError::usage(format!("could not read {}: {error}", path.display())))?;
+        let text = text.map_err(|error| {
+            CommandError::usage(format!("could not read {}: {error}", path.display()))
+        })?;
         Ok::<_, CommandError>((path.display().to_string(), text))
     });
     let config = config.transpose()?;
-    let config = config.as_ref().map(|(name, text)| (name.as_str(), text.as_str()));
+    let config = config
+        .as_ref()
+        .map(|(name, text)| (name.as_str(), text.as_str()));
     let loader = Directories::new(vec![folder(&args.spec)]);
     Outline::read(&loader, &name(&args.spec), config).map_err(CommandError::usage)
 }
@@ -86,19 +92,32 @@ fn create(args: &NewArgs, project: &Project, outline: &Outline) -> Result<Writte
     let (fuzz, manifest_path) = (project.fuzz(), project.manifest_path());
     write::check_writable(&manifest_path)?;
     let manifest = package::add_target(&project.manifest()?, &args.name, &place);
-    let manifest = manifest
-        .map_err(|error| CommandError::usage(format!("could not change {}: {error}", manifest_path.display())))?;
+    let manifest = manifest.map_err(|error| {
+        CommandError::usage(format!(
+            "could not change {}: {error}",
+            manifest_path.display()
+        ))
+    })?;
     let folder = fuzz.join(&args.name);
     let files = crate_files(outline, &args.name, args.system, &place).into_iter();
-    let mut files: Vec<(PathBuf, String)> = files.map(|(path, text)| (folder.join(path), text)).collect();
-    files.push((fuzz.join("fuzz_targets").join(format!("{}.rs", args.name)), package::binary_source(&args.name)));
+    let mut files: Vec<(PathBuf, String)> = files
+        .map(|(path, text)| (folder.join(path), text))
+        .collect();
+    files.push((
+        fuzz.join("fuzz_targets").join(format!("{}.rs", args.name)),
+        package::binary_source(&args.name),
+    ));
     write::check_new(&files, &folder)?;
     let update = ManifestUpdate::begin(&manifest_path, &manifest)?;
     let mut written = Written::new();
     for (path, text) in &files {
         write::create(path, text, &mut written)?;
     }
-    write::create_if_missing(&fuzz.join(".gitignore"), "artifacts\ncorpus\ncoverage\ntarget\n", &mut written)?;
+    write::create_if_missing(
+        &fuzz.join(".gitignore"),
+        "artifacts\ncorpus\ncoverage\ntarget\n",
+        &mut written,
+    )?;
     write::create_if_missing(&fuzz.join("Cargo.lock"), package::LOCK, &mut written)?;
     update.finish(&mut written)?;
     Ok(written)
@@ -117,14 +136,26 @@ fn print_result(
     }
     let actions: Vec<String> = outline.actions.iter().map(ToString::to_string).collect();
     let plural = if actions.len() == 1 { "" } else { "s" };
-    writeln!(out, "{} has {} action{plural}: {}", outline.module, actions.len(), actions.join(", "))?;
+    writeln!(
+        out,
+        "{} has {} action{plural}: {}",
+        outline.module,
+        actions.len(),
+        actions.join(", ")
+    )?;
     let mapping = mapping::module_name(outline);
     if !outline.unnamed.is_empty() {
-        writeln!(out, "note: some steps of the spec have no name; {mapping}.tla lists them")?;
+        writeln!(
+            out,
+            "note: some steps of the spec have no name; {mapping}.tla lists them"
+        )?;
     }
     if !outline.guessed.is_empty() {
         let (guessed, nodes) = (outline.guessed.join(", "), outline.node_count);
-        writeln!(out, "note: modelfuzz guessed the values of these constants; check Nodes{nodes}.cfg: {guessed}")?;
+        writeln!(
+            out,
+            "note: modelfuzz guessed the values of these constants; check Nodes{nodes}.cfg: {guessed}"
+        )?;
     }
     if let Some(note) = mapping::crash_note(outline) {
         writeln!(out, "note: {note}")?;

@@ -31,10 +31,11 @@ const TYPES: &str = "AsMut AsRef Boot Box Clone Cluster Context Copy Debug Defau
 
 /// The keywords of Rust that could be names in a spec.
 const KEYWORDS: [&str; 49] = [
-    "abstract", "final", "override", "priv", "try", "typeof", "unsized", "virtual", "yield", "as", "async", "await",
-    "become", "box", "break", "const", "continue", "crate", "do", "dyn", "else", "enum", "extern", "false", "fn",
-    "for", "gen", "if", "impl", "in", "let", "loop", "macro", "match", "mod", "move", "mut", "pub", "ref", "return",
-    "self", "static", "struct", "super", "trait", "true", "type", "use", "where",
+    "abstract", "final", "override", "priv", "try", "typeof", "unsized", "virtual", "yield", "as",
+    "async", "await", "become", "box", "break", "const", "continue", "crate", "do", "dyn", "else",
+    "enum", "extern", "false", "fn", "for", "gen", "if", "impl", "in", "let", "loop", "macro",
+    "match", "mod", "move", "mut", "pub", "ref", "return", "self", "static", "struct", "super",
+    "trait", "true", "type", "use", "where",
 ];
 
 /// Checks the name of a new target, which becomes the name of a folder, a crate, a feature and a binary.
@@ -44,9 +45,13 @@ const KEYWORDS: [&str; 49] = [
 /// Returns the reason why the name is invalid.
 pub fn check_name(name: &str) -> Result<(), String> {
     let starts = name.starts_with(|c: char| c.is_ascii_lowercase());
-    let plain = name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_');
+    let plain = name
+        .chars()
+        .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_');
     if !(starts && plain && name.len() <= 60) {
-        return Err("expected lower-case letters, digits and `_`, starting with a letter".to_owned());
+        return Err(
+            "expected lower-case letters, digits and `_`, starting with a letter".to_owned(),
+        );
     }
     match RESERVED.contains(&name) || KEYWORDS.contains(&name) {
         true => Err("this name is reserved by Rust, cargo or cargo-fuzz".to_owned()),
@@ -58,14 +63,21 @@ pub fn check_name(name: &str) -> Result<(), String> {
 /// the generated files import another type `Cluster`.
 pub fn type_name(name: &str) -> String {
     let camel = camel(name);
-    if TYPES.split(' ').any(|used| used == camel) { camel + "Target" } else { camel }
+    if TYPES.split(' ').any(|used| used == camel) {
+        camel + "Target"
+    } else {
+        camel
+    }
 }
 
 /// Converts a name to camel case: `handle_vote` becomes `HandleVote`.
 pub fn camel(name: &str) -> String {
     let word = |word: &str| {
         let mut letters = word.chars();
-        letters.next().map(|first| first.to_uppercase().chain(letters).collect::<String>()).unwrap_or_default()
+        letters
+            .next()
+            .map(|first| first.to_uppercase().chain(letters).collect::<String>())
+            .unwrap_or_default()
     };
     name.split('_').map(word).collect()
 }
@@ -78,7 +90,8 @@ pub fn snake(name: &str) -> String {
     while let Some(letter) = letters.next() {
         // A new word starts after a lower-case letter and at the last of several capitals.
         let begins = before.is_lowercase() || before.is_ascii_digit();
-        let ends_capitals = before.is_uppercase() && letters.peek().is_some_and(|next| next.is_lowercase());
+        let ends_capitals =
+            before.is_uppercase() && letters.peek().is_some_and(|next| next.is_lowercase());
         if letter.is_uppercase() && (begins || ends_capitals) {
             snake.push('_');
         }
@@ -97,8 +110,10 @@ pub fn distinct_names<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
     let distinct = |name: &str| {
         let plain = snake(name);
         let numbered = (2..).map(|number: u32| format!("{}_{number}", plain.trim_end_matches('_')));
-        let free =
-            std::iter::once(plain.clone()).chain(numbered).find(|name| !taken.contains(name)).unwrap_or_default();
+        let free = std::iter::once(plain.clone())
+            .chain(numbered)
+            .find(|name| !taken.contains(name))
+            .unwrap_or_default();
         taken.insert(free.clone());
         free
     };
@@ -110,7 +125,10 @@ const MAX_EXPRESSION: usize = 100;
 
 /// Shortens an expression for a comment of one line in Rust, C or TLA+.
 pub fn shorten_expression(text: &str) -> String {
-    let text = text.replace("*/", "* /").replace("*)", "* )").replace(['\n', '\r'], " ");
+    let text = text
+        .replace("*/", "* /")
+        .replace("*)", "* )")
+        .replace(['\n', '\r'], " ");
     match text.char_indices().nth(MAX_EXPRESSION) {
         Some((end, _)) => format!("{}...", text.get(..end).unwrap_or_default()),
         None => text,
@@ -125,28 +143,69 @@ mod tests {
     fn names_follow_the_conventions_of_rust() {
         assert_eq!(type_name("lock_service_2"), "LockService2");
         assert_eq!(
-            ["HandleVote", "RMPrepare", "self", "i", "Phase2a", "A_B", "type", "ABC"].map(snake),
-            ["handle_vote", "rm_prepare", "self_", "i", "phase2a", "a_b", "type_", "abc"]
+            [
+                "HandleVote",
+                "RMPrepare",
+                "self",
+                "i",
+                "Phase2a",
+                "A_B",
+                "type",
+                "ABC"
+            ]
+            .map(snake),
+            [
+                "handle_vote",
+                "rm_prepare",
+                "self_",
+                "i",
+                "phase2a",
+                "a_b",
+                "type_",
+                "abc"
+            ]
         );
     }
 
     #[test]
     fn equal_names_get_numbers() {
         let names = ["do_it", "DoIt", "Event", "event", "do_it_2", "Self", "self"];
-        let expected = ["do_it", "do_it_2", "event", "event_2", "do_it_2_2", "self_", "self_2"];
+        let expected = [
+            "do_it",
+            "do_it_2",
+            "event",
+            "event_2",
+            "do_it_2_2",
+            "self_",
+            "self_2",
+        ];
         assert_eq!(distinct_names(names.into_iter()), expected);
     }
 
     #[test]
     fn expressions_are_cut_and_do_not_end_a_comment() {
         assert_eq!(shorten_expression("a */ b *) c\nd"), "a * / b * ) c d");
-        assert_eq!(shorten_expression(&"ä".repeat(101)), format!("{}...", "ä".repeat(100)));
+        assert_eq!(
+            shorten_expression(&"ä".repeat(101)),
+            format!("{}...", "ä".repeat(100))
+        );
     }
 
     #[test]
     fn invalid_and_reserved_names_are_rejected() {
         assert!(check_name("lock_2").is_ok());
-        for name in ["Lock", "2lock", "a-b", "", "ä", "corpus", "target", "self", "deps", "libfuzzer"] {
+        for name in [
+            "Lock",
+            "2lock",
+            "a-b",
+            "",
+            "ä",
+            "corpus",
+            "target",
+            "self",
+            "deps",
+            "libfuzzer",
+        ] {
             assert!(check_name(name).is_err(), "{name}");
         }
     }

@@ -53,11 +53,26 @@ impl Outline {
     /// # Errors
     ///
     /// Returns the errors in the spec or the configuration, as a message for the user.
-    pub fn read(loader: &dyn Loader, root: &str, config: Option<(&str, &str)>) -> Result<Outline, String> {
+    pub fn read(
+        loader: &dyn Loader,
+        root: &str,
+        config: Option<(&str, &str)>,
+    ) -> Result<Outline, String> {
         let loaded = load_modules(loader, root);
-        let LoadedModules { mut sources, modules, .. } =
-            loaded.map_err(|(sources, diagnostics)| LoadError { sources, diagnostics }.render())?;
-        let config = config.map(|(name, text)| read_config(name, text, &mut sources)).transpose()?;
+        let LoadedModules {
+            mut sources,
+            modules,
+            ..
+        } = loaded.map_err(|(sources, diagnostics)| {
+            LoadError {
+                sources,
+                diagnostics,
+            }
+            .render()
+        })?;
+        let config = config
+            .map(|(name, text)| read_config(name, text, &mut sources))
+            .transpose()?;
         let files = files(&modules, &sources);
         let texts: Vec<&str> = files.iter().map(|file| file.text.as_str()).collect();
         let none = Config::default();
@@ -66,8 +81,12 @@ impl Outline {
             Some(config) => Constants::from_config(config, &modules),
             None => Constants::guess(&modules, &texts),
         };
-        let behaviour = behaviour(config.as_ref(), &definitions).map_err(|error| format!("{root}: {error}"))?;
-        let spec = spec(&files, &config_text(&constants, &behaviour, config.as_ref()));
+        let behaviour =
+            behaviour(config.as_ref(), &definitions).map_err(|error| format!("{root}: {error}"))?;
+        let spec = spec(
+            &files,
+            &config_text(&constants, &behaviour, config.as_ref()),
+        );
         let spec = spec.map_err(|error| error.render())?;
         constants.count_integer_nodes(&spec);
         let mut text = config_text(&constants, &behaviour, config.as_ref());
@@ -75,7 +94,9 @@ impl Outline {
         text += &view.map_or(String::new(), |view| format!("VIEW {view}\n"));
         let action_names = definition_names(&spec, Level::Action).collect();
         let variables: Vec<String> = spec.variables().iter().map(ToString::to_string).collect();
-        let state_names = definition_names(&spec, Level::State).chain(variables.iter().cloned()).collect();
+        let state_names = definition_names(&spec, Level::State)
+            .chain(variables.iter().cloned())
+            .collect();
         let mut finder = ActionFinder {
             definitions: &definitions,
             action_names: &action_names,
@@ -84,10 +105,16 @@ impl Outline {
             actions: Vec::new(),
             unnamed: Vec::new(),
         };
-        behaviour.next(&definitions).into_iter().for_each(|next| finder.find(next));
+        behaviour
+            .next(&definitions)
+            .into_iter()
+            .for_each(|next| finder.find(next));
         let (actions, unnamed) = (finder.actions, finder.unnamed);
         Ok(Outline {
-            module: modules.last().map(|root| root.name.name.to_string()).unwrap_or_default(),
+            module: modules
+                .last()
+                .map(|root| root.name.name.to_string())
+                .unwrap_or_default(),
             variables,
             actions,
             unnamed,
@@ -105,12 +132,21 @@ impl Outline {
 /// Selects the view for a configuration without one: the operator `View` of the spec, or an unused name that the mapping
 /// module will define.
 fn view(spec: &Spec) -> Option<&'static str> {
-    let is_view = |one: &Definition| &*one.name == "View" && one.params.is_empty() && one.level == Level::State;
-    let taken =
-        |name: &str| defines(spec, name) || spec.variables().iter().any(|variable| variable.to_string() == name);
+    let is_view = |one: &Definition| {
+        &*one.name == "View" && one.params.is_empty() && one.level == Level::State
+    };
+    let taken = |name: &str| {
+        defines(spec, name)
+            || spec
+                .variables()
+                .iter()
+                .any(|variable| variable.to_string() == name)
+    };
     match spec.definitions().iter().any(is_view) {
         true => Some("View"),
-        false => ["View", "EventsView", "FuzzView"].into_iter().find(|name| !taken(name)),
+        false => ["View", "EventsView", "FuzzView"]
+            .into_iter()
+            .find(|name| !taken(name)),
     }
 }
 
@@ -131,7 +167,9 @@ impl Behaviour {
     fn next<'a>(&self, definitions: &'a Definitions) -> Option<&'a Expr> {
         match self {
             Behaviour::Relations(_, next) => definitions.get(next.as_str()).map(|next| &next.body),
-            Behaviour::Formula(formula) => definitions.get(formula.as_str()).and_then(|formula| boxed(&formula.body)),
+            Behaviour::Formula(formula) => definitions
+                .get(formula.as_str())
+                .and_then(|formula| boxed(&formula.body)),
         }
     }
 }
@@ -151,7 +189,10 @@ fn behaviour(config: Option<&Config>, definitions: &Definitions) -> Result<Behav
     if let Some(config) = config {
         return match (&config.specification, &config.init, &config.next) {
             (Some(formula), ..) => Ok(Behaviour::Formula(formula.name.to_string())),
-            (None, Some(init), Some(next)) => Ok(Behaviour::Relations(init.name.to_string(), next.name.to_string())),
+            (None, Some(init), Some(next)) => Ok(Behaviour::Relations(
+                init.name.to_string(),
+                next.name.to_string(),
+            )),
             _ => Err("the configuration has neither INIT and NEXT nor SPECIFICATION".to_owned()),
         };
     }
@@ -170,14 +211,20 @@ fn behaviour(config: Option<&Config>, definitions: &Definitions) -> Result<Behav
 /// Returns the configuration for fuzzing. It omits the statements that only a model checker uses: constraints, symmetry,
 /// properties and the deadlock check.
 fn config_text(constants: &Constants, behaviour: &Behaviour, config: Option<&Config>) -> String {
-    let mut text = format!("\\* The configuration for {} nodes.\n", constants.node_count);
+    let mut text = format!(
+        "\\* The configuration for {} nodes.\n",
+        constants.node_count
+    );
     if !constants.lines.is_empty() {
         text += "CONSTANTS\n";
     }
     for line in &constants.lines {
         let name = line.split(' ').next().unwrap_or_default();
-        let note =
-            if constants.guessed.iter().any(|guessed| guessed == name) { "  \\* TODO: check this value" } else { "" };
+        let note = if constants.guessed.iter().any(|guessed| guessed == name) {
+            "  \\* TODO: check this value"
+        } else {
+            ""
+        };
         text += &format!("  {line}{note}\n");
     }
     text += &match behaviour {
@@ -185,8 +232,14 @@ fn config_text(constants: &Constants, behaviour: &Behaviour, config: Option<&Con
         Behaviour::Formula(formula) => format!("SPECIFICATION {formula}\n"),
     };
     let Some(config) = config else { return text };
-    config.view.iter().for_each(|view| text += &format!("VIEW {}\n", view.name));
-    config.invariants.iter().for_each(|invariant| text += &format!("INVARIANT {}\n", invariant.name));
+    config
+        .view
+        .iter()
+        .for_each(|view| text += &format!("VIEW {}\n", view.name));
+    config
+        .invariants
+        .iter()
+        .for_each(|invariant| text += &format!("INVARIANT {}\n", invariant.name));
     text
 }
 
@@ -195,14 +248,28 @@ fn files(modules: &[Module], sources: &SourceMap) -> Vec<SpecFile> {
     let file = |module: &Module| {
         let file = sources.file(module.span.file)?;
         let name = format!("{}.tla", module.name.name);
-        Some(SpecFile { name, path: file.path.clone(), text: file.text.clone() })
+        Some(SpecFile {
+            name,
+            path: file.path.clone(),
+            text: file.text.clone(),
+        })
     };
-    modules.iter().filter(|module| !module.standard).filter_map(file).collect()
+    modules
+        .iter()
+        .filter(|module| !module.standard)
+        .filter_map(file)
+        .collect()
 }
 
 fn spec(files: &[SpecFile], config: &str) -> Result<Spec, LoadError> {
-    let root = files.last().map(|file| file.name.clone()).unwrap_or_default();
-    let mut all: Vec<(String, String)> = files.iter().map(|file| (file.name.clone(), file.text.clone())).collect();
+    let root = files
+        .last()
+        .map(|file| file.name.clone())
+        .unwrap_or_default();
+    let mut all: Vec<(String, String)> = files
+        .iter()
+        .map(|file| (file.name.clone(), file.text.clone()))
+        .collect();
     all.push(("Fuzz.cfg".to_owned(), config.to_owned()));
     Spec::load(&Memory::new(all), &root, "Fuzz.cfg")
 }
@@ -210,7 +277,9 @@ fn spec(files: &[SpecFile], config: &str) -> Result<Spec, LoadError> {
 /// Returns the names of all definitions of a level.
 fn definition_names(spec: &Spec, level: Level) -> impl Iterator<Item = String> {
     let definitions = spec.definitions().into_iter();
-    definitions.filter(move |one| one.level == level).map(|one| one.name.to_string())
+    definitions
+        .filter(move |one| one.level == level)
+        .map(|one| one.name.to_string())
 }
 
 fn read_config(name: &str, text: &str, sources: &mut SourceMap) -> Result<Config, String> {

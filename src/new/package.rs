@@ -27,20 +27,33 @@ pub fn binary_source(name: &str) -> String {
 
 /// Returns the manifest of a new package without targets.
 pub fn manifest(project: &str) -> String {
-    fill(include_str!("templates/package.toml.txt"), &[("project", project.to_owned())])
+    fill(
+        include_str!("templates/package.toml.txt"),
+        &[("project", project.to_owned())],
+    )
 }
 
 /// Returns whether a folder is a member of the workspace that a manifest in the parent folder defines.
 pub fn is_member(folder: &str, manifest: &str) -> bool {
     let document: DocumentMut = manifest.parse().unwrap_or_default();
     let names = |key: &str| {
-        let names = document.get("workspace").and_then(|workspace| workspace.get(key)?.as_array());
+        let names = document
+            .get("workspace")
+            .and_then(|workspace| workspace.get(key)?.as_array());
         let names = names.into_iter().flatten().filter_map(|name| name.as_str());
-        names.map(|name| name.trim_start_matches("./").trim_end_matches('/').to_owned()).collect::<Vec<_>>()
+        names
+            .map(|name| {
+                name.trim_start_matches("./")
+                    .trim_end_matches('/')
+                    .to_owned()
+            })
+            .collect::<Vec<_>>()
     };
     let matches = |pattern: &String| match pattern.split_once('*') {
         Some((start, end)) => {
-            folder.len() >= start.len() + end.len() && folder.starts_with(start) && folder.ends_with(end)
+            folder.len() >= start.len() + end.len()
+                && folder.starts_with(start)
+                && folder.ends_with(end)
         }
         None => pattern == folder,
     };
@@ -54,12 +67,16 @@ pub fn is_member(folder: &str, manifest: &str) -> bool {
 ///
 /// Returns an error if the manifest is invalid or already has a dependency, a feature or a binary with this name.
 pub fn add_target(manifest: &str, name: &str, place: &Place) -> Result<String, String> {
-    let mut document: DocumentMut = manifest.parse().map_err(|error| format!("invalid TOML: {error}"))?;
+    let mut document: DocumentMut = manifest
+        .parse()
+        .map_err(|error| format!("invalid TOML: {error}"))?;
     if !document.get("package").is_some_and(Item::is_table_like) {
         return Err("the manifest has no [package], but a cargo-fuzz package needs one".to_owned());
     }
     let exists = |kind: &str, name: &str| {
-        Err(format!("the package already has the {kind} `{name}`\nhelp: choose another name for the target"))
+        Err(format!(
+            "the package already has the {kind} `{name}`\nhelp: choose another name for the target"
+        ))
     };
     let target = crate_name(name);
     let dependencies = table(&mut document, "dependencies")?;
@@ -68,8 +85,14 @@ pub fn add_target(manifest: &str, name: &str, place: &Place) -> Result<String, S
     }
     if !dependencies.contains_key(LIBFUZZER) {
         // The names of the engines may already have another meaning. Then the default engine is used.
-        let are_free = !ENGINES.iter().any(|engine| dependencies.contains_key(engine));
-        let features = if are_free && add_engines(&mut document)? { "\ndefault-features = false" } else { "" };
+        let are_free = !ENGINES
+            .iter()
+            .any(|engine| dependencies.contains_key(engine));
+        let features = if are_free && add_engines(&mut document)? {
+            "\ndefault-features = false"
+        } else {
+            ""
+        };
         let entries = format!("{}{features}", place.source.entry("libfuzzer"));
         table(&mut document, "dependencies")?.insert(LIBFUZZER, inline_table(&entries)?);
     }
@@ -81,9 +104,16 @@ pub fn add_target(manifest: &str, name: &str, place: &Place) -> Result<String, S
     }
     features.insert(name, value(Array::from_iter([format!("dep:{target}")])));
     add_default_feature(&mut document, name)?;
-    let binaries = document.entry("bin").or_insert_with(|| Item::ArrayOfTables(ArrayOfTables::new()));
-    let binaries = binaries.as_array_of_tables_mut().ok_or("expected `bin` to be an array of tables")?;
-    if binaries.iter().any(|binary| binary.get("name").and_then(Item::as_str) == Some(name)) {
+    let binaries = document
+        .entry("bin")
+        .or_insert_with(|| Item::ArrayOfTables(ArrayOfTables::new()));
+    let binaries = binaries
+        .as_array_of_tables_mut()
+        .ok_or("expected `bin` to be an array of tables")?;
+    if binaries
+        .iter()
+        .any(|binary| binary.get("name").and_then(Item::as_str) == Some(name))
+    {
         return exists("binary", name);
     }
     binaries.push(binary(name));
@@ -92,16 +122,22 @@ pub fn add_target(manifest: &str, name: &str, place: &Place) -> Result<String, S
 
 /// Returns a table of the manifest. Creates the table if necessary.
 fn table<'a>(document: &'a mut DocumentMut, name: &str) -> Result<&'a mut dyn TableLike, String> {
-    let item = document.entry(name).or_insert_with(|| Item::Table(Table::new()));
-    item.as_table_like_mut().ok_or_else(|| format!("expected `{name}` to be a table"))
+    let item = document
+        .entry(name)
+        .or_insert_with(|| Item::Table(Table::new()));
+    item.as_table_like_mut()
+        .ok_or_else(|| format!("expected `{name}` to be a table"))
 }
 
 /// Adds features that select the fuzzing engine. Returns `false` if features with these names already have another meaning.
 fn add_engines(document: &mut DocumentMut) -> Result<bool, String> {
     let features = table(document, "features")?;
     let feature = |engine: &str| format!("{LIBFUZZER}/{engine}");
-    let has_other_meaning =
-        |engine: &&str| features.get(engine).is_some_and(|item| !item.to_string().contains(&feature(engine)));
+    let has_other_meaning = |engine: &&str| {
+        features
+            .get(engine)
+            .is_some_and(|item| !item.to_string().contains(&feature(engine)))
+    };
     if ENGINES.iter().any(has_other_meaning) {
         return Ok(false);
     }
@@ -115,8 +151,12 @@ fn add_engines(document: &mut DocumentMut) -> Result<bool, String> {
 }
 
 fn add_default_feature(document: &mut DocumentMut, name: &str) -> Result<(), String> {
-    let default = table(document, "features")?.entry("default").or_insert_with(|| value(Array::new()));
-    let default = default.as_array_mut().ok_or("expected the feature `default` to be an array")?;
+    let default = table(document, "features")?
+        .entry("default")
+        .or_insert_with(|| value(Array::new()));
+    let default = default
+        .as_array_mut()
+        .ok_or("expected the feature `default` to be an array")?;
     if !default.iter().any(|feature| feature.as_str() == Some(name)) {
         default.push(name);
     }
@@ -137,8 +177,12 @@ fn binary(name: &str) -> Table {
 
 /// Converts lines such as `path = "lock"` to an inline table.
 fn inline_table(entries: &str) -> Result<Item, String> {
-    let parsed: DocumentMut = entries.parse().map_err(|error| format!("`{entries}`: {error}"))?;
-    let values = parsed.iter().filter_map(|(key, item)| Some((key, item.as_value()?.clone().decorated(" ", ""))));
+    let parsed: DocumentMut = entries
+        .parse()
+        .map_err(|error| format!("`{entries}`: {error}"))?;
+    let values = parsed
+        .iter()
+        .filter_map(|(key, item)| Some((key, item.as_value()?.clone().decorated(" ", ""))));
     let mut table: InlineTable = values.collect();
     table.fmt();
     Ok(value(table))
@@ -159,13 +203,19 @@ mod tests {
     use crate::new::crate_files::Source;
 
     fn place() -> Place {
-        Place { spec: Vec::new(), source: Source::Version("0.1".to_owned()) }
+        Place {
+            spec: Vec::new(),
+            source: Source::Version("0.1".to_owned()),
+        }
     }
 
     #[test]
     fn a_target_is_added_to_a_new_package() {
         let text = add_target(&manifest("shop"), "lock", &place()).unwrap();
-        assert!(text.starts_with("[package]\nname = \"shop-fuzz\"\n"), "{text}");
+        assert!(
+            text.starts_with("[package]\nname = \"shop-fuzz\"\n"),
+            "{text}"
+        );
         assert!(
             text.contains(
                 "modelfuzz-libfuzzer = { version = \"0.1\", default-features = false }\n\
@@ -173,10 +223,12 @@ mod tests {
             ),
             "{text}"
         );
-        let binary =
-            "[[bin]]\nname = \"lock\"\npath = \"fuzz_targets/lock.rs\"\nrequired-features = [\"lock\"]\ntest = false\n";
+        let binary = "[[bin]]\nname = \"lock\"\npath = \"fuzz_targets/lock.rs\"\nrequired-features = [\"lock\"]\ntest = false\n";
         assert!(text.contains(binary), "{text}");
-        assert!(text.contains("\ndefault = [\"libfuzzer\", \"lock\"]\n"), "{text}");
+        assert!(
+            text.contains("\ndefault = [\"libfuzzer\", \"lock\"]\n"),
+            "{text}"
+        );
         assert!(text.contains("\nlock = [\"dep:lock_target\"]\n"), "{text}");
         let again = add_target(&text, "lock", &place()).unwrap_err();
         assert_eq!(
@@ -194,11 +246,26 @@ mod tests {
         }
         assert_eq!(after.matches("modelfuzz-libfuzzer").count(), 1);
         let ends = add_target("[package]\r\nname = \"x\"\r\n", "lock", &place()).unwrap();
-        assert_eq!(ends.matches('\n').count(), ends.matches("\r\n").count(), "{ends}");
+        assert_eq!(
+            ends.matches('\n').count(),
+            ends.matches("\r\n").count(),
+            "{ends}"
+        );
         let taken = add_target(before, "b", &place()).unwrap_err();
-        assert!(taken.starts_with("the package already has the binary `b`\n"), "{taken}");
-        let taken = add_target("[package]\nname = \"x\"\n[features]\nb = []\n", "b", &place()).unwrap_err();
-        assert!(taken.starts_with("the package already has the feature `b`\n"), "{taken}");
+        assert!(
+            taken.starts_with("the package already has the binary `b`\n"),
+            "{taken}"
+        );
+        let taken = add_target(
+            "[package]\nname = \"x\"\n[features]\nb = []\n",
+            "b",
+            &place(),
+        )
+        .unwrap_err();
+        assert!(
+            taken.starts_with("the package already has the feature `b`\n"),
+            "{taken}"
+        );
     }
 
     #[test]
@@ -218,10 +285,18 @@ mod tests {
     #[test]
     fn members_of_a_workspace_may_be_patterns() {
         let includes = |workspace: &str| is_member("fuzz", &format!("[workspace]\n{workspace}\n"));
-        for members in ["members = [\"*\"]", "members = [\"a\", \"./f*/\"]", "members = [\"fuzz\"]"] {
+        for members in [
+            "members = [\"*\"]",
+            "members = [\"a\", \"./f*/\"]",
+            "members = [\"fuzz\"]",
+        ] {
             assert!(includes(members), "{members}");
         }
-        for others in ["members = [\"crates/*\", \"*z9\"]", "members = [\"*\"]\nexclude = [\"fuzz\"]", ""] {
+        for others in [
+            "members = [\"crates/*\", \"*z9\"]",
+            "members = [\"*\"]\nexclude = [\"fuzz\"]",
+            "",
+        ] {
             assert!(!includes(others), "{others}");
         }
         assert!(!is_member("fuzz", "[package]\nname = \"x\""));
@@ -235,7 +310,8 @@ mod tests {
         ] {
             let text = add_target(before, "lock", &place()).unwrap();
             assert!(
-                text.contains("modelfuzz-libfuzzer = { version = \"0.1\" }\n") && !text.contains("/libfuzzer"),
+                text.contains("modelfuzz-libfuzzer = { version = \"0.1\" }\n")
+                    && !text.contains("/libfuzzer"),
                 "{text}"
             );
         }
@@ -246,6 +322,9 @@ mod tests {
         let error = |text: &str| add_target(text, "lock", &place()).unwrap_err();
         assert!(error("[package").starts_with("invalid TOML: "));
         assert!(error("[workspace]\nmembers = []\n").starts_with("the manifest has no [package]"));
-        assert_eq!(error("dependencies = 3\n[package]\nname = \"x\"\n"), "expected `dependencies` to be a table");
+        assert_eq!(
+            error("dependencies = 3\n[package]\nname = \"x\"\n"),
+            "expected `dependencies` to be a table"
+        );
     }
 }

@@ -22,9 +22,22 @@ impl Project {
     /// Finds the project of a folder: the nearest parent with `fuzz/Cargo.toml`, else the nearest with `Cargo.toml`, else the
     /// folder itself.
     pub fn around(folder: &Path) -> Project {
-        let nearest = |file: &str| folder.ancestors().find(|folder| folder.join(file).is_file());
-        let root = nearest("fuzz/Cargo.toml").or_else(|| nearest("Cargo.toml")).unwrap_or(folder);
-        Project { root: root.to_owned(), shown: if root == folder { PathBuf::new() } else { root.to_owned() } }
+        let nearest = |file: &str| {
+            folder
+                .ancestors()
+                .find(|folder| folder.join(file).is_file())
+        };
+        let root = nearest("fuzz/Cargo.toml")
+            .or_else(|| nearest("Cargo.toml"))
+            .unwrap_or(folder);
+        Project {
+            root: root.to_owned(),
+            shown: if root == folder {
+                PathBuf::new()
+            } else {
+                root.to_owned()
+            },
+        }
     }
 
     /// Returns the folder of the cargo-fuzz package.
@@ -46,7 +59,9 @@ impl Project {
         let path = self.root.join("fuzz/Cargo.toml");
         if path.exists() {
             let text = fs::read_to_string(&path);
-            return text.map_err(|error| CommandError::usage(format!("could not read {}: {error}", path.display())));
+            return text.map_err(|error| {
+                CommandError::usage(format!("could not read {}: {error}", path.display()))
+            });
         }
         let workspace = self.shown.join("Cargo.toml");
         match fs::read_to_string(&workspace).is_ok_and(|text| package::is_member("fuzz", &text)) {
@@ -60,20 +75,38 @@ impl Project {
     }
 
     /// Finds the files that the target's crate refers to. `modelfuzz` is the value of the option with this name.
-    pub fn place(&self, name: &str, outline: &Outline, modelfuzz: Option<&str>) -> Result<Place, CommandError> {
+    pub fn place(
+        &self,
+        name: &str,
+        outline: &Outline,
+        modelfuzz: Option<&str>,
+    ) -> Result<Place, CommandError> {
         let root = canonical(&self.root)?;
         // The folder may be a link. `include_str!` resolves relative paths from the real folder.
         let fuzz = fs::canonicalize(root.join("fuzz")).unwrap_or_else(|_| root.join("fuzz"));
         let source = fuzz.join(name).join("src");
         let path_in_project = |path: &Path| {
-            let path = fs::canonicalize(path).ok().filter(|path| path.starts_with(&root))?;
+            let path = fs::canonicalize(path)
+                .ok()
+                .filter(|path| path.starts_with(&root))?;
             let path = relative(&source, &path).to_str()?.to_owned();
             // Paths in Rust code have slashes on Windows, too.
-            Some(if cfg!(windows) { path.replace('\\', "/") } else { path })
+            Some(if cfg!(windows) {
+                path.replace('\\', "/")
+            } else {
+                path
+            })
         };
         let is_plain = |path: &String| !path.contains(['"', '\\']);
-        let spec = outline.files.iter().map(|file| path_in_project(&file.path).filter(is_plain)).collect();
-        Ok(Place { spec, source: modelfuzz_source(modelfuzz)? })
+        let spec = outline
+            .files
+            .iter()
+            .map(|file| path_in_project(&file.path).filter(is_plain))
+            .collect();
+        Ok(Place {
+            spec,
+            source: modelfuzz_source(modelfuzz)?,
+        })
     }
 }
 
@@ -97,27 +130,49 @@ fn modelfuzz_source(given: Option<&str>) -> Result<Source, CommandError> {
 /// Returns whether a text is a version, such as `1`, `0.3`, `0.3.1` or `0.3.1-beta.2`.
 fn is_version(text: &str) -> bool {
     let (numbers, rest) = text.split_once('-').unwrap_or((text, "0"));
-    let are_numbers =
-        numbers.split('.').all(|number| number.parse::<u32>().is_ok_and(|read| read.to_string() == number));
+    let are_numbers = numbers.split('.').all(|number| {
+        number
+            .parse::<u32>()
+            .is_ok_and(|read| read.to_string() == number)
+    });
     let is_word = |c: char| c.is_ascii_alphanumeric() || c == '.' || c == '-';
     are_numbers && numbers.split('.').count() <= 3 && !rest.is_empty() && rest.chars().all(is_word)
 }
 
 fn canonical(path: &Path) -> Result<PathBuf, CommandError> {
-    fs::canonicalize(path).map_err(|error| CommandError::usage(format!("could not read {}: {error}", path.display())))
+    fs::canonicalize(path)
+        .map_err(|error| CommandError::usage(format!("could not read {}: {error}", path.display())))
 }
 
 /// Returns the relative path from a folder to a file. Both arguments are absolute.
 fn relative(from: &Path, to: &Path) -> PathBuf {
-    let shared = from.components().zip(to.components()).take_while(|(a, b)| a == b).count();
+    let shared = from
+        .components()
+        .zip(to.components())
+        .take_while(|(a, b)| a == b)
+        .count();
     let up = from.components().skip(shared).map(|_| "..");
-    up.map(PathBuf::from).chain([to.components().skip(shared).collect()]).collect()
+    up.map(PathBuf::from)
+        .chain([to.components().skip(shared).collect()])
+        .collect()
 }
 
 /// Returns a valid package name for the project in a folder.
 fn package_name(root: &Path) -> String {
-    let name = root.file_name().map(|name| name.to_string_lossy().to_lowercase()).unwrap_or_default();
-    let plain: String = name.chars().map(|c| if c.is_ascii_alphanumeric() || c == '_' { c } else { '-' }).collect();
+    let name = root
+        .file_name()
+        .map(|name| name.to_string_lossy().to_lowercase())
+        .unwrap_or_default();
+    let plain: String = name
+        .chars()
+        .map(|c| {
+            if c.is_ascii_alphanumeric() || c == '_' {
+                c
+            } else {
+                '-'
+            }
+        })
+        .collect();
     match plain.starts_with(|c: char| c.is_ascii_lowercase()) {
         true => plain,
         false => format!("project-{plain}"),
@@ -130,8 +185,14 @@ mod tests {
 
     #[test]
     fn relative_paths_start_at_the_common_folder() {
-        assert_eq!(relative("/a/fuzz/x/src".as_ref(), "/a/spec/L.tla".as_ref()), Path::new("../../../spec/L.tla"));
-        assert_eq!(relative("/a/b".as_ref(), "/a/b/L.tla".as_ref()), Path::new("L.tla"));
+        assert_eq!(
+            relative("/a/fuzz/x/src".as_ref(), "/a/spec/L.tla".as_ref()),
+            Path::new("../../../spec/L.tla")
+        );
+        assert_eq!(
+            relative("/a/b".as_ref(), "/a/b/L.tla".as_ref()),
+            Path::new("L.tla")
+        );
     }
 
     #[test]
@@ -143,14 +204,28 @@ mod tests {
 
     #[test]
     fn modelfuzz_comes_from_a_version_or_a_folder() {
-        assert_eq!(modelfuzz_source(Some("0.3")).unwrap().entry("target"), "version = \"0.3\"");
+        assert_eq!(
+            modelfuzz_source(Some("0.3")).unwrap().entry("target"),
+            "version = \"0.3\""
+        );
         assert!(["1", "0.3.1", "0.3.1-beta.2"].into_iter().all(is_version));
-        assert!(!["1.2.3.4", "0banana", "1.", "01", "1-", "1\"\nx = 1", ""].into_iter().any(is_version));
+        assert!(
+            !["1.2.3.4", "0banana", "1.", "01", "1-", "1\"\nx = 1", ""]
+                .into_iter()
+                .any(is_version)
+        );
         let message = modelfuzz_source(Some("nowhere")).unwrap_err().to_string();
         assert!(
-            message.starts_with("invalid value 'nowhere' for '--modelfuzz': expected a version such as 0."),
+            message.starts_with(
+                "invalid value 'nowhere' for '--modelfuzz': expected a version such as 0."
+            ),
             "{message}"
         );
-        assert!(modelfuzz_source(None).unwrap().entry("libfuzzer").ends_with("crates/libfuzzer\""));
+        assert!(
+            modelfuzz_source(None)
+                .unwrap()
+                .entry("libfuzzer")
+                .ends_with("crates/libfuzzer\"")
+        );
     }
 }

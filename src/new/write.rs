@@ -15,7 +15,9 @@ pub type Written = Vec<PathBuf>;
 ///
 /// Returns an error that names the first existing path.
 pub fn check_new(files: &[(PathBuf, String)], folder: &Path) -> Result<(), CommandError> {
-    let all = [folder].into_iter().chain(files.iter().map(|(path, _)| path.as_path()));
+    let all = [folder]
+        .into_iter()
+        .chain(files.iter().map(|(path, _)| path.as_path()));
     for path in all {
         if path.symlink_metadata().is_ok() {
             let path = path.display();
@@ -45,8 +47,16 @@ pub fn create(path: &Path, text: &str, written: &mut Written) -> Result<(), Comm
 /// # Errors
 ///
 /// Returns an error if the file cannot be written.
-pub fn create_if_missing(path: &Path, text: &str, written: &mut Written) -> Result<(), CommandError> {
-    if path.symlink_metadata().is_ok() { Ok(()) } else { create(path, text, written) }
+pub fn create_if_missing(
+    path: &Path,
+    text: &str,
+    written: &mut Written,
+) -> Result<(), CommandError> {
+    if path.symlink_metadata().is_ok() {
+        Ok(())
+    } else {
+        create(path, text, written)
+    }
 }
 
 /// Locks a project until the result is dropped, so that two processes do not change the manifest at the same time.
@@ -76,9 +86,16 @@ impl<'a> ManifestUpdate<'a> {
     ///
     /// Returns an error if the folder is not writable.
     pub fn begin(path: &'a Path, text: &'a str) -> Result<ManifestUpdate<'a>, CommandError> {
-        let replaced = path.exists().then(|| write_temporary(path, text)).transpose();
+        let replaced = path
+            .exists()
+            .then(|| write_temporary(path, text))
+            .transpose();
         let replaced = replaced.map_err(|error| write_error(path, &error, &[]))?;
-        Ok(ManifestUpdate { path, text, replaced })
+        Ok(ManifestUpdate {
+            path,
+            text,
+            replaced,
+        })
     }
 
     /// Replaces the old manifest.
@@ -87,8 +104,11 @@ impl<'a> ManifestUpdate<'a> {
     ///
     /// Returns an error if the manifest cannot be written. The old manifest does not change then.
     pub fn finish(mut self, written: &mut Written) -> Result<(), CommandError> {
-        let Some((old, temporary)) = self.replaced.take() else { return create(self.path, self.text, written) };
-        let renamed = fs::rename(&temporary, old).inspect_err(|_| drop(fs::remove_file(&temporary)));
+        let Some((old, temporary)) = self.replaced.take() else {
+            return create(self.path, self.text, written);
+        };
+        let renamed =
+            fs::rename(&temporary, old).inspect_err(|_| drop(fs::remove_file(&temporary)));
         renamed.map_err(|error| write_error(self.path, &error, written))?;
         written.push(self.path.to_owned());
         Ok(())
@@ -109,7 +129,8 @@ fn write_temporary(path: &Path, text: &str) -> io::Result<(PathBuf, PathBuf)> {
     // The process ID avoids a collision with the file of a process that was killed.
     let temporary = old.with_extension(format!("toml.{}", std::process::id()));
     files::create(&temporary, text.as_bytes())?;
-    let copied = fs::metadata(&old).and_then(|old| fs::set_permissions(&temporary, old.permissions()));
+    let copied =
+        fs::metadata(&old).and_then(|old| fs::set_permissions(&temporary, old.permissions()));
     copied.inspect_err(|_| drop(fs::remove_file(&temporary)))?;
     Ok((old, temporary))
 }
@@ -124,18 +145,27 @@ pub fn check_writable(path: &Path) -> Result<(), CommandError> {
         return Ok(());
     }
     let shown = path.display();
-    let found = fs::metadata(path).map_err(|error| CommandError::usage(format!("could not read {shown}: {error}")))?;
+    let found = fs::metadata(path)
+        .map_err(|error| CommandError::usage(format!("could not read {shown}: {error}")))?;
     match found.permissions().readonly() {
-        true => Err(CommandError::usage(format!("could not write {shown}: the file is read-only"))),
+        true => Err(CommandError::usage(format!(
+            "could not write {shown}: the file is read-only"
+        ))),
         false => Ok(()),
     }
 }
 
 fn write_error(path: &Path, error: &io::Error, written: &[PathBuf]) -> CommandError {
-    let written: Vec<String> = written.iter().map(|path| path.display().to_string()).collect();
+    let written: Vec<String> = written
+        .iter()
+        .map(|path| path.display().to_string())
+        .collect();
     let note = match written.is_empty() {
         true => String::new(),
-        false => format!("\nnote: these files were already written: {}", written.join(", ")),
+        false => format!(
+            "\nnote: these files were already written: {}",
+            written.join(", ")
+        ),
     };
     CommandError::usage(format!("could not write {}: {error}{note}", path.display()))
 }

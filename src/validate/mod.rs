@@ -49,7 +49,12 @@ pub struct ValidateArgs {
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = value_parser!(u16).range(..=100))]
     unlogged: u16,
     /// Stop if more states of the spec match the log
-    #[arg(long, value_name = "N", default_value_t = 10_000, hide_short_help = true)]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 10_000,
+        hide_short_help = true
+    )]
     max_matching_states: usize,
     /// Set an environment variable that a trace spec reads
     #[arg(long, value_name = "NAME=VALUE")]
@@ -98,7 +103,11 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
     let validator = new_validator(args, &source, &log_format);
     let mut validator = validator.map_err(|error| CommandError::Usage(error.render()))?;
     for property in &validator.spec().config().properties {
-        writeln!(console.err, "note: PROPERTY {} is not checked against logs", property.name)?;
+        writeln!(
+            console.err,
+            "note: PROPERTY {} is not checked against logs",
+            property.name
+        )?;
     }
     let mut results = Results::new(args);
     if args.logs.len() == 1 || args.order.is_some() {
@@ -106,9 +115,13 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
     } else {
         let new_checker = || -> Option<Checker<'_>> {
             let mut validator = new_validator(args, &source, &log_format).ok()?;
-            Some(Box::new(move |path| Ok(validator.check(vec![open(path)?], None, &mut |_| ()))))
+            Some(Box::new(move |path| {
+                Ok(validator.check(vec![open(path)?], None, &mut |_| ()))
+            }))
         };
-        check_each(args, &new_checker, &mut |report| results.add(report, console))?;
+        check_each(args, &new_checker, &mut |report| {
+            results.add(report, console)
+        })?;
     }
     results.finish(|reports| validator.missing_actions(reports), console)?;
     Ok(results.exit().into())
@@ -117,28 +130,49 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
 /// Checks that there are logs and that all of them exist, before any work starts.
 fn check_paths(logs: &[PathBuf]) -> Result<(), CommandError> {
     if logs.is_empty() {
-        return Err(CommandError::usage("no log given\nhelp: name one or more files, or `-` for standard input"));
+        return Err(CommandError::usage(
+            "no log given\nhelp: name one or more files, or `-` for standard input",
+        ));
     }
     for log in logs.iter().filter(|log| *log != Path::new("-")) {
         match log.metadata() {
             Ok(found) if found.is_dir() => {
-                return Err(CommandError::usage(format!("{} is a folder, expected a file", log.display())));
+                return Err(CommandError::usage(format!(
+                    "{} is a folder, expected a file",
+                    log.display()
+                )));
             }
             Ok(_) => {}
-            Err(error) => return Err(CommandError::usage(format!("could not read {}: {error}", log.display()))),
+            Err(error) => {
+                return Err(CommandError::usage(format!(
+                    "could not read {}: {error}",
+                    log.display()
+                )));
+            }
         }
     }
     Ok(())
 }
 
-fn new_validator(args: &ValidateArgs, source: &SpecSource, format: &LogFormat) -> Result<Validator, LoadError> {
-    let settings = Settings { unlogged: args.unlogged.into(), max_matching_states: args.max_matching_states };
+fn new_validator(
+    args: &ValidateArgs,
+    source: &SpecSource,
+    format: &LogFormat,
+) -> Result<Validator, LoadError> {
+    let settings = Settings {
+        unlogged: args.unlogged.into(),
+        max_matching_states: args.max_matching_states,
+    };
     Validator::new(source.load()?, format, settings)
 }
 
 /// Checks one log, or several logs that are merged.
 fn check_single(args: &ValidateArgs, validator: &mut Validator) -> Result<LogReport, CommandError> {
-    let logs = args.logs.iter().map(|path| open(path)).collect::<Result<Vec<Log<'_>>, CommandError>>()?;
+    let logs = args
+        .logs
+        .iter()
+        .map(|path| open(path))
+        .collect::<Result<Vec<Log<'_>>, CommandError>>()?;
     let order = args.order.map(|order| match order {
         MergeOrder::Time => Order::Time,
         MergeOrder::Causal => Order::Causal,
@@ -170,14 +204,18 @@ fn check_each<'c>(
         for _ in 0..jobs {
             let (sender, next) = (sender.clone(), &next);
             let work = move || {
-                let Some(mut check) = new_checker() else { return };
+                let Some(mut check) = new_checker() else {
+                    return;
+                };
                 while let Some(path) = args.logs.get(next.fetch_add(1, Ordering::Relaxed)) {
                     if sender.send((path, check(path))).is_err() {
                         return;
                     }
                 }
             };
-            thread::Builder::new().stack_size(STACK_SIZE).spawn_scoped(scope, work)?;
+            thread::Builder::new()
+                .stack_size(STACK_SIZE)
+                .spawn_scoped(scope, work)?;
         }
         drop(sender);
         let mut waiting = Vec::new();
@@ -186,7 +224,9 @@ fn check_each<'c>(
                 if let Some(position) = waiting.iter().position(|(other, _)| *other == path) {
                     break waiting.swap_remove(position).1?;
                 }
-                let lost = |_| CommandError::Internal("a thread that checked logs has ended early".to_owned());
+                let lost = |_| {
+                    CommandError::Internal("a thread that checked logs has ended early".to_owned())
+                };
                 waiting.push(receiver.recv().map_err(lost)?);
             };
             add(report)?;
@@ -198,12 +238,20 @@ fn check_each<'c>(
 /// Opens a log.
 fn open(path: &Path) -> Result<Log<'static>, CommandError> {
     if path == Path::new("-") {
-        return Ok(Log { name: "standard input".to_owned(), text: Box::new(std::io::stdin().lock()) });
+        return Ok(Log {
+            name: "standard input".to_owned(),
+            text: Box::new(std::io::stdin().lock()),
+        });
     }
     let name = path.display().to_string();
     match File::open(path) {
-        Ok(file) => Ok(Log { name, text: Box::new(BufReader::with_capacity(1 << 16, file)) }),
-        Err(error) => Err(CommandError::usage(format!("could not read {name}: {error}"))),
+        Ok(file) => Ok(Log {
+            name,
+            text: Box::new(BufReader::with_capacity(1 << 16, file)),
+        }),
+        Err(error) => Err(CommandError::usage(format!(
+            "could not read {name}: {error}"
+        ))),
     }
 }
 
@@ -223,20 +271,37 @@ fn log_format(args: &ValidateArgs) -> Result<LogFormat, CommandError> {
 }
 
 /// Operators with which a trace spec reads its log.
-const READERS: [&str; 6] = ["ndJsonDeserialize", "JsonDeserialize", "CSVRead", "CSVRecords", "IODeserialize", "IOEnv"];
+const READERS: [&str; 6] = [
+    "ndJsonDeserialize",
+    "JsonDeserialize",
+    "CSVRead",
+    "CSVRecords",
+    "IODeserialize",
+    "IOEnv",
+];
 
 /// Returns whether a spec reads a log itself.
 fn reads_log(text: &str) -> bool {
-    text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| READERS.contains(&word))
+    text.split(|c: char| !c.is_alphanumeric() && c != '_')
+        .any(|word| READERS.contains(&word))
 }
 
 /// Returns the text of a spec and of the modules that it uses, without comments and without standard modules.
 fn own_text(source: &SpecSource) -> Result<String, CommandError> {
     let loaded = load_modules(&source.loader, &source.root);
-    let loaded =
-        loaded.map_err(|(sources, diagnostics)| CommandError::Usage(LoadError { sources, diagnostics }.render()))?;
+    let loaded = loaded.map_err(|(sources, diagnostics)| {
+        CommandError::Usage(
+            LoadError {
+                sources,
+                diagnostics,
+            }
+            .render(),
+        )
+    })?;
     let own = loaded.modules.iter().filter(|module| !module.standard);
-    Ok(own.map(|module| without_comments(loaded.sources.text(module.span))).collect())
+    Ok(own
+        .map(|module| without_comments(loaded.sources.text(module.span)))
+        .collect())
 }
 
 /// Removes the comments of a module. Comments in parentheses can be nested.
@@ -265,10 +330,18 @@ fn without_comments(text: &str) -> String {
 }
 
 /// Writes a result to the file of `--out`, or to standard output.
-fn write_result(args: &ValidateArgs, text: &str, console: &mut Console<'_>) -> Result<(), CommandError> {
+fn write_result(
+    args: &ValidateArgs,
+    text: &str,
+    console: &mut Console<'_>,
+) -> Result<(), CommandError> {
     match &args.out {
-        None => console.out.write_all(text.as_bytes()).map_err(CommandError::from),
-        Some(path) => std::fs::write(path, text)
-            .map_err(|error| CommandError::usage(format!("could not write {}: {error}", path.display()))),
+        None => console
+            .out
+            .write_all(text.as_bytes())
+            .map_err(CommandError::from),
+        Some(path) => std::fs::write(path, text).map_err(|error| {
+            CommandError::usage(format!("could not write {}: {error}", path.display()))
+        }),
     }
 }

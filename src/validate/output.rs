@@ -22,17 +22,28 @@ pub(super) struct Results<'a> {
 
 impl<'a> Results<'a> {
     pub(super) fn new(args: &'a ValidateArgs) -> Results<'a> {
-        Results { args, reports: Vec::new(), text: String::new() }
+        Results {
+            args,
+            reports: Vec::new(),
+            text: String::new(),
+        }
     }
 
     /// Adds the result of a log. Prints text at once.
-    pub(super) fn add(&mut self, report: LogReport, console: &mut Console<'_>) -> Result<(), CommandError> {
+    pub(super) fn add(
+        &mut self,
+        report: LogReport,
+        console: &mut Console<'_>,
+    ) -> Result<(), CommandError> {
         // An error of a single log is printed at the end.
         let is_error = self.args.logs.len() == 1 && matches!(report.verdict, Verdict::Invalid(_));
         if self.args.format == Format::Text && !is_error {
-            self.text.push_str(&format!("{}: {}\n", report.log, report.summary()));
+            self.text
+                .push_str(&format!("{}: {}\n", report.log, report.summary()));
             if self.args.out.is_none() {
-                console.out.write_all(std::mem::take(&mut self.text).as_bytes())?;
+                console
+                    .out
+                    .write_all(std::mem::take(&mut self.text).as_bytes())?;
                 console.out.flush()?;
             }
         }
@@ -48,7 +59,11 @@ impl<'a> Results<'a> {
         missing_actions: impl FnOnce(&[LogReport]) -> Vec<String>,
         console: &mut Console<'_>,
     ) -> Result<(), CommandError> {
-        let missing = match self.reports.iter().all(|report| report.verdict == Verdict::Accepted) {
+        let missing = match self
+            .reports
+            .iter()
+            .all(|report| report.verdict == Verdict::Accepted)
+        {
             true => missing_actions(&self.reports),
             false => Vec::new(),
         };
@@ -56,21 +71,31 @@ impl<'a> Results<'a> {
             Format::Text => std::mem::take(&mut self.text) + &self.text(&missing),
             Format::Json => {
                 let logs: Vec<_> = self.reports.iter().map(LogReport::to_json).collect();
-                format!("{:#}\n", json!({"schema": SCHEMA, "logs": logs, "missing_actions": missing}))
+                format!(
+                    "{:#}\n",
+                    json!({"schema": SCHEMA, "logs": logs, "missing_actions": missing})
+                )
             }
             Format::Html => self.document(&missing).html(),
         };
         write_result(self.args, &text, console)?;
         // An error is no result, so it also goes to standard error.
         match self.reports.as_slice() {
-            [LogReport { verdict: Verdict::Invalid(error), .. }] => Err(CommandError::usage(error.to_string())),
+            [
+                LogReport {
+                    verdict: Verdict::Invalid(error),
+                    ..
+                },
+            ] => Err(CommandError::usage(error.to_string())),
             _ => Ok(()),
         }
     }
 
     /// Returns the exit code. A log that could not be checked is more important than a rejected one.
     pub(super) fn exit(&self) -> Exit {
-        let has = |matches: fn(&Verdict) -> bool| self.reports.iter().any(|report| matches(&report.verdict));
+        let has = |matches: fn(&Verdict) -> bool| {
+            self.reports.iter().any(|report| matches(&report.verdict))
+        };
         if has(|verdict| matches!(verdict, Verdict::Invalid(_))) {
             Exit::Usage
         } else if has(|verdict| matches!(verdict, Verdict::Rejected(_))) {
@@ -83,12 +108,23 @@ impl<'a> Results<'a> {
     fn text(&self, missing: &[String]) -> String {
         let mut text = String::new();
         match self.reports.as_slice() {
-            [LogReport { verdict: Verdict::Rejected(rejection), .. }] => return rejection.to_string(),
-            [LogReport { verdict: Verdict::Invalid(_), .. }] => return text,
+            [
+                LogReport {
+                    verdict: Verdict::Rejected(rejection),
+                    ..
+                },
+            ] => return rejection.to_string(),
+            [
+                LogReport {
+                    verdict: Verdict::Invalid(_),
+                    ..
+                },
+            ] => return text,
             [_] => {}
             all => {
-                let count =
-                    |matches: fn(&Verdict) -> bool| all.iter().filter(|report| matches(&report.verdict)).count();
+                let count = |matches: fn(&Verdict) -> bool| {
+                    all.iter().filter(|report| matches(&report.verdict)).count()
+                };
                 let accepted = count(|verdict| matches!(verdict, Verdict::Accepted));
                 let rejected = count(|verdict| matches!(verdict, Verdict::Rejected(_)));
                 let _ = writeln!(
@@ -102,9 +138,15 @@ impl<'a> Results<'a> {
                 }
             }
         }
-        for (title, counts) in [("actions", self.actions()), ("compared variables", self.compared())] {
+        for (title, counts) in [
+            ("actions", self.actions()),
+            ("compared variables", self.compared()),
+        ] {
             if !counts.is_empty() {
-                let counts: Vec<String> = counts.iter().map(|(name, count)| format!("{name} {count}")).collect();
+                let counts: Vec<String> = counts
+                    .iter()
+                    .map(|(name, count)| format!("{name} {count}"))
+                    .collect();
                 let _ = writeln!(text, "{title}: {}", counts.join(", "));
             }
         }
@@ -129,7 +171,10 @@ impl<'a> Results<'a> {
             [report] => format!("{}: {}", report.log, report.summary()),
             all => format!("{} logs", all.len()),
         };
-        let mut document = Document { title, blocks: Vec::new() };
+        let mut document = Document {
+            title,
+            blocks: Vec::new(),
+        };
         if self.reports.len() > 1 {
             let row = |report: &LogReport| vec![report.log.clone(), report.summary()];
             document.table(&["log", "result"], self.reports.iter().map(row).collect());
@@ -140,19 +185,31 @@ impl<'a> Results<'a> {
                 Verdict::Rejected(rejection) => add_rejection(rejection, &mut document),
                 Verdict::Invalid(error) => {
                     document.heading(format!("{} was not checked", report.log));
-                    document.blocks.push(Block::List(error.to_string().lines().map(str::to_owned).collect()));
+                    document.blocks.push(Block::List(
+                        error.to_string().lines().map(str::to_owned).collect(),
+                    ));
                 }
             }
         }
         document.heading("Coverage");
         let rows = |counts: BTreeMap<&str, u64>| -> Vec<Vec<String>> {
-            counts.into_iter().map(|(name, count)| vec![name.to_owned(), count.to_string()]).collect()
+            counts
+                .into_iter()
+                .map(|(name, count)| vec![name.to_owned(), count.to_string()])
+                .collect()
         };
         let mut actions = rows(self.actions());
-        actions.extend(missing.iter().map(|name| vec![name.clone(), "never".to_owned()]));
+        actions.extend(
+            missing
+                .iter()
+                .map(|name| vec![name.clone(), "never".to_owned()]),
+        );
         document.table(&["action", "events"], actions);
         if !self.compared().is_empty() {
-            document.table(&["variable", "comparisons with the log"], rows(self.compared()));
+            document.table(
+                &["variable", "comparisons with the log"],
+                rows(self.compared()),
+            );
         }
         document
     }
@@ -168,10 +225,22 @@ fn sum<'r>(all: impl Iterator<Item = &'r BTreeMap<String, u64>>) -> BTreeMap<&'r
 
 /// Adds the lines before a violation, the reason and the state.
 fn add_rejection(rejection: &Rejection, document: &mut Document) {
-    document.heading(format!("The spec does not allow {}:{}", rejection.log, rejection.line));
-    let lines: String = rejection.explain(usize::MAX).lines().map(|line| escape(line) + "\n").collect();
-    document.blocks.push(Block::Figure(format!("<pre>{lines}</pre>"), String::new()));
+    document.heading(format!(
+        "The spec does not allow {}:{}",
+        rejection.log, rejection.line
+    ));
+    let lines: String = rejection
+        .explain(usize::MAX)
+        .lines()
+        .map(|line| escape(line) + "\n")
+        .collect();
+    document
+        .blocks
+        .push(Block::Figure(format!("<pre>{lines}</pre>"), String::new()));
     document.heading("State of the spec before this line");
-    let rows = rejection.state.iter().map(|(name, value)| vec![name.clone(), value.clone()]);
+    let rows = rejection
+        .state
+        .iter()
+        .map(|(name, value)| vec![name.clone(), value.clone()]);
     document.table(&["variable", "value"], rows.collect());
 }

@@ -14,12 +14,25 @@ use crate::Ended;
 use crate::spec_source::{SpecSource, inputs};
 
 /// Runs the command for a trace spec. `text` is the text of its modules without comments.
-pub(super) fn run(args: &ValidateArgs, source: &SpecSource, text: &str, console: &mut Console<'_>) -> Ended {
-    let options = [("--log-format", args.log_format.is_some()), ("--ignore", !args.ignore.is_empty())];
-    let options = options.into_iter().chain([("--order", args.order.is_some()), ("--unlogged", args.unlogged > 0)]);
+pub(super) fn run(
+    args: &ValidateArgs,
+    source: &SpecSource,
+    text: &str,
+    console: &mut Console<'_>,
+) -> Ended {
+    let options = [
+        ("--log-format", args.log_format.is_some()),
+        ("--ignore", !args.ignore.is_empty()),
+    ];
+    let options = options.into_iter().chain([
+        ("--order", args.order.is_some()),
+        ("--unlogged", args.unlogged > 0),
+    ]);
     if let Some((option, _)) = options.into_iter().find(|(_, is_given)| *is_given) {
         let name = &source.root;
-        return Err(CommandError::usage(format!("'{option}' has no effect, because {name} reads the log itself")));
+        return Err(CommandError::usage(format!(
+            "'{option}' has no effect, because {name} reads the log itself"
+        )));
     }
     let mut folders = vec![folder(&args.spec)];
     folders.extend(args.config.as_deref().map(folder));
@@ -27,22 +40,38 @@ pub(super) fn run(args: &ValidateArgs, source: &SpecSource, text: &str, console:
     let inputs = inputs(&args.env, folders)?;
     let log_variable = log_variable(text, inputs.variables().unwrap_or_default())?;
     if args.logs.is_empty() {
-        return Err(CommandError::usage("no log given\nhelp: name one or more files"));
+        return Err(CommandError::usage(
+            "no log given\nhelp: name one or more files",
+        ));
     }
     let actions = Mutex::new(BTreeSet::new());
     let check = |log: &Path| -> Result<LogReport, CommandError> {
         regular(log)?;
-        let inputs = inputs.clone().with_folder(folder(log)).with_variable(&log_variable, &log.to_string_lossy());
+        let inputs = inputs
+            .clone()
+            .with_folder(folder(log))
+            .with_variable(&log_variable, &log.to_string_lossy());
         let spec = source.load_with_inputs(inputs);
         let spec = spec.map_err(|error| CommandError::Usage(error.render()))?;
-        actions.lock().unwrap_or_else(PoisonError::into_inner).extend(next_actions(&spec));
-        Ok(check_log(&spec, log, &|line| print_message(format_args!("{line}\n"))))
+        actions
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .extend(next_actions(&spec));
+        Ok(check_log(&spec, log, &|line| {
+            print_message(format_args!("{line}\n"))
+        }))
     };
     let mut results = Results::new(args);
-    check_each(args, &|| Some(Box::new(&check)), &mut |report| results.add(report, console))?;
+    check_each(args, &|| Some(Box::new(&check)), &mut |report| {
+        results.add(report, console)
+    })?;
     let missing = |reports: &[LogReport]| {
         let actions = actions.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_missing = |action: &&String| !reports.iter().any(|report| report.actions.contains_key(*action));
+        let is_missing = |action: &&String| {
+            !reports
+                .iter()
+                .any(|report| report.actions.contains_key(*action))
+        };
         actions.iter().filter(is_missing).cloned().collect()
     };
     results.finish(missing, console)?;
@@ -53,12 +82,16 @@ pub(super) fn run(args: &ValidateArgs, source: &SpecSource, text: &str, console:
 fn log_variable(text: &str, known: &[(String, String)]) -> Result<String, CommandError> {
     let mut names: Vec<&str> = Vec::new();
     for rest in text.split("IOEnv.").skip(1) {
-        let name = rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default();
+        let name = rest
+            .split(|c: char| !c.is_alphanumeric() && c != '_')
+            .next()
+            .unwrap_or_default();
         if !names.contains(&name) && !known.iter().any(|(known, _)| known == name) {
             names.push(name);
         }
     }
-    let is_log = |name: &&&str| name.to_uppercase().contains("TRACE") || name.to_uppercase().contains("LOG");
+    let is_log =
+        |name: &&&str| name.to_uppercase().contains("TRACE") || name.to_uppercase().contains("LOG");
     match names.as_slice() {
         [] => Ok("JSON".to_owned()),
         [name] => Ok((*name).to_owned()),

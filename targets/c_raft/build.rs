@@ -1,6 +1,9 @@
 //! Compiles the adapter if C-Raft is installed, and sets `cfg(libraft)`.
 
-#![allow(clippy::disallowed_methods, reason = "a build script asks the C compiler")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "a build script asks the C compiler"
+)]
 
 const SOURCES: [&str; 7] = [
     "../../specs/raft/c/disk.c",
@@ -46,7 +49,13 @@ fn has_library() -> Result<bool, std::io::Error> {
     let compiler = cc::Build::new().get_compiler();
     let out = std::env::var("OUT_DIR").unwrap_or_default();
     let (probe, object) = (format!("{out}/probe.c"), format!("{out}/probe.o"));
-    std::fs::write(&probe, "#include <raft.h>\nint probe(struct raft_io *io) { return io->version; }\n")?;
-    let output = compiler.to_command().args(["-c", "-o", &object, &probe]).output()?;
+    std::fs::write(
+        &probe,
+        "#include <raft.h>\nint probe(struct raft_io *io) { return io->version; }\n",
+    )?;
+    let output = compiler
+        .to_command()
+        .args(["-c", "-o", &object, &probe])
+        .output()?;
     Ok(output.status.success())
 }

@@ -4,7 +4,10 @@
 //! `cfg(contexts_name_reads)` is set for releases before 3.7. If cargo-fuzz builds with code coverage, the library
 //! registers its own counters with libFuzzer.
 
-#![allow(clippy::disallowed_methods, reason = "a build script reads its environment")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "a build script reads its environment"
+)]
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -13,7 +16,8 @@ use std::process::Command;
 const VARIABLE: &str = "ETCD_RAFT_VERSION";
 
 /// The releases. Older releases have a module file and a build tag of their own.
-const RELEASES: [(&str, Option<(&str, &str)>); 2] = [("3.7.0", None), ("3.6.0", Some(("go.3_6.mod", "raft_3_6")))];
+const RELEASES: [(&str, Option<(&str, &str)>); 2] =
+    [("3.7.0", None), ("3.6.0", Some(("go.3_6.mod", "raft_3_6")))];
 
 fn main() {
     println!("cargo:rerun-if-changed=go");
@@ -42,7 +46,9 @@ fn main() {
 /// Returns the module file and the build tag of the selected release.
 fn release() -> Result<Option<(&'static str, &'static str)>, String> {
     let wanted = std::env::var(VARIABLE).unwrap_or_default();
-    let found = RELEASES.iter().find(|(version, _)| wanted.is_empty() || *version == wanted);
+    let found = RELEASES
+        .iter()
+        .find(|(version, _)| wanted.is_empty() || *version == wanted);
     found.map(|(_, files)| *files).ok_or_else(|| {
         let known = RELEASES.map(|(version, _)| version).join(" or ");
         format!("invalid value `{wanted}` for {VARIABLE}: expected {known}")
@@ -53,8 +59,13 @@ fn release() -> Result<Option<(&'static str, &'static str)>, String> {
 /// reason.
 fn build(release: Option<(&str, &str)>, out: &Path) -> Result<(), String> {
     let installed = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/tools/go/bin/go");
-    build_with(Path::new("go"), release, out)
-        .or_else(|why| if installed.is_file() { build_with(&installed, release, out) } else { Err(why) })
+    build_with(Path::new("go"), release, out).or_else(|why| {
+        if installed.is_file() {
+            build_with(&installed, release, out)
+        } else {
+            Err(why)
+        }
+    })
 }
 
 fn build_with(program: &Path, release: Option<(&str, &str)>, out: &Path) -> Result<(), String> {
@@ -74,7 +85,15 @@ fn build_with(program: &Path, release: Option<(&str, &str)>, out: &Path) -> Resu
     go.arg(format!("-tags={}", tags.join(",")));
     go.arg("-o").arg(out.join("libetcd_raft.a")).arg(".");
     go.current_dir("go").env("CGO_ENABLED", "1");
-    let output = go.output().map_err(|error| format!("go cannot be run ({error}); it needs Go 1.26 or newer"))?;
-    let errors = String::from_utf8_lossy(&output.stderr).trim().replace('\n', "; ");
-    if output.status.success() { Ok(()) } else { Err(format!("go build: {errors}")) }
+    let output = go
+        .output()
+        .map_err(|error| format!("go cannot be run ({error}); it needs Go 1.26 or newer"))?;
+    let errors = String::from_utf8_lossy(&output.stderr)
+        .trim()
+        .replace('\n', "; ");
+    if output.status.success() {
+        Ok(())
+    } else {
+        Err(format!("go build: {errors}"))
+    }
 }

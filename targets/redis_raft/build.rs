@@ -1,6 +1,9 @@
 //! Compiles the adapter if `REDIS_RAFT_DIR` names the folder of the library, and sets `cfg(redis_raft)`.
 
-#![allow(clippy::disallowed_methods, reason = "a build script reads its environment")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "a build script reads its environment"
+)]
 
 use std::path::{Path, PathBuf};
 
@@ -21,7 +24,9 @@ fn main() {
     println!("cargo:rerun-if-changed=../../sdk/c/modelfuzz.h");
     println!("cargo:rerun-if-env-changed=REDIS_RAFT_DIR");
     println!("cargo:rustc-check-cfg=cfg(redis_raft)");
-    let Some(folder) = std::env::var_os("REDIS_RAFT_DIR").map(PathBuf::from) else { return };
+    let Some(folder) = std::env::var_os("REDIS_RAFT_DIR").map(PathBuf::from) else {
+        return;
+    };
     println!("cargo:rerun-if-changed={}", folder.display());
     match build(&folder) {
         Ok(()) => println!("cargo:rustc-cfg=redis_raft"),
@@ -42,8 +47,15 @@ fn build(folder: &Path) -> Result<(), String> {
     let copied = std::fs::copy(&library, out.join("libredis_raft_library.a"));
     copied.map_err(|error| format!("{} cannot be copied: {error}", library.display()))?;
     let mut adapter = cc::Build::new();
-    adapter.include(folder).files(SOURCES).includes(["../../sdk/c", "../../specs/raft/c"]).warnings(true).extra_warnings(true);
-    adapter.try_compile("redis_raft").map_err(|error| error.to_string())?;
+    adapter
+        .include(folder)
+        .files(SOURCES)
+        .includes(["../../sdk/c", "../../specs/raft/c"])
+        .warnings(true)
+        .extra_warnings(true);
+    adapter
+        .try_compile("redis_raft")
+        .map_err(|error| error.to_string())?;
     println!("cargo:rustc-link-search=native={}", out.display());
     println!("cargo:rustc-link-lib=static=redis_raft_library");
     Ok(())

@@ -73,7 +73,9 @@ class Cluster:
         for node in SENTINELS:
             complete = [b"num-slaves\r\n$1\r\n2\r\n", b"num-other-sentinels\r\n$1\r\n2\r\n"]
             state = lambda: self.call(node, "SENTINEL", "MASTER", "mymaster")
-            wait_until(lambda: all(part in state() for part in complete), f"{node} knows the cluster")
+            wait_until(
+                lambda: all(part in state() for part in complete), f"{node} knows the cluster"
+            )
 
     def kill(self, node):
         """Kills a process with SIGKILL."""
@@ -95,7 +97,9 @@ class Cluster:
 
     def master(self, sentinel):
         """Returns the node that a sentinel considers the master."""
-        answer = self.call(sentinel, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster").decode().split()
+        answer = (
+            self.call(sentinel, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster").decode().split()
+        )
         return next((node for node, port in self.ports.items() if str(port) in answer), None)
 
     def lines(self):
@@ -106,7 +110,9 @@ class Cluster:
     def write_logs(self):
         lines = self.lines()
         for node in SENTINELS:
-            (self.folder / f"{node}.log").write_text("".join(f"{line}\n" for other, line in lines if other == node))
+            (self.folder / f"{node}.log").write_text(
+                "".join(f"{line}\n" for other, line in lines if other == node)
+            )
         all_lines = [line.replace(" # ", f" {node} # ", 1) for node, line in lines]
         (self.folder / "all.log").write_text("\n".join(all_lines) + "\n")
 
@@ -129,7 +135,9 @@ def wait_until(condition, description, seconds=60):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("folder")
     parser.add_argument("--quorum", type=int, default=2)
     parser.add_argument("--rounds", type=int, default=3)
@@ -147,7 +155,10 @@ def main():
             time.sleep(choose.uniform(0, 1))
             cluster.start(victim)
             agreed = lambda: len({cluster.master(node) for node in SENTINELS} - {master, None}) == 1
-            wait_until(lambda: agreed() and master != cluster.master(observer), "the sentinels agree on a new master")
+            wait_until(
+                lambda: agreed() and master != cluster.master(observer),
+                "the sentinels agree on a new master",
+            )
             print(f"{master} was killed, and {cluster.master(observer)} is the new master")
             cluster.start(master, master=cluster.master(observer))
             time.sleep(2)

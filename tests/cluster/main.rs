@@ -1,16 +1,20 @@
 //! Tests of the simulated cluster with a small system.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test panics when it fails")]
+#![allow(
+    clippy::unwrap_used,
+    clippy::panic,
+    reason = "a test panics when it fails"
+)]
 
 mod toy;
 
 use std::fmt::Write;
 
-use modelfuzz_engine::scheduler::{Random, Scheduler};
 use modelfuzz_adapter::cluster::{Applied, Cluster, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
+use modelfuzz_engine::scheduler::{Random, Scheduler};
 use proptest::prelude::*;
 use toy::Toy;
 
@@ -101,8 +105,21 @@ fn most_random_choices_have_an_effect() {
     let schedule = Random::choices().schedule(&mut Rng::new(1), 30_000);
     let (trace, done) = run(&mut cluster, &schedule.0);
     let count = |name| trace.iter().filter(|event| event.name == name).count();
-    assert!(done.len() > 24_000, "{} of 30,000 choices had an effect", done.len());
-    for name in ["Receive", "DropMessage", "DuplicateMessage", "Crash", "Restart", "Write", "Read", "Synced"] {
+    assert!(
+        done.len() > 24_000,
+        "{} of 30,000 choices had an effect",
+        done.len()
+    );
+    for name in [
+        "Receive",
+        "DropMessage",
+        "DuplicateMessage",
+        "Crash",
+        "Restart",
+        "Write",
+        "Read",
+        "Synced",
+    ] {
         assert!(count(name) > 300, "{name} happened {} times", count(name));
     }
 }
@@ -111,7 +128,10 @@ fn most_random_choices_have_an_effect() {
 fn systems_without_ticks_skip_them() {
     let mut cluster: Cluster<Toy<false>> = Cluster::new(3, ()).unwrap();
     let mut trace = Trace::new();
-    assert_eq!(cluster.apply("tick n1 3".parse().unwrap(), &mut trace), Applied::Skipped);
+    assert_eq!(
+        cluster.apply("tick n1 3".parse().unwrap(), &mut trace),
+        Applied::Skipped
+    );
     assert_eq!(trace, []);
 }
 
@@ -121,7 +141,13 @@ fn invalid_counts_are_replaced_by_valid_ones() {
     let node = modelfuzz_adapter::schedule::NodeRef(0);
     for (count, expected) in [(0, 1), (200, 8)] {
         let applied = cluster.apply(Choice::Tick { node, count }, &mut Trace::new());
-        assert_eq!(applied, Applied::Done(Choice::Tick { node, count: expected }));
+        assert_eq!(
+            applied,
+            Applied::Done(Choice::Tick {
+                node,
+                count: expected
+            })
+        );
     }
 }
 
@@ -137,7 +163,10 @@ fn nodes_that_are_down_do_not_exist() {
 fn clusters_have_one_to_sixteen_nodes() {
     for nodes in [0, 17, 255] {
         let message = Ticking::new(nodes, ()).err().unwrap();
-        assert_eq!(message, format!("invalid number of nodes {nodes}: expected 1 to 16"));
+        assert_eq!(
+            message,
+            format!("invalid number of nodes {nodes}: expected 1 to 16")
+        );
     }
     assert!((1..=16).all(|nodes| Ticking::new(nodes, ()).unwrap().nodes() == nodes));
 }

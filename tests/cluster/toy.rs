@@ -39,7 +39,9 @@ pub struct Toy<const TICKS: bool> {
 impl<const TICKS: bool> Toy<TICKS> {
     fn others(&self) -> impl Iterator<Item = NodeId> + use<TICKS> {
         let id = self.id;
-        (0..self.nodes).map(NodeId).filter(move |other| *other != id)
+        (0..self.nodes)
+            .map(NodeId)
+            .filter(move |other| *other != id)
     }
 
     fn event(&self, name: &'static str) -> Event {
@@ -55,16 +57,37 @@ impl<const TICKS: bool> Node for Toy<TICKS> {
     const HAS_TICKS: bool = TICKS;
 
     fn start(id: NodeId, nodes: u8, _options: &(), boot: Boot, cx: &mut Context<'_, Self>) -> Self {
-        let node = Toy { id, nodes, primary: false, follows: false };
-        let disk = Value::Seq(cx.disk.contents().0.iter().copied().map(Value::uint).collect());
-        let name = if boot == Boot::First { "Start" } else { "Restart" };
+        let node = Toy {
+            id,
+            nodes,
+            primary: false,
+            follows: false,
+        };
+        let disk = Value::Seq(
+            cx.disk
+                .contents()
+                .0
+                .iter()
+                .copied()
+                .map(Value::uint)
+                .collect(),
+        );
+        let name = if boot == Boot::First {
+            "Start"
+        } else {
+            "Restart"
+        };
         cx.emit(node.event(name).with("disk", disk));
         node
     }
 
     fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
         assert!(!cx.disk.is_dirty(), "a node waits until its disk is synced");
-        cx.emit(self.event("Receive").with("j", Value::Node(from)).with("m", Self::describe(&message)));
+        cx.emit(
+            self.event("Receive")
+                .with("j", Value::Node(from))
+                .with("m", Self::describe(&message)),
+        );
         match message {
             Message::Hello => self.follows = true,
             Message::Copy(value) => {
@@ -78,7 +101,8 @@ impl<const TICKS: bool> Node for Toy<TICKS> {
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         cx.emit(self.event("Timeout"));
         self.primary = true;
-        self.others().for_each(|other| cx.send(other, Message::Hello));
+        self.others()
+            .for_each(|other| cx.send(other, Message::Hello));
     }
 
     fn tick(&mut self, cx: &mut Context<'_, Self>) {
@@ -93,7 +117,8 @@ impl<const TICKS: bool> Node for Toy<TICKS> {
         assert!(!cx.disk.is_dirty(), "a node waits until its disk is synced");
         cx.emit(self.event("Write").with("value", Value::uint(value)));
         cx.disk.write(value);
-        self.others().for_each(|other| cx.send_after_sync(other, Message::Copy(value)));
+        self.others()
+            .for_each(|other| cx.send_after_sync(other, Message::Copy(value)));
     }
 
     fn accepts_read(&self) -> bool {
@@ -101,15 +126,26 @@ impl<const TICKS: bool> Node for Toy<TICKS> {
     }
 
     fn read(&mut self, read: u64, cx: &mut Context<'_, Self>) {
-        let last = cx.disk.contents().0.last().map_or(Value::constant("Nil"), |value| Value::uint(*value));
-        cx.emit(self.event("Read").with("read", Value::uint(read)).with("value", last));
+        let last = cx
+            .disk
+            .contents()
+            .0
+            .last()
+            .map_or(Value::constant("Nil"), |value| Value::uint(*value));
+        cx.emit(
+            self.event("Read")
+                .with("read", Value::uint(read))
+                .with("value", last),
+        );
     }
 
     fn synced(&mut self, cx: &mut Context<'_, Self>) {
         assert!(!cx.disk.is_dirty());
         cx.emit(self.event("Synced"));
         if self.primary {
-            self.others().take(1).for_each(|other| cx.send(other, Message::Synced));
+            self.others()
+                .take(1)
+                .for_each(|other| cx.send(other, Message::Synced));
         }
     }
 

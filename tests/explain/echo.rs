@@ -32,14 +32,27 @@ impl Target for Echo {
     }
 
     fn defaults(&self) -> Options {
-        Options { choices: 1000, ..Options::default() }
+        Options {
+            choices: 1000,
+            ..Options::default()
+        }
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
-        let invariant = options.extra.get("invariant").map_or_else(String::new, |name| format!("INVARIANT {name}\n"));
+        let invariant = options
+            .extra
+            .get("invariant")
+            .map_or_else(String::new, |name| format!("INVARIANT {name}\n"));
         let config = format!("{CONFIG}{invariant}");
-        let files = vec![("Echo.tla".to_owned(), SPEC.to_owned()), ("Echo.cfg".to_owned(), config)];
-        Ok(SpecFiles { files, root: "Echo.tla".to_owned(), config: "Echo.cfg".to_owned() })
+        let files = vec![
+            ("Echo.tla".to_owned(), SPEC.to_owned()),
+            ("Echo.cfg".to_owned(), config),
+        ];
+        Ok(SpecFiles {
+            files,
+            root: "Echo.tla".to_owned(),
+            config: "Echo.cfg".to_owned(),
+        })
     }
 
     fn ignored_events(&self) -> &'static [&'static str] {
@@ -72,7 +85,9 @@ impl Caller {
 
     fn others(&self) -> impl Iterator<Item = NodeId> + use<> {
         let id = self.id;
-        (0..self.nodes).map(NodeId).filter(move |other| *other != id)
+        (0..self.nodes)
+            .map(NodeId)
+            .filter(move |other| *other != id)
     }
 }
 
@@ -88,7 +103,11 @@ impl Node for Caller {
     }
 
     fn receive(&mut self, from: NodeId, (): (), cx: &mut Context<'_, Self>) {
-        cx.emit(self.event("Hear").with("j", Value::Node(from)).with("m", Self::describe(&())));
+        cx.emit(
+            self.event("Hear")
+                .with("j", Value::Node(from))
+                .with("m", Self::describe(&())),
+        );
     }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
@@ -103,7 +122,8 @@ impl Node for Caller {
     fn write(&mut self, _: u64, cx: &mut Context<'_, Self>) {
         cx.emit(self.event("Call"));
         cx.disk.write(());
-        self.others().for_each(|other| cx.send_after_sync(other, ()));
+        self.others()
+            .for_each(|other| cx.send_after_sync(other, ()));
     }
 
     fn describe((): &()) -> Value {

@@ -1,6 +1,11 @@
 //! Tests of the formats in which `replay` shows an execution.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test panics when it fails")]
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "a test panics when it fails"
+)]
 
 mod echo;
 mod page;
@@ -10,13 +15,14 @@ use std::fs;
 use std::path::Path;
 
 use echo::Echo;
+use modelfuzz_adapter::schedule::{Rng, Schedule};
+use modelfuzz_adapter::{Options, Target};
 use modelfuzz_commands::report::{
-    End, Explanation, Recording, Subject, TRACE_MODULE, html, itf, mermaid, ndjson, shiviz, text, trace_spec,
+    End, Explanation, Recording, Subject, TRACE_MODULE, html, itf, mermaid, ndjson, shiviz, text,
+    trace_spec,
 };
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_adapter::schedule::{Rng, Schedule};
-use modelfuzz_adapter::{Options, Target};
 use modelfuzz_testkit::tlc;
 use page::{attribute, lines, pixels, rows, tags};
 
@@ -41,15 +47,29 @@ const EVERYTHING: &str = "
     deliver n2->n1 2        # m8, m10: the spec forbids m10";
 
 fn explain_with(schedule: &Schedule, model: bool) -> Explanation {
-    explain_under(schedule, Options { model, ..Echo.defaults() })
+    explain_under(
+        schedule,
+        Options {
+            model,
+            ..Echo.defaults()
+        },
+    )
 }
 
 fn explain_under(schedule: &Schedule, options: Options) -> Explanation {
     let mut execution = Execution::new(&Echo, &options).unwrap();
     let mut recording = Recording::new(schedule.0.len());
     let failure = execution.run(schedule, &mut recording).err();
-    let variables = execution.model().map(|model| model.spec().variables().to_vec()).unwrap_or_default();
-    let subject = Subject { target: "echo".to_owned(), options: vec!["--nodes=3".to_owned()], nodes: 3, variables };
+    let variables = execution
+        .model()
+        .map(|model| model.spec().variables().to_vec())
+        .unwrap_or_default();
+    let subject = Subject {
+        target: "echo".to_owned(),
+        options: vec!["--nodes=3".to_owned()],
+        nodes: 3,
+        variables,
+    };
     Explanation::new(subject, schedule, recording, failure)
 }
 
@@ -60,11 +80,16 @@ fn explain(schedule: &str) -> Explanation {
 /// Explains an execution with the invariant that no node hears two calls.
 fn explain_with_invariant(schedule: &str) -> Explanation {
     let mut options = Echo.defaults();
-    options.extra.insert("invariant".to_owned(), "Few".to_owned());
+    options
+        .extra
+        .insert("invariant".to_owned(), "Few".to_owned());
     explain_under(&schedule.parse().unwrap(), options)
 }
 
-#[expect(clippy::disallowed_methods, reason = "the developer sets this environment variable")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the developer sets this environment variable"
+)]
 fn update() -> bool {
     std::env::var("UPDATE_STORIES").is_ok_and(|value| value == "1")
 }
@@ -90,14 +115,20 @@ fn all_formats_have_the_expected_output() {
             fs::write(&path, &output).unwrap();
         }
         let expected = fs::read_to_string(&path).unwrap();
-        assert!(output == expected, "{name} differs (UPDATE_STORIES=1 updates it):\n{output}");
+        assert!(
+            output == expected,
+            "{name} differs (UPDATE_STORIES=1 updates it):\n{output}"
+        );
     }
 }
 
 #[test]
 fn every_message_has_an_end() {
     let explanation = explain(EVERYTHING);
-    let messages: Vec<_> = explanation.messages().map(|m| (m.number, m.sent, m.copied, m.waits, m.end)).collect();
+    let messages: Vec<_> = explanation
+        .messages()
+        .map(|m| (m.number, m.sent, m.copied, m.waits, m.end))
+        .collect();
     let expected = [
         (1, 1, None, false, End::Delivered(8)),
         (2, 1, None, false, End::Lost(7)),
@@ -120,19 +151,26 @@ fn every_message_has_an_end() {
 fn the_cone_contains_the_steps_that_may_have_caused_the_failure() {
     let explanation = explain(EVERYTHING);
     assert_eq!(explanation.violation, Some(17));
-    let cone: Vec<usize> = (0..explanation.steps.len()).filter(|position| explanation.matters(*position)).collect();
+    let cone: Vec<usize> = (0..explanation.steps.len())
+        .filter(|position| explanation.matters(*position))
+        .collect();
     // The partition, losses on other links and undelivered calls are not in the cone.
     assert_eq!(cone, [0, 1, 2, 6, 8, 9, 10, 12, 13, 14, 15, 17]);
     assert!(
-        explain("timeout n1\ntimeout n2").cone.iter().all(|matters| *matters),
+        explain("timeout n1\ntimeout n2")
+            .cone
+            .iter()
+            .all(|matters| *matters),
         "without a failure, all steps are in the cone"
     );
 }
 
 #[test]
 fn losses_that_change_the_delivered_message_are_in_the_cone() {
-    let explanation =
-        explain(&("timeout n2\n".repeat(5) + "drop n2->n1 1\nreorder n2->n1 1\ndrop n2->n3 1\ndeliver n2->n1 3"));
+    let explanation = explain(
+        &("timeout n2\n".repeat(5)
+            + "drop n2->n1 1\nreorder n2->n1 1\ndrop n2->n3 1\ndeliver n2->n1 3"),
+    );
     assert_eq!(explanation.violation, Some(9));
     assert!(explanation.matters(6) && explanation.matters(7) && !explanation.matters(8));
 }
@@ -145,18 +183,42 @@ fn arrows_connect_the_send_and_the_delivery_of_a_message() {
     let mark = |step: usize| tops[step].1 + 15;
     let lane = |node: usize| 96 + 64 * node;
     let line = |title: &str| {
-        let after = html.split(&format!("<title>{title}")).nth(1).unwrap_or_else(|| panic!("no {title}"));
-        let line = after.split("<line").nth(1).unwrap().split("/>").next().unwrap().to_owned();
-        ["x1", "y1", "x2", "y2"].map(|name| attribute(&line, name).unwrap().parse::<usize>().unwrap())
+        let after = html
+            .split(&format!("<title>{title}"))
+            .nth(1)
+            .unwrap_or_else(|| panic!("no {title}"));
+        let line = after
+            .split("<line")
+            .nth(1)
+            .unwrap()
+            .split("/>")
+            .next()
+            .unwrap()
+            .to_owned();
+        ["x1", "y1", "x2", "y2"]
+            .map(|name| attribute(&line, name).unwrap().parse::<usize>().unwrap())
     };
-    assert_eq!(line("m4 n3-&gt;n1, sent at 6, delivered at 13"), [lane(3), mark(6), lane(1), mark(13)]);
-    assert_eq!(line("m3 (a copy of m1, made at 2) n1-&gt;n2"), [lane(1), mark(1), lane(2), mark(8)]);
-    assert_eq!(line("m2 n1-&gt;n3, sent at 1, lost at 7"), [lane(1), mark(1), lane(3) - 14, mark(7)]);
-    assert_eq!(line("m6 n2-&gt;n1, sent at 9, lost in the crash"), [lane(2), mark(9), lane(1) + 14, mark(10)]);
+    assert_eq!(
+        line("m4 n3-&gt;n1, sent at 6, delivered at 13"),
+        [lane(3), mark(6), lane(1), mark(13)]
+    );
+    assert_eq!(
+        line("m3 (a copy of m1, made at 2) n1-&gt;n2"),
+        [lane(1), mark(1), lane(2), mark(8)]
+    );
+    assert_eq!(
+        line("m2 n1-&gt;n3, sent at 1, lost at 7"),
+        [lane(1), mark(1), lane(3) - 14, mark(7)]
+    );
+    assert_eq!(
+        line("m6 n2-&gt;n1, sent at 9, lost in the crash"),
+        [lane(2), mark(9), lane(1) + 14, mark(10)]
+    );
     let band = |title: &str| {
         let before = html.split(&format!("<title>{title}")).next().unwrap();
         let rect = before.rsplit("<rect").next().unwrap();
-        let [y, height] = ["y", "height"].map(|name| attribute(rect, name).unwrap().parse::<usize>().unwrap());
+        let [y, height] =
+            ["y", "height"].map(|name| attribute(rect, name).unwrap().parse::<usize>().unwrap());
         (y, y + height)
     };
     assert_eq!(band("n2 is down"), (mark(10), mark(12)));
@@ -174,12 +236,21 @@ fn the_page_is_well_formed_and_needs_no_other_files() {
     assert_eq!(ids.len(), count, "ids are unique");
     for tag in &tags {
         if let Some(href) = attribute(tag, "href") {
-            assert!(ids.contains(&href.strip_prefix('#').unwrap()), "{href} does not exist");
+            assert!(
+                ids.contains(&href.strip_prefix('#').unwrap()),
+                "{href} does not exist"
+            );
         }
-        assert!(attribute(tag, "src").is_none() && !tag.starts_with("link"), "{tag} loads a file");
+        assert!(
+            attribute(tag, "src").is_none() && !tag.starts_with("link"),
+            "{tag} loads a file"
+        );
     }
     // The text of the messages contains a script, which is escaped.
-    assert_eq!(tags.iter().filter(|tag| tag.starts_with("script")).count(), 1);
+    assert_eq!(
+        tags.iter().filter(|tag| tag.starts_with("script")).count(),
+        1
+    );
     assert!(html.contains("&lt;/svg&gt;&lt;script&gt;alert(&#39;&amp;"));
     assert!(!html.contains("http://") && !html.contains("https://") && !html.contains("url(\""));
 }
@@ -195,7 +266,10 @@ fn the_height_of_a_row_depends_on_its_lines() {
     let expected: Vec<usize> = lines(&html).iter().map(|lines| lines * 18 + 12).collect();
     assert_eq!(heights, expected);
     let (_, total) = rows(&html);
-    let svg = tags(&html).into_iter().find(|tag| tag.starts_with("svg ")).unwrap();
+    let svg = tags(&html)
+        .into_iter()
+        .find(|tag| tag.starts_with("svg "))
+        .unwrap();
     assert_eq!(attribute(svg, "height"), Some(total.to_string().as_str()));
 }
 
@@ -220,13 +294,27 @@ fn the_shiviz_log_has_valid_vector_clocks() {
         let clock: BTreeMap<String, u64> = serde_json::from_str(clock).unwrap();
         let own = entries.entry(host.to_owned()).or_default();
         *own += 1;
-        assert_eq!(clock[host], *own, "the clock of a host counts its entries: {}", entry[0]);
+        assert_eq!(
+            clock[host], *own,
+            "the clock of a host counts its entries: {}",
+            entry[0]
+        );
         for (other, count) in &clock {
-            assert!(*count <= entries[other], "{host} knows later entries of {other}");
+            assert!(
+                *count <= entries[other],
+                "{host} knows later entries of {other}"
+            );
         }
     }
-    let last = lines.iter().rposition(|line| line.contains("receives m10")).unwrap();
-    assert!(lines[last - 1].contains("\"n2\":"), "the receiver knows the clock of the sender: {}", lines[last - 1]);
+    let last = lines
+        .iter()
+        .rposition(|line| line.contains("receives m10"))
+        .unwrap();
+    assert!(
+        lines[last - 1].contains("\"n2\":"),
+        "the receiver knows the clock of the sender: {}",
+        lines[last - 1]
+    );
 }
 
 #[test]
@@ -234,7 +322,10 @@ fn itf_contains_the_states_of_the_spec() {
     let explanation = explain(EVERYTHING);
     let (states, actions) = explanation.followed();
     let events = explanation.steps.iter().flat_map(|step| &step.events);
-    assert_eq!(states.len(), 1 + events.filter(|event| !event.steps.is_empty()).count());
+    assert_eq!(
+        states.len(),
+        1 + events.filter(|event| !event.steps.is_empty()).count()
+    );
     assert_eq!(actions.len(), states.len());
     assert_eq!((actions[0].as_str(), actions[1].as_str()), ("Init", "Call"));
     let itf: serde_json::Value = serde_json::from_str(&itf(&explanation)).unwrap();
@@ -245,23 +336,43 @@ fn itf_contains_the_states_of_the_spec() {
 #[test]
 fn ndjson_starts_with_a_version_and_every_line_has_a_kind() {
     let text = ndjson(&explain(EVERYTHING));
-    let lines: Vec<serde_json::Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-    assert_eq!((&lines[0]["kind"], &lines[0]["version"]), (&"modelfuzz".into(), &1.into()));
+    let lines: Vec<serde_json::Value> = text
+        .lines()
+        .map(|line| serde_json::from_str(line).unwrap())
+        .collect();
+    assert_eq!(
+        (&lines[0]["kind"], &lines[0]["version"]),
+        (&"modelfuzz".into(), &1.into())
+    );
     let count = |kind: &str| lines.iter().filter(|line| line["kind"] == kind).count();
     assert_eq!(
         lines.len(),
-        1 + ["choice", "send", "copy", "deliver", "lose", "unsend", "event", "model", "failure"]
-            .map(count)
-            .iter()
-            .sum::<usize>()
+        1 + [
+            "choice", "send", "copy", "deliver", "lose", "unsend", "event", "model", "failure"
+        ]
+        .map(count)
+        .iter()
+        .sum::<usize>()
     );
-    assert_eq!([count("choice"), count("copy"), count("lose"), count("unsend"), count("failure")], [17, 1, 2, 2, 1]);
+    assert_eq!(
+        [
+            count("choice"),
+            count("copy"),
+            count("lose"),
+            count("unsend"),
+            count("failure")
+        ],
+        [17, 1, 2, 2, 1]
+    );
 }
 
 #[test]
 fn without_a_model_there_are_no_states() {
     let explanation = explain_with(&EVERYTHING.parse().unwrap(), false);
-    assert_eq!((explanation.failure.as_ref(), explanation.violation), (None, None));
+    assert_eq!(
+        (explanation.failure.as_ref(), explanation.violation),
+        (None, None)
+    );
     let html = html(&explanation);
     assert!(!html.contains("class=\"change\"") && !tags(&html).is_empty());
     assert_eq!(explanation.followed().0.len(), 0);
@@ -273,14 +384,23 @@ fn run_tlc(test: &str, schedule: &str) -> Option<String> {
     let options = Echo.defaults();
     let execution = Execution::new(&Echo, &options).unwrap();
     let files = Echo.spec(&options).unwrap();
-    let files = trace_spec(&explain(schedule), &files, execution.model().unwrap().spec()).unwrap();
+    let files = trace_spec(
+        &explain(schedule),
+        &files,
+        execution.model().unwrap().spec(),
+    )
+    .unwrap();
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
     fs::create_dir_all(&folder).unwrap();
     for (name, text) in files {
         fs::write(folder.join(name), text).unwrap();
     }
     let mut command = tlc::command(&jar, &folder, None, true);
-    let output = command.arg(TRACE_MODULE).current_dir(&folder).output().expect("java runs");
+    let output = command
+        .arg(TRACE_MODULE)
+        .current_dir(&folder)
+        .output()
+        .expect("java runs");
     Some(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
@@ -302,37 +422,66 @@ fn trace_spec_with(specification: &str, schedule: &str) -> Result<Vec<(String, S
 fn a_trace_spec_takes_the_initial_predicate_from_the_specification() {
     let fair = "Fair == WF_last(\\E i \\in Node : Call(i))\nVars == <<heard, last>>\n";
     for (specification, expected) in [
-        ("Spec == Init /\\ [][Next]_Vars", "TraceInit == (Init) /\\ traceStep = 0"),
-        ("Spec ==\n  /\\ Init\n  /\\ [][Next]_Vars\n  /\\ Fair", "TraceInit == (Init) /\\ traceStep = 0"),
+        (
+            "Spec == Init /\\ [][Next]_Vars",
+            "TraceInit == (Init) /\\ traceStep = 0",
+        ),
+        (
+            "Spec ==\n  /\\ Init\n  /\\ [][Next]_Vars\n  /\\ Fair",
+            "TraceInit == (Init) /\\ traceStep = 0",
+        ),
         (
             "Safe == Init /\\ last = {} /\\ [][Next]_Vars\nSpec == Safe /\\ Fair",
             "TraceInit == (Init) /\\ (last = {}) /\\ traceStep",
         ),
     ] {
         let files = trace_spec_with(&format!("{fair}{specification}"), EVERYTHING).unwrap();
-        let module = &files.iter().find(|(name, _)| name == "ExplainedTrace.tla").unwrap().1;
+        let module = &files
+            .iter()
+            .find(|(name, _)| name == "ExplainedTrace.tla")
+            .unwrap()
+            .1;
         assert!(module.contains(expected), "{module}");
         let Some(jar) = tlc::jar() else { continue };
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("explain-tlc-specification");
         fs::create_dir_all(&folder).unwrap();
-        files.iter().for_each(|(name, text)| fs::write(folder.join(name), text).unwrap());
-        let output =
-            tlc::command(&jar, &folder, None, true).arg(TRACE_MODULE).current_dir(&folder).output().expect("java runs");
+        files
+            .iter()
+            .for_each(|(name, text)| fs::write(folder.join(name), text).unwrap());
+        let output = tlc::command(&jar, &folder, None, true)
+            .arg(TRACE_MODULE)
+            .current_dir(&folder)
+            .output()
+            .expect("java runs");
         let output = String::from_utf8_lossy(&output.stdout).into_owned();
-        assert!(output.contains("Model checking completed. No error has been found."), "{output}");
+        assert!(
+            output.contains("Model checking completed. No error has been found."),
+            "{output}"
+        );
         assert!(output.contains("12 distinct states found"), "{output}");
     }
 }
 
 #[test]
 fn the_last_state_of_a_trace_violates_the_invariant() {
-    let explanation = explain_with_invariant("timeout n1\ndeliver n1->n2 1\ntimeout n3\ndeliver n3->n2 1");
-    assert_eq!(explanation.failure.as_ref().unwrap().class.to_string(), "invariant: Few");
+    let explanation =
+        explain_with_invariant("timeout n1\ndeliver n1->n2 1\ntimeout n3\ndeliver n3->n2 1");
+    assert_eq!(
+        explanation.failure.as_ref().unwrap().class.to_string(),
+        "invariant: Few"
+    );
     let itf: serde_json::Value = serde_json::from_str(&itf(&explanation)).unwrap();
     let states = itf["states"].as_array().unwrap();
-    assert_eq!(states.len(), 5, "Init, two calls, and n2 hears both: {states:#?}");
+    assert_eq!(
+        states.len(),
+        5,
+        "Init, two calls, and n2 hears both: {states:#?}"
+    );
     assert_eq!(states[4]["#meta"]["action"], "Hear");
-    assert_eq!(states[4]["heard"], serde_json::json!({"#map": [["n1", 0], ["n2", 2], ["n3", 0]]}));
+    assert_eq!(
+        states[4]["heard"],
+        serde_json::json!({"#map": [["n1", 0], ["n2", 2], ["n3", 0]]})
+    );
     // Without a violation, the trace ends with the last step.
     assert_eq!(explain("timeout n1").followed().0.len(), 2);
 }
@@ -341,14 +490,28 @@ fn the_last_state_of_a_trace_violates_the_invariant() {
 fn tlc_has_the_same_verdict() {
     let allowed = EVERYTHING.replace("deliver n2->n1 2", "deliver n2->n1 1");
     assert_eq!(explain(&allowed).failure, None);
-    let Some(output) = run_tlc("explain-tlc-allowed", &allowed) else { return };
+    let Some(output) = run_tlc("explain-tlc-allowed", &allowed) else {
+        return;
+    };
     // The trace has the initial state, six calls, four calls that are heard, and a crash.
-    assert!(output.contains("Invariant TraceIsNotFollowed is violated."), "{output}");
-    assert!(output.contains("State 12: ") && !output.contains("State 13: "), "{output}");
+    assert!(
+        output.contains("Invariant TraceIsNotFollowed is violated."),
+        "{output}"
+    );
+    assert!(
+        output.contains("State 12: ") && !output.contains("State 13: "),
+        "{output}"
+    );
     let output = run_tlc("explain-tlc-forbidden", EVERYTHING).unwrap();
     // The spec does not allow the last call that n1 hears.
-    assert!(output.contains("Model checking completed. No error has been found."), "{output}");
+    assert!(
+        output.contains("Model checking completed. No error has been found."),
+        "{output}"
+    );
     assert!(output.contains("12 distinct states found"), "{output}");
     let output = run_tlc("explain-tlc-empty", "").unwrap();
-    assert!(output.contains("Invariant TraceIsNotFollowed is violated"), "{output}");
+    assert!(
+        output.contains("Invariant TraceIsNotFollowed is violated"),
+        "{output}"
+    );
 }

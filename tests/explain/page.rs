@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use modelfuzz_adapter::schedule::Rng;
 use modelfuzz_commands::report::{Explanation, html};
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_adapter::schedule::Rng;
 use serde_json::Value;
 
 use crate::{EVERYTHING, explain, explain_with};
@@ -17,10 +17,16 @@ pub fn tags(page: &str) -> Vec<&str> {
     const VOID: [&str; 4] = ["meta", "br", "input", "!DOCTYPE"];
     let (mut tags, mut open, mut rest) = (Vec::new(), Vec::new(), page);
     while let Some(at) = rest.find('<') {
-        let end = rest[at..].find('>').unwrap_or_else(|| panic!("a tag has no end: {}", &rest[at..]));
+        let end = rest[at..]
+            .find('>')
+            .unwrap_or_else(|| panic!("a tag has no end: {}", &rest[at..]));
         let tag = &rest[at + 1..at + end];
         rest = &rest[at + end + 1..];
-        let name = tag.trim_start_matches('/').split([' ', '\n', '/']).next().unwrap();
+        let name = tag
+            .trim_start_matches('/')
+            .split([' ', '\n', '/'])
+            .next()
+            .unwrap();
         if tag.starts_with('/') {
             assert_eq!(open.pop(), Some(name), "</{name}> closes another element");
             continue;
@@ -46,7 +52,10 @@ pub fn attribute<'a>(tag: &'a str, name: &str) -> Option<&'a str> {
 pub fn rows(page: &str) -> (Vec<(String, usize)>, usize) {
     let mut top = 0;
     let mut rows = Vec::new();
-    for tag in tags(page).into_iter().filter(|tag| tag.starts_with("section ")) {
+    for tag in tags(page)
+        .into_iter()
+        .filter(|tag| tag.starts_with("section "))
+    {
         rows.push((attribute(tag, "id").unwrap().to_owned(), top));
         top += pixels(attribute(tag, "style").unwrap());
     }
@@ -55,22 +64,47 @@ pub fn rows(page: &str) -> (Vec<(String, usize)>, usize) {
 
 /// Returns the number of pixels in a style, which has only one.
 pub fn pixels(style: &str) -> usize {
-    style.split(':').nth(1).unwrap().trim_end_matches("px").parse().unwrap()
+    style
+        .split(':')
+        .nth(1)
+        .unwrap()
+        .trim_end_matches("px")
+        .parse()
+        .unwrap()
 }
 
 /// Returns the number of lines of text in each row.
 pub fn lines(page: &str) -> Vec<usize> {
     let sections = page.split("<section ").skip(1);
-    sections.map(|section| section.split("</section>").next().unwrap().matches("</div>").count() - 1).collect()
+    sections
+        .map(|section| {
+            section
+                .split("</section>")
+                .next()
+                .unwrap()
+                .matches("</div>")
+                .count()
+                - 1
+        })
+        .collect()
 }
 
-#[expect(clippy::disallowed_methods, reason = "the developer sets this environment variable")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the developer sets this environment variable"
+)]
 fn chromium() -> Option<String> {
     let name = std::env::var("CHROMIUM").unwrap_or_else(|_| "chromium".to_owned());
-    if Command::new(&name).arg("--version").output().is_ok_and(|output| output.status.success()) {
+    if Command::new(&name)
+        .arg("--version")
+        .output()
+        .is_ok_and(|output| output.status.success())
+    {
         return Some(name);
     }
-    modelfuzz_testkit::skip(&format!("could not run {name}; set CHROMIUM to the path of Chromium"));
+    modelfuzz_testkit::skip(&format!(
+        "could not run {name}; set CHROMIUM to the path of Chromium"
+    ));
     None
 }
 
@@ -78,21 +112,50 @@ fn chromium() -> Option<String> {
 fn open(test: &str, explanation: &Explanation, dark: bool) -> Option<(Value, String)> {
     let chromium = chromium()?;
     let page = html(explanation);
-    let checked = page.replace("</body>", &format!("<script>{}</script></body>", include_str!("check.js")));
+    let checked = page.replace(
+        "</body>",
+        &format!("<script>{}</script></body>", include_str!("check.js")),
+    );
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
     fs::create_dir_all(&folder).unwrap();
     let file = folder.join("page.html");
     fs::write(&file, checked).unwrap();
     let mut command = Command::new(chromium);
     // Chromium's sandbox does not work in most containers.
-    command.args(["--headless", "--no-sandbox", "--disable-gpu", "--window-size=1600,1000", "--dump-dom"]);
-    command.arg(format!("--user-data-dir={}", folder.join("profile").display()));
-    command.arg(format!("--blink-settings=preferredColorScheme={}", u8::from(!dark)));
-    let output = command.arg(format!("file://{}", file.display())).output().unwrap();
+    command.args([
+        "--headless",
+        "--no-sandbox",
+        "--disable-gpu",
+        "--window-size=1600,1000",
+        "--dump-dom",
+    ]);
+    command.arg(format!(
+        "--user-data-dir={}",
+        folder.join("profile").display()
+    ));
+    command.arg(format!(
+        "--blink-settings=preferredColorScheme={}",
+        u8::from(!dark)
+    ));
+    let output = command
+        .arg(format!("file://{}", file.display()))
+        .output()
+        .unwrap();
     let dom = String::from_utf8_lossy(&output.stdout);
-    let report = dom.split("<pre id=\"report\">").nth(1).and_then(|rest| rest.split("</pre>").next());
-    let report = report.unwrap_or_else(|| panic!("no report: {dom}\n{}", String::from_utf8_lossy(&output.stderr)));
-    let report = report.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&");
+    let report = dom
+        .split("<pre id=\"report\">")
+        .nth(1)
+        .and_then(|rest| rest.split("</pre>").next());
+    let report = report.unwrap_or_else(|| {
+        panic!(
+            "no report: {dom}\n{}",
+            String::from_utf8_lossy(&output.stderr)
+        )
+    });
+    let report = report
+        .replace("&lt;", "<")
+        .replace("&gt;", ">")
+        .replace("&amp;", "&");
     Some((serde_json::from_str(&report).unwrap(), page))
 }
 
@@ -100,17 +163,36 @@ fn open(test: &str, explanation: &Explanation, dark: bool) -> Option<(Value, Str
 fn the_layout_is_correct_in_light_and_dark_mode() {
     let explanation = explain(EVERYTHING);
     for (dark, paper) in [(false, "rgb(255, 255, 255)"), (true, "rgb(20, 23, 28)")] {
-        let Some((report, page)) = open(&format!("explain-browser-{dark}"), &explanation, dark) else { return };
+        let Some((report, page)) = open(&format!("explain-browser-{dark}"), &explanation, dark)
+        else {
+            return;
+        };
         assert!(report["texts"].as_u64().unwrap() > 60, "{report}");
         assert_eq!(report["overlaps"], serde_json::json!([]));
-        assert_eq!((&report["dark"], &report["paper"]), (&dark.into(), &paper.into()));
-        let red = if dark { "rgb(255, 123, 136)" } else { "rgb(179, 18, 42)" };
-        assert_eq!((&report["failure"], &report["in"], &report["out"]), (&red.into(), &"1".into(), &"0.3".into()));
-        assert_eq!(report["keys"], serde_json::json!(["#step-0", "#step-1", "#step-0"]));
+        assert_eq!(
+            (&report["dark"], &report["paper"]),
+            (&dark.into(), &paper.into())
+        );
+        let red = if dark {
+            "rgb(255, 123, 136)"
+        } else {
+            "rgb(179, 18, 42)"
+        };
+        assert_eq!(
+            (&report["failure"], &report["in"], &report["out"]),
+            (&red.into(), &"1".into(), &"0.3".into())
+        );
+        assert_eq!(
+            report["keys"],
+            serde_json::json!(["#step-0", "#step-1", "#step-0"])
+        );
         // Other tests check the coordinates of arrows relative to these rows.
         let (tops, height) = rows(&page);
         let tops: Vec<usize> = tops.into_iter().map(|(_, top)| top).collect();
-        assert_eq!((&report["rows"], &report["height"]), (&serde_json::json!(tops), &height.into()));
+        assert_eq!(
+            (&report["rows"], &report["height"]),
+            (&serde_json::json!(tops), &height.into())
+        );
         assert_eq!(report["chartIsLeftOfText"], true);
     }
 }
@@ -118,7 +200,13 @@ fn the_layout_is_correct_in_light_and_dark_mode() {
 #[test]
 fn the_texts_of_a_long_page_do_not_overlap() {
     let schedule = Random::choices().schedule(&mut Rng::new(1), 500);
-    let Some((report, _)) = open("explain-browser-long", &explain_with(&schedule, false), false) else { return };
+    let Some((report, _)) = open(
+        "explain-browser-long",
+        &explain_with(&schedule, false),
+        false,
+    ) else {
+        return;
+    };
     assert!(report["texts"].as_u64().unwrap() > 1500, "{report}");
     assert_eq!(report["overlaps"], serde_json::json!([]));
 }

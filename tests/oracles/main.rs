@@ -1,15 +1,19 @@
 //! Every oracle finds a bug that no other oracle finds, and accepts a system without bugs.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test panics when it fails")]
+#![allow(
+    clippy::unwrap_used,
+    clippy::panic,
+    reason = "a test panics when it fails"
+)]
 
 mod toy;
 
 use std::collections::BTreeMap;
 
-use modelfuzz_commands::Runner;
-use modelfuzz_engine::scheduler::{Random, Scheduler};
 use modelfuzz_adapter::schedule::Rng;
 use modelfuzz_adapter::{Options, Target};
+use modelfuzz_commands::Runner;
+use modelfuzz_engine::scheduler::{Random, Scheduler};
 
 use toy::{BUGS, Toy};
 
@@ -18,7 +22,10 @@ const EXECUTIONS: u64 = 2_000;
 
 /// Runs random schedules with all oracles. Returns the number of failures that each oracle finds.
 fn failures(bug: Option<&str>) -> BTreeMap<&'static str, u64> {
-    let options = Options { injected_bug: bug.map(str::to_owned), ..Toy.defaults() };
+    let options = Options {
+        injected_bug: bug.map(str::to_owned),
+        ..Toy.defaults()
+    };
     let mut runner = Runner::new(&Toy, &options).unwrap();
     let mut failures = BTreeMap::new();
     for seed in 0..EXECUTIONS {

@@ -13,10 +13,16 @@ pub const BUGS: [(&str, &str); 10] = [
     ("conformance", "a node that is down stores an entry"),
     ("invariant", "a leader is still the leader after it crashes"),
     ("agreement", "a node that catches up applies another value"),
-    ("quorum", "a leader decides before the other nodes have stored the entry"),
+    (
+        "quorum",
+        "a leader decides before the other nodes have stored the entry",
+    ),
     ("commit", "the commit index of a node decreases"),
     ("leader", "two nodes lead in one term"),
-    ("durability", "the disks forget the last entry when a node restarts"),
+    (
+        "durability",
+        "the disks forget the last entry when a node restarts",
+    ),
     ("linearizability", "a read misses the last write"),
     ("progress", "no leader accepts writes after a partition"),
     ("crash", "the third leader panics"),
@@ -34,7 +40,13 @@ impl Target for Toy {
 
     fn defaults(&self) -> Options {
         let oracles = "all".parse().unwrap();
-        Options { nodes: NODES, choices: 40, oracles, frontier: 4, ..Options::default() }
+        Options {
+            nodes: NODES,
+            choices: 40,
+            oracles,
+            frontier: 4,
+            ..Options::default()
+        }
     }
 
     fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
@@ -46,11 +58,17 @@ impl Target for Toy {
             ("Toy.tla".to_owned(), include_str!("Toy.tla").to_owned()),
             ("Toy.cfg".to_owned(), include_str!("Toy.cfg").to_owned()),
         ];
-        Ok(SpecFiles { files, root: "Toy.tla".to_owned(), config: "Toy.cfg".to_owned() })
+        Ok(SpecFiles {
+            files,
+            root: "Toy.tla".to_owned(),
+            config: "Toy.cfg".to_owned(),
+        })
     }
 
     fn ignored_events(&self) -> &'static [&'static str] {
-        &["Decide", "Commit", "Apply", "Ask", "Done", "Read", "ReadDone", "Give", "Keep"]
+        &[
+            "Decide", "Commit", "Apply", "Ask", "Done", "Read", "ReadDone", "Give", "Keep",
+        ]
     }
 
     fn observe(&self) -> Option<Observe> {
@@ -58,7 +76,10 @@ impl Target for Toy {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
-        Ok(Box::new(Logs { bug: options.injected_bug.clone(), ..Logs::default() }))
+        Ok(Box::new(Logs {
+            bug: options.injected_bug.clone(),
+            ..Logs::default()
+        }))
     }
 }
 
@@ -72,27 +93,50 @@ fn observe(event: &Event, observations: &mut Vec<Observation>) {
         Some(Value::Node(node)) => *node,
         _ => NodeId(0),
     };
-    let (index, entry) = (number("index"), Entry { term: 0, value: number("v") });
+    let (index, entry) = (
+        number("index"),
+        Entry {
+            term: 0,
+            value: number("v"),
+        },
+    );
     observations.extend(match event.name.as_ref() {
-        "Lead" => Some(Observation::Leader { node, term: number("t") }),
+        "Lead" => Some(Observation::Leader {
+            node,
+            term: number("t"),
+        }),
         "Store" => Some(Observation::Stored { node, index, entry }),
         "Restart" => Some(Observation::Restarted { node }),
-        "Decide" => Some(Observation::Decided { node, index, voters: (0..NODES).map(NodeId).collect() }),
+        "Decide" => Some(Observation::Decided {
+            node,
+            index,
+            voters: (0..NODES).map(NodeId).collect(),
+        }),
         "Commit" => Some(Observation::Committed { node, index }),
         "Apply" => Some(Observation::Applied { node, index, entry }),
         "Ask" => Some(Observation::WriteAsked { value: entry.value }),
         "Done" => Some(Observation::WriteDone { value: entry.value }),
         "Read" => Some(Observation::ReadAsked { read: number("r") }),
-        "ReadDone" => Some(Observation::ReadDone { read: number("r"), seen: ReadResult::Log(values(event)) }),
+        "ReadDone" => Some(Observation::ReadDone {
+            read: number("r"),
+            seen: ReadResult::Log(values(event)),
+        }),
         _ => None,
     });
 }
 
 fn values(event: &Event) -> Vec<u64> {
     match event.field("values") {
-        Some(Value::Seq(values)) => {
-            values.iter().map(|value| if let Value::Int(value) = value { *value as u64 } else { 0 }).collect()
-        }
+        Some(Value::Seq(values)) => values
+            .iter()
+            .map(|value| {
+                if let Value::Int(value) = value {
+                    *value as u64
+                } else {
+                    0
+                }
+            })
+            .collect(),
         _ => Vec::new(),
     }
 }
@@ -119,7 +163,10 @@ impl System for Logs {
     }
 
     fn reset(&mut self, _: &mut Trace) {
-        *self = Logs { bug: self.bug.take(), ..Logs::default() };
+        *self = Logs {
+            bug: self.bug.take(),
+            ..Logs::default()
+        };
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
@@ -134,7 +181,11 @@ impl System for Logs {
             Choice::Partition { .. } if self.has("progress") => self.stuck = true,
             _ => {}
         }
-        if trace.len() == before { Applied::Skipped } else { Applied::Done(exact(choice)) }
+        if trace.len() == before {
+            Applied::Skipped
+        } else {
+            Applied::Done(exact(choice))
+        }
     }
 }
 
@@ -144,9 +195,10 @@ fn named(node: NodeRef) -> NodeId {
 
 fn exact(choice: Choice) -> Choice {
     match choice {
-        Choice::Deliver { link, .. } => {
-            Choice::Deliver { link: LinkRef::between(NodeId(0), named(NodeRef(link.0 & 15))), count: 1 }
-        }
+        Choice::Deliver { link, .. } => Choice::Deliver {
+            link: LinkRef::between(NodeId(0), named(NodeRef(link.0 & 15))),
+            count: 1,
+        },
         other => other,
     }
 }
@@ -161,7 +213,10 @@ impl Logs {
     }
 
     fn up(&self) -> Vec<NodeId> {
-        (0..NODES).map(NodeId).filter(|node| !self.is_down(*node)).collect()
+        (0..NODES)
+            .map(NodeId)
+            .filter(|node| !self.is_down(*node))
+            .collect()
     }
 
     fn lead(&mut self, node: NodeId, trace: &mut Trace) {
@@ -170,7 +225,10 @@ impl Logs {
         }
         let again = self.has("leader") && self.term == 2 && self.leader.is_some();
         self.term += u64::from(!again);
-        assert!(!self.has("crash") || self.term != 3, "the third leader panics");
+        assert!(
+            !self.has("crash") || self.term != 3,
+            "the third leader panics"
+        );
         for other in self.up() {
             self.store_all(other, trace);
         }
@@ -187,14 +245,19 @@ impl Logs {
     }
 
     fn write(&mut self, trace: &mut Trace) {
-        let Some(leader) = self.leader.filter(|_| self.up().len() > 1 && !self.stuck) else { return };
+        let Some(leader) = self.leader.filter(|_| self.up().len() > 1 && !self.stuck) else {
+            return;
+        };
         let value = self.decided.len() as u64 + 1;
         trace.push(Event::new("Ask").with("v", Value::uint(value)));
         self.decided.push(value);
         self.store_all(leader, trace);
         let others = self.up();
         let late = self.has("quorum");
-        others.iter().filter(|_| !late).for_each(|node| self.store_all(*node, trace));
+        others
+            .iter()
+            .filter(|_| !late)
+            .for_each(|node| self.store_all(*node, trace));
         trace.push(entry("Decide", leader, self.decided.len() - 1, value));
         self.apply_all(leader, trace);
         others.iter().for_each(|node| self.store_all(*node, trace));
@@ -234,9 +297,16 @@ impl Logs {
         }
         self.reads += 1;
         let missed = usize::from(self.has("linearizability") && !self.decided.is_empty());
-        let values = self.decided[..self.decided.len() - missed].iter().map(|value| Value::uint(*value)).collect();
+        let values = self.decided[..self.decided.len() - missed]
+            .iter()
+            .map(|value| Value::uint(*value))
+            .collect();
         trace.push(Event::new("Read").with("r", Value::uint(self.reads)));
-        trace.push(Event::new("ReadDone").with("r", Value::uint(self.reads)).with("values", Value::Seq(values)));
+        trace.push(
+            Event::new("ReadDone")
+                .with("r", Value::uint(self.reads))
+                .with("values", Value::Seq(values)),
+        );
     }
 
     fn crash(&mut self, node: NodeId, trace: &mut Trace) {
@@ -248,7 +318,9 @@ impl Logs {
         if deposed {
             self.leader = None;
         }
-        trace.push(of("Crash", node).with("deposed", Value::Bool(deposed && !self.has("invariant"))));
+        trace.push(
+            of("Crash", node).with("deposed", Value::Bool(deposed && !self.has("invariant"))),
+        );
     }
 
     fn restart(&mut self, node: NodeId, trace: &mut Trace) {
@@ -260,7 +332,11 @@ impl Logs {
         trace.push(of("Restart", node));
         if self.has("durability") && !self.decided.is_empty() {
             let last = self.decided.len() - 1;
-            for other in self.up().into_iter().filter(|other| self.stored[other.index()] > last) {
+            for other in self
+                .up()
+                .into_iter()
+                .filter(|other| self.stored[other.index()] > last)
+            {
                 trace.push(entry("Store", other, last, 0));
             }
         }
@@ -273,5 +349,7 @@ fn of(name: &'static str, node: NodeId) -> Event {
 
 /// Returns an event about an entry. The first entry has the position 0.
 fn entry(name: &'static str, node: NodeId, position: usize, value: u64) -> Event {
-    of(name, node).with("index", Value::uint(position as u64 + 1)).with("v", Value::uint(value))
+    of(name, node)
+        .with("index", Value::uint(position as u64 + 1))
+        .with("v", Value::uint(value))
 }

@@ -51,5 +51,8 @@ macro_rules! injected_bugs {
 /// Returns the error for an unknown name, which lists the known names.
 pub fn unknown(target: &str, descriptions: &[(&str, &str)], name: &str) -> String {
     let names: Vec<&str> = descriptions.iter().map(|(name, _)| *name).collect();
-    format!("{target} has no injected bug `{name}`: expected {}", crate::target::one_of(&names))
+    format!(
+        "{target} has no injected bug `{name}`: expected {}",
+        crate::target::one_of(&names)
+    )
 }

@@ -24,7 +24,9 @@ impl FromStr for NodeId {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let number = text.strip_prefix('n').and_then(|digits| digits.parse::<u16>().ok());
+        let number = text
+            .strip_prefix('n')
+            .and_then(|digits| digits.parse::<u16>().ok());
         match number {
             Some(number @ 1..=256) => Ok(NodeId((number - 1) as u8)),
             _ => Err(format!("invalid node `{text}`: expected n1 to n256")),

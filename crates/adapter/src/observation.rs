@@ -185,36 +185,68 @@ pub fn declared(event: &Event, observations: &mut Vec<Observation>) {
 fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
     let node: NodeId = fields.node("node");
     let index = fields.number("index");
-    let entry = Entry { term: fields.number("term"), value: fields.number("value") };
+    let entry = Entry {
+        term: fields.number("term"),
+        value: fields.number("value"),
+    };
     let value = entry.value;
     Some(match name {
         "Stored" => Observation::Stored { node, index, entry },
-        "Ends" => Observation::Ends { node, last: fields.number("last") },
+        "Ends" => Observation::Ends {
+            node,
+            last: fields.number("last"),
+        },
         "Installed" => Observation::Installed { node, index },
         "Decided" => {
-            let voters = fields.items("voters").iter().filter_map(Value::to_node).collect();
-            Observation::Decided { node, index, voters }
+            let voters = fields
+                .items("voters")
+                .iter()
+                .filter_map(Value::to_node)
+                .collect();
+            Observation::Decided {
+                node,
+                index,
+                voters,
+            }
         }
         "Committed" => Observation::Committed { node, index },
         "Applied" => Observation::Applied { node, index, entry },
-        "Leader" => Observation::Leader { node, term: entry.term },
+        "Leader" => Observation::Leader {
+            node,
+            term: entry.term,
+        },
         "Restarted" => Observation::Restarted { node },
         "WriteAsked" => Observation::WriteAsked { value },
         "WriteDone" => Observation::WriteDone { value },
-        "ReadAsked" => Observation::ReadAsked { read: fields.number("read") },
-        "ReadDone" => Observation::ReadDone { read: fields.number("read"), seen: parse_read_result(fields) },
+        "ReadAsked" => Observation::ReadAsked {
+            read: fields.number("read"),
+        },
+        "ReadDone" => Observation::ReadDone {
+            read: fields.number("read"),
+            seen: parse_read_result(fields),
+        },
         "Called" => {
             let operation = match fields.get("operation") {
                 Some(Value::Str(name)) if name == "set" => StoreOperation::Set(value),
                 Some(Value::Str(name)) if name == "add" => StoreOperation::Add(value),
                 Some(Value::Str(name)) if name == "compare_and_set" => {
-                    StoreOperation::CompareAndSet { expected: fields.number("expected"), new: value }
+                    StoreOperation::CompareAndSet {
+                        expected: fields.number("expected"),
+                        new: value,
+                    }
                 }
                 _ => StoreOperation::Get,
             };
-            Observation::Called { call: fields.number("call"), key: fields.number("key"), operation }
+            Observation::Called {
+                call: fields.number("call"),
+                key: fields.number("key"),
+                operation,
+            }
         }
-        "Returned" => Observation::Returned { call: fields.number("call"), result: fields.number("result") },
+        "Returned" => Observation::Returned {
+            call: fields.number("call"),
+            result: fields.number("result"),
+        },
         _ => return None,
     })
 }
@@ -238,10 +270,21 @@ mod tests {
 
     #[test]
     fn events_named_after_an_observation_are_translated() {
-        let event = Event::new("observe Applied").with("node", Value::Node(NodeId(1))).with("index", Value::Int(3));
-        let event = event.with("term", Value::Int(2)).with("value", Value::Int(7));
+        let event = Event::new("observe Applied")
+            .with("node", Value::Node(NodeId(1)))
+            .with("index", Value::Int(3));
+        let event = event
+            .with("term", Value::Int(2))
+            .with("value", Value::Int(7));
         let entry = Entry { term: 2, value: 7 };
-        assert_eq!(observations(event), [Observation::Applied { node: NodeId(1), index: 3, entry }]);
+        assert_eq!(
+            observations(event),
+            [Observation::Applied {
+                node: NodeId(1),
+                index: 3,
+                entry
+            }]
+        );
         assert_eq!(observations(Event::new("Applied")), []);
     }
 
@@ -249,8 +292,20 @@ mod tests {
     fn a_read_returns_a_register_or_a_log() {
         let read = Event::new("observe ReadDone").with("read", Value::Int(4));
         let register = observations(read.clone().with("register", Value::Int(2)));
-        assert_eq!(register, [Observation::ReadDone { read: 4, seen: ReadResult::Register(2) }]);
+        assert_eq!(
+            register,
+            [Observation::ReadDone {
+                read: 4,
+                seen: ReadResult::Register(2)
+            }]
+        );
         let log = observations(read.with("log", Value::Seq(vec![Value::Int(2), Value::Int(5)])));
-        assert_eq!(log, [Observation::ReadDone { read: 4, seen: ReadResult::Log(vec![2, 5]) }]);
+        assert_eq!(
+            log,
+            [Observation::ReadDone {
+                read: 4,
+                seen: ReadResult::Log(vec![2, 5])
+            }]
+        );
     }
 }

@@ -95,7 +95,14 @@ impl Default for Selection {
 impl fmt::Display for Selection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names: Vec<&str> = self.iter().map(Kind::name).collect();
-        f.write_str(if names.is_empty() { "none".to_owned() } else { names.join(",") }.as_str())
+        f.write_str(
+            if names.is_empty() {
+                "none".to_owned()
+            } else {
+                names.join(",")
+            }
+            .as_str(),
+        )
     }
 }
 
@@ -106,13 +113,16 @@ impl FromStr for Selection {
         match text {
             "all" => Ok(Kind::ALL.into_iter().fold(Selection::NONE, Selection::with)),
             "none" => Ok(Selection::NONE),
-            _ => text.split(',').try_fold(Selection::NONE, |selection, name| {
-                let found = Kind::ALL.into_iter().find(|kind| kind.name() == name);
-                found.map(|kind| selection.with(kind)).ok_or_else(|| {
+            _ => {
+                text.split(',')
+                    .try_fold(Selection::NONE, |selection, name| {
+                        let found = Kind::ALL.into_iter().find(|kind| kind.name() == name);
+                        found.map(|kind| selection.with(kind)).ok_or_else(|| {
                     let names = Kind::ALL.map(Kind::name).join(", ");
                     format!("unknown oracle `{name}`: expected `all`, `none`, or some of {names}")
                 })
-            }),
+                    })
+            }
         }
     }
 }
@@ -123,16 +133,27 @@ mod tests {
 
     #[test]
     fn selections_print_and_parse_back() {
-        for text in ["none", "conformance", "agreement,linearizability", "conformance,progress"] {
+        for text in [
+            "none",
+            "conformance",
+            "agreement,linearizability",
+            "conformance,progress",
+        ] {
             assert_eq!(text.parse::<Selection>().unwrap().to_string(), text);
         }
-        assert_eq!("all".parse::<Selection>().unwrap().iter().count(), Kind::ALL.len());
+        assert_eq!(
+            "all".parse::<Selection>().unwrap().iter().count(),
+            Kind::ALL.len()
+        );
         assert_eq!(Selection::default().to_string(), "conformance");
     }
 
     #[test]
     fn the_error_for_an_unknown_oracle_lists_the_known_ones() {
         let message = "agreement,luck".parse::<Selection>().unwrap_err();
-        assert!(message.starts_with("unknown oracle `luck`: expected `all`, `none`, or some of "), "{message}");
+        assert!(
+            message.starts_with("unknown oracle `luck`: expected `all`, `none`, or some of "),
+            "{message}"
+        );
     }
 }

@@ -38,8 +38,14 @@ impl SpecFiles {
         config: (&'a str, &'a str),
     ) -> SpecFiles {
         let all = modules.into_iter().chain([config]);
-        let files = all.map(|(name, text)| (name.to_owned(), text.to_owned())).collect();
-        SpecFiles { files, root: root.to_owned(), config: config.0.to_owned() }
+        let files = all
+            .map(|(name, text)| (name.to_owned(), text.to_owned()))
+            .collect();
+        SpecFiles {
+            files,
+            root: root.to_owned(),
+            config: config.0.to_owned(),
+        }
     }
 
     /// Reads the root module, the other modules in its folder, and the configuration.
@@ -49,23 +55,41 @@ impl SpecFiles {
     /// Returns a message for the user if a file cannot be read.
     pub fn read(root: &Path, config: &Path) -> Result<SpecFiles, String> {
         let (name, config_name) = (file_name(root)?, file_name(config)?);
-        let mut files = vec![(name.clone(), read_text(root)?), (config_name.clone(), read_text(config)?)];
-        let folder = root.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        let entries = fs::read_dir(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-        let mut modules: Vec<_> = entries.filter_map(|entry| entry.ok().map(|entry| entry.path())).collect();
+        let mut files = vec![
+            (name.clone(), read_text(root)?),
+            (config_name.clone(), read_text(config)?),
+        ];
+        let folder = root
+            .parent()
+            .filter(|folder| !folder.as_os_str().is_empty())
+            .unwrap_or(Path::new("."));
+        let entries =
+            fs::read_dir(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+        let mut modules: Vec<_> = entries
+            .filter_map(|entry| entry.ok().map(|entry| entry.path()))
+            .collect();
         modules.sort();
-        for path in modules.iter().filter(|path| path.extension().is_some_and(|end| end == "tla") && path.is_file()) {
+        for path in modules
+            .iter()
+            .filter(|path| path.extension().is_some_and(|end| end == "tla") && path.is_file())
+        {
             let module = file_name(path)?;
             if module != name {
                 files.push((module, read_text(path)?));
             }
         }
-        Ok(SpecFiles { files, root: name, config: config_name })
+        Ok(SpecFiles {
+            files,
+            root: name,
+            config: config_name,
+        })
     }
 }
 
 fn file_name(path: &Path) -> Result<String, String> {
-    let name = path.file_name().map(|name| name.to_string_lossy().into_owned());
+    let name = path
+        .file_name()
+        .map(|name| name.to_string_lossy().into_owned());
     name.ok_or_else(|| format!("{} is not a file", path.display()))
 }
 
@@ -191,7 +215,10 @@ pub trait Target {
     ///
     /// Returns a message for the user if there is no such script for this target.
     fn script(&self, _: &Options, _: &Schedule) -> Result<String, String> {
-        Err(format!("the target {} runs inside modelfuzz, so no script can repeat a schedule", self.name()))
+        Err(format!(
+            "the target {} runs inside modelfuzz, so no script can repeat a schedule",
+            self.name()
+        ))
     }
 
     /// Returns whether the system takes longer than its model.
@@ -215,7 +242,11 @@ pub fn unused(target: &dyn Target, options: &Options) -> Vec<Kind> {
     let mut kinds = target.unused_choices(options);
     kinds.extend(target.left_out_choices(options));
     let drawn = target.optional_choices(options);
-    kinds.extend(Kind::OPTIONAL.into_iter().filter(|kind| !drawn.contains(kind)));
+    kinds.extend(
+        Kind::OPTIONAL
+            .into_iter()
+            .filter(|kind| !drawn.contains(kind)),
+    );
     kinds
 }
 
@@ -230,18 +261,29 @@ pub fn unused(target: &dyn Target, options: &Options) -> Vec<Kind> {
 /// # Errors
 ///
 /// Returns a message for the user if there is no configuration for this number of nodes.
-pub fn configuration(target: &str, nodes: u8, all: &[(u8, &'static str)]) -> Result<&'static str, String> {
+pub fn configuration(
+    target: &str,
+    nodes: u8,
+    all: &[(u8, &'static str)],
+) -> Result<&'static str, String> {
     let found = all.iter().find(|(number, _)| *number == nodes);
     found.map(|(_, text)| *text).ok_or_else(|| {
         let numbers: Vec<String> = all.iter().map(|(number, _)| number.to_string()).collect();
-        format!("{target} has no configuration for {nodes} nodes: expected {}", one_of(&numbers))
+        format!(
+            "{target} has no configuration for {nodes} nodes: expected {}",
+            one_of(&numbers)
+        )
     })
 }
 
 /// Lists the allowed values for an error message.
 pub(crate) fn one_of<S: AsRef<str>>(allowed: &[S]) -> String {
     let names: Vec<&str> = allowed.iter().map(AsRef::as_ref).collect();
-    if names.len() > 1 { format!("one of {}", names.join(", ")) } else { names.concat() }
+    if names.len() > 1 {
+        format!("one of {}", names.join(", "))
+    } else {
+        names.concat()
+    }
 }
 
 #[cfg(test)]
@@ -251,6 +293,9 @@ mod tests {
     #[test]
     fn the_error_for_a_missing_configuration_lists_the_numbers_of_nodes() {
         let message = configuration("toy", 6, &[(3, "three"), (4, "four")]).unwrap_err();
-        assert_eq!(message, "toy has no configuration for 6 nodes: expected one of 3, 4");
+        assert_eq!(
+            message,
+            "toy has no configuration for 6 nodes: expected one of 3, 4"
+        );
     }
 }

@@ -42,7 +42,11 @@ pub struct Event {
 impl Event {
     /// Creates an event without fields.
     pub fn new(name: impl Into<Text>) -> Event {
-        Event { name: name.into(), fields: Vec::new(), after_sync: false }
+        Event {
+            name: name.into(),
+            fields: Vec::new(),
+            after_sync: false,
+        }
     }
 
     /// Adds a field.
@@ -54,7 +58,10 @@ impl Event {
 
     /// Returns the value of a field.
     pub fn field(&self, name: &str) -> Option<&Value> {
-        self.fields.iter().find(|(field, _)| field == name).map(|(_, value)| value)
+        self.fields
+            .iter()
+            .find(|(field, _)| field == name)
+            .map(|(_, value)| value)
     }
 }
 
@@ -129,7 +136,12 @@ impl Value {
 
     /// Creates a record from field names that are known at compile time.
     pub fn record<const N: usize>(fields: [(&'static str, Value); N]) -> Value {
-        Value::Record(fields.into_iter().map(|(name, value)| (Text::Borrowed(name), value)).collect())
+        Value::Record(
+            fields
+                .into_iter()
+                .map(|(name, value)| (Text::Borrowed(name), value))
+                .collect(),
+        )
     }
 
     /// Creates an integer. Numbers above `i64::MAX` become `i64::MAX`.
@@ -164,7 +176,9 @@ impl PartialEq for Value {
         match (self, other) {
             (Value::Bool(a), Value::Bool(b)) => a == b,
             (Value::Int(a), Value::Int(b)) => a == b,
-            (Value::Str(a), Value::Str(b)) | (Value::Constant(a), Value::Constant(b)) => same_text(a, b),
+            (Value::Str(a), Value::Str(b)) | (Value::Constant(a), Value::Constant(b)) => {
+                same_text(a, b)
+            }
             (Value::Node(a), Value::Node(b)) => a == b,
             (Value::Seq(a), Value::Seq(b)) | (Value::Set(a), Value::Set(b)) => a == b,
             (Value::Record(a), Value::Record(b)) => same_fields(a, b),
@@ -175,7 +189,9 @@ impl PartialEq for Value {
 
 /// Returns whether two lists have the same names and values in the same order.
 fn same_fields(a: &[(Text, Value)], b: &[(Text, Value)]) -> bool {
-    let same = |((name, value), (other, its)): (&(Text, Value), &(Text, Value))| value == its && same_text(name, other);
+    let same = |((name, value), (other, its)): (&(Text, Value), &(Text, Value))| {
+        value == its && same_text(name, other)
+    };
     a.len() == b.len() && a.iter().zip(b).all(same)
 }
 
@@ -210,7 +226,12 @@ impl fmt::Display for Value {
     }
 }
 
-fn write_items(f: &mut fmt::Formatter<'_>, open: &str, items: &[Value], close: &str) -> fmt::Result {
+fn write_items(
+    f: &mut fmt::Formatter<'_>,
+    open: &str,
+    items: &[Value],
+    close: &str,
+) -> fmt::Result {
     f.write_str(open)?;
     for (index, item) in items.iter().enumerate() {
         let separator = if index == 0 { "" } else { ", " };
@@ -245,7 +266,10 @@ impl<'a> Fields<'a> {
 
     /// Returns the value of a field.
     pub fn get(&self, name: &str) -> Option<&'a Value> {
-        self.0.iter().find(|(field, _)| field == name).map(|(_, value)| value)
+        self.0
+            .iter()
+            .find(|(field, _)| field == name)
+            .map(|(_, value)| value)
     }
 
     /// Returns the number in a field.
@@ -255,7 +279,9 @@ impl<'a> Fields<'a> {
 
     /// Returns the node in a field. If the field holds no node, the result is `n256`, which no cluster has.
     pub fn node(&self, name: &str) -> NodeId {
-        self.get(name).and_then(Value::to_node).unwrap_or(NodeId(u8::MAX))
+        self.get(name)
+            .and_then(Value::to_node)
+            .unwrap_or(NodeId(u8::MAX))
     }
 
     /// Returns the elements of the sequence or set in a field.
@@ -278,12 +304,40 @@ mod tests {
 
     #[test]
     fn missing_fields_read_as_zero_or_empty() {
-        let inner = Value::Record(vec![("term".into(), Value::Int(3)), ("who".into(), Value::Node(NodeId(1)))]);
-        let fields = [("m".into(), inner), ("all".into(), Value::Seq(vec![Value::Int(-1), Value::Int(5)]))];
+        let inner = Value::Record(vec![
+            ("term".into(), Value::Int(3)),
+            ("who".into(), Value::Node(NodeId(1))),
+        ]);
+        let fields = [
+            ("m".into(), inner),
+            (
+                "all".into(),
+                Value::Seq(vec![Value::Int(-1), Value::Int(5)]),
+            ),
+        ];
         let fields = Fields(&fields);
-        assert_eq!((fields.record("m").number("term"), fields.record("m").node("who")), (3, NodeId(1)));
-        assert_eq!(fields.items("all").iter().map(Value::to_uint).collect::<Vec<_>>(), [0, 5]);
-        assert_eq!((fields.number("m"), fields.record("x").number("term")), (0, 0));
-        assert_eq!((fields.node("m"), fields.items("m").len()), (NodeId(u8::MAX), 0));
+        assert_eq!(
+            (
+                fields.record("m").number("term"),
+                fields.record("m").node("who")
+            ),
+            (3, NodeId(1))
+        );
+        assert_eq!(
+            fields
+                .items("all")
+                .iter()
+                .map(Value::to_uint)
+                .collect::<Vec<_>>(),
+            [0, 5]
+        );
+        assert_eq!(
+            (fields.number("m"), fields.record("x").number("term")),
+            (0, 0)
+        );
+        assert_eq!(
+            (fields.node("m"), fields.items("m").len()),
+            (NodeId(u8::MAX), 0)
+        );
     }
 }

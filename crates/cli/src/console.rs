@@ -18,12 +18,17 @@ pub struct Console<'a> {
 impl Console<'_> {
     /// Ends a command: prints the message of an error and returns the exit code.
     pub fn conclude(&mut self, outcome: Outcome) -> Exit {
-        let outcome = outcome.and_then(|exit| self.out.flush().map(|()| exit).map_err(CommandError::from));
+        let outcome =
+            outcome.and_then(|exit| self.out.flush().map(|()| exit).map_err(CommandError::from));
         outcome.unwrap_or_else(|error| {
             if !matches!(error, CommandError::Unread) {
                 let message = error.to_string();
                 // Errors in a spec already start with the word.
-                let word = if message.starts_with("error: ") { "" } else { "error: " };
+                let word = if message.starts_with("error: ") {
+                    ""
+                } else {
+                    "error: "
+                };
                 // The exit code reports the error even if the message cannot be printed.
                 let _ = writeln!(self.err, "{word}{}", message.trim_end());
             }
@@ -54,7 +59,11 @@ impl Progress {
     /// Creates a status line that is not shown yet.
     #[expect(clippy::disallowed_methods, reason = "progress is shown at intervals")]
     pub fn new() -> Progress {
-        Progress { is_terminal: io::stderr().is_terminal(), is_shown: false, counted: Instant::now() }
+        Progress {
+            is_terminal: io::stderr().is_terminal(),
+            is_shown: false,
+            counted: Instant::now(),
+        }
     }
 
     /// Returns whether the line updates itself, so that frequent updates do no harm.
@@ -115,11 +124,23 @@ mod tests {
     #[test]
     fn an_error_gives_a_message_and_an_exit_code() {
         let (mut out, mut err) = (Vec::new(), Vec::new());
-        let mut console = Console { out: &mut out, err: &mut err };
+        let mut console = Console {
+            out: &mut out,
+            err: &mut err,
+        };
         assert_eq!(console.conclude(Ok(Exit::Failure)), Exit::Failure);
-        assert_eq!(console.conclude(Err(CommandError::usage("no such file\n"))), Exit::Usage);
-        assert_eq!(console.conclude(Err(CommandError::Internal("broken".to_owned()))), Exit::Internal);
+        assert_eq!(
+            console.conclude(Err(CommandError::usage("no such file\n"))),
+            Exit::Usage
+        );
+        assert_eq!(
+            console.conclude(Err(CommandError::Internal("broken".to_owned()))),
+            Exit::Internal
+        );
         assert_eq!(console.conclude(Err(CommandError::Unread)), Exit::Success);
-        assert_eq!(String::from_utf8(err).unwrap(), "error: no such file\nerror: broken\n");
+        assert_eq!(
+            String::from_utf8(err).unwrap(),
+            "error: no such file\nerror: broken\n"
+        );
     }
 }

@@ -29,7 +29,10 @@ pub struct Document {
 impl Document {
     /// Adds a table.
     pub fn table(&mut self, head: &[&str], rows: Vec<Vec<String>>) {
-        self.blocks.push(Block::Table(head.iter().map(|cell| (*cell).to_owned()).collect(), rows));
+        self.blocks.push(Block::Table(
+            head.iter().map(|cell| (*cell).to_owned()).collect(),
+            rows,
+        ));
     }
 
     /// Adds a heading.
@@ -51,7 +54,15 @@ impl Document {
                 Block::Heading(heading) => writeln!(text, "\n## {heading}"),
                 Block::Line(line) => writeln!(text, "\n{line}"),
                 Block::List(lines) => {
-                    writeln!(text, "\n{}", lines.iter().map(|line| format!("- {line}")).collect::<Vec<_>>().join("\n"))
+                    writeln!(
+                        text,
+                        "\n{}",
+                        lines
+                            .iter()
+                            .map(|line| format!("- {line}"))
+                            .collect::<Vec<_>>()
+                            .join("\n")
+                    )
                 }
                 Block::Table(head, rows) => table(head, rows, &mut text),
                 Block::Figure(..) => Ok(()),
@@ -76,12 +87,19 @@ impl Document {
                 Block::Heading(heading) => writeln!(page, "<h2>{}</h2>", escape(heading)),
                 Block::Line(line) => writeln!(page, "<p>{}</p>", escape(line)),
                 Block::List(lines) => {
-                    let lines: String = lines.iter().map(|line| format!("<li>{}</li>\n", escape(line))).collect();
+                    let lines: String = lines
+                        .iter()
+                        .map(|line| format!("<li>{}</li>\n", escape(line)))
+                        .collect();
                     writeln!(page, "<ul>\n{lines}</ul>")
                 }
                 Block::Table(head, rows) => html_table(head, rows, &mut page),
                 Block::Figure(figure, caption) => {
-                    writeln!(page, "<figure>\n<figcaption>{}</figcaption>\n{figure}</figure>", escape(caption))
+                    writeln!(
+                        page,
+                        "<figure>\n<figcaption>{}</figcaption>\n{figure}</figure>",
+                        escape(caption)
+                    )
                 }
             };
         }
@@ -108,17 +126,32 @@ pub fn escape(text: &str) -> String {
 
 fn table(head: &[String], rows: &[Vec<String>], text: &mut String) -> std::fmt::Result {
     let row = |cells: &[String]| {
-        format!("| {} |", cells.iter().map(|cell| cell.replace('|', "\\|")).collect::<Vec<_>>().join(" | "))
+        format!(
+            "| {} |",
+            cells
+                .iter()
+                .map(|cell| cell.replace('|', "\\|"))
+                .collect::<Vec<_>>()
+                .join(" | ")
+        )
     };
     writeln!(text, "\n{}\n|{}", row(head), " --- |".repeat(head.len()))?;
-    rows.iter().try_for_each(|cells| writeln!(text, "{}", row(cells)))
+    rows.iter()
+        .try_for_each(|cells| writeln!(text, "{}", row(cells)))
 }
 
 fn html_table(head: &[String], rows: &[Vec<String>], page: &mut String) -> std::fmt::Result {
     let row = |cells: &[String], tag: &str| -> String {
-        cells.iter().map(|cell| format!("<{tag}>{}</{tag}>", escape(cell.trim_matches('`')))).collect()
+        cells
+            .iter()
+            .map(|cell| format!("<{tag}>{}</{tag}>", escape(cell.trim_matches('`'))))
+            .collect()
     };
-    writeln!(page, "<div class=\"wide\"><table>\n<thead><tr>{}</tr></thead>\n<tbody>", row(head, "th"))?;
+    writeln!(
+        page,
+        "<div class=\"wide\"><table>\n<thead><tr>{}</tr></thead>\n<tbody>",
+        row(head, "th")
+    )?;
     for cells in rows {
         writeln!(page, "<tr>{}</tr>", row(cells, "td"))?;
     }
@@ -130,35 +163,53 @@ mod tests {
     use super::*;
 
     fn document() -> Document {
-        let mut document = Document { title: "a < b".to_owned(), blocks: Vec::new() };
+        let mut document = Document {
+            title: "a < b".to_owned(),
+            blocks: Vec::new(),
+        };
         document.heading("Head");
         document.line("Line & more");
-        document.table(&["name", "x|y"], vec![vec!["`--a`".to_owned(), "1".to_owned()]]);
-        document.blocks.push(Block::List(vec!["one".to_owned(), "two".to_owned()]));
-        document.blocks.push(Block::Figure("<svg></svg>".to_owned(), "shown".to_owned()));
+        document.table(
+            &["name", "x|y"],
+            vec![vec!["`--a`".to_owned(), "1".to_owned()]],
+        );
+        document
+            .blocks
+            .push(Block::List(vec!["one".to_owned(), "two".to_owned()]));
+        document
+            .blocks
+            .push(Block::Figure("<svg></svg>".to_owned(), "shown".to_owned()));
         document
     }
 
     #[test]
     fn special_characters_are_escaped() {
-        assert_eq!(escape("<a href=\"x\">&'\u{0}\n"), "&lt;a href=&quot;x&quot;&gt;&amp;&#39;\u{fffd}\u{fffd}");
+        assert_eq!(
+            escape("<a href=\"x\">&'\u{0}\n"),
+            "&lt;a href=&quot;x&quot;&gt;&amp;&#39;\u{fffd}\u{fffd}"
+        );
     }
 
     #[test]
     fn documents_are_printed_as_markdown() {
-        let expected =
-            "# a < b\n\n## Head\n\nLine & more\n\n| name | x\\|y |\n| --- | --- |\n| `--a` | 1 |\n\n- one\n- two\n";
+        let expected = "# a < b\n\n## Head\n\nLine & more\n\n| name | x\\|y |\n| --- | --- |\n| `--a` | 1 |\n\n- one\n- two\n";
         assert_eq!(document().markdown(), expected);
     }
 
     #[test]
     fn documents_are_printed_as_html() {
         let page = document().html();
-        for part in
-            ["<title>a &lt; b</title>", "<p>Line &amp; more</p>", "<td>--a</td><td>1</td>", "<svg></svg></figure>"]
-        {
+        for part in [
+            "<title>a &lt; b</title>",
+            "<p>Line &amp; more</p>",
+            "<td>--a</td><td>1</td>",
+            "<svg></svg></figure>",
+        ] {
             assert!(page.contains(part), "{part}: {page}");
         }
-        assert!(!page.contains("http://") && !page.contains("https://") && !page.contains("src="), "{page}");
+        assert!(
+            !page.contains("http://") && !page.contains("https://") && !page.contains("src="),
+            "{page}"
+        );
     }
 }

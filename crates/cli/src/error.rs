@@ -64,7 +64,9 @@ impl CommandError {
 impl fmt::Display for CommandError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            CommandError::Usage(message) | CommandError::Internal(message) => f.write_str(&shorten(message.trim_end())),
+            CommandError::Usage(message) | CommandError::Internal(message) => {
+                f.write_str(&shorten(message.trim_end()))
+            }
             CommandError::Unread => f.write_str("the output was closed"),
         }
     }
@@ -88,7 +90,11 @@ mod tests {
 
     #[test]
     fn long_words_are_cut() {
-        let message = CommandError::usage(format!("--{}: no such option", "ä".repeat(1 << 20))).to_string();
-        assert!(message.len() < 500 && message.ends_with("ä: no such option"), "{message}");
+        let message =
+            CommandError::usage(format!("--{}: no such option", "ä".repeat(1 << 20))).to_string();
+        assert!(
+            message.len() < 500 && message.ends_with("ä: no such option"),
+            "{message}"
+        );
     }
 }

@@ -106,7 +106,10 @@ pub fn current_option(option: &str) -> Option<String> {
         ("--model", "off") => Some("--no-model".to_owned()),
         ("--symmetry", "on") => Some("--symmetry".to_owned()),
         ("--symmetry", "") => Some(option.to_owned()),
-        ("--model" | "--symmetry" | "--learn" | "--without" | "--remember" | "--model-cache", _) => None,
+        (
+            "--model" | "--symmetry" | "--learn" | "--without" | "--remember" | "--model-cache",
+            _,
+        ) => None,
         ("--guide", "trace") => Some("--coverage=events".to_owned()),
         ("--allow", bug) => Some(format!("--ignore-bug={bug}")),
         ("--mend", bug) => Some(format!("--patch-bug={bug}")),
@@ -128,11 +131,17 @@ fn number(min: usize, max: usize) -> impl Fn(&str) -> Result<usize, String> + Cl
 ///
 /// Fails for all other texts.
 pub fn positive(text: &str) -> Result<u64, String> {
-    text.parse().ok().filter(|number| *number > 0).ok_or_else(|| "expected a positive number".to_owned())
+    text.parse()
+        .ok()
+        .filter(|number| *number > 0)
+        .ok_or_else(|| "expected a positive number".to_owned())
 }
 
 fn power_of_two(text: &str) -> Result<usize, String> {
-    let number = text.parse::<usize>().ok().filter(|number| number.is_power_of_two());
+    let number = text
+        .parse::<usize>()
+        .ok()
+        .filter(|number| number.is_power_of_two());
     number.ok_or_else(|| "expected a power of two".to_owned())
 }
 
@@ -149,14 +158,29 @@ mod tests {
         assert_eq!(convert("--symmetry=off"), "");
         assert_eq!(convert("--learn=on"), "");
         assert_eq!(convert("--allow=lost_vote"), "--ignore-bug=lost_vote");
-        assert_eq!(convert("--fault=lost_vote"), "--fault=lost_vote", "an alias of --inject");
+        assert_eq!(
+            convert("--fault=lost_vote"),
+            "--fault=lost_vote",
+            "an alias of --inject"
+        );
     }
 
     #[test]
     fn the_command_line_wins_over_recorded_options() {
-        let given = ExecutionArgs { nodes: Some(5), ..ExecutionArgs::default() };
-        let recorded = ExecutionArgs { nodes: Some(4), choices: Some(60), no_model: true, ..ExecutionArgs::default() };
+        let given = ExecutionArgs {
+            nodes: Some(5),
+            ..ExecutionArgs::default()
+        };
+        let recorded = ExecutionArgs {
+            nodes: Some(4),
+            choices: Some(60),
+            no_model: true,
+            ..ExecutionArgs::default()
+        };
         let both = given.or(recorded);
-        assert_eq!((both.nodes, both.choices, both.no_model), (Some(5), Some(60), true));
+        assert_eq!(
+            (both.nodes, both.choices, both.no_model),
+            (Some(5), Some(60), true)
+        );
     }
 }

@@ -13,13 +13,18 @@ use crate::error::CommandError;
 /// Returns an error if the path does not exist or is a folder, a pipe, a socket or a device.
 pub fn regular(path: &Path) -> Result<(), CommandError> {
     let shown = path.display();
-    let found = fs::metadata(path).map_err(|error| CommandError::usage(format!("could not read {shown}: {error}")))?;
+    let found = fs::metadata(path)
+        .map_err(|error| CommandError::usage(format!("could not read {shown}: {error}")))?;
     if found.is_dir() {
-        return Err(CommandError::usage(format!("{shown} is a folder, expected a file")));
+        return Err(CommandError::usage(format!(
+            "{shown} is a folder, expected a file"
+        )));
     }
     match found.is_file() {
         true => Ok(()),
-        false => Err(CommandError::usage(format!("{shown} is a pipe, a socket or a device, expected a regular file"))),
+        false => Err(CommandError::usage(format!(
+            "{shown} is a pipe, a socket or a device, expected a regular file"
+        ))),
     }
 }
 
@@ -30,7 +35,10 @@ pub fn not_there(path: &Path) -> CommandError {
 
 /// Returns whether a path names an open file descriptor, such as `/dev/stdin` or the `/dev/fd/63` of `<(COMMAND)`.
 pub fn is_descriptor(path: &str) -> bool {
-    path == "/dev/stdin" || ["/dev/fd/", "/proc/self/fd/"].iter().any(|folder| path.starts_with(folder))
+    path == "/dev/stdin"
+        || ["/dev/fd/", "/proc/self/fd/"]
+            .iter()
+            .any(|folder| path.starts_with(folder))
 }
 
 /// Checks that a new file can be created, by creating and removing it.
@@ -77,7 +85,9 @@ pub fn folder(path: &Path) -> PathBuf {
 
 /// Returns the name of a file without its folder.
 pub fn name(path: &Path) -> String {
-    path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default()
+    path.file_name()
+        .map(|name| name.to_string_lossy().into_owned())
+        .unwrap_or_default()
 }
 
 /// Quotes a path for a shell, if necessary.
@@ -95,13 +105,20 @@ mod tests {
 
     #[test]
     fn a_folder_without_write_permission_is_an_error() {
-        let folder = std::env::temp_dir().join(format!("modelfuzz-writable-{}", std::process::id()));
-        assert_eq!(writable(&folder).unwrap_err().kind(), io::ErrorKind::NotFound);
+        let folder =
+            std::env::temp_dir().join(format!("modelfuzz-writable-{}", std::process::id()));
+        assert_eq!(
+            writable(&folder).unwrap_err().kind(),
+            io::ErrorKind::NotFound
+        );
         fs::create_dir(&folder).unwrap();
         writable(&folder).unwrap();
         assert_eq!(fs::read_dir(&folder).unwrap().count(), 0);
         fs::remove_dir(&folder).unwrap();
-        assert_eq!(writable(Path::new("Cargo.toml")).unwrap_err().kind(), io::ErrorKind::NotADirectory);
+        assert_eq!(
+            writable(Path::new("Cargo.toml")).unwrap_err().kind(),
+            io::ErrorKind::NotADirectory
+        );
     }
 
     #[test]
@@ -110,9 +127,15 @@ mod tests {
         creatable(&path).unwrap();
         assert!(!path.exists());
         fs::write(&path, "mine").unwrap();
-        assert_eq!(creatable(&path).unwrap_err().kind(), io::ErrorKind::AlreadyExists);
+        assert_eq!(
+            creatable(&path).unwrap_err().kind(),
+            io::ErrorKind::AlreadyExists
+        );
         assert_eq!(fs::read(&path).unwrap(), b"mine");
-        assert_eq!(creatable(&path.join("below")).unwrap_err().kind(), io::ErrorKind::NotADirectory);
+        assert_eq!(
+            creatable(&path.join("below")).unwrap_err().kind(),
+            io::ErrorKind::NotADirectory
+        );
         fs::remove_file(&path).unwrap();
     }
 
@@ -122,13 +145,20 @@ mod tests {
         assert_eq!(message("src"), "src is a folder, expected a file");
         assert!(message("/no/such/file").starts_with("could not read /no/such/file: "));
         assert!(regular(Path::new("Cargo.toml")).is_ok());
-        assert!(is_descriptor("/dev/stdin") && is_descriptor("/dev/fd/63") && !is_descriptor("/dev/zero"));
+        assert!(
+            is_descriptor("/dev/stdin")
+                && is_descriptor("/dev/fd/63")
+                && !is_descriptor("/dev/zero")
+        );
     }
 
     #[test]
     #[cfg(unix)]
     fn devices_are_not_regular_files() {
         let message = regular(Path::new("/dev/null")).unwrap_err().to_string();
-        assert_eq!(message, "/dev/null is a pipe, a socket or a device, expected a regular file");
+        assert_eq!(
+            message,
+            "/dev/null is a pipe, a socket or a device, expected a regular file"
+        );
     }
 }

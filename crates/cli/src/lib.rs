@@ -14,8 +14,10 @@ pub use console::{Console, Progress, print_message};
 pub use document::{Block, Document, escape};
 pub use error::{CommandError, Exit, Outcome};
 pub use execution::{ExecutionArgs, MAX_CHOICES, current_option, positive};
-pub use files::{creatable, create, folder, is_descriptor, name, not_there, quoted, regular, writable};
+pub use files::{
+    creatable, create, folder, is_descriptor, name, not_there, quoted, regular, writable,
+};
 pub use target_command::{
-    CheckTargetArgs, CoverageArgs, FuzzArgs, MinimizeArgs, RandomArgs, ReplayArgs, ReplayFormat, ReportFormat,
-    ScheduleSource, SearchLimits, TargetCommand, TriageArgs, VerdictArgs,
+    CheckTargetArgs, CoverageArgs, FuzzArgs, MinimizeArgs, RandomArgs, ReplayArgs, ReplayFormat,
+    ReportFormat, ScheduleSource, SearchLimits, TargetCommand, TriageArgs, VerdictArgs,
 };

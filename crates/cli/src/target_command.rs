@@ -161,7 +161,12 @@ pub struct RandomArgs {
     #[arg(long, value_name = "N", alias = "findings", value_parser = positive)]
     pub max_failures: Option<u64>,
     /// Stop at a failure whose cause contains one of these texts
-    #[arg(long, value_name = "TEXT", value_delimiter = ',', hide_short_help = true)]
+    #[arg(
+        long,
+        value_name = "TEXT",
+        value_delimiter = ',',
+        hide_short_help = true
+    )]
     pub until: Vec<String>,
     /// Stop after this number of seconds
     #[arg(long, value_name = "N")]

@@ -10,13 +10,13 @@ use super::coverage::Counts;
 use super::execution_log::ExecutionLog;
 use super::random::RandomSchedules;
 use crate::Settings;
-use modelfuzz_cli::{CheckTargetArgs, CommandError, Console, Exit, Outcome};
-use modelfuzz_engine::execution::Observer;
-use modelfuzz_engine::oracle::Failure;
 use modelfuzz_adapter::cluster::{EVENTS, NODES};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Schedule, Unsynced};
 use modelfuzz_adapter::{self as target, Target};
+use modelfuzz_cli::{CheckTargetArgs, CommandError, Console, Exit, Outcome};
+use modelfuzz_engine::execution::Observer;
+use modelfuzz_engine::oracle::Failure;
 use modelfuzz_tla::{Spec, UncheckedParameter, shorten};
 
 /// The result of one check.
@@ -36,7 +36,14 @@ struct CheckResult {
 
 impl CheckResult {
     fn new(name: &'static str, checked: String) -> CheckResult {
-        CheckResult { name, problem: "PROBLEM", checked, problems: Vec::new(), notes: Vec::new(), differs: false }
+        CheckResult {
+            name,
+            problem: "PROBLEM",
+            checked,
+            problems: Vec::new(),
+            notes: Vec::new(),
+            differs: false,
+        }
     }
 
     /// Compares two executions of the same schedule. Only the first difference of a check is reported.
@@ -46,12 +53,18 @@ impl CheckResult {
         }
         if let Some(difference) = one.difference(other) {
             self.differs = true;
-            self.problems.push(format!("two executions of the same schedule differ (run {run})\n{difference}"));
+            self.problems.push(format!(
+                "two executions of the same schedule differ (run {run})\n{difference}"
+            ));
         }
     }
 
     fn print(&self, console: &mut Console<'_>) -> Result<(), CommandError> {
-        let word = if self.problems.is_empty() { "ok" } else { self.problem };
+        let word = if self.problems.is_empty() {
+            "ok"
+        } else {
+            self.problem
+        };
         writeln!(console.out, "{word:<8}{}: {}", self.name, self.checked)?;
         for (word, texts) in [("", &self.problems), ("note: ", &self.notes)] {
             for text in texts {
@@ -67,7 +80,11 @@ impl CheckResult {
 }
 
 /// Runs the command.
-pub(super) fn run(target: &dyn Target, args: &CheckTargetArgs, console: &mut Console<'_>) -> Outcome {
+pub(super) fn run(
+    target: &dyn Target,
+    args: &CheckTargetArgs,
+    console: &mut Console<'_>,
+) -> Outcome {
     let settings = Settings::from_args(target, &args.execution)?;
     let mut random = RandomSchedules::new(target, &settings.options, &args.source)?;
     // The schedules are drawn once, because some schedulers learn from the schedules before.
@@ -80,7 +97,9 @@ pub(super) fn run(target: &dyn Target, args: &CheckTargetArgs, console: &mut Con
     results.push(check_other_process(target, &settings, args, &observations)?);
     results.push(check_restarts(target, &settings, &schedules)?);
     results.extend(check_spec(target, &settings, &counts)?);
-    results.iter().try_for_each(|result| result.print(console))?;
+    results
+        .iter()
+        .try_for_each(|result| result.print(console))?;
     Ok(if results.iter().any(|result| result.differs) {
         Exit::Differs
     } else if results.iter().any(|result| !result.problems.is_empty()) {
@@ -91,7 +110,13 @@ pub(super) fn run(target: &dyn Target, args: &CheckTargetArgs, console: &mut Con
 }
 
 /// The kinds of [`Observations`].
-const KINDS: [&str; 5] = ["choice", "event", "spec state", "failure", "hash of the system"];
+const KINDS: [&str; 5] = [
+    "choice",
+    "event",
+    "spec state",
+    "failure",
+    "hash of the system",
+];
 
 /// Everything that can be observed of an execution, as text.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -105,10 +130,16 @@ impl Observations {
         let [choice, event, state, failed, hash] = KINDS;
         let mut lines = Vec::new();
         for (number, step) in log.steps.iter().enumerate() {
-            let applied = step.choice.map_or_else(|| "no effect".to_owned(), |choice| choice.to_string());
+            let applied = step
+                .choice
+                .map_or_else(|| "no effect".to_owned(), |choice| choice.to_string());
             lines.extend((number > 0).then_some((choice, applied)));
             lines.extend(step.events.iter().map(|text| (event, text.clone())));
-            lines.extend(step.states.iter().map(|fingerprint| (state, format!("{fingerprint:016x}"))));
+            lines.extend(
+                step.states
+                    .iter()
+                    .map(|fingerprint| (state, format!("{fingerprint:016x}"))),
+            );
         }
         let class = failure.map_or_else(|| "none".to_owned(), |failure| failure.class.to_string());
         lines.push((failed, class.replace(['\n', '\r'], " ")));
@@ -123,12 +154,20 @@ impl Observations {
     }
 
     fn text(&self) -> String {
-        self.lines.iter().map(|(kind, text)| format!("{kind}: {text}\n")).collect()
+        self.lines
+            .iter()
+            .map(|(kind, text)| format!("{kind}: {text}\n"))
+            .collect()
     }
 
     /// Adds a line of [`Observations::text`]. Ignores other lines, because the system may print, too.
     fn parse_line(&mut self, line: &str) {
-        let text = |kind: &&'static str| Some((*kind, line.strip_prefix(*kind)?.strip_prefix(": ")?.to_owned()));
+        let text = |kind: &&'static str| {
+            Some((
+                *kind,
+                line.strip_prefix(*kind)?.strip_prefix(": ")?.to_owned(),
+            ))
+        };
         self.lines.extend(KINDS.iter().find_map(text));
     }
 
@@ -139,8 +178,16 @@ impl Observations {
         }
         let differences = KINDS.iter().filter_map(|kind| {
             let (one, another): (Vec<&str>, Vec<&str>) = (self.of_kind(kind), other.of_kind(kind));
-            let same = one.iter().zip(&another).take_while(|(one, other)| one == other).count();
-            let next = |lines: &[&str]| lines.get(same).map_or_else(|| "(none)".to_owned(), |line| (*line).to_owned());
+            let same = one
+                .iter()
+                .zip(&another)
+                .take_while(|(one, other)| one == other)
+                .count();
+            let next = |lines: &[&str]| {
+                lines
+                    .get(same)
+                    .map_or_else(|| "(none)".to_owned(), |line| (*line).to_owned())
+            };
             (one != another).then(|| {
                 format!(
                     "{kind} {}\n  first execution:  {}\n  second execution: {}",
@@ -154,7 +201,11 @@ impl Observations {
     }
 
     fn of_kind(&self, kind: &str) -> Vec<&str> {
-        self.lines.iter().filter(|(other, _)| *other == kind).map(|(_, text)| text.as_str()).collect()
+        self.lines
+            .iter()
+            .filter(|(other, _)| *other == kind)
+            .map(|(_, text)| text.as_str())
+            .collect()
     }
 }
 
@@ -176,7 +227,10 @@ fn check_repetition(
     counts: &mut Counts,
 ) -> Result<(Vec<CheckResult>, Vec<Observations>), CommandError> {
     let count = schedules.len();
-    let mut same = CheckResult::new("same system", format!("{count} schedules ran twice on one system"));
+    let mut same = CheckResult::new(
+        "same system",
+        format!("{count} schedules ran twice on one system"),
+    );
     let (mut observations, mut failures) = (Vec::new(), Vec::new());
     let mut runner = Runner::new(target, &settings.options)?;
     for (run, schedule) in schedules.iter().enumerate() {
@@ -187,25 +241,56 @@ fn check_repetition(
         failures.extend(failure);
     }
     drop(runner);
-    let mut new = CheckResult::new("new system", format!("{count} schedules ran again on a new system"));
+    let mut new = CheckResult::new(
+        "new system",
+        format!("{count} schedules ran again on a new system"),
+    );
     let mut runner = Runner::new(target, &settings.options)?;
     for (run, (first, schedule)) in observations.iter().zip(schedules).enumerate() {
         new.compare(run, first, &Observations::record(&mut runner, schedule)?);
     }
-    Ok((vec![check_failures(target, settings, &failures, count), same, new], observations))
+    Ok((
+        vec![
+            check_failures(target, settings, &failures, count),
+            same,
+            new,
+        ],
+        observations,
+    ))
 }
 
 /// Reports the executions that ended in a failure. The target may still be deterministic and fit its spec.
-fn check_failures(target: &dyn Target, settings: &Settings, failures: &[Failure], count: usize) -> CheckResult {
-    let mut result = CheckResult::new("executions", format!("{count} schedules ran without a failure"));
-    let Some(example) = failures.first() else { return result };
+fn check_failures(
+    target: &dyn Target,
+    settings: &Settings,
+    failures: &[Failure],
+    count: usize,
+) -> CheckResult {
+    let mut result = CheckResult::new(
+        "executions",
+        format!("{count} schedules ran without a failure"),
+    );
+    let Some(example) = failures.first() else {
+        return result;
+    };
     result.problem = "FAILURE";
     result.checked = format!("{} of {count} schedules ended in a failure", failures.len());
-    let options: String = settings.to_args(target).iter().map(|option| format!(" {option}")).collect();
-    result.problems.push(format!("for example, {}", example.class));
-    result.problems.push(format!("run `modelfuzz run {}{options}` to find and minimise a failure", target.name()));
+    let options: String = settings
+        .to_args(target)
+        .iter()
+        .map(|option| format!(" {option}"))
+        .collect();
+    result
+        .problems
+        .push(format!("for example, {}", example.class));
+    result.problems.push(format!(
+        "run `modelfuzz run {}{options}` to find and minimise a failure",
+        target.name()
+    ));
     if failures.len() == count {
-        result.problems.push("fix this first: the other checks see nothing after a failure".to_owned());
+        result
+            .problems
+            .push("fix this first: the other checks see nothing after a failure".to_owned());
     }
     result
 }
@@ -235,17 +320,29 @@ fn check_other_process(
     args: &CheckTargetArgs,
     observations: &[Observations],
 ) -> Result<CheckResult, CommandError> {
-    let checked = format!("{} schedules ran again in another process", observations.len());
+    let checked = format!(
+        "{} schedules ran again in another process",
+        observations.len()
+    );
     let mut result = CheckResult::new("other process", checked);
-    let failed = |error| CommandError::Internal(format!("could not start another process: {error}"));
+    let failed =
+        |error| CommandError::Internal(format!("could not start another process: {error}"));
     let mut command = Command::new(std::env::current_exe().map_err(failed)?);
     command.args(["check-target", "--print-observations"]);
-    command.arg(format!("--runs={}", args.runs)).arg(format!("--seed={}", args.source.seed));
-    command.arg(format!("--scheduler={}", args.source.scheduler)).args(settings.to_args(target));
+    command
+        .arg(format!("--runs={}", args.runs))
+        .arg(format!("--seed={}", args.source.seed));
+    command
+        .arg(format!("--scheduler={}", args.source.scheduler))
+        .args(settings.to_args(target));
     let output = command.stdin(Stdio::null()).output().map_err(failed)?;
     if !output.status.success() {
         let message = String::from_utf8_lossy(&output.stderr);
-        result.problems.push(format!("the other process failed ({}):\n{}", output.status, message.trim_end()));
+        result.problems.push(format!(
+            "the other process failed ({}):\n{}",
+            output.status,
+            message.trim_end()
+        ));
         return Ok(result);
     }
     let mut others: Vec<Observations> = Vec::new();
@@ -277,11 +374,14 @@ fn check_restarts(
     let mut result = CheckResult::new("restart", String::new());
     let mut restarted = 0;
     for (run, schedule) in schedules.iter().enumerate() {
-        let node = NodeId(u8::try_from(run % usize::from(settings.options.nodes.max(1))).unwrap_or(0));
+        let node =
+            NodeId(u8::try_from(run % usize::from(settings.options.nodes.max(1))).unwrap_or(0));
         let (schedule, first) = with_restarts(schedule, settings.options.choices, node);
         let (log, failure) = run_logged(&mut runner, &schedule, &mut ())?;
         let ignored = target.ignored_events();
-        let Some(compared) = compare_restarts(&log, failure.as_ref(), first, node, ignored) else { continue };
+        let Some(compared) = compare_restarts(&log, failure.as_ref(), first, node, ignored) else {
+            continue;
+        };
         restarted += 1;
         if let (Err(problem), true) = (compared, result.problems.is_empty()) {
             result.problems.push(format!("{problem} (run {run})"));
@@ -289,7 +389,9 @@ fn check_restarts(
     }
     result.checked = format!("{restarted} nodes crashed and restarted twice without losing writes");
     if restarted == 0 {
-        result.notes.push("no node could crash and restart".to_owned());
+        result
+            .notes
+            .push("no node could crash and restart".to_owned());
     }
     Ok(result)
 }
@@ -302,7 +404,13 @@ fn with_restarts(schedule: &Schedule, most: usize, node: NodeId) -> (Schedule, u
     choices.push(Choice::Restart { node });
     let first = choices.len();
     for _ in 0..2 {
-        choices.extend([Choice::Crash { node, unsynced: Unsynced::Kept }, Choice::Restart { node }]);
+        choices.extend([
+            Choice::Crash {
+                node,
+                unsynced: Unsynced::Kept,
+            },
+            Choice::Restart { node },
+        ]);
     }
     (Schedule(choices), first)
 }
@@ -317,56 +425,107 @@ fn compare_restarts(
     ignored: &[&str],
 ) -> Option<Result<(), String>> {
     if let Some(failure) = failure {
-        let is_late = failure.choice.is_some_and(|choice| (first..first + 4).contains(&choice));
-        return is_late.then(|| Err(format!("{node} crashes, keeps its writes and restarts, and then:\n{failure}")));
+        let is_late = failure
+            .choice
+            .is_some_and(|choice| (first..first + 4).contains(&choice));
+        return is_late.then(|| {
+            Err(format!(
+                "{node} crashes, keeps its writes and restarts, and then:\n{failure}"
+            ))
+        });
     }
     // The first step of the log is the start of the system.
-    let [crash, restart, second_crash, second_restart] = log.steps.get(first + 1..first + 5)? else { return None };
-    if [crash, restart, second_crash, second_restart].iter().any(|step| step.choice.is_none()) {
+    let [crash, restart, second_crash, second_restart] = log.steps.get(first + 1..first + 5)?
+    else {
+        return None;
+    };
+    if [crash, restart, second_crash, second_restart]
+        .iter()
+        .any(|step| step.choice.is_none())
+    {
         return None;
     }
     let [once, twice] = [restart, second_restart].map(|step| {
-        let is_ignored = |event: &str| event.split_once('(').is_some_and(|(name, _)| ignored.contains(&name.trim()));
-        let events = step.events.iter().map(String::as_str).filter(|event| !is_ignored(event));
+        let is_ignored = |event: &str| {
+            event
+                .split_once('(')
+                .is_some_and(|(name, _)| ignored.contains(&name.trim()))
+        };
+        let events = step
+            .events
+            .iter()
+            .map(String::as_str)
+            .filter(|event| !is_ignored(event));
         events.collect::<Vec<_>>().join("\n")
     });
     // Before the first crash, the node may also report what it did until then.
     if crash.events.last() == second_crash.events.last() && once == twice {
         return Some(Ok(()));
     }
-    Some(Err(format!("{node} restarted twice without losing writes, but reported\n{once}\nand then\n{twice}")))
+    Some(Err(format!(
+        "{node} restarted twice without losing writes, but reported\n{once}\nand then\n{twice}"
+    )))
 }
 
 /// Checks that the choices, events and nodes of the system fit the target's own description and the spec.
-fn check_spec(target: &dyn Target, settings: &Settings, counts: &Counts) -> Result<Vec<CheckResult>, CommandError> {
+fn check_spec(
+    target: &dyn Target,
+    settings: &Settings,
+    counts: &Counts,
+) -> Result<Vec<CheckResult>, CommandError> {
     let options = &settings.options;
     let mut runner = Runner::new(target, options)?;
     let mut choices = check_choices(&target::unused(target, options), counts);
-    let left_out: Vec<&str> = target.left_out_choices(options).iter().map(|kind| kind.word()).collect();
+    let left_out: Vec<&str> = target
+        .left_out_choices(options)
+        .iter()
+        .map(|kind| kind.word())
+        .collect();
     if !left_out.is_empty() {
-        choices.notes.push(format!("left out, so bugs that need them are not found: {}", left_out.join(", ")));
+        choices.notes.push(format!(
+            "left out, so bugs that need them are not found: {}",
+            left_out.join(", ")
+        ));
     }
     let mut results = vec![choices];
-    let Some(model) = runner.model_mut() else { return Ok(results) };
-    let mut events = CheckResult::new("events", format!("{} kinds of events happened", counts.events.len()));
+    let Some(model) = runner.model_mut() else {
+        return Ok(results);
+    };
+    let mut events = CheckResult::new(
+        "events",
+        format!("{} kinds of events happened", counts.events.len()),
+    );
     for event in counts.examples() {
         if let Err(why) = model.takes(event) {
             events.problems.push(format!("{event}\n{why}"));
         }
     }
-    events.problems.extend(missing_conditions(model.spec(), counts));
+    events
+        .problems
+        .extend(missing_conditions(model.spec(), counts));
     let ignored = target.ignored_events().iter().copied();
-    let unseen: Vec<&str> = ignored.filter(|name| !counts.events.contains_key(*name)).collect();
+    let unseen: Vec<&str> = ignored
+        .filter(|name| !counts.events.contains_key(*name))
+        .collect();
     if !unseen.is_empty() {
-        events.notes.push(format!("ignored by the model, but never happened: {}", unseen.join(", ")));
+        events.notes.push(format!(
+            "ignored by the model, but never happened: {}",
+            unseen.join(", ")
+        ));
     }
     let mut actions = CheckResult::new("actions", "every action of the spec occurred".to_owned());
     let never = counts.actions_never_taken(model.spec());
     if !never.is_empty() {
         actions.checked = "some actions of the spec never occurred".to_owned();
-        actions.notes.push(format!("never taken: {}", never.join(", ")));
+        actions
+            .notes
+            .push(format!("never taken: {}", never.join(", ")));
     }
-    results.extend([events, actions, check_constants(model.spec(), options.nodes)]);
+    results.extend([
+        events,
+        actions,
+        check_constants(model.spec(), options.nodes),
+    ]);
     Ok(results)
 }
 
@@ -375,11 +534,24 @@ fn check_spec(target: &dyn Target, settings: &Settings, counts: &Counts) -> Resu
 /// The events of the simulated cluster are left out, because the cluster only reports messages and nodes that exist.
 fn missing_conditions(spec: &Spec, counts: &Counts) -> Vec<String> {
     let mut unchecked = spec.unchecked_parameters();
-    unchecked.retain(|one| counts.events.contains_key(&*one.action) && !EVENTS.contains(&&*one.action));
+    unchecked
+        .retain(|one| counts.events.contains_key(&*one.action) && !EVENTS.contains(&&*one.action));
     let describe = |one: &UncheckedParameter| {
-        let UncheckedParameter { action, parameter, set } = one;
-        let set = spec.sources().text(*set).split_whitespace().collect::<Vec<_>>().join(" ");
-        let params = spec.definition(action).map_or(Vec::new(), |definition| definition.params).join(", ");
+        let UncheckedParameter {
+            action,
+            parameter,
+            set,
+        } = one;
+        let set = spec
+            .sources()
+            .text(*set)
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ");
+        let params = spec
+            .definition(action)
+            .map_or(Vec::new(), |definition| definition.params)
+            .join(", ");
         format!(
             "{action}({params}): the next-state relation requires {parameter} \\in {set}, but {action} does not check this, \
              so the model accepts every {parameter}\n\
@@ -391,7 +563,11 @@ fn missing_conditions(spec: &Spec, counts: &Counts) -> Vec<String> {
 }
 
 fn check_choices(unused: &[Kind], counts: &Counts) -> CheckResult {
-    let checked = format!("{} kinds, of which the system does not use {}", Kind::ALL.len(), unused.len());
+    let checked = format!(
+        "{} kinds, of which the system does not use {}",
+        Kind::ALL.len(),
+        unused.len()
+    );
     let mut result = CheckResult::new("choices", checked);
     for kind in Kind::ALL {
         let ((done, skipped), word) = (counts.choices(kind), kind.word());
@@ -417,12 +593,17 @@ fn check_choices(unused: &[Kind], counts: &Counts) -> CheckResult {
 /// does not define, the check of the events reports it.
 fn check_constants(spec: &Spec, nodes: u8) -> CheckResult {
     let numbers = 1..=u16::from(*NODES.end()).max(u16::from(nodes));
-    let defined: Vec<bool> = numbers.map(|number| spec.constant(&format!("n{number}")).is_some()).collect();
+    let defined: Vec<bool> = numbers
+        .map(|number| spec.constant(&format!("n{number}")).is_some())
+        .collect();
     if !defined.contains(&true) {
-        let checked = "the spec does not call its nodes n1, n2, ..., so their number is not checked";
+        let checked =
+            "the spec does not call its nodes n1, n2, ..., so their number is not checked";
         return CheckResult::new("constants", checked.to_owned());
     }
-    let checked = format!("the nodes of the configuration are compared with the {nodes} nodes of the cluster");
+    let checked = format!(
+        "the nodes of the configuration are compared with the {nodes} nodes of the cluster"
+    );
     let mut result = CheckResult::new("constants", checked);
     for (number, defined) in (1..).zip(defined) {
         match (number <= u16::from(nodes), defined) {
@@ -475,15 +656,26 @@ ReceiveEvent(i, m) == m \in msgs /\ Receive(i, m)";
     fn specs_may_number_their_nodes() {
         let check = |definitions: &str| check_constants(&spec(definitions, ""), 3);
         let numbered = check("Node == 1..3");
-        assert!(numbered.problems.is_empty() && numbered.checked.starts_with("the spec does not call its nodes n1"));
+        assert!(
+            numbered.problems.is_empty()
+                && numbered
+                    .checked
+                    .starts_with("the spec does not call its nodes n1")
+        );
         assert!(check("n1 == 1\nn2 == 2\nn3 == 3").problems.is_empty());
         assert_eq!(check("n1 == 1\nn2 == 2").problems.len(), 1);
     }
 
     fn observations(events: &[&str]) -> Observations {
         let events = events.iter().map(|event| (*event).to_owned()).collect();
-        let step = LoggedStep { choice: Some(Choice::Heal), events, states: vec![1] };
-        let log = ExecutionLog { steps: vec![LoggedStep::default(), step, LoggedStep::default()] };
+        let step = LoggedStep {
+            choice: Some(Choice::Heal),
+            events,
+            states: vec![1],
+        };
+        let log = ExecutionLog {
+            steps: vec![LoggedStep::default(), step, LoggedStep::default()],
+        };
         Observations::new(&log, None, Some(7))
     }
 
@@ -494,10 +686,20 @@ ReceiveEvent(i, m) == m \in msgs /\ Receive(i, m)";
             events: events.iter().map(|event| (*event).to_owned()).collect(),
             ..LoggedStep::default()
         };
-        let restarts = [&["Log(id = 1)", "Recover()"][..], &["Log(id = 2)", "Recover()"]];
+        let restarts = [
+            &["Log(id = 1)", "Recover()"][..],
+            &["Log(id = 2)", "Recover()"],
+        ];
         let [once, twice] = restarts.map(step);
-        let log =
-            ExecutionLog { steps: vec![LoggedStep::default(), step(&["Crash()"]), once, step(&["Crash()"]), twice] };
+        let log = ExecutionLog {
+            steps: vec![
+                LoggedStep::default(),
+                step(&["Crash()"]),
+                once,
+                step(&["Crash()"]),
+                twice,
+            ],
+        };
         let compare = |ignored| compare_restarts(&log, None, 0, NodeId(0), ignored).unwrap();
         assert_eq!(compare(&["Log"]), Ok(()));
         assert!(compare(&[]).is_err());
@@ -505,9 +707,16 @@ ReceiveEvent(i, m) == m \in msgs /\ Receive(i, m)";
 
     #[test]
     fn the_first_difference_of_each_kind_is_described() {
-        let difference = observations(&["A()", "B()"]).difference(&observations(&["A()", "C()", "D()"]));
-        assert_eq!(difference.unwrap(), "event 2\n  first execution:  B()\n  second execution: C()");
-        assert_eq!(observations(&["A()"]).difference(&observations(&["A()"])), None);
+        let difference =
+            observations(&["A()", "B()"]).difference(&observations(&["A()", "C()", "D()"]));
+        assert_eq!(
+            difference.unwrap(),
+            "event 2\n  first execution:  B()\n  second execution: C()"
+        );
+        assert_eq!(
+            observations(&["A()"]).difference(&observations(&["A()"])),
+            None
+        );
     }
 
     #[test]

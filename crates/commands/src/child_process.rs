@@ -13,14 +13,14 @@ use std::time::{Duration, Instant};
 
 use super::Runner;
 use crate::Settings;
-use modelfuzz_cli::{CommandError, Console, Exit, Outcome, VerdictArgs};
-use modelfuzz_engine::execution::Observer;
-use modelfuzz_engine::minimise::FailedRun;
-use modelfuzz_engine::oracle::{CHECK, CRASH, Class, INVARIANT, SPEC};
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::cluster::Applied;
 use modelfuzz_adapter::oracle::Kind;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
+use modelfuzz_cli::{CommandError, Console, Exit, Outcome, VerdictArgs};
+use modelfuzz_engine::execution::Observer;
+use modelfuzz_engine::minimise::FailedRun;
+use modelfuzz_engine::oracle::{CHECK, CRASH, Class, INVARIANT, SPEC};
 
 /// The name of the hidden command.
 const COMMAND: &str = "verdict";
@@ -49,7 +49,9 @@ fn encode(schedules: &[Schedule]) -> Vec<u8> {
 fn decode(mut encoded: &[u8]) -> Vec<Schedule> {
     let mut schedules = Vec::new();
     while let Some((size, rest)) = encoded.split_first_chunk::<4>() {
-        let size = usize::try_from(u32::from_le_bytes(*size)).unwrap_or(usize::MAX).min(rest.len());
+        let size = usize::try_from(u32::from_le_bytes(*size))
+            .unwrap_or(usize::MAX)
+            .min(rest.len());
         let (bytes, rest) = rest.split_at(size);
         schedules.push(Schedule::from_bytes(bytes, usize::MAX));
         encoded = rest;
@@ -58,13 +60,19 @@ fn decode(mut encoded: &[u8]) -> Vec<Schedule> {
 }
 
 /// Runs the command `verdict` in the child process.
-pub(super) fn run_verdict(target: &dyn Target, args: &VerdictArgs, console: &mut Console<'_>) -> Outcome {
+pub(super) fn run_verdict(
+    target: &dyn Target,
+    args: &VerdictArgs,
+    console: &mut Console<'_>,
+) -> Outcome {
     let settings = Settings::from_args(target, &args.execution)?;
     writeln!(console.out, "{GREETING}")?;
     console.out.flush()?;
     let mut encoded = Vec::new();
     let read = std::io::stdin().read_to_end(&mut encoded);
-    read.map_err(|error| CommandError::Internal(format!("could not read standard input: {error}")))?;
+    read.map_err(|error| {
+        CommandError::Internal(format!("could not read standard input: {error}"))
+    })?;
     let mut runner = Runner::new(target, &settings.options)?;
     for schedule in decode(&encoded) {
         writeln!(console.out, "{BEGIN}")?;
@@ -114,8 +122,13 @@ fn parse_output(output: &str) -> Option<Vec<Report>> {
             reports.push(Report::default());
         }
         // The system may print other lines, which are ignored.
-        let Some(last) = reports.last_mut().filter(|last| !last.is_complete) else { continue };
-        if let Some(choice) = line.strip_prefix(APPLIED).and_then(|choice| choice.parse().ok()) {
+        let Some(last) = reports.last_mut().filter(|last| !last.is_complete) else {
+            continue;
+        };
+        if let Some(choice) = line
+            .strip_prefix(APPLIED)
+            .and_then(|choice| choice.parse().ok())
+        {
             last.choices += 1;
             last.done.push(choice);
         } else if line == SKIPPED {
@@ -131,8 +144,14 @@ fn parse_output(output: &str) -> Option<Vec<Report>> {
 
 fn parse_class(text: &str) -> Option<Class> {
     let (oracle, detail) = text.split_once(": ")?;
-    let mut oracles = Kind::ALL.into_iter().map(Kind::name).chain([CHECK, CRASH, INVARIANT, SPEC]);
-    oracles.find(|name| *name == oracle).map(|oracle| Class { oracle, detail: detail.to_owned() })
+    let mut oracles = Kind::ALL
+        .into_iter()
+        .map(Kind::name)
+        .chain([CHECK, CRASH, INVARIANT, SPEC]);
+    oracles.find(|name| *name == oracle).map(|oracle| Class {
+        oracle,
+        detail: detail.to_owned(),
+    })
 }
 
 /// Runs schedules in child processes.
@@ -163,7 +182,10 @@ struct EndedChild {
 impl ChildRunner {
     /// Creates a runner. An execution that makes no progress for `seconds` seconds is a hang.
     pub fn new(target: &dyn Target, settings: &Settings, seconds: u64) -> ChildRunner {
-        ChildRunner { options: settings.to_args(target), timeout: Duration::from_secs(seconds) }
+        ChildRunner {
+            options: settings.to_args(target),
+            timeout: Duration::from_secs(seconds),
+        }
     }
 
     /// Runs schedules one after the other. Returns `None` if this program does not have the command `verdict`, as in
@@ -172,17 +194,32 @@ impl ChildRunner {
     /// # Errors
     ///
     /// Returns an error if no process can be started or the options do not fit the target.
-    pub fn run_all(&self, schedules: &[Schedule]) -> Result<Option<Vec<ChildOutcome>>, CommandError> {
+    pub fn run_all(
+        &self,
+        schedules: &[Schedule],
+    ) -> Result<Option<Vec<ChildOutcome>>, CommandError> {
         let mut outcomes = Vec::new();
-        while let Some(rest) = schedules.get(outcomes.len()..).filter(|rest| !rest.is_empty()) {
+        while let Some(rest) = schedules
+            .get(outcomes.len()..)
+            .filter(|rest| !rest.is_empty())
+        {
             let child = self.start(rest)?;
             let Some(reports) = parse_output(&child.out) else {
-                return if outcomes.is_empty() { Ok(None) } else { Err(internal("it printed nothing")) };
+                return if outcomes.is_empty() {
+                    Ok(None)
+                } else {
+                    Err(internal("it printed nothing"))
+                };
             };
             if reports.is_empty() {
                 return Err(child.start_error());
             }
-            outcomes.extend(reports.into_iter().zip(rest).map(|(report, schedule)| outcome(report, schedule, &child)));
+            outcomes.extend(
+                reports
+                    .into_iter()
+                    .zip(rest)
+                    .map(|(report, schedule)| outcome(report, schedule, &child)),
+            );
         }
         Ok(Some(outcomes))
     }
@@ -194,14 +231,21 @@ impl ChildRunner {
     /// Fails like [`ChildRunner::run_all`].
     pub fn failed_run(&self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
         let outcomes = self.run_all(std::slice::from_ref(schedule))?;
-        Ok(outcomes.into_iter().flatten().next().and_then(|outcome| outcome.failure))
+        Ok(outcomes
+            .into_iter()
+            .flatten()
+            .next()
+            .and_then(|outcome| outcome.failure))
     }
 
     fn start(&self, schedules: &[Schedule]) -> Result<EndedChild, CommandError> {
         let program = std::env::current_exe().map_err(internal)?;
         let (out, err) = (OutputFile::new("out")?, OutputFile::new("err")?);
         let mut command = Command::new(program);
-        command.arg(COMMAND).args(&self.options).stdin(Stdio::piped());
+        command
+            .arg(COMMAND)
+            .args(&self.options)
+            .stdin(Stdio::piped());
         command.stdout(out.handle()?).stderr(err.handle()?);
         let mut child = command.spawn().map_err(internal)?;
         if let Some(mut input) = child.stdin.take() {
@@ -209,12 +253,20 @@ impl ChildRunner {
             let _ = input.write_all(&encode(schedules));
         }
         let status = self.wait(&mut child, &out)?;
-        Ok(EndedChild { out: out.text()?, err: err.text()?, status })
+        Ok(EndedChild {
+            out: out.text()?,
+            err: err.text()?,
+            status,
+        })
     }
 
     /// Waits until the process ends. Kills it if it prints nothing for too long, and returns `None`.
     #[expect(clippy::disallowed_methods, reason = "only a clock can detect a hang")]
-    fn wait(&self, child: &mut Child, out: &OutputFile) -> Result<Option<ExitStatus>, CommandError> {
+    fn wait(
+        &self,
+        child: &mut Child,
+        out: &OutputFile,
+    ) -> Result<Option<ExitStatus>, CommandError> {
         let (mut since, mut size) = (Instant::now(), 0);
         loop {
             if let Some(status) = child.try_wait().map_err(internal)? {
@@ -233,14 +285,28 @@ impl ChildRunner {
 }
 
 fn outcome(report: Report, schedule: &Schedule, child: &EndedChild) -> ChildOutcome {
-    let Report { mut done, choices, failure, is_complete } = report;
+    let Report {
+        mut done,
+        choices,
+        failure,
+        is_complete,
+    } = report;
     if is_complete {
-        return ChildOutcome { failure: failure.map(|class| FailedRun { class, done }), died: false };
+        return ChildOutcome {
+            failure: failure.map(|class| FailedRun { class, done }),
+            died: false,
+        };
     }
     // The child did not print the choice that ended it.
     done.extend(schedule.0.get(choices));
-    let class = Class { oracle: CRASH, detail: child.cause() };
-    ChildOutcome { failure: Some(FailedRun { class, done }), died: true }
+    let class = Class {
+        oracle: CRASH,
+        detail: child.cause(),
+    };
+    ChildOutcome {
+        failure: Some(FailedRun { class, done }),
+        died: true,
+    }
 }
 
 impl EndedChild {
@@ -248,7 +314,10 @@ impl EndedChild {
     fn start_error(&self) -> CommandError {
         let message = self.err.trim_end().trim_start_matches("error: ");
         match message.is_empty() {
-            true => internal(format!("it ended before the first execution: {}", self.cause())),
+            true => internal(format!(
+                "it ended before the first execution: {}",
+                self.cause()
+            )),
             false => CommandError::usage(message),
         }
     }
@@ -256,7 +325,9 @@ impl EndedChild {
     /// Describes how the process ended. The text is the same for the same cause, because it becomes the class of a
     /// failure.
     fn cause(&self) -> String {
-        let Some(status) = self.status else { return "no end within the time for one execution".to_owned() };
+        let Some(status) = self.status else {
+            return "no end within the time for one execution".to_owned();
+        };
         if self.err.contains("has overflowed its stack") {
             return "stack overflow".to_owned();
         }
@@ -308,14 +379,30 @@ impl OutputFile {
         // Another user may have created a file or a link with this name, so only new files are used.
         for _ in 0..NAMES {
             let number = NEXT_FILE.fetch_add(1, Ordering::Relaxed);
-            let path = std::env::temp_dir().join(format!("modelfuzz-{}-{number}-{suffix}", std::process::id()));
-            match File::options().read(true).append(true).create_new(true).open(&path) {
+            let path = std::env::temp_dir().join(format!(
+                "modelfuzz-{}-{number}-{suffix}",
+                std::process::id()
+            ));
+            match File::options()
+                .read(true)
+                .append(true)
+                .create_new(true)
+                .open(&path)
+            {
                 Ok(file) => return Ok(OutputFile { path, file }),
                 Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
-                Err(error) => return Err(internal(format!("could not create {}: {error}", path.display()))),
+                Err(error) => {
+                    return Err(internal(format!(
+                        "could not create {}: {error}",
+                        path.display()
+                    )));
+                }
             }
         }
-        Err(internal(format!("too many files modelfuzz-* exist in {}", std::env::temp_dir().display())))
+        Err(internal(format!(
+            "too many files modelfuzz-* exist in {}",
+            std::env::temp_dir().display()
+        )))
     }
 
     fn handle(&self) -> Result<Stdio, CommandError> {
@@ -323,12 +410,18 @@ impl OutputFile {
     }
 
     fn size(&self) -> Result<u64, CommandError> {
-        self.file.metadata().map(|metadata| metadata.len()).map_err(internal)
+        self.file
+            .metadata()
+            .map(|metadata| metadata.len())
+            .map_err(internal)
     }
 
     fn text(mut self: OutputFile) -> Result<String, CommandError> {
         let mut bytes = Vec::new();
-        self.file.seek(SeekFrom::Start(0)).and_then(|_| self.file.read_to_end(&mut bytes)).map_err(internal)?;
+        self.file
+            .seek(SeekFrom::Start(0))
+            .and_then(|_| self.file.read_to_end(&mut bytes))
+            .map_err(internal)?;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 }
@@ -340,7 +433,9 @@ impl Drop for OutputFile {
 }
 
 fn internal(error: impl std::fmt::Display) -> CommandError {
-    CommandError::Internal(format!("could not run a schedule in a child process: {error}"))
+    CommandError::Internal(format!(
+        "could not run a schedule in a child process: {error}"
+    ))
 }
 
 #[cfg(test)]
@@ -350,15 +445,25 @@ mod tests {
 
     #[test]
     fn schedules_survive_a_round_trip() {
-        let schedules = [Schedule::default(), Schedule(vec![Choice::Read { node: NodeRef(3) }, Choice::Heal])];
+        let schedules = [
+            Schedule::default(),
+            Schedule(vec![Choice::Read { node: NodeRef(3) }, Choice::Heal]),
+        ];
         assert_eq!(decode(&encode(&schedules)), schedules);
         assert_eq!(decode(&[9, 0, 0, 0, 1]), [Schedule::default()]);
     }
 
     #[test]
     fn the_classes_of_all_oracles_survive_a_round_trip() {
-        for oracle in Kind::ALL.map(Kind::name).into_iter().chain([CHECK, CRASH, INVARIANT, SPEC]) {
-            let class = Class { oracle, detail: "a: b".to_owned() };
+        for oracle in Kind::ALL
+            .map(Kind::name)
+            .into_iter()
+            .chain([CHECK, CRASH, INVARIANT, SPEC])
+        {
+            let class = Class {
+                oracle,
+                detail: "a: b".to_owned(),
+            };
             assert_eq!(parse_class(&class.to_string()), Some(class));
         }
         assert_eq!(parse_class("luck: a"), None);
@@ -366,10 +471,15 @@ mod tests {
 
     #[test]
     fn the_output_shows_how_far_each_execution_came() {
-        let output =
-            "modelfuzz verdict 1\nbegin\ndid heal\nfound crash: panic at a: b\nbegin\nskipped\nnoise\ndid read n1\n";
+        let output = "modelfuzz verdict 1\nbegin\ndid heal\nfound crash: panic at a: b\nbegin\nskipped\nnoise\ndid read n1\n";
         let reports = parse_output(output).unwrap();
-        assert_eq!(reports[0].failure, Some(Class { oracle: "crash", detail: "panic at a: b".to_owned() }));
+        assert_eq!(
+            reports[0].failure,
+            Some(Class {
+                oracle: "crash",
+                detail: "panic at a: b".to_owned()
+            })
+        );
         assert!(!reports[1].is_complete && reports[1].choices == 2 && reports[1].done.len() == 1);
         assert!(parse_output("running 0 tests\n").is_none());
     }
@@ -379,10 +489,13 @@ mod tests {
         let first = OutputFile::new("test").unwrap();
         let number = NEXT_FILE.load(Ordering::Relaxed);
         // Tests that run at the same time may use some of the numbers.
-        let others = (number..number + 5)
-            .map(|number| std::env::temp_dir().join(format!("modelfuzz-{}-{number}-test", std::process::id())));
+        let others = (number..number + 5).map(|number| {
+            std::env::temp_dir().join(format!("modelfuzz-{}-{number}-test", std::process::id()))
+        });
         let others: Vec<PathBuf> = others.collect();
-        others.iter().for_each(|path| std::fs::write(path, "mine").unwrap());
+        others
+            .iter()
+            .for_each(|path| std::fs::write(path, "mine").unwrap());
         let second = OutputFile::new("test").unwrap();
         assert!(first.path != second.path && !others.contains(&second.path));
         for path in others {
@@ -393,10 +506,21 @@ mod tests {
 
     #[test]
     fn a_process_that_runs_nothing_is_an_error() {
-        let child = EndedChild { out: String::new(), err: String::new(), status: None };
+        let child = EndedChild {
+            out: String::new(),
+            err: String::new(),
+            status: None,
+        };
         let message = child.start_error().to_string();
-        assert!(message.ends_with("before the first execution: no end within the time for one execution"), "{message}");
-        let child = EndedChild { err: "error: toy has 3 or 4 nodes\n".to_owned(), ..child };
+        assert!(
+            message
+                .ends_with("before the first execution: no end within the time for one execution"),
+            "{message}"
+        );
+        let child = EndedChild {
+            err: "error: toy has 3 or 4 nodes\n".to_owned(),
+            ..child
+        };
         assert_eq!(child.start_error().to_string(), "toy has 3 or 4 nodes");
     }
 }

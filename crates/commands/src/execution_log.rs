@@ -1,9 +1,9 @@
 //! Records what can be observed of an execution, so that two executions can be compared.
 
-use modelfuzz_engine::execution::{Observer, Visit};
 use modelfuzz_adapter::cluster::Applied;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::Event;
+use modelfuzz_engine::execution::{Observer, Visit};
 use modelfuzz_tla::hash::{stable64, stable128};
 
 /// The choices, events and spec states of an execution. Executions that behave differently have different logs.
@@ -26,26 +26,39 @@ pub struct LoggedStep {
 
 impl Default for ExecutionLog {
     fn default() -> ExecutionLog {
-        ExecutionLog { steps: vec![LoggedStep::default()] }
+        ExecutionLog {
+            steps: vec![LoggedStep::default()],
+        }
     }
 }
 
 impl ExecutionLog {
     /// Returns all events in order.
     pub fn events(&self) -> impl Iterator<Item = &str> {
-        self.steps.iter().flat_map(|step| &step.events).map(String::as_str)
+        self.steps
+            .iter()
+            .flat_map(|step| &step.events)
+            .map(String::as_str)
     }
 
     /// Returns a hash of the whole log, which is the same in all processes and versions.
     pub fn hash(&self) -> u128 {
         let mut hashes = Vec::new();
         for step in &self.steps {
-            let choice = step.choice.map(|choice| choice.to_string()).unwrap_or_default();
+            let choice = step
+                .choice
+                .map(|choice| choice.to_string())
+                .unwrap_or_default();
             hashes.push(stable64(choice.as_bytes()));
             hashes.extend(step.events.iter().map(|event| stable64(event.as_bytes())));
             hashes.extend(&step.states);
         }
-        stable128(&hashes.into_iter().flat_map(u64::to_le_bytes).collect::<Vec<u8>>())
+        stable128(
+            &hashes
+                .into_iter()
+                .flat_map(u64::to_le_bytes)
+                .collect::<Vec<u8>>(),
+        )
     }
 }
 
@@ -55,12 +68,16 @@ impl Observer for ExecutionLog {
             Applied::Done(done) => Some(*done),
             Applied::Skipped => None,
         };
-        self.steps.push(LoggedStep { choice, ..LoggedStep::default() });
+        self.steps.push(LoggedStep {
+            choice,
+            ..LoggedStep::default()
+        });
     }
 
     fn event(&mut self, event: &Event) {
         if let Some(step) = self.steps.last_mut() {
-            step.events.push(event.to_string().replace(['\n', '\r'], " "));
+            step.events
+                .push(event.to_string().replace(['\n', '\r'], " "));
         }
     }
 
@@ -77,13 +94,31 @@ mod tests {
 
     #[test]
     fn the_hash_depends_on_choices_events_and_states() {
-        let step = LoggedStep { choice: Some(Choice::Heal), events: vec!["Add()".to_owned()], states: vec![7] };
-        let hash = |step: LoggedStep| ExecutionLog { steps: vec![LoggedStep::default(), step] }.hash();
+        let step = LoggedStep {
+            choice: Some(Choice::Heal),
+            events: vec!["Add()".to_owned()],
+            states: vec![7],
+        };
+        let hash = |step: LoggedStep| {
+            ExecutionLog {
+                steps: vec![LoggedStep::default(), step],
+            }
+            .hash()
+        };
         assert_eq!(hash(step.clone()), hash(step.clone()));
         for other in [
-            LoggedStep { choice: None, ..step.clone() },
-            LoggedStep { events: vec!["Sub()".to_owned()], ..step.clone() },
-            LoggedStep { states: vec![8], ..step.clone() },
+            LoggedStep {
+                choice: None,
+                ..step.clone()
+            },
+            LoggedStep {
+                events: vec!["Sub()".to_owned()],
+                ..step.clone()
+            },
+            LoggedStep {
+                states: vec![8],
+                ..step.clone()
+            },
         ] {
             assert_ne!(hash(step.clone()), hash(other));
         }

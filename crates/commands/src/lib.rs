@@ -24,16 +24,24 @@ pub use schedule_files::write_text_beside;
 pub use settings::Settings;
 
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, Subcommand};
-use modelfuzz_cli::{CommandError, Console, ExecutionArgs, Exit, Outcome, TargetCommand, current_option, quoted};
 use modelfuzz_adapter::Target;
+use modelfuzz_cli::{
+    CommandError, Console, ExecutionArgs, Exit, Outcome, TargetCommand, current_option, quoted,
+};
 
 /// Runs the command that the arguments (without the name of the program) start with. Returns `None` if the first
 /// argument names no command.
 pub fn run(target: &dyn Target, arguments: &[String], console: &mut Console<'_>) -> Option<Exit> {
     let name = arguments.first()?;
-    let command = TargetCommand::augment_subcommands(Command::new(target.name()).version(env!("CARGO_PKG_VERSION")));
+    let command = TargetCommand::augment_subcommands(
+        Command::new(target.name()).version(env!("CARGO_PKG_VERSION")),
+    );
     let is_command = matches!(name.as_str(), "help" | "--help" | "-h" | "--version" | "-V")
-        || command.get_subcommands().any(|command| command.get_name_and_visible_aliases().contains(&name.as_str()));
+        || command.get_subcommands().any(|command| {
+            command
+                .get_name_and_visible_aliases()
+                .contains(&name.as_str())
+        });
     if !is_command {
         return None;
     }
@@ -94,8 +102,8 @@ fn parse(
         Err(error) if !error.use_stderr() => return Ok(Err(error.to_string())),
         Err(error) => return Err(CommandError::usage(error.to_string())),
     };
-    let mut command =
-        TargetCommand::from_arg_matches(&matches).map_err(|error| CommandError::usage(error.to_string()))?;
+    let mut command = TargetCommand::from_arg_matches(&matches)
+        .map_err(|error| CommandError::usage(error.to_string()))?;
     if let (Some(execution), Some((_, matches))) = (command.execution_mut(), matches.subcommand()) {
         add_own_options(target, matches, execution);
     }
@@ -104,27 +112,48 @@ fn parse(
 
 /// Adds the options that only this target knows to a command that runs executions.
 pub fn with_own_options(target: &dyn Target, command: Command) -> Command {
-    if !command.get_arguments().any(|argument| argument.get_id() == "nodes") {
+    if !command
+        .get_arguments()
+        .any(|argument| argument.get_id() == "nodes")
+    {
         return command;
     }
-    let described = |name: &str| target.option_help().iter().find(|(option, _)| *option == name).map(|(_, help)| *help);
+    let described = |name: &str| {
+        target
+            .option_help()
+            .iter()
+            .find(|(option, _)| *option == name)
+            .map(|(_, help)| *help)
+    };
     let own = target.defaults().extra.into_iter().map(|(name, default)| {
-        let help = format!("{} [default: {default}]", described(&name).unwrap_or("Option of this target"));
-        let option = Arg::new(name.clone()).long(name).help(help).help_heading("Target");
+        let help = format!(
+            "{} [default: {default}]",
+            described(&name).unwrap_or("Option of this target")
+        );
+        let option = Arg::new(name.clone())
+            .long(name)
+            .help(help)
+            .help_heading("Target");
         match default.as_str() {
             // `--pre-vote` is short for `--pre-vote=on`.
-            "on" | "off" => {
-                option.value_name("on|off").num_args(0..=1).require_equals(true).default_missing_value("on")
-            }
+            "on" | "off" => option
+                .value_name("on|off")
+                .num_args(0..=1)
+                .require_equals(true)
+                .default_missing_value("on"),
             _ => option.value_name("VALUE"),
         }
     });
-    let bugs = target
-        .injected_bugs()
-        .iter()
-        .fold("Bugs that --inject can add:\n".to_owned(), |text, (name, effect)| format!("{text}  {name}: {effect}\n"));
+    let bugs = target.injected_bugs().iter().fold(
+        "Bugs that --inject can add:\n".to_owned(),
+        |text, (name, effect)| format!("{text}  {name}: {effect}\n"),
+    );
     let command = command.args(own);
-    if target.injected_bugs().is_empty() { command } else { command.after_long_help(bugs) }
+    if target.injected_bugs().is_empty() {
+        command
+    } else {
+        command.after_long_help(bugs)
+    }
 }
 
 /// Reads the options that only this target knows.
@@ -141,12 +170,24 @@ pub fn add_own_options(target: &dyn Target, matches: &ArgMatches, execution: &mu
 /// # Errors
 ///
 /// Returns an error if an option does not exist or its value is not allowed.
-pub fn parse_options(target: &dyn Target, options: &[String]) -> Result<ExecutionArgs, CommandError> {
-    let command = with_own_options(target, ExecutionArgs::augment_args(Command::new("options").no_binary_name(true)));
+pub fn parse_options(
+    target: &dyn Target,
+    options: &[String],
+) -> Result<ExecutionArgs, CommandError> {
+    let command = with_own_options(
+        target,
+        ExecutionArgs::augment_args(Command::new("options").no_binary_name(true)),
+    );
     let options = options.iter().filter_map(|option| current_option(option));
     let usage = |error: clap::Error| {
         let message = error.to_string();
-        CommandError::usage(message.lines().next().unwrap_or_default().trim_start_matches("error: "))
+        CommandError::usage(
+            message
+                .lines()
+                .next()
+                .unwrap_or_default()
+                .trim_start_matches("error: "),
+        )
     };
     let matches = command.try_get_matches_from(options).map_err(usage)?;
     let mut args = ExecutionArgs::from_arg_matches(&matches).map_err(usage)?;

@@ -70,9 +70,14 @@ impl Log {
     #[expect(clippy::disallowed_methods, reason = "a log contains times")]
     pub fn append(path: &str) -> Result<Log, CommandError> {
         let file = OpenOptions::new().create(true).append(true).open(path);
-        let failed = |error| CommandError::usage(format!("could not write to the log {path}: {error}"));
-        let mut log =
-            Log { file: file.map_err(failed)?, start: Instant::now(), next: 1, is_torn: !ends_with_newline(path) };
+        let failed =
+            |error| CommandError::usage(format!("could not write to the log {path}: {error}"));
+        let mut log = Log {
+            file: file.map_err(failed)?,
+            start: Instant::now(),
+            next: 1,
+            is_torn: !ends_with_newline(path),
+        };
         log.write(&Line::Start).map_err(failed)?;
         Ok(log)
     }
@@ -90,16 +95,24 @@ impl Log {
     /// Adds the last sample and the coverage at the end.
     pub fn end(&mut self, executions: u64, coverage: &CoverageObserver<'_>) {
         self.write_or_warn(&Line::Sample(self.sample(executions, coverage)));
-        let reached = Reached { actions: coverage.actions().to_vec(), states: coverage.states().hashes().collect() };
+        let reached = Reached {
+            actions: coverage.actions().to_vec(),
+            states: coverage.states().hashes().collect(),
+        };
         self.write_or_warn(&Line::Reached(reached));
     }
 
     fn sample(&self, executions: u64, coverage: &CoverageObserver<'_>) -> Sample {
-        let Statistics { states, transitions, coverage_keys } = coverage.statistics();
+        let Statistics {
+            states,
+            transitions,
+            coverage_keys,
+        } = coverage.statistics();
         let distinct = |distinct: Distinct| match distinct {
             Distinct::Exactly(count) | Distinct::About(count) => count as u64,
         };
-        let millis = |time: std::time::Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        let millis =
+            |time: std::time::Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         Sample {
             executions,
             millis: millis(self.start.elapsed()),
@@ -154,22 +167,29 @@ fn ends_with_newline(path: &str) -> bool {
 ///
 /// Returns an error if the file cannot be read or is not a log. Incomplete lines are ignored.
 pub fn read(path: &Path) -> Result<(Vec<Sample>, Reached), CommandError> {
-    let text = std::fs::read_to_string(path)
-        .map_err(|error| CommandError::usage(format!("could not read {}: {error}", path.display())))?;
+    let text = std::fs::read_to_string(path).map_err(|error| {
+        CommandError::usage(format!("could not read {}: {error}", path.display()))
+    })?;
     let (mut samples, mut reached) = (Samples::default(), Reached::default());
     let mut states = modelfuzz_engine::coverage::MinHash::default();
     for (index, line) in text.lines().filter(|line| !line.is_empty()).enumerate() {
         match serde_json::from_str(line) {
             Ok(Line::Start) => samples.start(),
             Ok(Line::Sample(sample)) => samples.add(sample),
-            Ok(Line::Reached(Reached { actions, states: more })) => {
+            Ok(Line::Reached(Reached {
+                actions,
+                states: more,
+            })) => {
                 reached.actions.extend(actions);
                 states.merge(&more);
             }
             // A process that was killed leaves an incomplete line.
             Err(_) if index > 0 => {}
             Err(error) => {
-                return Err(CommandError::usage(format!("{} is not a log of modelfuzz: {error}", path.display())));
+                return Err(CommandError::usage(format!(
+                    "{} is not a log of modelfuzz: {error}",
+                    path.display()
+                )));
             }
         }
     }
@@ -203,7 +223,11 @@ impl Samples {
             features: before.features.max(sample.features),
             coverage_keys: before.coverage_keys.max(sample.coverage_keys),
         };
-        if self.all.last().is_some_and(|last| last.executions == sample.executions) {
+        if self
+            .all
+            .last()
+            .is_some_and(|last| last.executions == sample.executions)
+        {
             self.all.pop();
         }
         self.all.push(sample);
@@ -219,7 +243,10 @@ mod tests {
     #[cfg(target_os = "linux")]
     fn a_full_disk_is_an_error_before_the_run() {
         let message = Log::append("/dev/full").unwrap_err().to_string();
-        assert!(message.starts_with("could not write to the log /dev/full: No space left"), "{message}");
+        assert!(
+            message.starts_with("could not write to the log /dev/full: No space left"),
+            "{message}"
+        );
     }
 
     #[test]
@@ -245,10 +272,17 @@ mod tests {
         assert!(executions.len() < 80, "{executions:?}");
         assert_eq!(reached, Reached::default());
         // The next process starts a new line after an incomplete one.
-        Log::append(path.to_str().unwrap()).unwrap().tick(7, &CoverageObserver::new(&counters, Capacities::default()));
+        Log::append(path.to_str().unwrap())
+            .unwrap()
+            .tick(7, &CoverageObserver::new(&counters, Capacities::default()));
         assert_eq!(read(&path).unwrap().0.last().unwrap().executions, 137);
         std::fs::write(&path, "{\"sam\n\n").unwrap();
-        assert!(read(&path).unwrap_err().to_string().contains(" is not a log of modelfuzz: "));
+        assert!(
+            read(&path)
+                .unwrap_err()
+                .to_string()
+                .contains(" is not a log of modelfuzz: ")
+        );
         std::fs::remove_file(&path).unwrap();
     }
 }

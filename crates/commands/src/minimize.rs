@@ -10,28 +10,44 @@ use super::repro_file::ReproFile;
 use super::schedule_files::{self as files, Input};
 use super::{Runner, replay_command};
 use crate::Settings;
-use modelfuzz_cli::{CommandError, Console, Exit, MinimizeArgs, Outcome, SearchLimits, TriageArgs, is_descriptor};
-use modelfuzz_engine::minimise::{self, FailedRun, Minimised, minimise};
-use modelfuzz_engine::oracle::Class;
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_cli::{
+    CommandError, Console, Exit, MinimizeArgs, Outcome, SearchLimits, TriageArgs, is_descriptor,
+};
+use modelfuzz_engine::minimise::{self, FailedRun, Minimised, minimise};
+use modelfuzz_engine::oracle::Class;
 
 /// Runs the command `minimize`.
 pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
     let input = Input::read(target, &args.file, &args.execution, console)?;
-    let Input { path, settings, schedule, .. } = &input;
+    let Input {
+        path,
+        settings,
+        schedule,
+        ..
+    } = &input;
     let out = PathBuf::from(args.out.clone().map_or_else(|| default_out(path), Ok)?);
     files::check_schedule_path(&out)?;
     let child = ChildRunner::new(target, settings, args.limits.timeout);
-    let outcomes = child.run_all(std::slice::from_ref(schedule)).map_err(|error| input.with_options(error))?;
+    let outcomes = child
+        .run_all(std::slice::from_ref(schedule))
+        .map_err(|error| input.with_options(error))?;
     let died = outcomes.is_some_and(|outcomes| outcomes.iter().any(|outcome| outcome.died));
     if died {
-        writeln!(console.err, "note: {path} crashes or hangs, so each execution runs in a child process")?;
+        writeln!(
+            console.err,
+            "note: {path} crashes or hangs, so each execution runs in a child process"
+        )?;
     }
     let mut runner = input.runner(target)?;
     let found = match died {
         true => minimise_within(args.limits, |schedule| child.failed_run(schedule), schedule)?,
-        false => minimise_within(args.limits, |schedule| runner.failed_run(schedule), schedule)?,
+        false => minimise_within(
+            args.limits,
+            |schedule| runner.failed_run(schedule),
+            schedule,
+        )?,
     };
     let Some((minimised, time)) = found else {
         return Err(CommandError::usage(format!(
@@ -44,7 +60,10 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
     }
     writeln!(console.out, "failure: {}", minimised.class)?;
     if !minimised.complete {
-        writeln!(console.err, "note: a limit was reached; --executions and --seconds raise the limits")?;
+        writeln!(
+            console.err,
+            "note: a limit was reached; --executions and --seconds raise the limits"
+        )?;
     }
     files::write_schedule(&out, &minimised.schedule)?;
     let file = match died {
@@ -52,22 +71,30 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
         false => runner.repro_file(settings, &minimised.schedule)?,
     };
     files::write_text_beside(&out, &file)?;
-    let (before, after, executions) = (schedule.0.len(), minimised.schedule.0.len(), minimised.executions);
+    let (before, after, executions) = (
+        schedule.0.len(),
+        minimised.schedule.0.len(),
+        minimised.executions,
+    );
     writeln!(
         console.out,
         "minimised from {before} to {after} choices in {executions} executions, {} ms",
         time.as_millis()
     )?;
-    writeln!(console.out, "replay: {}", replay_command(target.name(), &out.to_string_lossy(), &file.options))?;
+    writeln!(
+        console.out,
+        "replay: {}",
+        replay_command(target.name(), &out.to_string_lossy(), &file.options)
+    )?;
     Ok(Exit::Success)
 }
 
 /// Returns the path of the result for users who name none.
 fn default_out(path: &str) -> Result<String, CommandError> {
     match is_descriptor(path) {
-        true => {
-            Err(CommandError::usage(format!("{path} is not a regular file; name a file for the result with --out")))
-        }
+        true => Err(CommandError::usage(format!(
+            "{path} is not a regular file; name a file for the result with --out"
+        ))),
         false => Ok(format!("{path}.min")),
     }
 }
@@ -78,9 +105,16 @@ fn minimise_within(
     run: impl FnMut(&Schedule) -> Result<Option<FailedRun>, CommandError>,
     schedule: &Schedule,
 ) -> Result<Option<(Minimised, Duration)>, CommandError> {
-    #[expect(clippy::disallowed_methods, reason = "the user sets a limit in seconds")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the user sets a limit in seconds"
+    )]
     let start = Instant::now();
-    let mut runner = LimitedRunner { run, start, limit: Duration::from_secs(limits.seconds) };
+    let mut runner = LimitedRunner {
+        run,
+        start,
+        limit: Duration::from_secs(limits.seconds),
+    };
     let minimised = minimise(&mut runner, schedule, limits.executions)?;
     Ok(minimised.map(|minimised| (minimised, start.elapsed())))
 }
@@ -92,7 +126,9 @@ struct LimitedRunner<F> {
     limit: Duration,
 }
 
-impl<F: FnMut(&Schedule) -> Result<Option<FailedRun>, CommandError>> minimise::Runner for LimitedRunner<F> {
+impl<F: FnMut(&Schedule) -> Result<Option<FailedRun>, CommandError>> minimise::Runner
+    for LimitedRunner<F>
+{
     type Error = CommandError;
 
     fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
@@ -130,11 +166,23 @@ pub(super) fn triage(target: &dyn Target, args: &TriageArgs, console: &mut Conso
     let paths = files::files_in(&args.folder)?;
     let mut schedules = Vec::new();
     for path in &paths {
-        schedules.push(files::read_schedule(target, path, settings.options.choices, console)?);
+        schedules.push(files::read_schedule(
+            target,
+            path,
+            settings.options.choices,
+            console,
+        )?);
     }
     let child = ChildRunner::new(target, &settings, limits.timeout);
     let runner = Runner::new(target, &settings.options)?;
-    let mut triage = Triage { target, settings, limits, out, runner, child };
+    let mut triage = Triage {
+        target,
+        settings,
+        limits,
+        out,
+        runner,
+        child,
+    };
     let mut groups: BTreeMap<Class, Group> = BTreeMap::new();
     let mut passed = 0;
     let outcomes = triage.run_all(&schedules)?;
@@ -144,7 +192,11 @@ pub(super) fn triage(target: &dyn Target, args: &TriageArgs, console: &mut Conso
             continue;
         };
         let this = (schedule, path);
-        let group = Group { files: 0, smallest: this.clone(), died: outcome.died };
+        let group = Group {
+            files: 0,
+            smallest: this.clone(),
+            died: outcome.died,
+        };
         let group = groups.entry(failure.class).or_insert(group);
         group.files += 1;
         if this.0.0.len() < group.smallest.0.0.len() {
@@ -154,8 +206,16 @@ pub(super) fn triage(target: &dyn Target, args: &TriageArgs, console: &mut Conso
     for (class, group) in &groups {
         triage.minimise_group(class, group, console)?;
     }
-    writeln!(console.out, "{} causes; {passed} files do not fail with these options", groups.len())?;
-    Ok(if groups.is_empty() { Exit::Success } else { Exit::Failure })
+    writeln!(
+        console.out,
+        "{} causes; {passed} files do not fail with these options",
+        groups.len()
+    )?;
+    Ok(if groups.is_empty() {
+        Exit::Success
+    } else {
+        Exit::Failure
+    })
 }
 
 impl Triage<'_> {
@@ -164,16 +224,37 @@ impl Triage<'_> {
         if let Some(outcomes) = self.child.run_all(schedules)? {
             return Ok(outcomes);
         }
-        let runs = schedules.iter().map(|schedule| self.runner.failed_run(schedule));
-        runs.map(|failure| failure.map(|failure| ChildOutcome { failure, died: false })).collect()
+        let runs = schedules
+            .iter()
+            .map(|schedule| self.runner.failed_run(schedule));
+        runs.map(|failure| {
+            failure.map(|failure| ChildOutcome {
+                failure,
+                died: false,
+            })
+        })
+        .collect()
     }
 
     /// Minimises the smallest schedule of a group, prints it, and writes it to the folder that the user named.
-    fn minimise_group(&mut self, class: &Class, group: &Group, console: &mut Console<'_>) -> Result<(), CommandError> {
+    fn minimise_group(
+        &mut self,
+        class: &Class,
+        group: &Group,
+        console: &mut Console<'_>,
+    ) -> Result<(), CommandError> {
         let (schedule, path) = &group.smallest;
         let found = match group.died {
-            true => minimise_within(self.limits, |schedule| self.child.failed_run(schedule), schedule)?,
-            false => minimise_within(self.limits, |schedule| self.runner.failed_run(schedule), schedule)?,
+            true => minimise_within(
+                self.limits,
+                |schedule| self.child.failed_run(schedule),
+                schedule,
+            )?,
+            false => minimise_within(
+                self.limits,
+                |schedule| self.runner.failed_run(schedule),
+                schedule,
+            )?,
         };
         let Some((minimised, _)) = found.filter(|(minimised, _)| minimised.class == *class) else {
             return Err(CommandError::Internal(format!(
@@ -192,10 +273,17 @@ impl Triage<'_> {
         }
         if let Some(folder) = &self.out {
             let file = match group.died {
-                true => ReproFile::new(self.target, &self.settings, &minimised.schedule).with_class(class),
-                false => self.runner.repro_file(&self.settings, &minimised.schedule)?,
+                true => ReproFile::new(self.target, &self.settings, &minimised.schedule)
+                    .with_class(class),
+                false => self
+                    .runner
+                    .repro_file(&self.settings, &minimised.schedule)?,
             };
-            writeln!(console.out, "  wrote {}", files::write_failure(folder, &file)?.display())?;
+            writeln!(
+                console.out,
+                "  wrote {}",
+                files::write_failure(folder, &file)?.display()
+            )?;
         }
         Ok(writeln!(console.out)?)
     }

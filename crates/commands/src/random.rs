@@ -7,12 +7,14 @@ use std::time::{Duration, Instant};
 use super::{Runner, minimize_command, replay_command, schedule_files as files};
 use crate::Settings;
 use crate::log::Log;
+use modelfuzz_adapter::schedule::{Rng, Schedule};
+use modelfuzz_adapter::{Options, Target};
 use modelfuzz_cli::{CommandError, Console, Exit, Outcome, Progress, RandomArgs, ScheduleSource};
 use modelfuzz_engine::coverage::{Counters, CoverageObserver, CoverageSource};
 use modelfuzz_engine::oracle::{Class, Failure};
-use modelfuzz_engine::scheduler::{Chooser, NoveltyScheduler, Pct, Random, Scheduler, SystemScheduler, corpus};
-use modelfuzz_adapter::schedule::{Rng, Schedule};
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_engine::scheduler::{
+    Chooser, NoveltyScheduler, Pct, Random, Scheduler, SystemScheduler, corpus,
+};
 use modelfuzz_tla::hash::stable64;
 
 /// The number of executions that `random` has started. It is printed if the system ends the process.
@@ -40,15 +42,24 @@ impl RandomSchedules {
     /// # Errors
     ///
     /// Returns an error if the scheduler does not exist or the options do not fit the target.
-    pub fn new(target: &dyn Target, options: &Options, source: &ScheduleSource) -> Result<Self, CommandError> {
+    pub fn new(
+        target: &dyn Target,
+        options: &Options,
+        source: &ScheduleSource,
+    ) -> Result<Self, CommandError> {
         let scheduler = create_scheduler(target, options, &source.scheduler)?;
-        Ok(RandomSchedules { source: source.clone(), scheduler, choices: options.choices })
+        Ok(RandomSchedules {
+            source: source.clone(),
+            scheduler,
+            choices: options.choices,
+        })
     }
 
     /// Draws the schedule with this number.
     pub fn draw(&mut self, number: u64) -> Schedule {
         let key = [self.source.seed.to_le_bytes(), number.to_le_bytes()].concat();
-        self.scheduler.schedule(&mut Rng::new(stable64(&key)), self.choices)
+        self.scheduler
+            .schedule(&mut Rng::new(stable64(&key)), self.choices)
     }
 
     /// Returns the arguments of `random` that run a schedule again, in a run that began with the schedule `first`.
@@ -59,23 +70,40 @@ impl RandomSchedules {
             false => (1, number),
         };
         let ScheduleSource { seed, scheduler } = &self.source;
-        let mut arguments = vec![format!("--runs={runs}"), format!("--seed={seed}"), format!("--first={first}")];
-        arguments.extend((scheduler != DEFAULT_SCHEDULER).then(|| format!("--scheduler={scheduler}")));
+        let mut arguments = vec![
+            format!("--runs={runs}"),
+            format!("--seed={seed}"),
+            format!("--first={first}"),
+        ];
+        arguments
+            .extend((scheduler != DEFAULT_SCHEDULER).then(|| format!("--scheduler={scheduler}")));
         arguments
     }
 }
 
-fn create_scheduler(target: &dyn Target, options: &Options, text: &str) -> Result<Box<dyn Scheduler>, CommandError> {
+fn create_scheduler(
+    target: &dyn Target,
+    options: &Options,
+    text: &str,
+) -> Result<Box<dyn Scheduler>, CommandError> {
     let with_system = |chooser: Box<dyn Chooser>| -> Result<Box<dyn Scheduler>, CommandError> {
         let system = target.system(options).map_err(CommandError::Usage)?;
         Ok(Box::new(SystemScheduler::new(system, chooser)))
     };
     let optional = target.optional_choices(options);
     match text.split_once(':') {
-        None if text == DEFAULT_SCHEDULER => return Ok(Box::new(Random::with_macros(MACROS).with_optional(optional))),
-        None if text == "uniform" => return Ok(Box::new(Random::choices().with_optional(optional))),
+        None if text == DEFAULT_SCHEDULER => {
+            return Ok(Box::new(
+                Random::with_macros(MACROS).with_optional(optional),
+            ));
+        }
+        None if text == "uniform" => {
+            return Ok(Box::new(Random::choices().with_optional(optional)));
+        }
         None if text == "novelty" => return with_system(Box::new(NoveltyScheduler::new(optional))),
-        None if text == "pct" => return with_system(Box::new(Pct::new(PCT_DEPTH.into(), optional))),
+        None if text == "pct" => {
+            return with_system(Box::new(Pct::new(PCT_DEPTH.into(), optional)));
+        }
         Some(("pct", depth)) => {
             if let Some(depth) = depth.parse().ok().filter(|depth| *depth <= 100) {
                 return with_system(Box::new(Pct::new(depth, optional)));
@@ -89,7 +117,10 @@ fn create_scheduler(target: &dyn Target, options: &Options, text: &str) -> Resul
 }
 
 /// Runs the command.
-#[expect(clippy::disallowed_methods, reason = "the user sets a limit in seconds")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the user sets a limit in seconds"
+)]
 pub(super) fn run(target: &dyn Target, args: &RandomArgs, console: &mut Console<'_>) -> Outcome {
     let start = Instant::now();
     if let Some(folder) = &args.seeds {
@@ -101,7 +132,8 @@ pub(super) fn run(target: &dyn Target, args: &RandomArgs, console: &mut Console<
     let out = args.out.as_deref().map(files::create_folder).transpose()?;
     let mut runner = Runner::new(target, &settings.options)?;
     let counters = Counters::new();
-    let mut coverage = CoverageObserver::with_source(CoverageSource::None, &counters, settings.capacities);
+    let mut coverage =
+        CoverageObserver::with_source(CoverageSource::None, &counters, settings.capacities);
     let mut filter = settings.novelty_filter(CoverageSource::None);
     let (mut failures, mut done, mut progress) = (Failures::default(), 0, Progress::new());
     let most = args.max_failures.unwrap_or(u64::MAX);
@@ -114,23 +146,45 @@ pub(super) fn run(target: &dyn Target, args: &RandomArgs, console: &mut Console<
         let number = args.first.wrapping_add(done);
         let schedule = schedules.draw(number);
         STARTED.store(done + 1, Ordering::Relaxed);
-        let is_checked = filter.as_mut().map_or(Ok(true), |filter| runner.is_novel(&schedule, filter))?;
+        let is_checked = filter
+            .as_mut()
+            .map_or(Ok(true), |filter| runner.is_novel(&schedule, filter))?;
         if is_checked && let Some(failure) = runner.run(&schedule, &mut coverage)? {
-            failures.is_last = args.until.iter().any(|text| failure.class.to_string().contains(text));
+            failures.is_last = args
+                .until
+                .iter()
+                .any(|text| failure.class.to_string().contains(text));
             if failures.add(&failure, number) {
                 progress.clear();
                 write!(console.out, "{failure}")?;
                 let options = settings.to_args(target);
                 match &out {
                     Some(folder) => {
-                        let path = files::write_failure(folder, &runner.repro_file(&settings, &schedule)?)?;
+                        let path = files::write_failure(
+                            folder,
+                            &runner.repro_file(&settings, &schedule)?,
+                        )?;
                         let path = path.to_string_lossy();
-                        writeln!(console.out, "  replay: {}", replay_command(target.name(), &path, &options))?;
-                        writeln!(console.out, "  minimise: {}\n", minimize_command(target.name(), &path, &options))?;
+                        writeln!(
+                            console.out,
+                            "  replay: {}",
+                            replay_command(target.name(), &path, &options)
+                        )?;
+                        writeln!(
+                            console.out,
+                            "  minimise: {}\n",
+                            minimize_command(target.name(), &path, &options)
+                        )?;
                     }
                     None => {
-                        let arguments = [schedules.arguments(number, args.first), options].concat().join(" ");
-                        writeln!(console.out, "  replay: modelfuzz random {} {arguments}\n", target.name())?;
+                        let arguments = [schedules.arguments(number, args.first), options]
+                            .concat()
+                            .join(" ");
+                        writeln!(
+                            console.out,
+                            "  replay: modelfuzz random {} {arguments}\n",
+                            target.name()
+                        )?;
                     }
                 }
             }
@@ -149,22 +203,44 @@ pub(super) fn run(target: &dyn Target, args: &RandomArgs, console: &mut Console<
         writeln!(console.out, "{count} times, first in run {first}: {class}")?;
     }
     writeln!(console.out, "{}", summary(done, &coverage, failures.count))?;
-    Ok(if failures.count == 0 { Exit::Success } else { Exit::Failure })
+    Ok(if failures.count == 0 {
+        Exit::Success
+    } else {
+        Exit::Failure
+    })
 }
 
 fn summary(executions: u64, coverage: &CoverageObserver<'_>, failures: u64) -> String {
-    format!("{executions} executions, {}, {failures} failures", coverage.statistics())
+    format!(
+        "{executions} executions, {}, {failures} failures",
+        coverage.statistics()
+    )
 }
 
 /// Writes random schedules to a folder, as the start of a corpus.
-fn write_seeds(target: &dyn Target, args: &RandomArgs, folder: &str, console: &mut Console<'_>) -> Outcome {
+fn write_seeds(
+    target: &dyn Target,
+    args: &RandomArgs,
+    folder: &str,
+    console: &mut Console<'_>,
+) -> Outcome {
     let options = Settings::from_args(target, &args.execution)?.options;
     let mut scheduler = create_scheduler(target, &options, &args.source.scheduler)?;
     let count = usize::try_from(args.runs).unwrap_or(usize::MAX);
     let path = files::create_folder(folder)?;
-    let written = corpus::write(&path, &mut *scheduler, args.source.seed, count, options.choices);
+    let written = corpus::write(
+        &path,
+        &mut *scheduler,
+        args.source.seed,
+        count,
+        options.choices,
+    );
     let corpus::Written { new, present } = written.map_err(CommandError::Usage)?;
-    writeln!(console.out, "wrote {new} schedules of {} choices to {folder}; {present} existed", options.choices)?;
+    writeln!(
+        console.out,
+        "wrote {new} schedules of {} choices to {folder}; {present} existed",
+        options.choices
+    )?;
     Ok(Exit::Success)
 }
 
@@ -182,7 +258,10 @@ impl Failures {
     /// Counts a failure. Returns whether it is the first one of its class.
     fn add(&mut self, failure: &Failure, number: u64) -> bool {
         self.count += 1;
-        let (count, _) = self.classes.entry(failure.class.clone()).or_insert((0, number));
+        let (count, _) = self
+            .classes
+            .entry(failure.class.clone())
+            .or_insert((0, number));
         *count += 1;
         *count == 1
     }
@@ -200,8 +279,14 @@ mod tests {
             assert!(create_scheduler(&Toy, &options, name).is_ok(), "{name}");
         }
         for name in ["pct:x", "pct:101", "uniform:3", "pcp", ""] {
-            let message = create_scheduler(&Toy, &options, name).map(|_| ()).unwrap_err().to_string();
-            assert!(message.ends_with("expected random, uniform, novelty or pct:DEPTH"), "{message}");
+            let message = create_scheduler(&Toy, &options, name)
+                .map(|_| ())
+                .unwrap_err()
+                .to_string();
+            assert!(
+                message.ends_with("expected random, uniform, novelty or pct:DEPTH"),
+                "{message}"
+            );
         }
     }
 }

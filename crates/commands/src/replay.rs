@@ -7,17 +7,19 @@ use super::execution_log::ExecutionLog;
 use super::repro_file::ReproFile;
 use super::schedule_files::{self as files, Input};
 use crate::report::{
-    Explanation, Recording, Subject, TRACE_MODULE, html, itf, mermaid, ndjson, shiviz, text, trace_spec,
+    Explanation, Recording, Subject, TRACE_MODULE, html, itf, mermaid, ndjson, shiviz, text,
+    trace_spec,
 };
+use modelfuzz_adapter::Target;
 use modelfuzz_cli::{CommandError, Console, Exit, Outcome, ReplayArgs, ReplayFormat};
 use modelfuzz_engine::oracle::Failure;
-use modelfuzz_adapter::Target;
 use modelfuzz_tla::shorten;
 
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<'_>) -> Outcome {
     let input = Input::read(target, &args.file, &args.execution, console)?;
-    if matches!(args.format, ReplayFormat::Tla | ReplayFormat::Itf) && !input.settings.options.model {
+    if matches!(args.format, ReplayFormat::Tla | ReplayFormat::Itf) && !input.settings.options.model
+    {
         return Err(CommandError::usage(
             "this format shows the states of the spec, so it cannot be used with '--no-model'",
         ));
@@ -27,7 +29,9 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
     }
     let out = files::check_out(args.out.as_deref())?;
     if args.format == ReplayFormat::Script {
-        let script = target.script(&input.settings.options, &input.schedule).map_err(CommandError::Usage)?;
+        let script = target
+            .script(&input.settings.options, &input.schedule)
+            .map_err(CommandError::Usage)?;
         files::print_or_write(out, &script, console)?;
         return Ok(Exit::Success);
     }
@@ -39,7 +43,9 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
         ReplayFormat::Schedule if input.schedule.0.is_empty() => (String::new(), Exit::Success),
         ReplayFormat::Schedule => (format!("{}\n", input.schedule), Exit::Success),
         ReplayFormat::Events => print_events(target, &input, console)?,
-        ReplayFormat::Text | ReplayFormat::Tla | ReplayFormat::Script => print_steps(target, &input, console)?,
+        ReplayFormat::Text | ReplayFormat::Tla | ReplayFormat::Script => {
+            print_steps(target, &input, console)?
+        }
         ReplayFormat::Html => explained(html)?,
         ReplayFormat::Mermaid => explained(mermaid)?,
         ReplayFormat::Shiviz => explained(shiviz)?,
@@ -51,44 +57,74 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
 }
 
 fn exit(failure: Option<&Failure>) -> Exit {
-    if failure.is_some() { Exit::Failure } else { Exit::Success }
+    if failure.is_some() {
+        Exit::Failure
+    } else {
+        Exit::Success
+    }
 }
 
 /// Prints the events and a hash of everything that was observed, so that two processes can be compared.
-fn print_events(target: &dyn Target, input: &Input, console: &mut Console<'_>) -> Result<(String, Exit), CommandError> {
+fn print_events(
+    target: &dyn Target,
+    input: &Input,
+    console: &mut Console<'_>,
+) -> Result<(String, Exit), CommandError> {
     let mut log = ExecutionLog::default();
     let failure = input.runner(target)?.run(&input.schedule, &mut log)?;
     let events: String = log.events().map(|event| format!("{event}\n")).collect();
     if let Some(failure) = &failure {
         write!(console.err, "{failure}")?;
     }
-    let text = format!("{events}{} events, hash {:032x}\n", log.events().count(), log.hash());
+    let text = format!(
+        "{events}{} events, hash {:032x}\n",
+        log.events().count(),
+        log.hash()
+    );
     Ok((text, exit(failure.as_ref())))
 }
 
 /// Shows the execution step by step. Runs the schedule twice to see whether the system is deterministic, and compares
 /// the execution with the recorded one.
-fn print_steps(target: &dyn Target, input: &Input, console: &mut Console<'_>) -> Result<(String, Exit), CommandError> {
+fn print_steps(
+    target: &dyn Target,
+    input: &Input,
+    console: &mut Console<'_>,
+) -> Result<(String, Exit), CommandError> {
     let mut runner = input.runner(target)?;
-    let (mut recording, mut first, mut second) =
-        (Recording::new(input.schedule.0.len()), ExecutionLog::default(), ExecutionLog::default());
+    let (mut recording, mut first, mut second) = (
+        Recording::new(input.schedule.0.len()),
+        ExecutionLog::default(),
+        ExecutionLog::default(),
+    );
     let failure = runner.run(&input.schedule, &mut (&mut recording, &mut first))?;
     let second_failure = runner.run(&input.schedule, &mut second)?;
-    let explanation = Explanation::new(subject(target, input, &runner), &input.schedule, recording, failure.clone());
+    let explanation = Explanation::new(
+        subject(target, input, &runner),
+        &input.schedule,
+        recording,
+        failure.clone(),
+    );
     let mut text = text(&explanation);
     if first != second || failure != second_failure {
         text += &difference(&first, &second);
         return Ok((text, Exit::Differs));
     }
     let exit = exit(failure.as_ref());
-    let Some(then) = &input.recorded else { return Ok((text, exit)) };
-    let now = ReproFile::new(target, &input.settings, &input.schedule).with_execution(&first, failure.as_ref());
+    let Some(then) = &input.recorded else {
+        return Ok((text, exit));
+    };
+    let now = ReproFile::new(target, &input.settings, &input.schedule)
+        .with_execution(&first, failure.as_ref());
     for change in then.changes(&now) {
         writeln!(console.err, "note: {change}")?;
     }
     match then.difference(&now) {
         Some(difference) => {
-            text += &format!("\nthe execution differs from the recorded one {}\n", shorten(&difference));
+            text += &format!(
+                "\nthe execution differs from the recorded one {}\n",
+                shorten(&difference)
+            );
             Ok((text, Exit::Differs))
         }
         None => Ok((text, exit)),
@@ -97,13 +133,23 @@ fn print_steps(target: &dyn Target, input: &Input, console: &mut Console<'_>) ->
 
 /// Describes where two executions of the same schedule differ.
 fn difference(first: &ExecutionLog, second: &ExecutionLog) -> String {
-    let same = first.events().zip(second.events()).take_while(|(one, other)| one == other).count();
-    let next = |log: &ExecutionLog| shorten(log.events().nth(same).unwrap_or("(end of the execution)")).into_owned();
+    let same = first
+        .events()
+        .zip(second.events())
+        .take_while(|(one, other)| one == other)
+        .count();
+    let next = |log: &ExecutionLog| {
+        shorten(log.events().nth(same).unwrap_or("(end of the execution)")).into_owned()
+    };
     let (one, other) = (next(first), next(second));
     let intro = "\nthe system is not deterministic: two executions of this schedule differ\n";
     match one == other {
-        true => format!("{intro}all {same} events are equal, but choices, spec states or the failure differ\n"),
-        false => format!("{intro}after {same} equal events\n  first execution:  {one}\n  second execution: {other}\n"),
+        true => format!(
+            "{intro}all {same} events are equal, but choices, spec states or the failure differ\n"
+        ),
+        false => format!(
+            "{intro}after {same} equal events\n  first execution:  {one}\n  second execution: {other}\n"
+        ),
     }
 }
 
@@ -116,24 +162,45 @@ fn subject(target: &dyn Target, input: &Input, runner: &Runner<'_>) -> Subject {
     }
 }
 
-fn explain(target: &dyn Target, input: &Input, runner: &mut Runner<'_>) -> Result<Explanation, CommandError> {
+fn explain(
+    target: &dyn Target,
+    input: &Input,
+    runner: &mut Runner<'_>,
+) -> Result<Explanation, CommandError> {
     let mut recording = Recording::new(input.schedule.0.len());
     let failure = runner.run(&input.schedule, &mut recording)?;
-    Ok(Explanation::new(subject(target, input, runner), &input.schedule, recording, failure))
+    Ok(Explanation::new(
+        subject(target, input, runner),
+        &input.schedule,
+        recording,
+        failure,
+    ))
 }
 
 /// Writes a spec that lets TLC check the events of the execution.
-fn write_trace_spec(target: &dyn Target, input: &Input, out: Option<&str>, console: &mut Console<'_>) -> Outcome {
-    let out =
-        out.ok_or_else(|| CommandError::usage("'--format=tla' writes several files: name a folder with --out"))?;
+fn write_trace_spec(
+    target: &dyn Target,
+    input: &Input,
+    out: Option<&str>,
+    console: &mut Console<'_>,
+) -> Outcome {
+    let out = out.ok_or_else(|| {
+        CommandError::usage("'--format=tla' writes several files: name a folder with --out")
+    })?;
     let mut runner = input.runner(target)?;
     let explanation = explain(target, input, &mut runner)?;
-    let spec = runner.spec().ok_or_else(|| CommandError::usage("'--format=tla' needs a spec"))?;
-    let files = target.spec(&input.settings.options).map_err(CommandError::Usage)?;
-    let files =
-        trace_spec(&explanation, &files, spec).map_err(|why| CommandError::usage(format!("--format=tla: {why}")))?;
+    let spec = runner
+        .spec()
+        .ok_or_else(|| CommandError::usage("'--format=tla' needs a spec"))?;
+    let files = target
+        .spec(&input.settings.options)
+        .map_err(CommandError::Usage)?;
+    let files = trace_spec(&explanation, &files, spec)
+        .map_err(|why| CommandError::usage(format!("--format=tla: {why}")))?;
     let folder = files::create_folder(out)?;
-    files.iter().try_for_each(|(name, text)| files::write_text(&folder.join(Path::new(name)), text))?;
+    files
+        .iter()
+        .try_for_each(|(name, text)| files::write_text(&folder.join(Path::new(name)), text))?;
     writeln!(
         console.err,
         "wrote {out}\nTo check it with TLC: cd {out} && java -cp tla2tools.jar tlc2.TLC {TRACE_MODULE}"

@@ -25,9 +25,9 @@ use std::fmt::Write;
 
 use super::execution_log::{ExecutionLog, LoggedStep};
 use crate::Settings;
-use modelfuzz_engine::oracle::{Class, Failure};
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::{SpecFiles, Target};
+use modelfuzz_engine::oracle::{Class, Failure};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 /// The start of the first line. The number of the format follows.
@@ -68,14 +68,21 @@ pub struct RecordedStep {
 impl ReproFile {
     /// Creates the contents of a file for a schedule that has not been executed.
     pub fn new(target: &dyn Target, settings: &Settings, schedule: &Schedule) -> ReproFile {
-        let files = target.spec(&settings.options).ok().filter(|_| settings.options.model);
+        let files = target
+            .spec(&settings.options)
+            .ok()
+            .filter(|_| settings.options.model);
         ReproFile {
             target: Some(target.name().to_owned()),
             options: settings.to_args(target),
             schedule: schedule.clone(),
             nodes: Some(settings.options.nodes.to_string()),
-            spec: files.as_ref().map(|files| hash_files(files, |name| name != files.config)),
-            config: files.as_ref().map(|files| hash_files(files, |name| name == files.config)),
+            spec: files
+                .as_ref()
+                .map(|files| hash_files(files, |name| name != files.config)),
+            config: files
+                .as_ref()
+                .map(|files| hash_files(files, |name| name == files.config)),
             ..ReproFile::default()
         }
     }
@@ -90,13 +97,20 @@ impl ReproFile {
     #[must_use]
     pub fn with_execution(self, log: &ExecutionLog, failure: Option<&Failure>) -> ReproFile {
         let steps = log.steps.iter().map(RecordedStep::new).collect();
-        ReproFile { steps, failure: failure.map(|failure| one_line(&failure.class.to_string())), ..self }
+        ReproFile {
+            steps,
+            failure: failure.map(|failure| one_line(&failure.class.to_string())),
+            ..self
+        }
     }
 
     /// Adds the class of a failure whose events are not known.
     #[must_use]
     pub fn with_class(self, class: &Class) -> ReproFile {
-        ReproFile { failure: Some(one_line(&class.to_string())), ..self }
+        ReproFile {
+            failure: Some(one_line(&class.to_string())),
+            ..self
+        }
     }
 
     /// Returns whether the bytes of a file have this format.
@@ -119,7 +133,10 @@ impl ReproFile {
             ));
         }
         let schedule = text.parse().map_err(|error| format!("{error}"))?;
-        let mut file = ReproFile { schedule, ..ReproFile::default() };
+        let mut file = ReproFile {
+            schedule,
+            ..ReproFile::default()
+        };
         let mut step = RecordedStep::default();
         // Comments after the head are ordinary comments.
         let mut is_head = true;
@@ -130,7 +147,10 @@ impl ReproFile {
             } else if let Some(states) = line.strip_prefix("#= ") {
                 states.trim().clone_into(&mut step.states);
                 file.steps.push(std::mem::take(&mut step));
-            } else if is_head && let Some((key, value)) = line.strip_prefix("# ").and_then(|rest| rest.split_once(' '))
+            } else if is_head
+                && let Some((key, value)) = line
+                    .strip_prefix("# ")
+                    .and_then(|rest| rest.split_once(' '))
             {
                 file.set(key, value.trim());
             }
@@ -155,22 +175,30 @@ impl ReproFile {
     pub fn changes(&self, now: &ReproFile) -> Vec<String> {
         let version = |hash: &String| hash.split_once(':').map(|(version, _)| version.to_owned());
         let is_changed = |then: &Option<String>, now: &Option<String>| {
-            then.as_ref().zip(now.as_ref()).is_some_and(|(then, now)| then != now && version(then) == version(now))
+            then.as_ref()
+                .zip(now.as_ref())
+                .is_some_and(|(then, now)| then != now && version(then) == version(now))
         };
         let all = [
             ("spec", &self.spec, &now.spec),
             ("configuration", &self.config, &now.config),
             ("number of nodes", &self.nodes, &now.nodes),
         ];
-        let changed = all.into_iter().filter(|(_, then, now)| is_changed(then, now));
-        changed.map(|(name, ..)| format!("the {name} has changed since the schedule was recorded")).collect()
+        let changed = all
+            .into_iter()
+            .filter(|(_, then, now)| is_changed(then, now));
+        changed
+            .map(|(name, ..)| format!("the {name} has changed since the schedule was recorded"))
+            .collect()
     }
 
     /// Describes the first difference between this recorded execution and a new one.
     pub fn difference(&self, now: &ReproFile) -> Option<String> {
         let none = RecordedStep::default();
         for (number, then) in self.steps.iter().enumerate() {
-            let choice = number.checked_sub(1).and_then(|index| self.schedule.0.get(index));
+            let choice = number
+                .checked_sub(1)
+                .and_then(|index| self.schedule.0.get(index));
             let place = match (number, choice) {
                 (0, _) => "when the system starts".to_owned(),
                 (_, Some(choice)) => format!("at choice {number} ({choice})"),
@@ -180,10 +208,16 @@ impl ReproFile {
                 return Some(format!("{place}, {difference}"));
             }
         }
-        let is_same = self.failure == now.failure || self.steps.is_empty() && self.failure.is_none();
-        let shown = |failure: &Option<String>| failure.clone().unwrap_or_else(|| "no failure".to_owned());
+        let is_same =
+            self.failure == now.failure || self.steps.is_empty() && self.failure.is_none();
+        let shown =
+            |failure: &Option<String>| failure.clone().unwrap_or_else(|| "no failure".to_owned());
         (!is_same).then(|| {
-            format!("in the failure\n  recorded: {}\n  now:      {}", shown(&self.failure), shown(&now.failure))
+            format!(
+                "in the failure\n  recorded: {}\n  now:      {}",
+                shown(&self.failure),
+                shown(&now.failure)
+            )
         })
     }
 
@@ -201,7 +235,9 @@ impl ReproFile {
         ];
         // Writing to a string cannot fail.
         for (key, value) in head {
-            let _ = value.iter().try_for_each(|value| writeln!(text, "# {key} {value}"));
+            let _ = value
+                .iter()
+                .try_for_each(|value| writeln!(text, "# {key} {value}"));
         }
         let mut steps = self.steps.iter();
         text.extend(steps.next().map(RecordedStep::text));
@@ -216,13 +252,28 @@ impl ReproFile {
 
 impl RecordedStep {
     fn new(step: &LoggedStep) -> RecordedStep {
-        let bytes: Vec<u8> = step.states.iter().flat_map(|state| state.to_le_bytes()).collect();
-        let states = if bytes.is_empty() { NO_STATES.to_owned() } else { format!("{:016x}", stable64(&bytes)) };
-        RecordedStep { events: step.events.clone(), states }
+        let bytes: Vec<u8> = step
+            .states
+            .iter()
+            .flat_map(|state| state.to_le_bytes())
+            .collect();
+        let states = if bytes.is_empty() {
+            NO_STATES.to_owned()
+        } else {
+            format!("{:016x}", stable64(&bytes))
+        };
+        RecordedStep {
+            events: step.events.clone(),
+            states,
+        }
     }
 
     fn text(&self) -> String {
-        let events: String = self.events.iter().map(|event| format!("#> {event}\n")).collect();
+        let events: String = self
+            .events
+            .iter()
+            .map(|event| format!("#> {event}\n"))
+            .collect();
         format!("{events}#= {}\n", self.states)
     }
 
@@ -230,11 +281,18 @@ impl RecordedStep {
         for number in 0..self.events.len().max(now.events.len()) {
             let (then, now) = (self.events.get(number), now.events.get(number));
             if then != now {
-                let shown = |event: Option<&String>| event.map_or("(no event)", String::as_str).to_owned();
-                return Some(format!("event {}\n  recorded: {}\n  now:      {}", number + 1, shown(then), shown(now)));
+                let shown =
+                    |event: Option<&String>| event.map_or("(no event)", String::as_str).to_owned();
+                return Some(format!(
+                    "event {}\n  recorded: {}\n  now:      {}",
+                    number + 1,
+                    shown(then),
+                    shown(now)
+                ));
             }
         }
-        let is_same = self.states == now.states || self.states == NO_STATES || now.states == NO_STATES;
+        let is_same =
+            self.states == now.states || self.states == NO_STATES || now.states == NO_STATES;
         (!is_same).then(|| "the events are the same, but the spec reaches other states".to_owned())
     }
 }
@@ -259,22 +317,29 @@ fn one_line(text: &str) -> String {
 mod tests {
     use super::*;
     use crate::toy::Toy;
-    use modelfuzz_engine::execution::Observer;
     use modelfuzz_adapter::cluster::Applied;
     use modelfuzz_adapter::schedule::{Choice, NodeRef};
     use modelfuzz_adapter::trace::Event;
+    use modelfuzz_engine::execution::Observer;
 
     fn file(events: &[&'static str]) -> ReproFile {
-        let choice = Choice::Write { node: NodeRef(0), count: 1 };
+        let choice = Choice::Write {
+            node: NodeRef(0),
+            count: 1,
+        };
         let mut settings = Settings::defaults(&Toy);
         settings.options.nodes = 4;
         let mut log = ExecutionLog::default();
         log.event(&Event::new("Start"));
         log.choice(0, choice, &Applied::Done(choice));
         events.iter().for_each(|name| log.event(&Event::new(*name)));
-        let class = Class { oracle: "crash", detail: "panic".to_owned() };
+        let class = Class {
+            oracle: "crash",
+            detail: "panic".to_owned(),
+        };
         let failure = Failure::new(class, String::new(), String::new());
-        ReproFile::new(&Toy, &settings, &Schedule(vec![choice; 2])).with_execution(&log, Some(&failure))
+        ReproFile::new(&Toy, &settings, &Schedule(vec![choice; 2]))
+            .with_execution(&log, Some(&failure))
     }
 
     #[test]
@@ -285,7 +350,9 @@ mod tests {
             text.starts_with("# modelfuzz schedule, format 1\n# target toy\n# nodes 4\n# options --nodes=4\n# spec 1:")
         );
         assert_eq!(ReproFile::parse(&text).unwrap(), file, "{text}");
-        assert!(ReproFile::is_text(text.as_bytes()) && !ReproFile::is_text(&file.schedule.to_bytes()));
+        assert!(
+            ReproFile::is_text(text.as_bytes()) && !ReproFile::is_text(&file.schedule.to_bytes())
+        );
     }
 
     #[test]
@@ -294,7 +361,10 @@ mod tests {
                     # target practice: n1 is the target of all writes\n# options are few here\nwrite n1 1\n";
         let file = ReproFile::parse(text).unwrap();
         assert_eq!(file.options, ["--nodes=4", "--speed=fast"]);
-        assert_eq!((file.target.as_deref(), file.schedule.0.len()), (Some("toy"), 2));
+        assert_eq!(
+            (file.target.as_deref(), file.schedule.0.len()),
+            (Some("toy"), 2)
+        );
     }
 
     #[test]
@@ -302,17 +372,41 @@ mod tests {
         let (then, now) = (file(&["Add", "Add"]), file(&["Add", "Sub"]));
         assert_eq!(then.difference(&then), None);
         let difference = then.difference(&now).unwrap();
-        assert_eq!(difference, "at choice 1 (write n1 1), event 2\n  recorded: Add()\n  now:      Sub()");
-        let fixed = ReproFile { failure: None, ..then.clone() };
-        assert!(then.difference(&fixed).unwrap().contains("recorded: crash: panic\n  now:      no failure"));
-        let other = ReproFile { spec: Some("1:00".to_owned()), config: Some("2:00".to_owned()), ..then.clone() };
-        assert_eq!(then.changes(&other), ["the spec has changed since the schedule was recorded"]);
+        assert_eq!(
+            difference,
+            "at choice 1 (write n1 1), event 2\n  recorded: Add()\n  now:      Sub()"
+        );
+        let fixed = ReproFile {
+            failure: None,
+            ..then.clone()
+        };
+        assert!(
+            then.difference(&fixed)
+                .unwrap()
+                .contains("recorded: crash: panic\n  now:      no failure")
+        );
+        let other = ReproFile {
+            spec: Some("1:00".to_owned()),
+            config: Some("2:00".to_owned()),
+            ..then.clone()
+        };
+        assert_eq!(
+            then.changes(&other),
+            ["the spec has changed since the schedule was recorded"]
+        );
     }
 
     #[test]
     fn newer_formats_are_errors() {
         let message = ReproFile::parse("# modelfuzz schedule, format 2\n").unwrap_err();
-        assert!(message.starts_with("unsupported format '2': this version reads format 1; use "), "{message}");
-        assert!(ReproFile::parse("# modelfuzz schedule, format 1\nwrite n1 x\n").unwrap_err().contains("line 2"));
+        assert!(
+            message.starts_with("unsupported format '2': this version reads format 1; use "),
+            "{message}"
+        );
+        assert!(
+            ReproFile::parse("# modelfuzz schedule, format 1\nwrite n1 x\n")
+                .unwrap_err()
+                .contains("line 2")
+        );
     }
 }

@@ -7,15 +7,15 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use super::execution_log::ExecutionLog;
 use super::repro_file::ReproFile;
 use crate::Settings;
+use modelfuzz_adapter::cluster::{Applied, Movement};
+use modelfuzz_adapter::schedule::{Choice, Schedule};
+use modelfuzz_adapter::trace::Event;
+use modelfuzz_adapter::{Options, Target};
 use modelfuzz_cli::CommandError;
 use modelfuzz_engine::execution::{Execution, NoveltyFilter, Observer, Visit};
 use modelfuzz_engine::minimise::FailedRun;
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::oracle::{Failure, panicked};
-use modelfuzz_adapter::cluster::{Applied, Movement};
-use modelfuzz_adapter::schedule::{Choice, Schedule};
-use modelfuzz_adapter::trace::Event;
-use modelfuzz_adapter::{Options, Target};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::value::Symbol;
 
@@ -61,10 +61,23 @@ impl<'a> Runner<'a> {
         let execution = set_up(target, options)?;
         let hook = Some(take_hook());
         set_hook(Box::new(|info| {
-            let failure = Failure { choice: Some(CHOICE.load(Ordering::Relaxed)), ..panicked(info) };
-            PANIC.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(failure);
+            let failure = Failure {
+                choice: Some(CHOICE.load(Ordering::Relaxed)),
+                ..panicked(info)
+            };
+            PANIC
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .get_or_insert(failure);
         }));
-        Ok(Runner { target, options: options.clone(), execution, executions: 0, hook, _only: only })
+        Ok(Runner {
+            target,
+            options: options.clone(),
+            execution,
+            executions: 0,
+            hook,
+            _only: only,
+        })
     }
 
     /// Runs a schedule and returns its failure, if there is one.
@@ -72,7 +85,11 @@ impl<'a> Runner<'a> {
     /// # Errors
     ///
     /// Returns an error if the system panicked and cannot be started again.
-    pub fn run(&mut self, schedule: &Schedule, observer: &mut dyn Observer) -> Result<Option<Failure>, CommandError> {
+    pub fn run(
+        &mut self,
+        schedule: &Schedule,
+        observer: &mut dyn Observer,
+    ) -> Result<Option<Failure>, CommandError> {
         self.run_with(Execution::run, schedule, observer)
     }
 
@@ -81,7 +98,11 @@ impl<'a> Runner<'a> {
     /// # Errors
     ///
     /// Fails like [`Runner::run`].
-    pub fn is_novel(&mut self, schedule: &Schedule, filter: &mut NoveltyFilter) -> Result<bool, CommandError> {
+    pub fn is_novel(
+        &mut self,
+        schedule: &Schedule,
+        filter: &mut NoveltyFilter,
+    ) -> Result<bool, CommandError> {
         filter.begin();
         let failure = self.run_with(Execution::run_without_model, schedule, filter)?;
         Ok(filter.admits(failure.is_some()))
@@ -97,7 +118,9 @@ impl<'a> Runner<'a> {
         let mut observer = ChoiceCounter::new(observer, &CHOICE);
         self.executions += 1;
         CURRENT_EXECUTION.store(self.executions, Ordering::Relaxed);
-        let outcome = catch_unwind(AssertUnwindSafe(|| run(&mut self.execution, schedule, &mut observer)));
+        let outcome = catch_unwind(AssertUnwindSafe(|| {
+            run(&mut self.execution, schedule, &mut observer)
+        }));
         CURRENT_EXECUTION.store(0, Ordering::Relaxed);
         match take_panic() {
             Some(panic) => {
@@ -116,12 +139,25 @@ impl<'a> Runner<'a> {
     /// Fails like [`Runner::run`].
     pub fn failed_run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
         let mut applied = AppliedChoices::default();
-        let Some(failure) = self.run(schedule, &mut applied)? else { return Ok(None) };
-        let end = failure.choice.map_or(0, |choice| choice + 1).min(schedule.0.len());
-        let mut done: Vec<Choice> = applied.0.iter().take(end).filter_map(|done| *done).collect();
+        let Some(failure) = self.run(schedule, &mut applied)? else {
+            return Ok(None);
+        };
+        let end = failure
+            .choice
+            .map_or(0, |choice| choice + 1)
+            .min(schedule.0.len());
+        let mut done: Vec<Choice> = applied
+            .0
+            .iter()
+            .take(end)
+            .filter_map(|done| *done)
+            .collect();
         // The observer does not see a choice that panics.
         done.extend(schedule.0.iter().take(end).skip(applied.0.len()));
-        Ok(Some(FailedRun { class: failure.class, done }))
+        Ok(Some(FailedRun {
+            class: failure.class,
+            done,
+        }))
     }
 
     /// Runs a schedule and returns it with its events and its failure, ready to be written to a file.
@@ -129,7 +165,11 @@ impl<'a> Runner<'a> {
     /// # Errors
     ///
     /// Fails like [`Runner::run`].
-    pub fn repro_file(&mut self, settings: &Settings, schedule: &Schedule) -> Result<ReproFile, CommandError> {
+    pub fn repro_file(
+        &mut self,
+        settings: &Settings,
+        schedule: &Schedule,
+    ) -> Result<ReproFile, CommandError> {
         let mut log = ExecutionLog::default();
         let failure = self.run(schedule, &mut log)?;
         Ok(ReproFile::new(self.target, settings, schedule).with_execution(&log, failure.as_ref()))
@@ -188,7 +228,10 @@ impl Observer for AppliedChoices {
 
 /// Stores the index of the current choice in a global variable, where handlers of panics and signals can read it.
 /// Passes everything on to another observer.
-#[expect(missing_debug_implementations, reason = "observers have nothing to show")]
+#[expect(
+    missing_debug_implementations,
+    reason = "observers have nothing to show"
+)]
 pub struct ChoiceCounter<'a> {
     observer: &'a mut dyn Observer,
     choice: &'a AtomicUsize,

@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use super::repro_file::ReproFile;
 use super::{Runner, parse_options};
 use crate::Settings;
-use modelfuzz_cli as files;
-use modelfuzz_cli::{CommandError, Console, ExecutionArgs};
-use modelfuzz_engine::scheduler::corpus::file_name;
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::schedule::text::TextError;
 use modelfuzz_adapter::schedule::{Kind, Schedule};
+use modelfuzz_cli as files;
+use modelfuzz_cli::{CommandError, Console, ExecutionArgs};
+use modelfuzz_engine::scheduler::corpus::file_name;
 
 /// The maximum size of a file with a schedule, in bytes.
 const MAX_BYTES: u64 = 16 << 20;
@@ -50,11 +50,23 @@ impl Input {
         if let Some(recorded) = &recorded {
             let merged = parse_options(target, &recorded.options)
                 .and_then(|options| Settings::from_args(target, &args.clone().or(options)));
-            settings =
-                merged.map_err(|error| CommandError::usage(format!("in the line '# options' of {path}: {error}")))?;
+            settings = merged.map_err(|error| {
+                CommandError::usage(format!("in the line '# options' of {path}: {error}"))
+            })?;
         }
-        let schedule = to_schedule(path, &bytes, recorded.as_ref(), settings.options.choices, console)?;
-        Ok(Input { path: path.to_owned(), settings, schedule, recorded })
+        let schedule = to_schedule(
+            path,
+            &bytes,
+            recorded.as_ref(),
+            settings.options.choices,
+            console,
+        )?;
+        Ok(Input {
+            path: path.to_owned(),
+            settings,
+            schedule,
+            recorded,
+        })
     }
 
     /// Creates a runner for the schedule.
@@ -68,7 +80,10 @@ impl Input {
 
     /// Adds the options from the file to an error that they may have caused.
     pub fn with_options(&self, error: CommandError) -> CommandError {
-        let options = self.recorded.as_ref().map(|recorded| recorded.options.join(" "));
+        let options = self
+            .recorded
+            .as_ref()
+            .map(|recorded| recorded.options.join(" "));
         match (options.filter(|options| !options.is_empty()), error) {
             (Some(options), CommandError::Usage(message)) => CommandError::Usage(format!(
                 "{}\nnote: the file {} sets these options: {options}",
@@ -97,7 +112,11 @@ pub fn read_schedule(
 }
 
 /// Parses a file that has the text format. Returns `None` for an input of libFuzzer.
-fn parse_text(target: &dyn Target, path: &str, bytes: &[u8]) -> Result<Option<ReproFile>, CommandError> {
+fn parse_text(
+    target: &dyn Target,
+    path: &str,
+    bytes: &[u8],
+) -> Result<Option<ReproFile>, CommandError> {
     let invalid = |why: String| CommandError::usage(format!("{path} is not a schedule: {why}"));
     let recorded = if ReproFile::is_text(bytes) {
         let text = std::str::from_utf8(bytes).map_err(|error| invalid(error.to_string()))?;
@@ -106,7 +125,10 @@ fn parse_text(target: &dyn Target, path: &str, bytes: &[u8]) -> Result<Option<Re
         parse_choices(bytes).map_err(invalid)?
     };
     let described = recorded.clone().or_else(|| text_file_beside(path, bytes));
-    match described.and_then(|recorded| recorded.target).filter(|name| name != target.name()) {
+    match described
+        .and_then(|recorded| recorded.target)
+        .filter(|name| name != target.name())
+    {
         Some(name) => Err(CommandError::usage(format!(
             "{path} was recorded for the target {name}, not for {}; run `modelfuzz replay {name} {path}`",
             target.name()
@@ -118,9 +140,16 @@ fn parse_text(target: &dyn Target, path: &str, bytes: &[u8]) -> Result<Option<Re
 /// Parses choices without any comments, as `replay --format=schedule` prints them. Returns `None` if no line starts with
 /// the name of a choice: then the bytes are an input of libFuzzer.
 fn parse_choices(bytes: &[u8]) -> Result<Option<ReproFile>, String> {
-    let Ok(text) = std::str::from_utf8(bytes) else { return Ok(None) };
-    let first_words = text.lines().filter_map(|line| line.split_whitespace().next());
-    if !first_words.into_iter().any(|word| Kind::ALL.into_iter().any(|kind| kind.word() == word)) {
+    let Ok(text) = std::str::from_utf8(bytes) else {
+        return Ok(None);
+    };
+    let first_words = text
+        .lines()
+        .filter_map(|line| line.split_whitespace().next());
+    if !first_words
+        .into_iter()
+        .any(|word| Kind::ALL.into_iter().any(|kind| kind.word() == word))
+    {
         return Ok(None);
     }
     let schedule = text.parse().map_err(|error: TextError| error.to_string())?;
@@ -132,10 +161,16 @@ fn parse_choices(bytes: &[u8]) -> Result<Option<ReproFile>, String> {
 fn text_file_beside(path: &str, bytes: &[u8]) -> Option<ReproFile> {
     let beside = text_path(Path::new(path));
     files::regular(&beside).ok()?;
-    let text = fs::read_to_string(beside).ok().filter(|text| ReproFile::is_text(text.as_bytes()))?;
-    let (recorded, choices) = (ReproFile::parse(&text).ok()?, Schedule::from_bytes(bytes, usize::MAX).0);
+    let text = fs::read_to_string(beside)
+        .ok()
+        .filter(|text| ReproFile::is_text(text.as_bytes()))?;
+    let (recorded, choices) = (
+        ReproFile::parse(&text).ok()?,
+        Schedule::from_bytes(bytes, usize::MAX).0,
+    );
     let recorded_choices = &recorded.schedule.0;
-    let is_same = choices.starts_with(recorded_choices) && recorded_choices.is_empty() == choices.is_empty();
+    let is_same =
+        choices.starts_with(recorded_choices) && recorded_choices.is_empty() == choices.is_empty();
     is_same.then_some(recorded)
 }
 
@@ -151,10 +186,16 @@ fn to_schedule(
         None => Schedule::from_bytes(bytes, usize::MAX),
     };
     if bytes.is_empty() {
-        writeln!(console.err, "note: {path} is empty, so the schedule has no choices")?;
+        writeln!(
+            console.err,
+            "note: {path} is empty, so the schedule has no choices"
+        )?;
     }
     if recorded.is_none() && !bytes.len().is_multiple_of(CHOICE_BYTES) {
-        writeln!(console.err, "note: {path}: the last byte is ignored, because it is not a complete choice")?;
+        writeln!(
+            console.err,
+            "note: {path}: the last byte is ignored, because it is not a complete choice"
+        )?;
     }
     let ignored = schedule.0.len().saturating_sub(choices);
     if ignored > 0 {
@@ -174,9 +215,15 @@ fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {
         files::regular(Path::new(path))?;
     }
     let mut bytes = Vec::new();
-    File::open(path).map_err(failed)?.take(MAX_BYTES + 1).read_to_end(&mut bytes).map_err(failed)?;
+    File::open(path)
+        .map_err(failed)?
+        .take(MAX_BYTES + 1)
+        .read_to_end(&mut bytes)
+        .map_err(failed)?;
     match bytes.len() as u64 > MAX_BYTES {
-        true => Err(CommandError::usage(format!("{path} is not a schedule: it is larger than {MAX_BYTES} bytes"))),
+        true => Err(CommandError::usage(format!(
+            "{path} is not a schedule: it is larger than {MAX_BYTES} bytes"
+        ))),
         false => Ok(bytes),
     }
 }
@@ -187,7 +234,8 @@ fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {
 ///
 /// Returns an error if the folder cannot be read.
 pub fn files_in(folder: &str) -> Result<Vec<String>, CommandError> {
-    let failed = |error| CommandError::usage(format!("could not read the folder {folder}: {error}"));
+    let failed =
+        |error| CommandError::usage(format!("could not read the folder {folder}: {error}"));
     let is_description = |file: &Path| {
         let described = file.with_extension("");
         described != file && described.is_file() && text_path(&described) == file
@@ -218,15 +266,18 @@ fn text_path(path: &Path) -> PathBuf {
 /// Returns an error if the folder or a file in it cannot be created.
 pub fn create_folder(path: &str) -> Result<PathBuf, CommandError> {
     if path.is_empty() {
-        return Err(CommandError::usage("the name of the folder is empty; use '.' for the current folder"));
+        return Err(CommandError::usage(
+            "the name of the folder is empty; use '.' for the current folder",
+        ));
     }
-    let failed = |error| CommandError::usage(format!("could not create the folder {path}: {error}"));
+    let failed =
+        |error| CommandError::usage(format!("could not create the folder {path}: {error}"));
     fs::create_dir_all(path).map_err(failed)?;
     let folder = PathBuf::from(path);
     match files::creatable(&folder.join(format!(".modelfuzz-{}", std::process::id()))) {
-        Err(error) if error.kind() != ErrorKind::AlreadyExists => {
-            Err(CommandError::usage(format!("could not write to the folder {path}: {error}")))
-        }
+        Err(error) if error.kind() != ErrorKind::AlreadyExists => Err(CommandError::usage(
+            format!("could not write to the folder {path}: {error}"),
+        )),
         _ => Ok(folder),
     }
 }
@@ -252,7 +303,10 @@ pub fn write_failure(folder: &Path, file: &ReproFile) -> Result<PathBuf, Command
 /// Returns an error if the file cannot be written or has other contents.
 pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
     let path = text_path(path);
-    let existing = path.is_file().then(|| fs::read_to_string(&path)).and_then(Result::ok);
+    let existing = path
+        .is_file()
+        .then(|| fs::read_to_string(&path))
+        .and_then(Result::ok);
     let existing = existing.and_then(|text| ReproFile::parse(&text).ok());
     let written = match existing.filter(|existing| existing.schedule == file.schedule) {
         Some(existing) if !existing.steps.is_empty() => return Ok(path),
@@ -278,7 +332,10 @@ pub fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), CommandErr
     let bytes = schedule.to_bytes();
     match files::create(path, &bytes) {
         Ok(()) => Ok(()),
-        Err(error) if error.kind() == ErrorKind::AlreadyExists && fs::read(path).is_ok_and(|old| old == bytes) => {
+        Err(error)
+            if error.kind() == ErrorKind::AlreadyExists
+                && fs::read(path).is_ok_and(|old| old == bytes) =>
+        {
             Ok(())
         }
         Err(error) => Err(not_created(path, &error)),
@@ -303,7 +360,11 @@ pub fn check_schedule_path(path: &Path) -> Result<(), CommandError> {
 /// # Errors
 ///
 /// Returns an error if the file exists or the text cannot be written.
-pub fn print_or_write(path: Option<&str>, text: &str, console: &mut Console<'_>) -> Result<(), CommandError> {
+pub fn print_or_write(
+    path: Option<&str>,
+    text: &str,
+    console: &mut Console<'_>,
+) -> Result<(), CommandError> {
     match path {
         Some(path) => {
             write_text(Path::new(path), text)?;
@@ -330,16 +391,19 @@ pub fn write_text(path: &Path, text: &str) -> Result<(), CommandError> {
 ///
 /// Returns an error if the file exists or cannot be created.
 pub fn check_out(out: Option<&str>) -> Result<Option<&str>, CommandError> {
-    let Some(path) = out.filter(|path| *path != "-") else { return Ok(None) };
+    let Some(path) = out.filter(|path| *path != "-") else {
+        return Ok(None);
+    };
     files::creatable(Path::new(path)).map_err(|error| not_created(Path::new(path), &error))?;
     Ok(Some(path))
 }
 
 fn not_created(path: &Path, error: &io::Error) -> CommandError {
     match error.kind() {
-        ErrorKind::AlreadyExists => {
-            CommandError::usage(format!("the file {} already exists; name another one with --out", path.display()))
-        }
+        ErrorKind::AlreadyExists => CommandError::usage(format!(
+            "the file {} already exists; name another one with --out",
+            path.display()
+        )),
         _ => not_written(path, error),
     }
 }

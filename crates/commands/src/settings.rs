@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_cli::{CommandError, ExecutionArgs};
 use modelfuzz_adapter::{Options, Target};
+use modelfuzz_cli::{CommandError, ExecutionArgs};
 use modelfuzz_tla::nearest;
 
 use modelfuzz_engine::coverage::{Capacities, CoverageSource, Domain};
@@ -28,7 +28,11 @@ impl Settings {
         Settings {
             options: target.defaults(),
             coverage: CoverageSource::default(),
-            check: if target.is_slow() { CheckMode::All } else { CheckMode::default() },
+            check: if target.is_slow() {
+                CheckMode::All
+            } else {
+                CheckMode::default()
+            },
             capacities: Capacities::default(),
         }
     }
@@ -49,7 +53,9 @@ impl Settings {
         options.frontier = args.max_matching_states.unwrap_or(options.frontier);
         options.view = args.view.clone().or(options.view.take());
         if let Some(names) = &args.oracles {
-            options.oracles = names.parse().map_err(|why: String| invalid("oracles", names, &why))?;
+            options.oracles = names
+                .parse()
+                .map_err(|why: String| invalid("oracles", names, &why))?;
         }
         if let Some(bug) = &args.inject {
             options.injected_bug = Some(injected_bug(target, bug)?);
@@ -62,20 +68,43 @@ impl Settings {
             options.extra.insert(name.clone(), value.clone());
         }
         if let Some(source) = &args.coverage {
-            settings.coverage = source.parse().map_err(|why: String| invalid("coverage", source, &why))?;
+            settings.coverage = source
+                .parse()
+                .map_err(|why: String| invalid("coverage", source, &why))?;
         }
         if let Some(mode) = &args.check {
-            settings.check = mode.parse().map_err(|why: String| invalid("check", mode, &why))?;
+            settings.check = mode
+                .parse()
+                .map_err(|why: String| invalid("check", mode, &why))?;
         }
         let capacities = &mut settings.capacities;
         for (name, given, domain, capacity) in [
-            ("state-counters", args.state_counters, Domain::States, &mut capacities.states),
-            ("step-counters", args.step_counters, Domain::Transitions, &mut capacities.transitions),
-            ("key-counters", args.key_counters, Domain::CoverageKeys, &mut capacities.coverage_keys),
+            (
+                "state-counters",
+                args.state_counters,
+                Domain::States,
+                &mut capacities.states,
+            ),
+            (
+                "step-counters",
+                args.step_counters,
+                Domain::Transitions,
+                &mut capacities.transitions,
+            ),
+            (
+                "key-counters",
+                args.key_counters,
+                Domain::CoverageKeys,
+                &mut capacities.coverage_keys,
+            ),
         ] {
             let Some(number) = given else { continue };
             if number > domain.limit() {
-                return Err(invalid(name, &number.to_string(), &format!("expected at most {}", domain.limit())));
+                return Err(invalid(
+                    name,
+                    &number.to_string(),
+                    &format!("expected at most {}", domain.limit()),
+                ));
             }
             *capacity = number;
         }
@@ -85,9 +114,18 @@ impl Settings {
     /// Returns the options that differ from the defaults, as arguments such as `--nodes=5`.
     pub fn to_args(&self, target: &dyn Target) -> Vec<String> {
         let defaults = Settings::defaults(target).entries();
-        let changed = self.entries().into_iter().filter(|(name, value)| defaults.get(name) != Some(value));
+        let changed = self
+            .entries()
+            .into_iter()
+            .filter(|(name, value)| defaults.get(name) != Some(value));
         changed
-            .map(|(name, value)| if value.is_empty() { format!("--{name}") } else { format!("--{name}={value}") })
+            .map(|(name, value)| {
+                if value.is_empty() {
+                    format!("--{name}")
+                } else {
+                    format!("--{name}={value}")
+                }
+            })
             .collect()
     }
 
@@ -103,7 +141,12 @@ impl Settings {
 
     /// Returns the value of each option by its name. Switches have an empty value, and are absent if they are off.
     fn entries(&self) -> BTreeMap<String, String> {
-        let Settings { options, coverage, check, capacities } = self;
+        let Settings {
+            options,
+            coverage,
+            check,
+            capacities,
+        } = self;
         let mut entries = options.extra.clone();
         let mut add = |name: &str, value: String| drop(entries.insert(name.to_owned(), value));
         add("nodes", options.nodes.to_string());
@@ -115,8 +158,14 @@ impl Settings {
         add("state-counters", capacities.states.to_string());
         add("step-counters", capacities.transitions.to_string());
         add("key-counters", capacities.coverage_keys.to_string());
-        options.view.iter().for_each(|view| add("view", view.clone()));
-        options.injected_bug.iter().for_each(|bug| add("inject", bug.clone()));
+        options
+            .view
+            .iter()
+            .for_each(|view| add("view", view.clone()));
+        options
+            .injected_bug
+            .iter()
+            .for_each(|bug| add("inject", bug.clone()));
         let switches = [
             ("no-model", !options.model),
             ("symmetry", options.symmetry),
@@ -136,7 +185,11 @@ fn invalid(name: &str, value: &str, why: &str) -> CommandError {
 }
 
 fn injected_bug(target: &dyn Target, name: &str) -> Result<String, CommandError> {
-    let names: Vec<&str> = target.injected_bugs().iter().map(|(name, _)| *name).collect();
+    let names: Vec<&str> = target
+        .injected_bugs()
+        .iter()
+        .map(|(name, _)| *name)
+        .collect();
     if names.contains(&name) {
         return Ok(name.to_owned());
     }
@@ -145,7 +198,9 @@ fn injected_bug(target: &dyn Target, name: &str) -> Result<String, CommandError>
         name,
         &match (names.as_slice(), nearest(name, names.iter().copied())) {
             ([], _) => format!("the target {} has no bugs to inject", target.name()),
-            (_, Some(similar)) => format!("no such bug; a bug with a similar name exists: '{similar}'"),
+            (_, Some(similar)) => {
+                format!("no such bug; a bug with a similar name exists: '{similar}'")
+            }
             (names, None) => format!("no such bug; expected one of {}", names.join(", ")),
         },
     ))
@@ -169,17 +224,32 @@ mod tests {
         let settings = parse(line).unwrap();
         assert_eq!(settings.options.nodes, 5);
         assert!(!settings.options.model);
-        assert_eq!(settings.to_args(&Toy), line.split_whitespace().collect::<Vec<_>>());
+        assert_eq!(
+            settings.to_args(&Toy),
+            line.split_whitespace().collect::<Vec<_>>()
+        );
         assert_eq!(parse("").unwrap().to_args(&Toy), Vec::<String>::new());
     }
 
     #[test]
     fn errors_name_the_value_and_what_is_allowed() {
         for (line, message) in [
-            ("--nodes=0", "invalid value '0' for '--nodes <N>': 0 is not in 1..=255"),
-            ("--choices=lots", "invalid value 'lots' for '--choices <N>': expected a number from 1 to 1048576"),
-            ("--state-counters=1000", "invalid value '1000' for '--state-counters <N>': expected a power of two"),
-            ("--state-counters=524288", "invalid value '524288' for '--state-counters': expected at most 262144"),
+            (
+                "--nodes=0",
+                "invalid value '0' for '--nodes <N>': 0 is not in 1..=255",
+            ),
+            (
+                "--choices=lots",
+                "invalid value 'lots' for '--choices <N>': expected a number from 1 to 1048576",
+            ),
+            (
+                "--state-counters=1000",
+                "invalid value '1000' for '--state-counters <N>': expected a power of two",
+            ),
+            (
+                "--state-counters=524288",
+                "invalid value '524288' for '--state-counters': expected at most 262144",
+            ),
             (
                 "--coverage=modle",
                 "invalid value 'modle' for '--coverage': expected one of model, events, code, model+code, none",

@@ -33,16 +33,30 @@ impl Target for Toy {
     }
 
     fn defaults(&self) -> Options {
-        Options { choices: 8, extra: [("speed".to_owned(), "slow".to_owned())].into(), ..Options::default() }
+        Options {
+            choices: 8,
+            extra: [("speed".to_owned(), "slow".to_owned())].into(),
+            ..Options::default()
+        }
     }
 
     fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
-        &[("bad", "the third write does what the spec forbids"), ("panic", "the third write panics")]
+        &[
+            ("bad", "the third write does what the spec forbids"),
+            ("panic", "the third write panics"),
+        ]
     }
 
     fn spec(&self, _: &Options) -> Result<SpecFiles, String> {
-        let files = vec![("Toy.tla".to_owned(), SPEC.to_owned()), ("Toy.cfg".to_owned(), CONFIG.to_owned())];
-        Ok(SpecFiles { files, root: "Toy.tla".to_owned(), config: "Toy.cfg".to_owned() })
+        let files = vec![
+            ("Toy.tla".to_owned(), SPEC.to_owned()),
+            ("Toy.cfg".to_owned(), CONFIG.to_owned()),
+        ];
+        Ok(SpecFiles {
+            files,
+            root: "Toy.tla".to_owned(),
+            config: "Toy.cfg".to_owned(),
+        })
     }
 
     fn ignored_events(&self) -> &'static [&'static str] {
@@ -51,7 +65,11 @@ impl Target for Toy {
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
         match options.nodes {
-            3 | 4 => Ok(Box::new(Counter { nodes: options.nodes, bug: options.injected_bug.clone(), writes: 0 })),
+            3 | 4 => Ok(Box::new(Counter {
+                nodes: options.nodes,
+                bug: options.injected_bug.clone(),
+                writes: 0,
+            })),
             nodes => Err(format!("--nodes={nodes}: toy has 3 or 4 nodes")),
         }
     }
@@ -73,7 +91,9 @@ impl System for Counter {
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
-        let Choice::Write { node, .. } = choice else { return Applied::Skipped };
+        let Choice::Write { node, .. } = choice else {
+            return Applied::Skipped;
+        };
         self.writes += 1;
         let name = match self.bug.as_deref() {
             Some("bad") if self.writes == 3 => "Bad",

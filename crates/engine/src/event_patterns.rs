@@ -36,7 +36,9 @@ impl EventPatterns {
     pub fn add(&mut self, event: &Event) -> bool {
         self.event.read(event);
         let whole = self.event.hash();
-        let Some(known) = self.recent.get_mut(whole as usize % RECENT) else { return false };
+        let Some(known) = self.recent.get_mut(whole as usize % RECENT) else {
+            return false;
+        };
         std::mem::replace(known, whole) != whole && self.add_parts()
     }
 
@@ -50,7 +52,9 @@ impl EventPatterns {
         for (place, number) in numbers.iter().enumerate() {
             for (other, its) in numbers.iter().enumerate().take(place) {
                 let apart = (number - its).clamp(-APART, APART);
-                is_new |= self.parts.insert((words, place as u8, other as u8, apart as i8));
+                is_new |= self
+                    .parts
+                    .insert((words, place as u8, other as u8, apart as i8));
             }
         }
         is_new
@@ -59,7 +63,11 @@ impl EventPatterns {
 
 impl Default for EventPatterns {
     fn default() -> EventPatterns {
-        EventPatterns { recent: vec![0; RECENT], parts: Set::default(), event: Parts::default() }
+        EventPatterns {
+            recent: vec![0; RECENT],
+            parts: Set::default(),
+            event: Parts::default(),
+        }
     }
 }
 
@@ -135,15 +143,22 @@ impl Parts {
         self.sorted.clone_from(&self.numbers);
         self.sorted.sort_unstable();
         for number in &mut self.numbers {
-            let below = self.sorted.iter().zip(self.sorted.iter().skip(1)).take_while(|(_, next)| *next <= number);
-            *number = below.map(|(one, next)| next.saturating_sub(*one).min(APART)).sum();
+            let below = self
+                .sorted
+                .iter()
+                .zip(self.sorted.iter().skip(1))
+                .take_while(|(_, next)| *next <= number);
+            *number = below
+                .map(|(one, next)| next.saturating_sub(*one).min(APART))
+                .sum();
         }
     }
 
     /// Returns the hash of the whole pattern.
     fn hash(&mut self) -> u64 {
         self.bytes.clone_from(&self.words);
-        self.bytes.extend(self.numbers.iter().flat_map(|number| number.to_le_bytes()));
+        self.bytes
+            .extend(self.numbers.iter().flat_map(|number| number.to_le_bytes()));
         stable64(&self.bytes)
     }
 }
@@ -154,8 +169,12 @@ mod tests {
     use modelfuzz_adapter::node::NodeId;
 
     fn event(from: u8, to: u8, index: i64, commit: i64) -> Event {
-        let event = Event::new("Receive").with("from", Value::Node(NodeId(from))).with("to", Value::Node(NodeId(to)));
-        event.with("index", Value::Int(index)).with("commit", Value::Int(commit))
+        let event = Event::new("Receive")
+            .with("from", Value::Node(NodeId(from)))
+            .with("to", Value::Node(NodeId(to)));
+        event
+            .with("index", Value::Int(index))
+            .with("commit", Value::Int(commit))
     }
 
     #[test]
@@ -163,7 +182,10 @@ mod tests {
         let mut patterns = EventPatterns::default();
         assert!(patterns.add(&event(0, 1, 3, 9)));
         assert!(!patterns.add(&event(0, 1, 3, 9)));
-        assert!(!patterns.add(&event(2, 0, 100, 700)), "other nodes and numbers, as far apart as matters");
+        assert!(
+            !patterns.add(&event(2, 0, 100, 700)),
+            "other nodes and numbers, as far apart as matters"
+        );
         assert!(patterns.add(&event(0, 1, 8, 9)), "next to each other");
         assert!(patterns.add(&event(0, 1, 9, 9)), "equal");
         assert!(patterns.add(&event(0, 1, 9, 3)), "the other way round");
@@ -176,22 +198,33 @@ mod tests {
         let mut patterns = EventPatterns::default();
         let of = |numbers: [i64; 3]| {
             let named = ["a", "b", "c"].into_iter().zip(numbers);
-            named.fold(Event::new("Step"), |event, (name, number)| event.with(name, Value::Int(number)))
+            named.fold(Event::new("Step"), |event, (name, number)| {
+                event.with(name, Value::Int(number))
+            })
         };
         for numbers in [[1, 1, 5], [5, 1, 1], [1, 5, 1]] {
             assert!(patterns.add(&of(numbers)), "{numbers:?}");
         }
-        assert!(!patterns.add(&of([7, 7, 7])), "each two of these were equal before");
+        assert!(
+            !patterns.add(&of([7, 7, 7])),
+            "each two of these were equal before"
+        );
     }
 
     #[test]
     fn sequences_count_by_their_length_and_last_item() {
         let mut patterns = EventPatterns::default();
         let of = |items: &[i64]| {
-            Event::new("Apply").with("entries", Value::Seq(items.iter().copied().map(Value::Int).collect()))
+            Event::new("Apply").with(
+                "entries",
+                Value::Seq(items.iter().copied().map(Value::Int).collect()),
+            )
         };
         assert!(patterns.add(&of(&[])));
-        assert!(patterns.add(&of(&[1, 2])), "the last is as large as the sequence is long");
+        assert!(
+            patterns.add(&of(&[1, 2])),
+            "the last is as large as the sequence is long"
+        );
         assert!(!patterns.add(&of(&[7, 9, 3])));
         assert!(patterns.add(&of(&[7, 9, 300])));
     }

@@ -21,7 +21,13 @@ const NEW_SCHEDULES: u32 = 75;
 ///
 /// An earlier version had 17 operators and learned their weights. With these edits, 2,000 executions of micro_raft reach
 /// 7 % more model states. An injected bug needs as many executions as before (median of 20 runs).
-const EDITS: [(Edit, u32); 5] = [(regrow, 15), (insert, 2), (replace, 2), (delete, 3), (splice, 3)];
+const EDITS: [(Edit, u32); 5] = [
+    (regrow, 15),
+    (insert, 2),
+    (replace, 2),
+    (delete, 3),
+    (splice, 3),
+];
 
 /// The percentage of draws that are macros in new choices. With 10, random schedules found an injected bug of a small
 /// consensus protocol in 0.21 million executions, with 5 in 0.76 million. More macros reach fewer states.
@@ -47,7 +53,12 @@ pub struct Mutator {
 impl Mutator {
     /// Creates a mutator for schedules of at most `choices` choices.
     pub fn new(choices: usize) -> Mutator {
-        Mutator { choices, recent: Recent::default(), made_next: false, undecided: None }
+        Mutator {
+            choices,
+            recent: Recent::default(),
+            made_next: false,
+            undecided: None,
+        }
     }
 
     /// Returns whether the next input to execute is a new mutation. Other inputs come from a corpus, or from libFuzzer
@@ -101,7 +112,12 @@ impl Mutator {
 
 /// Draws an edit, or none for a new schedule.
 fn draw_edit(rng: &mut Rng) -> Option<Edit> {
-    let drawn = rng.weighted(EDITS.iter().map(|(_, weight)| *weight).chain([NEW_SCHEDULES]))?;
+    let drawn = rng.weighted(
+        EDITS
+            .iter()
+            .map(|(_, weight)| *weight)
+            .chain([NEW_SCHEDULES]),
+    )?;
     EDITS.get(drawn).map(|(edit, _)| *edit)
 }
 
@@ -138,12 +154,19 @@ impl<'a> Draft<'a> {
     /// Creates a draft of the first `limit` choices.
     fn new(mut choices: Vec<Choice>, limit: usize, rng: Rng, recent: &'a Recent) -> Draft<'a> {
         choices.truncate(limit);
-        Draft { choices, limit, rng, recent, undecided: None }
+        Draft {
+            choices,
+            limit,
+            rng,
+            recent,
+            undecided: None,
+        }
     }
 
     /// Draws a position for an insertion, so that at least one new choice stays within the limit.
     fn gap(&mut self) -> usize {
-        self.rng.within(0, self.choices.len().min(self.limit.saturating_sub(1)))
+        self.rng
+            .within(0, self.choices.len().min(self.limit.saturating_sub(1)))
     }
 
     /// Inserts choices. Choices beyond the limit are lost.
@@ -164,7 +187,11 @@ impl<'a> Draft<'a> {
 fn regrow(draft: &mut Draft<'_>) -> bool {
     let start = draft.gap();
     let short = (start + draft.rng.within(5, 45)).min(draft.limit);
-    let end = if draft.rng.percent(FULL_TAILS) { draft.limit } else { short };
+    let end = if draft.rng.percent(FULL_TAILS) {
+        draft.limit
+    } else {
+        short
+    };
     draft.draw_tail(start, end);
     true
 }
@@ -172,15 +199,22 @@ fn regrow(draft: &mut Draft<'_>) -> bool {
 /// Inserts one to three random choices.
 fn insert(draft: &mut Draft<'_>) -> bool {
     let gap = draft.gap();
-    let new: Vec<_> = (0..draft.rng.within(1, 3)).map(|_| random_choice(&mut draft.rng)).collect();
+    let new: Vec<_> = (0..draft.rng.within(1, 3))
+        .map(|_| random_choice(&mut draft.rng))
+        .collect();
     draft.insert(gap, new);
     true
 }
 
 /// Replaces one choice by a random one.
 fn replace(draft: &mut Draft<'_>) -> bool {
-    let (place, new) = (draft.rng.below(draft.choices.len()), random_choice(&mut draft.rng));
-    let Some(choice) = draft.choices.get_mut(place) else { return false };
+    let (place, new) = (
+        draft.rng.below(draft.choices.len()),
+        random_choice(&mut draft.rng),
+    );
+    let Some(choice) = draft.choices.get_mut(place) else {
+        return false;
+    };
     std::mem::replace(choice, new) != new
 }
 
@@ -188,14 +222,18 @@ fn replace(draft: &mut Draft<'_>) -> bool {
 fn delete(draft: &mut Draft<'_>) -> bool {
     let most = draft.choices.len().saturating_sub(1);
     let length = draft.rng.pick(&RUN_LENGTHS).copied().unwrap_or(1).min(most);
-    let start = draft.rng.within(0, draft.choices.len().saturating_sub(length));
+    let start = draft
+        .rng
+        .within(0, draft.choices.len().saturating_sub(length));
     draft.choices.drain(start..start + length).count() > 0
 }
 
 /// Copies a part of a recent schedule into this one. In half of all cases, the copy replaces the tail.
 fn splice(draft: &mut Draft<'_>) -> bool {
     let recent = draft.recent;
-    let Some(other) = recent.pick(&mut draft.rng) else { return false };
+    let Some(other) = recent.pick(&mut draft.rng) else {
+        return false;
+    };
     let start = draft.rng.below(other.len());
     let gap = draft.gap();
     let mut length = other.len();
@@ -332,7 +370,10 @@ mod tests {
         });
         let undecided: Vec<_> = undecided.collect();
         let new = undecided.iter().filter(|start| **start == Some(0)).count();
-        assert!((700..820).contains(&new) && undecided.contains(&None), "{new} of 1000 are new schedules");
+        assert!(
+            (700..820).contains(&new) && undecided.contains(&None),
+            "{new} of 1000 are new schedules"
+        );
     }
 
     #[test]
@@ -342,10 +383,19 @@ mod tests {
         for seed in 0..500 {
             let mut draft = Draft::new(before.clone(), 60, Rng::new(seed), &recent);
             assert!(regrow(&mut draft));
-            kept.push(draft.choices.iter().take_while(|choice| **choice == before[0]).count());
+            kept.push(
+                draft
+                    .choices
+                    .iter()
+                    .take_while(|choice| **choice == before[0])
+                    .count(),
+            );
             assert!((5..=60).contains(&draft.choices.len()));
         }
-        assert!(kept.contains(&0) && kept.contains(&40), "the cut may be at either end");
+        assert!(
+            kept.contains(&0) && kept.contains(&40),
+            "the cut may be at either end"
+        );
     }
 
     #[test]
@@ -370,15 +420,29 @@ mod tests {
 
     #[test]
     fn splicing_copies_a_part_of_a_recent_schedule() {
-        let recent = Recent { schedules: vec![partitions(100..120)], next: 0 };
+        let recent = Recent {
+            schedules: vec![partitions(100..120)],
+            next: 0,
+        };
         let mut tails = 0;
         for seed in 0..200 {
             let mut draft = Draft::new(vec![Choice::Heal; 20], 60, Rng::new(seed), &recent);
             assert!(splice(&mut draft));
-            let copied: Vec<_> = draft.choices.iter().filter(|choice| **choice != Choice::Heal).copied().collect();
+            let copied: Vec<_> = draft
+                .choices
+                .iter()
+                .filter(|choice| **choice != Choice::Heal)
+                .copied()
+                .collect();
             assert!(!copied.is_empty());
-            assert!(copied.windows(2).all(|pair| pair[0].encode()[1] + 1 == pair[1].encode()[1]));
-            tails += usize::from(draft.choices.ends_with(&copied) && copied.ends_with(&partitions(119..120)));
+            assert!(
+                copied
+                    .windows(2)
+                    .all(|pair| pair[0].encode()[1] + 1 == pair[1].encode()[1])
+            );
+            tails += usize::from(
+                draft.choices.ends_with(&copied) && copied.ends_with(&partitions(119..120)),
+            );
         }
         assert!((80..150).contains(&tails), "{tails} of 200");
         let none = Recent::default();
@@ -394,6 +458,11 @@ mod tests {
             recent.offer(&[], 1, &mut rng);
         }
         assert_eq!(recent.schedules.len(), RECENT);
-        assert!(recent.schedules.iter().all(|schedule| matches!(schedule[..], [Choice::Partition { sides: 64.. }])));
+        assert!(
+            recent
+                .schedules
+                .iter()
+                .all(|schedule| matches!(schedule[..], [Choice::Partition { sides: 64.. }]))
+        );
     }
 }

@@ -43,13 +43,23 @@ pub fn agreement(
     recording: &Recording,
 ) -> Result<Vec<(Text, Agreement)>, LoadError> {
     let checker = ProposalChecker::new(files, proposal)?;
-    let mut comparison =
-        OperatorComparison { checker, proposal, kinds: &proposed_of.kinds, recording, found: Map::default() };
+    let mut comparison = OperatorComparison {
+        checker,
+        proposal,
+        kinds: &proposed_of.kinds,
+        recording,
+        found: Map::default(),
+    };
     for run in &recording.runs {
         comparison.run(run);
     }
     let found = comparison.found;
-    let of = |kind: &EventKind| (kind.name.clone(), found.get(&kind.name).cloned().unwrap_or_default());
+    let of = |kind: &EventKind| {
+        (
+            kind.name.clone(),
+            found.get(&kind.name).cloned().unwrap_or_default(),
+        )
+    };
     Ok(proposed_of.kinds.iter().map(of).collect())
 }
 
@@ -65,7 +75,9 @@ impl OperatorComparison<'_> {
     fn run(&mut self, run: &[usize]) {
         let mut current_states = self.checker.session.initial.clone();
         for (place, number) in run.iter().enumerate() {
-            let Some((kind, event)) = self.recording.events.get(*number) else { return };
+            let Some((kind, event)) = self.recording.events.get(*number) else {
+                return;
+            };
             let mut next: Vec<usize> = Vec::new();
             for from in current_states.iter().take(MAX_STATES) {
                 let mut expected = self.expected(event, *from);
@@ -91,9 +103,15 @@ impl OperatorComparison<'_> {
 
     /// Compares both operators on another event of the kind.
     fn compare_other_event(&mut self, kind: usize, place: usize, from: usize) {
-        let events = self.recording.kinds.get(kind).map_or(&[][..], |kind| &kind.events);
+        let events = self
+            .recording
+            .kinds
+            .get(kind)
+            .map_or(&[][..], |kind| &kind.events);
         let other = events.get((place * 7919 + 13) % events.len().max(1));
-        let Some((_, event)) = other.and_then(|other| self.recording.events.get(*other)) else { return };
+        let Some((_, event)) = other.and_then(|other| self.recording.events.get(*other)) else {
+            return;
+        };
         if self.expected(event, from).is_empty() {
             let allowed = !self.proposed(event, from).is_empty();
             let agreement = self.found.entry(event.name.clone()).or_default();
@@ -105,26 +123,42 @@ impl OperatorComparison<'_> {
     /// Returns the next states of the existing operator.
     fn expected(&mut self, event: &Event, from: usize) -> Vec<usize> {
         let session = &mut self.checker.session;
-        let definition = session.spec.definition(&event.name).filter(|definition| definition.level == Level::Action);
-        let Some(definition) = definition else { return Vec::new() };
-        let args = definition.params.iter().map(|param| event.field(param).and_then(|value| session.convert(value)));
+        let definition = session
+            .spec
+            .definition(&event.name)
+            .filter(|definition| definition.level == Level::Action);
+        let Some(definition) = definition else {
+            return Vec::new();
+        };
+        let args = definition
+            .params
+            .iter()
+            .map(|param| event.field(param).and_then(|value| session.convert(value)));
         let args: Option<Vec<Value>> = args.collect();
         let name: Rc<str> = Rc::from(&*event.name);
-        args.and_then(|args| session.try_operator(&name, &args, from)).unwrap_or_default()
+        args.and_then(|args| session.try_operator(&name, &args, from))
+            .unwrap_or_default()
     }
 
     /// Returns the next states of the suggested operator.
     fn proposed(&mut self, event: &Event, from: usize) -> Vec<usize> {
-        let Some(kind) = self.kinds.iter().position(|kind| kind.name == event.name) else { return Vec::new() };
-        let (Some(proposed), Some(names)) =
-            (self.proposal.kinds.get(kind), self.kinds.get(kind).map(|kind| &kind.fields))
-        else {
+        let Some(kind) = self.kinds.iter().position(|kind| kind.name == event.name) else {
+            return Vec::new();
+        };
+        let (Some(proposed), Some(names)) = (
+            self.proposal.kinds.get(kind),
+            self.kinds.get(kind).map(|kind| &kind.fields),
+        ) else {
             return Vec::new();
         };
         let session = &mut self.checker.session;
         let value = |place: &usize| names.get(*place).and_then(|name| event.field(name));
-        let args = proposed.params.iter().map(|place| value(place).and_then(|value| session.convert(value)));
+        let args = proposed
+            .params
+            .iter()
+            .map(|place| value(place).and_then(|value| session.convert(value)));
         let args: Option<Vec<Value>> = args.collect();
-        args.map(|args| self.checker.follow(kind, &args, from)).unwrap_or_default()
+        args.map(|args| self.checker.follow(kind, &args, from))
+            .unwrap_or_default()
     }
 }

@@ -76,21 +76,33 @@ impl Source {
 impl Sources {
     /// Finds the sources of a kind: its fields, and nodes in records.
     pub fn of(session: &mut SpecSession, recording: &Recording, kind: &EventKind) -> Sources {
-        let events: Vec<&Event> =
-            kind.events.iter().filter_map(|event| recording.events.get(*event)).map(|(_, event)| &**event).collect();
+        let events: Vec<&Event> = kind
+            .events
+            .iter()
+            .filter_map(|event| recording.events.get(*event))
+            .map(|(_, event)| &**event)
+            .collect();
         let mut all = Vec::new();
-        let free: Vec<usize> = (0..kind.fields.len()).filter(|field| !is_reserved(session, kind, *field)).collect();
+        let free: Vec<usize> = (0..kind.fields.len())
+            .filter(|field| !is_reserved(session, kind, *field))
+            .collect();
         for field in free {
             let source = Source { field, part: None };
             let names = common_fields(events.iter().filter_map(|event| source.of(event, kind)));
-            let mut kinds =
-                events.iter().filter_map(|event| session.convert(source.of(event, kind)?)).map(|value| value.kind());
+            let mut kinds = events
+                .iter()
+                .filter_map(|event| session.convert(source.of(event, kind)?))
+                .map(|value| value.kind());
             let first = kinds.next();
             let one = first.filter(|first| kinds.all(|kind| kind == *first));
             all.push((source, names, one));
         }
-        let parts = nodes(recording, kind).into_iter().filter(|source| source.part.is_some());
-        let parts: Vec<Source> = parts.filter(|source| !is_reserved(session, kind, source.field)).collect();
+        let parts = nodes(recording, kind)
+            .into_iter()
+            .filter(|source| source.part.is_some());
+        let parts: Vec<Source> = parts
+            .filter(|source| !is_reserved(session, kind, source.field))
+            .collect();
         all.extend(parts.into_iter().map(|source| (source, None, Some(NODE))));
         Sources { all }
     }
@@ -98,13 +110,19 @@ impl Sources {
 
 /// Returns whether the name of a field has a meaning in the spec, so that no parameter can have the name.
 pub fn is_reserved(session: &SpecSession, kind: &EventKind, field: usize) -> bool {
-    kind.fields.get(field).is_some_and(|name| session.is_reserved(name))
+    kind.fields
+        .get(field)
+        .is_some_and(|name| session.is_reserved(name))
 }
 
 /// Returns the sources whose values are nodes.
 pub fn nodes(recording: &Recording, kind: &EventKind) -> Vec<Source> {
-    let events: Vec<&Event> =
-        kind.events.iter().filter_map(|event| recording.events.get(*event)).map(|(_, event)| &**event).collect();
+    let events: Vec<&Event> = kind
+        .events
+        .iter()
+        .filter_map(|event| recording.events.get(*event))
+        .map(|(_, event)| &**event)
+        .collect();
     let mut nodes = Vec::new();
     for field in 0..kind.fields.len() {
         let whole = Source { field, part: None };
@@ -112,9 +130,16 @@ pub fn nodes(recording: &Recording, kind: &EventKind) -> Vec<Source> {
         let mut parts: Vec<Text> = names.into_iter().flatten().collect();
         parts.sort();
         nodes.push(whole);
-        nodes.extend(parts.into_iter().map(|part| Source { field, part: Some(part) }));
+        nodes.extend(parts.into_iter().map(|part| Source {
+            field,
+            part: Some(part),
+        }));
     }
-    nodes.retain(|source| events.iter().all(|event| matches!(source.of(event, kind), Some(Seen::Node(_)))));
+    nodes.retain(|source| {
+        events
+            .iter()
+            .all(|event| matches!(source.of(event, kind), Some(Seen::Node(_))))
+    });
     nodes
 }
 
@@ -122,7 +147,9 @@ pub fn nodes(recording: &Recording, kind: &EventKind) -> Vec<Source> {
 fn common_fields<'e>(values: impl Iterator<Item = &'e Seen>) -> Option<Set<Text>> {
     let mut common_fields: Option<Set<Text>> = None;
     for value in values {
-        let Seen::Record(fields) = value else { return None };
+        let Seen::Record(fields) = value else {
+            return None;
+        };
         let names: Set<Text> = fields.iter().map(|(name, _)| name.clone()).collect();
         common_fields = Some(match common_fields {
             None => names,
@@ -137,22 +164,54 @@ fn common_fields<'e>(values: impl Iterator<Item = &'e Seen>) -> Option<Set<Text>
 
 /// Returns the candidates for a kind of event. If the spec has an action with the same name and parameters, it is the
 /// only one.
-pub fn candidates(session: &mut SpecSession, recording: &Recording, kind: &EventKind) -> Vec<Candidate> {
-    by_name(session, kind).map_or_else(|| all_candidates(session, recording, kind), |named| vec![named])
+pub fn candidates(
+    session: &mut SpecSession,
+    recording: &Recording,
+    kind: &EventKind,
+) -> Vec<Candidate> {
+    by_name(session, kind).map_or_else(
+        || all_candidates(session, recording, kind),
+        |named| vec![named],
+    )
 }
 
 /// Returns the candidates for a kind of event without regard to its name. Actions that have the names of other kinds
 /// are left out.
-pub fn all_candidates(session: &mut SpecSession, recording: &Recording, kind: &EventKind) -> Vec<Candidate> {
+pub fn all_candidates(
+    session: &mut SpecSession,
+    recording: &Recording,
+    kind: &EventKind,
+) -> Vec<Candidate> {
     let sources = Sources::of(session, recording, kind);
-    let named = recording.kinds.iter().filter_map(|other| by_name(session, other));
+    let named = recording
+        .kinds
+        .iter()
+        .filter_map(|other| by_name(session, other));
     let named: Set<usize> = named.map(|candidate| candidate.form).collect();
-    let is_named =
-        |action: &str| named.iter().any(|form| session.forms.get(*form).is_some_and(|form| *form.action == *action));
+    let is_named = |action: &str| {
+        named.iter().any(|form| {
+            session
+                .forms
+                .get(*form)
+                .is_some_and(|form| *form.action == *action)
+        })
+    };
     let mut found = Vec::new();
-    for (number, form) in session.forms.iter().enumerate().filter(|(_, form)| !is_named(&form.action)) {
+    for (number, form) in session
+        .forms
+        .iter()
+        .enumerate()
+        .filter(|(_, form)| !is_named(&form.action))
+    {
         let mut chosen = Vec::new();
-        extend(session, kind, &sources, (number, form), &mut chosen, &mut found);
+        extend(
+            session,
+            kind,
+            &sources,
+            (number, form),
+            &mut chosen,
+            &mut found,
+        );
     }
     found
 }
@@ -160,14 +219,22 @@ pub fn all_candidates(session: &mut SpecSession, recording: &Recording, kind: &E
 /// Returns the action that has the name of the event, if each of its parameters has the name of a field.
 pub fn by_name(session: &SpecSession, kind: &EventKind) -> Option<Candidate> {
     let whole = |form: &Form| *form.action == *kind.name && form.given.len() == form.params.len();
-    let (number, form) = session.forms.iter().enumerate().find(|(_, form)| whole(form))?;
+    let (number, form) = session
+        .forms
+        .iter()
+        .enumerate()
+        .find(|(_, form)| whole(form))?;
     let source = |param: &Rc<str>| {
         let field = kind.fields.iter().position(|field| **field == **param)?;
         Some(Source { field, part: None })
     };
     let sources: Option<Vec<Source>> = form.params.iter().map(source).collect();
     let sources = sources?;
-    Some(Candidate { form: number, prior: prior(kind, form, &sources), sources })
+    Some(Candidate {
+        form: number,
+        prior: prior(kind, form, &sources),
+        sources,
+    })
 }
 
 /// Adds a candidate for each choice of sources for the remaining parameters.
@@ -184,16 +251,29 @@ fn extend(
     }
     let Some(param) = form.given.get(chosen.len()) else {
         let prior = prior(kind, form, chosen);
-        found.push(Candidate { form: number, sources: chosen.clone(), prior });
+        found.push(Candidate {
+            form: number,
+            sources: chosen.clone(),
+            prior,
+        });
         return;
     };
-    let required_fields =
-        session.required_fields.get(&form.action).and_then(|required_fields| required_fields.get(*param));
-    let needed = session.kinds.get(&form.action).and_then(|kinds| kinds.get(*param)).copied().flatten();
+    let required_fields = session
+        .required_fields
+        .get(&form.action)
+        .and_then(|required_fields| required_fields.get(*param));
+    let needed = session
+        .kinds
+        .get(&form.action)
+        .and_then(|kinds| kinds.get(*param))
+        .copied()
+        .flatten();
     for (source, fields, kind_of) in &sources.all {
         let fits = required_fields.is_none_or(|required_fields| {
             required_fields.is_empty()
-                || fields.as_ref().is_some_and(|known| required_fields.iter().any(|need| known.contains(&**need)))
+                || fields
+                    .as_ref()
+                    .is_some_and(|known| required_fields.iter().any(|need| known.contains(&**need)))
         });
         let of_kind = needed.is_none_or(|needed| *kind_of == Some(needed));
         if fits && of_kind && !chosen.contains(source) {
@@ -212,18 +292,43 @@ fn prior(kind: &EventKind, form: &Form, chosen: &[Source]) -> f64 {
         part + PARAM_BITS * similarity(param, &source.show(kind))
     });
     let far = form.depth.map_or(4.0, |depth| depth as f64 * 0.5);
-    let unsaid = MISSING_PARAM_COST * (form.params.len() - form.given.len().min(form.params.len())) as f64;
-    names + params.sum::<f64>() - far - unsaid - if form.action.is_empty() { NO_CHANGE_COST } else { 0.0 }
+    let unsaid =
+        MISSING_PARAM_COST * (form.params.len() - form.given.len().min(form.params.len())) as f64;
+    names + params.sum::<f64>()
+        - far
+        - unsaid
+        - if form.action.is_empty() {
+            NO_CHANGE_COST
+        } else {
+            0.0
+        }
 }
 
 /// Returns the parameters that an event gives to a candidate, if it has all of them.
-pub fn values(session: &mut SpecSession, event: &Event, kind: &EventKind, candidate: &Candidate) -> Option<Vec<Value>> {
-    candidate.sources.iter().map(|source| source.of(event, kind).and_then(|value| session.convert(value))).collect()
+pub fn values(
+    session: &mut SpecSession,
+    event: &Event,
+    kind: &EventKind,
+    candidate: &Candidate,
+) -> Option<Vec<Value>> {
+    candidate
+        .sources
+        .iter()
+        .map(|source| {
+            source
+                .of(event, kind)
+                .and_then(|value| session.convert(value))
+        })
+        .collect()
 }
 
 /// Returns a candidate as TLA+.
 pub fn show(session: &SpecSession, kind: &EventKind, candidate: &Candidate) -> String {
-    let names: Vec<Rc<str>> = candidate.sources.iter().map(|source| Rc::from(source.show(kind))).collect();
+    let names: Vec<Rc<str>> = candidate
+        .sources
+        .iter()
+        .map(|source| Rc::from(source.show(kind)))
+        .collect();
     let reserved: Vec<Rc<str>> = kind.fields.iter().map(|field| Rc::from(&**field)).collect();
     session.show(candidate.form, &names, &reserved)
 }
@@ -261,10 +366,14 @@ fn word_similarity(a: &str, b: &str) -> f64 {
 /// Compares two names, from 0 for no common words to 1 for the same words.
 pub fn similarity(a: &str, b: &str) -> f64 {
     let (a, b) = (words(a), words(b));
-    let best =
-        |word: &String, others: &[String]| others.iter().map(|other| word_similarity(word, other)).fold(0.0, f64::max);
-    let total: f64 =
-        a.iter().map(|word| best(word, &b)).sum::<f64>() + b.iter().map(|word| best(word, &a)).sum::<f64>();
+    let best = |word: &String, others: &[String]| {
+        others
+            .iter()
+            .map(|other| word_similarity(word, other))
+            .fold(0.0, f64::max)
+    };
+    let total: f64 = a.iter().map(|word| best(word, &b)).sum::<f64>()
+        + b.iter().map(|word| best(word, &a)).sum::<f64>();
     match a.len() + b.len() {
         0 => 0.0,
         count => total / count as f64,
@@ -281,7 +390,13 @@ mod tests {
         assert_eq!(similarity("HandleVoteRequest", "handle_vote_request"), 1.0);
         assert_eq!(similarity("Apply", "Timeout"), 0.0);
         assert!(similarity("Restarted", "Restart") > 0.6);
-        assert!(similarity("HandleAppendResponse", "HandleAppendRequest") < similarity("Synced", "Sync") + 0.5);
-        assert!(similarity("ReceiveVoteRequest", "HandleVoteRequest") > similarity("ReceiveVoteRequest", "Sync"));
+        assert!(
+            similarity("HandleAppendResponse", "HandleAppendRequest")
+                < similarity("Synced", "Sync") + 0.5
+        );
+        assert!(
+            similarity("ReceiveVoteRequest", "HandleVoteRequest")
+                > similarity("ReceiveVoteRequest", "Sync")
+        );
     }
 }

@@ -46,14 +46,21 @@ impl Search<'_> {
         if choices.is_empty() {
             choices.push(Choice::default());
         }
-        let mut next: Vec<Hypothesis> =
-            choices.into_iter().map(|choice| self.with_choice(hypothesis, kind, choice)).collect();
+        let mut next: Vec<Hypothesis> = choices
+            .into_iter()
+            .map(|choice| self.with_choice(hypothesis, kind, choice))
+            .collect();
         next.sort_by(|a, b| b.score().total_cmp(&a.score()));
         next.truncate(MAX_CHILDREN);
         next
     }
 
-    pub fn with_choice(&mut self, hypothesis: &Hypothesis, kind: usize, choice: Choice) -> Hypothesis {
+    pub fn with_choice(
+        &mut self,
+        hypothesis: &Hypothesis,
+        kind: usize,
+        choice: Choice,
+    ) -> Hypothesis {
         let mut next = hypothesis.clone();
         if let Some(place) = next.choices.get_mut(kind) {
             *place = Some(choice);
@@ -66,9 +73,15 @@ impl Search<'_> {
     /// Returns events of a kind at which executions wait, or are stuck.
     pub fn waiting_places(&self, hypothesis: &Hypothesis, kind: usize, stuck: bool) -> Vec<Place> {
         let mut places = Vec::new();
-        for (number, run) in hypothesis.runs.iter().enumerate().filter(|(_, run)| run.stuck == stuck) {
-            if let Some(event) =
-                self.next_event(hypothesis, number).filter(|event| self.recording.kind_of(*event) == kind)
+        for (number, run) in hypothesis
+            .runs
+            .iter()
+            .enumerate()
+            .filter(|(_, run)| run.stuck == stuck)
+        {
+            if let Some(event) = self
+                .next_event(hypothesis, number)
+                .filter(|event| self.recording.kind_of(*event) == kind)
             {
                 places.push((event, run.current_states.clone()));
             }
@@ -105,10 +118,16 @@ impl Search<'_> {
         all.sort_by(|a, b| self.rank(kind, b).total_cmp(&self.rank(kind, a)));
         let mut different: Vec<CandidateResult> = Vec::new();
         for tried in all {
-            let same: Vec<&CandidateResult> =
-                different.iter().filter(|other| other.successors == tried.successors).collect();
+            let same: Vec<&CandidateResult> = different
+                .iter()
+                .filter(|other| other.successors == tried.successors)
+                .collect();
             let action = self.action(kind, tried.candidate);
-            if same.len() < MAX_EQUAL && same.iter().all(|other| self.action(kind, other.candidate) != action) {
+            if same.len() < MAX_EQUAL
+                && same
+                    .iter()
+                    .all(|other| self.action(kind, other.candidate) != action)
+            {
                 different.push(tried);
             }
         }
@@ -123,7 +142,10 @@ impl Search<'_> {
 
     /// Returns the action of a candidate. It is empty for a step that changes nothing.
     pub fn action(&self, kind: usize, candidate: usize) -> &str {
-        self.session.forms.get(self.form(kind, candidate)).map_or("", |form| &form.action)
+        self.session
+            .forms
+            .get(self.form(kind, candidate))
+            .map_or("", |form| &form.action)
     }
 
     /// Returns how plausible a hypothesis is by its names. It is less plausible that several kinds are the same action.
@@ -131,14 +153,28 @@ impl Search<'_> {
         let mut used: Vec<&str> = Vec::new();
         let mut prior = 0.0;
         for (kind, choice) in hypothesis.choices.iter().enumerate() {
-            let Some(Choice { alternatives }) = choice else { continue };
-            let least = alternatives.iter().map(|candidate| self.prior(kind, *candidate)).fold(f64::INFINITY, f64::min);
-            prior +=
-                if alternatives.is_empty() { 0.0 } else { least - ALTERNATIVE_COST * (alternatives.len() - 1) as f64 };
-            for action in
-                alternatives.iter().map(|candidate| self.action(kind, *candidate)).filter(|action| !action.is_empty())
+            let Some(Choice { alternatives }) = choice else {
+                continue;
+            };
+            let least = alternatives
+                .iter()
+                .map(|candidate| self.prior(kind, *candidate))
+                .fold(f64::INFINITY, f64::min);
+            prior += if alternatives.is_empty() {
+                0.0
+            } else {
+                least - ALTERNATIVE_COST * (alternatives.len() - 1) as f64
+            };
+            for action in alternatives
+                .iter()
+                .map(|candidate| self.action(kind, *candidate))
+                .filter(|action| !action.is_empty())
             {
-                prior -= if used.contains(&action) { REPEATED_ACTION_COST } else { 0.0 };
+                prior -= if used.contains(&action) {
+                    REPEATED_ACTION_COST
+                } else {
+                    0.0
+                };
                 used.push(action);
             }
         }
@@ -146,14 +182,23 @@ impl Search<'_> {
     }
 
     pub fn prior(&self, kind: usize, candidate: usize) -> f64 {
-        self.candidates.get(kind).and_then(|all| all.get(candidate)).map_or(0.0, |candidate| candidate.prior)
+        self.candidates
+            .get(kind)
+            .and_then(|all| all.get(candidate))
+            .map_or(0.0, |candidate| candidate.prior)
     }
 
-    fn evaluate_at(&mut self, kind: usize, candidate: usize, places: &[Place]) -> Option<CandidateResult> {
+    fn evaluate_at(
+        &mut self,
+        kind: usize,
+        candidate: usize,
+        places: &[Place],
+    ) -> Option<CandidateResult> {
         let mut explains = Vec::new();
         let mut successors: Vec<Rc<[usize]>> = Vec::new();
         for (number, (event, current_states)) in places.iter().enumerate() {
-            if self.always_fails(kind, candidate) || (number == FIRST && !explains.contains(&true)) {
+            if self.always_fails(kind, candidate) || (number == FIRST && !explains.contains(&true))
+            {
                 return None;
             }
             let next_states = self.follow(candidate, *event, current_states);
@@ -164,22 +209,40 @@ impl Search<'_> {
         if explained == 0 || (explained as f64) < MIN_SHARE * places.len() as f64 {
             return None;
         }
-        let places: Vec<&Place> =
-            places.iter().zip(&explains).filter(|(_, explains)| **explains).map(|(place, _)| place).collect();
+        let places: Vec<&Place> = places
+            .iter()
+            .zip(&explains)
+            .filter(|(_, explains)| **explains)
+            .map(|(place, _)| place)
+            .collect();
         let bits = self.bits(kind, candidate, &places);
-        Some(CandidateResult { candidate, explains, bits, successors })
+        Some(CandidateResult {
+            candidate,
+            explains,
+            bits,
+            successors,
+        })
     }
 
     /// Returns the bits for one event at these places.
     fn bits(&mut self, kind: usize, candidate: usize, places: &[&Place]) -> f64 {
-        let fields = self.recording.kinds.get(kind).map_or(0, |kind| kind.fields.len());
+        let fields = self
+            .recording
+            .kinds
+            .get(kind)
+            .map_or(0, |kind| kind.fields.len());
         let mut counts = Evidence::default();
         for number in 0..CHANGES_PER_FIELD * fields {
             // Each field is changed at other places.
             let place = places.get((number + number / fields.max(1)) % places.len().max(1));
-            let Some((here, current_states)) = place else { break };
+            let Some((here, current_states)) = place else {
+                break;
+            };
             if let Some((field, other)) = self.change_field(kind, *here, number) {
-                counts.add(field, !self.follow(candidate, other, current_states).is_empty());
+                counts.add(
+                    field,
+                    !self.follow(candidate, other, current_states).is_empty(),
+                );
             }
         }
         counts.bits()
@@ -190,7 +253,9 @@ impl Search<'_> {
         let mut found: Vec<Choice> = Vec::new();
         for (rank, one) in tried.iter().enumerate() {
             if rank < MAX_SINGLE || self.is_nothing(kind, one.candidate) {
-                found.push(Choice { alternatives: vec![one.candidate] });
+                found.push(Choice {
+                    alternatives: vec![one.candidate],
+                });
             }
             if rank < MAX_CHAINS {
                 let chain = self.chain(kind, one, tried);
@@ -207,7 +272,10 @@ impl Search<'_> {
     }
 
     pub fn form(&self, kind: usize, candidate: usize) -> usize {
-        self.candidates.get(kind).and_then(|all| all.get(candidate)).map_or(0, |candidate| candidate.form)
+        self.candidates
+            .get(kind)
+            .and_then(|all| all.get(candidate))
+            .map_or(0, |candidate| candidate.form)
     }
 
     /// Adds alternatives as long as they gain more than they cost. The strictest comes first. All have different forms.
@@ -217,30 +285,53 @@ impl Search<'_> {
         let form = |tried: &CandidateResult| self.form(kind, tried.candidate);
         while members.len() < MAX_ALTERNATIVES {
             let gain = |other: &CandidateResult| {
-                other.event_bits().zip(&event_bits).map(|(more, event_bits)| (more - event_bits).max(0.0)).sum::<f64>()
+                other
+                    .event_bits()
+                    .zip(&event_bits)
+                    .map(|(more, event_bits)| (more - event_bits).max(0.0))
+                    .sum::<f64>()
             };
-            let new = tried.iter().filter(|other| members.iter().all(|known| form(known) != form(other)));
+            let new = tried
+                .iter()
+                .filter(|other| members.iter().all(|known| form(known) != form(other)));
             // The first of equal candidates has the best name.
-            let best = new.map(|other| (other, gain(other))).min_by(|a, b| b.1.total_cmp(&a.1));
-            let Some((best, _)) = best.filter(|(_, gain)| *gain > ALTERNATIVE_COST) else { break };
-            event_bits = best.event_bits().zip(&event_bits).map(|(more, event_bits)| more.max(*event_bits)).collect();
+            let best = new
+                .map(|other| (other, gain(other)))
+                .min_by(|a, b| b.1.total_cmp(&a.1));
+            let Some((best, _)) = best.filter(|(_, gain)| *gain > ALTERNATIVE_COST) else {
+                break;
+            };
+            event_bits = best
+                .event_bits()
+                .zip(&event_bits)
+                .map(|(more, event_bits)| more.max(*event_bits))
+                .collect();
             members.push(best);
         }
         members.sort_by(|a, b| b.strictness().total_cmp(&a.strictness()));
-        Choice { alternatives: members.into_iter().map(|member| member.candidate).collect() }
+        Choice {
+            alternatives: members.into_iter().map(|member| member.candidate).collect(),
+        }
     }
 }
 
 impl CandidateResult {
     /// Returns how few events the candidate allows, in bits.
     pub fn strictness(&self) -> f64 {
-        let explained = self.explains.iter().filter(|explains| **explains).count().max(1);
+        let explained = self
+            .explains
+            .iter()
+            .filter(|explains| **explains)
+            .count()
+            .max(1);
         self.bits + (self.explains.len() as f64 / explained as f64).log2()
     }
 
     /// Returns the bits for each event that was tried.
     fn event_bits(&self) -> impl Iterator<Item = f64> {
-        self.explains.iter().map(|explains| if *explains { self.bits + 0.5 } else { 0.0 })
+        self.explains
+            .iter()
+            .map(|explains| if *explains { self.bits + 0.5 } else { 0.0 })
     }
 }
 
@@ -252,8 +343,15 @@ impl Search<'_> {
     /// Returns the kind at which most executions are stuck, if it may have more alternatives.
     pub fn blocked_kind(&self, hypothesis: &Hypothesis) -> Option<usize> {
         let mut stuck = vec![0_usize; hypothesis.choices.len()];
-        for (number, _) in hypothesis.runs.iter().enumerate().filter(|(_, run)| run.stuck) {
-            let kind = self.next_event(hypothesis, number).map(|event| self.recording.kind_of(event));
+        for (number, _) in hypothesis
+            .runs
+            .iter()
+            .enumerate()
+            .filter(|(_, run)| run.stuck)
+        {
+            let kind = self
+                .next_event(hypothesis, number)
+                .map(|event| self.recording.kind_of(event));
             if let Some(count) = kind.and_then(|kind| stuck.get_mut(kind)) {
                 *count += 1;
             }
@@ -266,8 +364,12 @@ impl Search<'_> {
                     .and_then(Option::as_ref)
                     .is_some_and(|choice| choice.alternatives.len() < MAX_ALTERNATIVES)
         };
-        let all = stuck.into_iter().enumerate().filter(|(kind, count)| *count >= MIN_STUCK && open(*kind));
-        all.max_by_key(|(kind, count)| (*count, std::cmp::Reverse(*kind))).map(|(kind, _)| kind)
+        let all = stuck
+            .into_iter()
+            .enumerate()
+            .filter(|(kind, count)| *count >= MIN_STUCK && open(*kind));
+        all.max_by_key(|(kind, count)| (*count, std::cmp::Reverse(*kind)))
+            .map(|(kind, _)| kind)
     }
 
     /// Returns the hypotheses with another alternative for a kind, and the one that gives up on the stuck executions.
@@ -277,22 +379,35 @@ impl Search<'_> {
             *given_up = true;
         }
         let mut all = vec![without];
-        let Some(Some(choice)) = hypothesis.choices.get(kind).cloned() else { return all };
+        let Some(Some(choice)) = hypothesis.choices.get(kind).cloned() else {
+            return all;
+        };
         let places = self.waiting_places(hypothesis, kind, true);
         let tried = self.evaluate_candidates(kind, &places);
         let form = |candidate: &usize| self.form(kind, *candidate);
-        let new =
-            tried.iter().filter(|tried| choice.alternatives.iter().all(|known| form(known) != form(&tried.candidate)));
+        let new = tried.iter().filter(|tried| {
+            choice
+                .alternatives
+                .iter()
+                .all(|known| form(known) != form(&tried.candidate))
+        });
         let choices: Vec<Choice> = new
             .take(MAX_ADDED)
             .map(|tried| Choice {
-                alternatives: choice.alternatives.iter().copied().chain([tried.candidate]).collect(),
+                alternatives: choice
+                    .alternatives
+                    .iter()
+                    .copied()
+                    .chain([tried.candidate])
+                    .collect(),
             })
             .collect();
         for choice in choices {
             let mut next = hypothesis.clone();
             for number in 0..next.runs.len() {
-                let here = self.next_event(&next, number).is_some_and(|event| self.recording.kind_of(event) == kind);
+                let here = self
+                    .next_event(&next, number)
+                    .is_some_and(|event| self.recording.kind_of(event) == kind);
                 if let Some(run) = next.runs.get_mut(number).filter(|run| run.stuck && here) {
                     run.stuck = false;
                     if let Some(failed) = next.failed.get_mut(kind) {
@@ -356,7 +471,12 @@ impl Search<'_> {
         self.advance(&mut other);
         while let Some(kind) = self.next_open_kind(&other) {
             let split = self.choose_action(&other, kind);
-            let Some(next) = split.into_iter().max_by(|a, b| a.score().total_cmp(&b.score())) else { break };
+            let Some(next) = split
+                .into_iter()
+                .max_by(|a, b| a.score().total_cmp(&b.score()))
+            else {
+                break;
+            };
             other = next;
         }
         self.add_correlations(other)
@@ -365,7 +485,9 @@ impl Search<'_> {
     /// Returns other choices for a kind: single candidates, sets of alternatives, and the current choice with one more
     /// alternative.
     fn others(&mut self, hypothesis: &Hypothesis, kind: usize) -> Vec<Choice> {
-        let Some(Some(choice)) = hypothesis.choices.get(kind).cloned() else { return Vec::new() };
+        let Some(Some(choice)) = hypothesis.choices.get(kind).cloned() else {
+            return Vec::new();
+        };
         if self.candidates.get(kind).is_none_or(|all| all.len() < 2) {
             return Vec::new();
         }
@@ -373,22 +495,41 @@ impl Search<'_> {
         places.extend(self.explained_places(hypothesis, kind));
         let tried = self.evaluate_candidates(kind, &places);
         let mut others = self.choices(kind, &tried);
-        others.extend(tried.iter().take(MAX_OTHERS).filter_map(|one| self.insert(kind, &choice, one, &tried)));
+        others.extend(
+            tried
+                .iter()
+                .take(MAX_OTHERS)
+                .filter_map(|one| self.insert(kind, &choice, one, &tried)),
+        );
         others.retain(|other| *other != choice);
         others
     }
 
     /// Returns a choice with one more alternative, before those that are less strict.
-    fn insert(&self, kind: usize, choice: &Choice, one: &CandidateResult, tried: &[CandidateResult]) -> Option<Choice> {
+    fn insert(
+        &self,
+        kind: usize,
+        choice: &Choice,
+        one: &CandidateResult,
+        tried: &[CandidateResult],
+    ) -> Option<Choice> {
         let form = |candidate: usize| self.form(kind, candidate);
         if choice.alternatives.len() >= MAX_ALTERNATIVES
-            || choice.alternatives.iter().any(|known| form(*known) == form(one.candidate))
+            || choice
+                .alternatives
+                .iter()
+                .any(|known| form(*known) == form(one.candidate))
         {
             return None;
         }
         let of = |candidate: &usize| tried.iter().find(|tried| tried.candidate == *candidate);
-        let less = |known: &usize| of(known).is_some_and(|known| known.strictness() < one.strictness());
-        let place = choice.alternatives.iter().position(less).unwrap_or(choice.alternatives.len());
+        let less =
+            |known: &usize| of(known).is_some_and(|known| known.strictness() < one.strictness());
+        let place = choice
+            .alternatives
+            .iter()
+            .position(less)
+            .unwrap_or(choice.alternatives.len());
         let mut more = choice.clone();
         more.alternatives.insert(place, one.candidate);
         Some(more)
@@ -404,13 +545,29 @@ impl Search<'_> {
             }
             let explained_places = self.explained_places(&best, kind);
             let tried = self.evaluate_candidates(kind, &explained_places);
-            let all = tried.iter().filter(|tried| !tried.explains.contains(&false)).take(MAX_SIMPLER);
+            let all = tried
+                .iter()
+                .filter(|tried| !tried.explains.contains(&false))
+                .take(MAX_SIMPLER);
             let candidates: Vec<usize> = all.map(|tried| tried.candidate).collect();
             for candidate in candidates.into_iter().chain(self.no_change(kind)) {
-                let other = self.with(&best, kind, Choice { alternatives: vec![candidate] });
-                let stuck = |hypothesis: &Hypothesis| hypothesis.runs.iter().filter(|run| run.stuck).count();
-                let as_good = other.score() - other.prior >= (best.score() - best.prior) * (1.0 - NOISE);
-                if !self.is_over() && as_good && stuck(&other) <= stuck(&best) && other.prior > best.prior {
+                let other = self.with(
+                    &best,
+                    kind,
+                    Choice {
+                        alternatives: vec![candidate],
+                    },
+                );
+                let stuck = |hypothesis: &Hypothesis| {
+                    hypothesis.runs.iter().filter(|run| run.stuck).count()
+                };
+                let as_good =
+                    other.score() - other.prior >= (best.score() - best.prior) * (1.0 - NOISE);
+                if !self.is_over()
+                    && as_good
+                    && stuck(&other) <= stuck(&best)
+                    && other.prior > best.prior
+                {
                     best = other;
                 }
             }
@@ -419,7 +576,10 @@ impl Search<'_> {
     }
 
     fn no_change(&self, kind: usize) -> Option<usize> {
-        self.candidates.get(kind)?.iter().position(|candidate| candidate.form == 0)
+        self.candidates
+            .get(kind)?
+            .iter()
+            .position(|candidate| candidate.form == 0)
     }
 
     /// Returns, for each kind, other candidates that explain as much.
@@ -430,14 +590,31 @@ impl Search<'_> {
             if self.candidates.get(kind).is_some_and(|all| all.len() > 1) {
                 let explained_places = self.explained_places(hypothesis, kind);
                 let tried = self.evaluate_candidates(kind, &explained_places);
-                let chosen = hypothesis.choices.get(kind).cloned().flatten().unwrap_or_default();
-                let all = tried.iter().filter(|tried| !tried.explains.contains(&false)).take(MAX_SIMPLER);
+                let chosen = hypothesis
+                    .choices
+                    .get(kind)
+                    .cloned()
+                    .flatten()
+                    .unwrap_or_default();
+                let all = tried
+                    .iter()
+                    .filter(|tried| !tried.explains.contains(&false))
+                    .take(MAX_SIMPLER);
                 let new = |other: &usize| {
-                    chosen.alternatives.iter().all(|chosen| self.action(kind, *chosen) != self.action(kind, *other))
+                    chosen
+                        .alternatives
+                        .iter()
+                        .all(|chosen| self.action(kind, *chosen) != self.action(kind, *other))
                 };
                 let others = all.map(|tried| tried.candidate).filter(new);
                 for candidate in others.collect::<Vec<_>>() {
-                    let other = self.with(hypothesis, kind, Choice { alternatives: vec![candidate] });
+                    let other = self.with(
+                        hypothesis,
+                        kind,
+                        Choice {
+                            alternatives: vec![candidate],
+                        },
+                    );
                     let as_good = other.score() >= hypothesis.score() * (1.0 - NOISE);
                     if !self.is_over()
                         && as_good

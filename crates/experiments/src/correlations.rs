@@ -60,7 +60,12 @@ struct NodeTerm {
 impl NodeTerm {
     fn of<'r>(&self, row: &'r Row) -> Option<&'r Value> {
         let [before, after] = &row.around;
-        self.at(if self.after { after } else { before }.get(self.term)?.as_ref()?, &row.event_values)
+        self.at(
+            if self.after { after } else { before }
+                .get(self.term)?
+                .as_ref()?,
+            &row.event_values,
+        )
     }
 
     /// Returns the value of the term for the node that the event names.
@@ -82,24 +87,50 @@ pub struct FieldCorrelations {
 impl FieldCorrelations {
     /// Creates a comparison with these terms.
     pub fn new(terms: Terms) -> FieldCorrelations {
-        FieldCorrelations { terms, event_values: Map::default(), nodes: Map::default() }
+        FieldCorrelations {
+            terms,
+            event_values: Map::default(),
+            nodes: Map::default(),
+        }
     }
 
     /// Measures how much the fields of a kind depend on the states of these steps, in bits. A field that selects the
     /// node of a term does not count itself, so such fields come last.
-    pub fn bits(&mut self, recording: &Recording, kind: usize, steps: &[Step], fields: &[usize]) -> f64 {
+    pub fn bits(
+        &mut self,
+        recording: &Recording,
+        kind: usize,
+        steps: &[Step],
+        fields: &[usize],
+    ) -> f64 {
         let rows = self.rows(recording, kind, steps);
         let node_terms = self.node_terms(recording, kind);
-        let nodes: Vec<usize> = self.nodes(recording, kind).iter().map(|source| source.field).collect();
-        let (last, first): (Vec<usize>, Vec<usize>) = fields.iter().partition(|field| nodes.contains(field));
+        let nodes: Vec<usize> = self
+            .nodes(recording, kind)
+            .iter()
+            .map(|source| source.field)
+            .collect();
+        let (last, first): (Vec<usize>, Vec<usize>) =
+            fields.iter().partition(|field| nodes.contains(field));
         let (mut known, mut sum) = (Set::default(), 0.0);
-        for field in first.into_iter().chain(last).filter(|_| rows.len() >= MIN_STEPS) {
+        for field in first
+            .into_iter()
+            .chain(last)
+            .filter(|_| rows.len() >= MIN_STEPS)
+        {
             let node = |node_term: &NodeTerm| nodes.get(node_term.node?).copied();
-            let others = node_terms.iter().filter(|node_term| node(node_term) != Some(field));
+            let others = node_terms
+                .iter()
+                .filter(|node_term| node(node_term) != Some(field));
             let all = others.map(|node_term| {
-                (information_gain(&rows, field, *node_term) * steps.len() as f64 - TERM_COST, node(node_term))
+                (
+                    information_gain(&rows, field, *node_term) * steps.len() as f64 - TERM_COST,
+                    node(node_term),
+                )
             });
-            let best = all.max_by(|a, b| a.0.total_cmp(&b.0)).filter(|(bits, _)| *bits > 0.0);
+            let best = all
+                .max_by(|a, b| a.0.total_cmp(&b.0))
+                .filter(|(bits, _)| *bits > 0.0);
             if let Some((bits, node)) = best.filter(|_| !known.contains(&field)) {
                 known.extend(node);
                 sum += bits;
@@ -117,12 +148,17 @@ impl FieldCorrelations {
         steps: &[Step],
         (fields, is_reserved): (&[usize], &dyn Fn(usize) -> bool),
     ) -> Vec<(usize, Vec<String>)> {
-        let Some(known) = recording.kinds.get(kind) else { return Vec::new() };
+        let Some(known) = recording.kinds.get(kind) else {
+            return Vec::new();
+        };
         let rows = self.rows(recording, kind, steps);
         let nodes = self.nodes(recording, kind);
         let mut node_terms = self.node_terms(recording, kind);
         node_terms.retain(|node_term| {
-            node_term.node.and_then(|node| nodes.get(node)).is_none_or(|source| !is_reserved(source.field))
+            node_term
+                .node
+                .and_then(|node| nodes.get(node))
+                .is_none_or(|source| !is_reserved(source.field))
         });
         let mut found = Vec::new();
         for field in fields {
@@ -136,9 +172,13 @@ impl FieldCorrelations {
                     && self.always_equal(recording, kind, steps, (*field, *node_term))
                 {
                     last = Some((node_term.term, node_term.after));
-                    let node = node_term.node.and_then(|node| nodes.get(node)).map(|source| source.show(known));
+                    let node = node_term
+                        .node
+                        .and_then(|node| nodes.get(node))
+                        .map(|source| source.show(known));
                     let term = self.terms.all.get(node_term.term);
-                    let term = term.map(|term| term.show(&node.unwrap_or_default(), node_term.after));
+                    let term =
+                        term.map(|term| term.show(&node.unwrap_or_default(), node_term.after));
                     equations.extend(term.map(|term| format!("{name} = {term}")));
                 }
             }
@@ -158,11 +198,17 @@ impl FieldCorrelations {
     ) -> bool {
         steps.iter().all(|step| {
             let [before, after] = &step.states;
-            let value = self.terms.value(node_term.term, if node_term.after { after } else { before });
-            self.event_values(recording, kind, step.event).is_some_and(|event_values| {
-                let value = value.as_ref().and_then(|value| node_term.at(value, &event_values));
-                value.is_some() && event_values.fields.get(field).and_then(Option::as_ref) == value
-            })
+            let value = self
+                .terms
+                .value(node_term.term, if node_term.after { after } else { before });
+            self.event_values(recording, kind, step.event)
+                .is_some_and(|event_values| {
+                    let value = value
+                        .as_ref()
+                        .and_then(|value| node_term.at(value, &event_values));
+                    value.is_some()
+                        && event_values.fields.get(field).and_then(Option::as_ref) == value
+                })
         })
     }
 
@@ -173,22 +219,40 @@ impl FieldCorrelations {
             let [before, after] = &step.states;
             let around = [self.terms.values(before), self.terms.values(after)];
             rows.extend(
-                self.event_values(recording, kind, step.event).map(|event_values| Row { event_values, around }),
+                self.event_values(recording, kind, step.event)
+                    .map(|event_values| Row {
+                        event_values,
+                        around,
+                    }),
             );
         }
         rows
     }
 
-    fn event_values(&mut self, recording: &Recording, kind: usize, event: usize) -> Option<Rc<EventValues>> {
+    fn event_values(
+        &mut self,
+        recording: &Recording,
+        kind: usize,
+        event: usize,
+    ) -> Option<Rc<EventValues>> {
         if let Some(known) = self.event_values.get(&event) {
             return Some(known.clone());
         }
         let nodes = self.nodes(recording, kind);
         let (known, (_, seen)) = (recording.kinds.get(kind)?, recording.events.get(event)?);
         let session = &mut self.terms.session;
-        let fields =
-            known.fields.iter().map(|name| seen.field(name).and_then(|value| session.convert(value))).collect();
-        let nodes = nodes.iter().map(|node| node.of(seen, known).and_then(|value| session.convert(value))).collect();
+        let fields = known
+            .fields
+            .iter()
+            .map(|name| seen.field(name).and_then(|value| session.convert(value)))
+            .collect();
+        let nodes = nodes
+            .iter()
+            .map(|node| {
+                node.of(seen, known)
+                    .and_then(|value| session.convert(value))
+            })
+            .collect();
         let event_values = Rc::new(EventValues { fields, nodes });
         self.event_values.insert(event, event_values.clone());
         Some(event_values)
@@ -197,7 +261,10 @@ impl FieldCorrelations {
     fn nodes(&mut self, recording: &Recording, kind: usize) -> Rc<[Source]> {
         let of = |kind: &EventKind| Rc::from(nodes(recording, kind));
         let none = || Rc::from(Vec::new());
-        self.nodes.entry(kind).or_insert_with(|| recording.kinds.get(kind).map_or_else(none, of)).clone()
+        self.nodes
+            .entry(kind)
+            .or_insert_with(|| recording.kinds.get(kind).map_or_else(none, of))
+            .clone()
     }
 
     /// Returns each term for each node that the events of a kind name.
@@ -207,8 +274,16 @@ impl FieldCorrelations {
         for after in [false, true] {
             for (term, known) in self.terms.all.iter().enumerate() {
                 match known.has_node() {
-                    true => node_terms.extend((0..nodes).map(|node| NodeTerm { term, node: Some(node), after })),
-                    false => node_terms.push(NodeTerm { term, node: None, after }),
+                    true => node_terms.extend((0..nodes).map(|node| NodeTerm {
+                        term,
+                        node: Some(node),
+                        after,
+                    })),
+                    false => node_terms.push(NodeTerm {
+                        term,
+                        node: None,
+                        after,
+                    }),
                 }
             }
         }
@@ -225,7 +300,9 @@ fn complexity(name: &str, equation: &str) -> f64 {
 
 /// Returns whether a field has different values in enough steps.
 fn varies(rows: &[Row], field: usize) -> bool {
-    let mut values = rows.iter().filter_map(|row| row.event_values.fields.get(field)?.as_ref());
+    let mut values = rows
+        .iter()
+        .filter_map(|row| row.event_values.fields.get(field)?.as_ref());
     let first = values.next();
     rows.len() >= MIN_STEPS && values.any(|value| Some(value) != first)
 }
@@ -255,12 +332,17 @@ fn information_gain(rows: &[Row], field: usize, node_term: NodeTerm) -> f64 {
     }
     let by_chance = |part: &usize| {
         let others = rows.iter().cycle().skip(rows.len() * part / PARTS + 1);
-        rows.iter().zip(others).filter(|(row, other)| is_equal(other, field, node_term.of(row))).count()
+        rows.iter()
+            .zip(others)
+            .filter(|(row, other)| is_equal(other, field, node_term.of(row)))
+            .count()
     };
-    let by_chance = (1..PARTS).map(|part| by_chance(&part)).sum::<usize>() as f64 / (PARTS - 1) as f64;
+    let by_chance =
+        (1..PARTS).map(|part| by_chance(&part)).sum::<usize>() as f64 / (PARTS - 1) as f64;
     let all = rows.len() as f64 + 1.0;
     let (often, rarely) = (count as f64 / all, (by_chance + 0.5) / all);
-    let gain = often * (often / rarely).log2() + (1.0 - often) * ((1.0 - often) / (1.0 - rarely)).log2();
+    let gain =
+        often * (often / rarely).log2() + (1.0 - often) * ((1.0 - often) / (1.0 - rarely)).log2();
     if often > rarely { gain } else { 0.0 }
 }
 
@@ -275,7 +357,11 @@ pub struct Term {
 impl Term {
     /// Returns the term as TLA+ for a node, before or after a step.
     pub fn show(&self, node: &str, after: bool) -> String {
-        let variable = if after { format!("{}'", self.variable) } else { self.variable.to_string() };
+        let variable = if after {
+            format!("{}'", self.variable)
+        } else {
+            self.variable.to_string()
+        };
         self.pattern.replace('%', &variable).replace('#', node)
     }
 
@@ -317,7 +403,11 @@ impl Terms {
         for (number, term) in all.iter_mut().enumerate() {
             term.value = session.spec.expression(&format!("MapTerm{number}")).ok();
         }
-        Ok(Terms { session, all, known: Map::default() })
+        Ok(Terms {
+            session,
+            all,
+            known: Map::default(),
+        })
     }
 
     pub fn value(&mut self, term: usize, state: &State) -> Option<Value> {
@@ -330,7 +420,11 @@ impl Terms {
             return known.clone();
         }
         let session = &mut self.session;
-        let values: Values = self.all.iter().map(|term| session.value(term.value?, state)).collect();
+        let values: Values = self
+            .all
+            .iter()
+            .map(|term| session.value(term.value?, state))
+            .collect();
         self.known.insert(state.clone(), values.clone());
         values
     }
@@ -339,33 +433,47 @@ impl Terms {
 /// Returns the terms for each variable: the variable, its value for a node, the fields of records, and operators with
 /// one parameter applied to all of these.
 fn patterns(spec: &Spec, plain: &SpecSession) -> Vec<Term> {
-    let unary = spec
-        .definitions()
-        .into_iter()
-        .filter(|one| one.params.len() == 1 && one.level == Level::Constant && plain.is_known(&one.name));
+    let unary = spec.definitions().into_iter().filter(|one| {
+        one.params.len() == 1 && one.level == Level::Constant && plain.is_known(&one.name)
+    });
     let mut wraps: Vec<String> = unary.map(|one| format!("{}(*)", one.name)).collect();
     wraps.extend(
-        ["Len", "Cardinality"].iter().filter(|name| plain.extends_module_of(name)).map(|name| format!("{name}(*)")),
+        ["Len", "Cardinality"]
+            .iter()
+            .filter(|name| plain.extends_module_of(name))
+            .map(|name| format!("{name}(*)")),
     );
     let mut terms = Vec::new();
     let state = plain.initial.first().and_then(|state| plain.state(*state));
     for (place, variable) in spec.variables().iter().enumerate() {
         let value = state.as_ref().and_then(|state| state.get(place).cloned());
         let inner = match &value {
-            Some(Value::Function(function)) => function.entries().next().map(|(_, value)| value.clone()),
+            Some(Value::Function(function)) => {
+                function.entries().next().map(|(_, value)| value.clone())
+            }
             _ => None,
         };
         for (base, value) in [("%", value), ("%[#]", inner)] {
             let Some(value) = value else { continue };
             let mut bases = vec![base.to_owned()];
             if let Value::Record(record) = &value {
-                bases.extend(record.fields().map(|(name, _)| format!("{base}.{}", name.as_str())));
+                bases.extend(
+                    record
+                        .fields()
+                        .map(|(name, _)| format!("{base}.{}", name.as_str())),
+                );
             }
-            let wrapped: Vec<String> =
-                bases.iter().flat_map(|base| wraps.iter().map(move |wrap| wrap.replace('*', base))).collect();
+            let wrapped: Vec<String> = bases
+                .iter()
+                .flat_map(|base| wraps.iter().map(move |wrap| wrap.replace('*', base)))
+                .collect();
             let variable: Rc<str> = Rc::from(variable.as_str());
             let patterns = bases.into_iter().chain(wrapped);
-            terms.extend(patterns.map(|pattern| Term { variable: variable.clone(), pattern, value: None }));
+            terms.extend(patterns.map(|pattern| Term {
+                variable: variable.clone(),
+                pattern,
+                value: None,
+            }));
         }
     }
     terms

@@ -12,7 +12,9 @@ use modelfuzz_tla::pretty::expression;
 use modelfuzz_tla::value::{Symbol, Value};
 use modelfuzz_tla::{Definition, Definitions, Spec};
 
-use crate::syntax::{Substitution, apply, bound_names, call, children, each, expr, mentions, name_of};
+use crate::syntax::{
+    Substitution, apply, bound_names, call, children, each, expr, mentions, name_of,
+};
 
 /// An expression that encloses a call.
 #[derive(Clone, Debug)]
@@ -29,7 +31,9 @@ impl Scope {
     /// Returns the names that the expression binds.
     pub fn names(&self) -> Vec<&str> {
         match self {
-            Scope::Exists(bound) => bound_names(std::slice::from_ref(bound)).map(|name| &*name.name).collect(),
+            Scope::Exists(bound) => bound_names(std::slice::from_ref(bound))
+                .map(|name| &*name.name)
+                .collect(),
             Scope::Let(units) => units
                 .iter()
                 .filter_map(|unit| match unit {
@@ -59,7 +63,9 @@ impl CallSite {
     /// Returns whether the call quantifies over a set that may be large if only these arguments are given.
     pub fn is_large_without(&self, given: &[usize]) -> bool {
         let named = |place: &usize| self.args.get(*place).and_then(name_of);
-        self.large.iter().any(|name| !given.iter().filter_map(named).any(|given| given == name))
+        self.large
+            .iter()
+            .any(|name| !given.iter().filter_map(named).any(|given| given == name))
     }
 }
 
@@ -68,8 +74,14 @@ impl CallSites {
     pub fn mark_large_sets(&mut self, variables: &[Symbol]) {
         for site in self.calls.values_mut().flatten() {
             for around in &site.around {
-                let Scope::Exists(bound) = around else { continue };
-                let interval = bound.set.as_ref().and_then(call).is_some_and(|(name, _)| &**name == "..");
+                let Scope::Exists(bound) = around else {
+                    continue;
+                };
+                let interval = bound
+                    .set
+                    .as_ref()
+                    .and_then(call)
+                    .is_some_and(|(name, _)| &**name == "..");
                 let varies = |set: &Expr| variables.iter().any(|name| mentions(set, name.as_str()));
                 if !interval && bound.set.as_ref().is_some_and(varies) {
                     site.large.extend(around.names().into_iter().map(Rc::from));
@@ -95,11 +107,27 @@ const MAX_DEPTH: usize = 8;
 const MAX_CALLS: usize = 6;
 
 /// Finds the calls of actions in the next-state relation. `is_action` returns whether a name is an action.
-pub fn find_call_sites(definitions: &Definitions, config: &Config, is_action: &dyn Fn(&str) -> bool) -> CallSites {
-    let mut walk = Walk { definitions, is_action, call_sites: CallSites::default() };
-    let next = config.next.as_ref().map(|name| name.name.clone()).filter(|name| definitions.get(name).is_some());
+pub fn find_call_sites(
+    definitions: &Definitions,
+    config: &Config,
+    is_action: &dyn Fn(&str) -> bool,
+) -> CallSites {
+    let mut walk = Walk {
+        definitions,
+        is_action,
+        call_sites: CallSites::default(),
+    };
+    let next = config
+        .next
+        .as_ref()
+        .map(|name| name.name.clone())
+        .filter(|name| definitions.get(name).is_some());
     let next = next.unwrap_or_else(|| Rc::from("Next"));
-    match config.specification.as_ref().and_then(|name| definitions.get(&name.name)) {
+    match config
+        .specification
+        .as_ref()
+        .and_then(|name| definitions.get(&name.name))
+    {
         Some(specification) => each(&specification.body, &mut |part| {
             if let ExprKind::Square { action, .. } = &*part.kind {
                 walk.expr(action, &Context::default());
@@ -122,7 +150,9 @@ impl Context {
     fn with(&self, around: Scope) -> Context {
         let mut inner = self.clone();
         if let Scope::Exists(bound) = &around {
-            inner.reserved.extend(bound_names(std::slice::from_ref(bound)).map(|name| name.name.clone()));
+            inner
+                .reserved
+                .extend(bound_names(std::slice::from_ref(bound)).map(|name| name.name.clone()));
         }
         inner.around.push(around);
         inner
@@ -140,7 +170,8 @@ impl Walk<'_> {
     fn is_about_a_step(&self, expr: &Expr) -> bool {
         let mut found = false;
         each(expr, &mut |part| {
-            let known = |name: &Rc<str>| matches!(&**name, "'" | "UNCHANGED") || (self.is_action)(name);
+            let known =
+                |name: &Rc<str>| matches!(&**name, "'" | "UNCHANGED") || (self.is_action)(name);
             found |= call(part).is_some_and(|(name, _)| known(name));
         });
         found
@@ -150,8 +181,15 @@ impl Walk<'_> {
         match &*whole.kind {
             ExprKind::Or(parts) => parts.iter().for_each(|part| self.expr(part, context)),
             ExprKind::And(parts) => self.conjunction(parts, context),
-            ExprKind::Quantifier { quantifier: Quantifier::Exists, bounds, body } => {
-                let mut renaming = Substitution { reserved: context.reserved.clone(), ..Substitution::default() };
+            ExprKind::Quantifier {
+                quantifier: Quantifier::Exists,
+                bounds,
+                body,
+            } => {
+                let mut renaming = Substitution {
+                    reserved: context.reserved.clone(),
+                    ..Substitution::default()
+                };
                 let mut inner = context.clone();
                 for bound in bounds {
                     let mut bound = bound.clone();
@@ -160,12 +198,18 @@ impl Walk<'_> {
                 }
                 self.expr(&renaming.of(body), &inner);
             }
-            ExprKind::If { condition, then, otherwise } => {
+            ExprKind::If {
+                condition,
+                then,
+                otherwise,
+            } => {
                 let not = apply("~", vec![condition.clone()]);
                 self.expr(then, &context.with(Scope::Guard(condition.clone())));
                 self.expr(otherwise, &context.with(Scope::Guard(not)));
             }
-            ExprKind::Let { definitions, body } => self.expr(body, &context.with(Scope::Let(definitions.clone()))),
+            ExprKind::Let { definitions, body } => {
+                self.expr(body, &context.with(Scope::Let(definitions.clone())))
+            }
             _ => {
                 if let Some((name, args)) = call(whole).filter(|(name, _)| (self.is_action)(name)) {
                     self.visit_call(name, args, context);
@@ -175,8 +219,11 @@ impl Walk<'_> {
     }
 
     fn conjunction(&mut self, parts: &[Expr], context: &Context) {
-        let (steps, guards): (Vec<&Expr>, Vec<&Expr>) = parts.iter().partition(|part| self.is_about_a_step(part));
-        let inner = guards.into_iter().fold(context.clone(), |inner, guard| inner.with(Scope::Guard(guard.clone())));
+        let (steps, guards): (Vec<&Expr>, Vec<&Expr>) =
+            parts.iter().partition(|part| self.is_about_a_step(part));
+        let inner = guards.into_iter().fold(context.clone(), |inner, guard| {
+            inner.with(Scope::Guard(guard.clone()))
+        });
         // If a conjunction has several actions, they describe the step only together, so none of them is the action.
         if let [step] = steps.as_slice() {
             self.expr(step, &inner);
@@ -193,16 +240,33 @@ impl Walk<'_> {
                 large: Set::default(),
             });
         }
-        let Some(def) = self.definitions.get(name).filter(|def| def.params.len() == args.len()) else { return };
+        let Some(def) = self
+            .definitions
+            .get(name)
+            .filter(|def| def.params.len() == args.len())
+        else {
+            return;
+        };
         if context.depth >= MAX_DEPTH || assigns_variables(&def.body) {
             return;
         }
         if is_disjunction(&def.body) {
             self.call_sites.choices.insert(name.clone());
         }
-        let mut substitution = Substitution { reserved: context.reserved.clone(), ..Substitution::default() };
-        substitution.values.extend(def.params.iter().map(|param| param.name.name.clone()).zip(args.iter().cloned()));
-        let inner = Context { depth: context.depth + 1, ..context.clone() };
+        let mut substitution = Substitution {
+            reserved: context.reserved.clone(),
+            ..Substitution::default()
+        };
+        substitution.values.extend(
+            def.params
+                .iter()
+                .map(|param| param.name.name.clone())
+                .zip(args.iter().cloned()),
+        );
+        let inner = Context {
+            depth: context.depth + 1,
+            ..context.clone()
+        };
         self.expr(&substitution.of(&def.body), &inner);
     }
 }
@@ -215,7 +279,9 @@ fn assigns_variables(body: &Expr) -> bool {
 /// Returns whether an expression has a disjunction.
 fn is_disjunction(body: &Expr) -> bool {
     let mut found = false;
-    each(body, &mut |part| found |= matches!(&*part.kind, ExprKind::Or(_)));
+    each(body, &mut |part| {
+        found |= matches!(&*part.kind, ExprKind::Or(_))
+    });
     found
 }
 
@@ -223,7 +289,9 @@ fn is_disjunction(body: &Expr) -> bool {
 pub fn domains(site: &CallSite) -> Vec<Option<Expr>> {
     let quantified = |name: &Rc<str>| {
         site.around.iter().find_map(|around| match around {
-            Scope::Exists(bound) if bound_names(std::slice::from_ref(bound)).any(|known| known.name == *name) => {
+            Scope::Exists(bound)
+                if bound_names(std::slice::from_ref(bound)).any(|known| known.name == *name) =>
+            {
                 match &bound.pattern {
                     Pattern::Names(_) => bound.set.clone(),
                     Pattern::Tuple(_) => None,
@@ -241,15 +309,21 @@ pub fn domains(site: &CallSite) -> Vec<Option<Expr>> {
 
 /// Returns a call of the action with the parameters in `given`. The others get their values from `site`.
 pub fn form(name: &str, given: &[Option<Rc<str>>], reserved: &[Rc<str>], site: &CallSite) -> Expr {
-    let names = given.iter().map(|given| given.as_ref().map(|name| apply(name, Vec::new())));
+    let names = given
+        .iter()
+        .map(|given| given.as_ref().map(|name| apply(name, Vec::new())));
     let mut substitution = Substitution::default();
-    substitution.reserved.extend(given.iter().flatten().chain(reserved).cloned());
+    substitution
+        .reserved
+        .extend(given.iter().flatten().chain(reserved).cloned());
     let bound = |name: &str| {
         let binds = |around: &Scope| matches!(around, Scope::Exists(bound) if bound_names(std::slice::from_ref(bound)).any(|known| *known.name == *name));
         site.around.iter().any(binds)
     };
     for (arg, name) in site.args.iter().zip(names.clone()) {
-        if let (Some(variable), Some(name)) = (name_of(arg).filter(|variable| bound(variable)), name) {
+        if let (Some(variable), Some(name)) =
+            (name_of(arg).filter(|variable| bound(variable)), name)
+        {
             substitution.values.entry(variable.clone()).or_insert(name);
         }
     }
@@ -258,19 +332,30 @@ pub fn form(name: &str, given: &[Option<Rc<str>>], reserved: &[Rc<str>], site: &
     for one in &site.around {
         around.extend(substitute(one, &mut substitution, &given_variables));
     }
-    let args: Vec<Expr> =
-        site.args.iter().zip(names).map(|(arg, name)| name.unwrap_or_else(|| substitution.of(arg))).collect();
+    let args: Vec<Expr> = site
+        .args
+        .iter()
+        .zip(names)
+        .map(|(arg, name)| name.unwrap_or_else(|| substitution.of(arg)))
+        .collect();
     let all_given = given.iter().all(Option::is_some);
     let call = apply(name, args);
     if all_given { call } else { wrap(call, around) }
 }
 
 /// Substitutes in an enclosing expression. Returns `None` for a quantifier whose variables are all given.
-fn substitute(one: &Scope, substitution: &mut Substitution, given: &Map<Rc<str>, Expr>) -> Option<Scope> {
+fn substitute(
+    one: &Scope,
+    substitution: &mut Substitution,
+    given: &Map<Rc<str>, Expr>,
+) -> Option<Scope> {
     match one {
         Scope::Guard(guard) => Some(Scope::Guard(substitution.of(guard))),
         Scope::Let(units) => {
-            let whole = expr(ExprKind::Let { definitions: units.clone(), body: apply("TRUE", Vec::new()) });
+            let whole = expr(ExprKind::Let {
+                definitions: units.clone(),
+                body: apply("TRUE", Vec::new()),
+            });
             match *substitution.of(&whole).kind {
                 ExprKind::Let { definitions, .. } => Some(Scope::Let(definitions)),
                 _ => None,
@@ -294,11 +379,19 @@ fn substitute(one: &Scope, substitution: &mut Substitution, given: &Map<Rc<str>,
 fn wrap(call: Expr, around: Vec<Scope>) -> Expr {
     around.into_iter().rev().fold(call, |inner, one| match one {
         Scope::Guard(guard) => expr(ExprKind::And(vec![guard, inner])),
-        Scope::Let(definitions) => expr(ExprKind::Let { definitions, body: inner }),
+        Scope::Let(definitions) => expr(ExprKind::Let {
+            definitions,
+            body: inner,
+        }),
         Scope::Exists(bound) => {
-            let used = bound_names(std::slice::from_ref(&bound)).any(|name| mentions(&inner, &name.name));
+            let used =
+                bound_names(std::slice::from_ref(&bound)).any(|name| mentions(&inner, &name.name));
             match used {
-                true => expr(ExprKind::Quantifier { quantifier: Quantifier::Exists, bounds: vec![bound], body: inner }),
+                true => expr(ExprKind::Quantifier {
+                    quantifier: Quantifier::Exists,
+                    bounds: vec![bound],
+                    body: inner,
+                }),
                 false => inner,
             }
         }
@@ -337,11 +430,18 @@ pub fn required_fields(def: Option<&OpDef>) -> Vec<Set<Rc<str>>> {
         });
         fields
     };
-    def.params.iter().map(|param| reserved(&param.name.name)).collect()
+    def.params
+        .iter()
+        .map(|param| reserved(&param.name.name))
+        .collect()
 }
 
 /// Returns the forms of the actions, and the definitions of the operators that evaluate them.
-pub fn forms(actions: &[Definition], call_sites: &CallSites, unchanged: &str) -> (Vec<Form>, String) {
+pub fn forms(
+    actions: &[Definition],
+    call_sites: &CallSites,
+    unchanged: &str,
+) -> (Vec<Form>, String) {
     let mut text = format!("MapNothing == {unchanged}\n");
     let nothing = Form {
         action: Rc::from(""),
@@ -352,13 +452,22 @@ pub fn forms(actions: &[Definition], call_sites: &CallSites, unchanged: &str) ->
     };
     let mut forms = vec![nothing];
     for action in actions {
-        let calls = call_sites.calls.get(&action.name).map_or(&[][..], Vec::as_slice);
+        let calls = call_sites
+            .calls
+            .get(&action.name)
+            .map_or(&[][..], Vec::as_slice);
         let depth = calls.iter().map(|site| site.depth).min();
         let count = action.params.len();
         let all = (1_usize << count.min(20)) - 1;
-        let choices = if count <= MAX_PARAMS { 0..=all } else { all..=all };
+        let choices = if count <= MAX_PARAMS {
+            0..=all
+        } else {
+            all..=all
+        };
         for choice in choices.filter(|choice| *choice == all || !calls.is_empty()) {
-            let given: Vec<usize> = (0..count).filter(|place| choice == all || choice >> place & 1 == 1).collect();
+            let given: Vec<usize> = (0..count)
+                .filter(|place| choice == all || choice >> place & 1 == 1)
+                .collect();
             if choice != all && calls.iter().any(|site| site.is_large_without(&given)) {
                 continue;
             }
@@ -387,9 +496,21 @@ fn definition(form: &Form, calls: &[CallSite]) -> String {
             *given = Some(name(place));
         }
     }
-    let params: Vec<String> = form.given.iter().map(|place| format!("mapArg{place}")).collect();
-    let params = if params.is_empty() { String::new() } else { format!("({})", params.join(", ")) };
-    format!("{}{params} == {}\n", form.operator, render_calls(&form.action, &given, &[], calls).join(" \\/ "))
+    let params: Vec<String> = form
+        .given
+        .iter()
+        .map(|place| format!("mapArg{place}"))
+        .collect();
+    let params = if params.is_empty() {
+        String::new()
+    } else {
+        format!("({})", params.join(", "))
+    };
+    format!(
+        "{}{params} == {}\n",
+        form.operator,
+        render_calls(&form.action, &given, &[], calls).join(" \\/ ")
+    )
 }
 
 /// Defines operators for the constant sets that the next-state relation quantifies over. Returns their names for each
@@ -402,7 +523,13 @@ pub fn write_domains(
 ) -> Vec<(Rc<str>, Vec<Option<String>>)> {
     let mut all = Vec::new();
     for (number, action) in actions.iter().enumerate() {
-        let Some(site) = call_sites.calls.get(&action.name).and_then(|calls| calls.first()) else { continue };
+        let Some(site) = call_sites
+            .calls
+            .get(&action.name)
+            .and_then(|calls| calls.first())
+        else {
+            continue;
+        };
         let bound: Vec<&str> = site.around.iter().flat_map(Scope::names).collect();
         let mut names = Vec::new();
         for (place, domain) in domains(site).iter().enumerate() {
@@ -444,10 +571,19 @@ pub fn element_kind(name: &String, spec: &Spec) -> Option<&'static str> {
 const MAX_ELEMENTS: usize = 1000;
 
 /// Returns the distinct calls of an action, with some of its parameters given, as TLA+.
-pub fn render_calls(action: &str, given: &[Option<Rc<str>>], reserved: &[Rc<str>], calls: &[CallSite]) -> Vec<String> {
+pub fn render_calls(
+    action: &str,
+    given: &[Option<Rc<str>>],
+    reserved: &[Rc<str>],
+    calls: &[CallSite],
+) -> Vec<String> {
     if given.iter().all(Option::is_some) {
         let names: Vec<&str> = given.iter().flatten().map(|name| &**name).collect();
-        return vec![if names.is_empty() { action.to_owned() } else { format!("{action}({})", names.join(", ")) }];
+        return vec![if names.is_empty() {
+            action.to_owned()
+        } else {
+            format!("{action}({})", names.join(", "))
+        }];
     }
     let mut texts: Vec<String> = Vec::new();
     for site in calls.iter().filter(|site| site.args.len() == given.len()) {
@@ -464,11 +600,17 @@ pub fn render_calls(action: &str, given: &[Option<Rc<str>>], reserved: &[Rc<str>
 
 /// Returns whether an action assigns every variable. Otherwise it is only a part of other actions.
 pub fn assigns_all_variables(definitions: &Definitions, name: &str, variables: &[Symbol]) -> bool {
-    let mut assigned = AssignedVariables { definitions, names: Set::default(), seen: Set::default() };
+    let mut assigned = AssignedVariables {
+        definitions,
+        names: Set::default(),
+        seen: Set::default(),
+    };
     if let Some(def) = definitions.get(name) {
         assigned.visit(&def.body, false);
     }
-    variables.iter().all(|variable| assigned.names.contains(variable.as_str()))
+    variables
+        .iter()
+        .all(|variable| assigned.names.contains(variable.as_str()))
 }
 
 /// Collects the variables that an expression assigns by a prime or `UNCHANGED`, including the definitions that it uses.
@@ -502,5 +644,7 @@ pub fn names_of(module: &Module) -> Vec<String> {
         Unit::Operator(def) => Some(def.name.name.to_string()),
         _ => None,
     });
-    std::iter::once(module.name.name.to_string()).chain(operators).collect()
+    std::iter::once(module.name.name.to_string())
+        .chain(operators)
+        .collect()
 }

@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::Parser;
-use modelfuzz_engine::execution::Execution;
-use modelfuzz_engine::scheduler::{Random, Scheduler, corpus};
 use modelfuzz_adapter::schedule::{Rng, Schedule};
 use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_engine::execution::Execution;
+use modelfuzz_engine::scheduler::{Random, Scheduler, corpus};
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::{load_modules, nearest};
 
@@ -101,12 +101,21 @@ fn suggest_mapping(args: &SuggestMapping) -> Result<bool, String> {
     let target = TARGETS.iter().find(|target| target.name() == args.target);
     let target = *target.ok_or_else(|| {
         let name = &args.target;
-        format!("this build has no target `{name}`: add it with `--features {name}` after `cargo run`")
+        format!(
+            "this build has no target `{name}`: add it with `--features {name}` after `cargo run`"
+        )
     })?;
-    let mut options = Options { model: false, choices: args.choices, ..target.defaults() };
+    let mut options = Options {
+        model: false,
+        choices: args.choices,
+        ..target.defaults()
+    };
     options.nodes = args.nodes.unwrap_or(options.nodes);
     for (key, value) in &args.extra {
-        let option = options.extra.get_mut(key).ok_or_else(|| format!("{} has no option `{key}`", args.target))?;
+        let option = options
+            .extra
+            .get_mut(key)
+            .ok_or_else(|| format!("{} has no option `{key}`", args.target))?;
         value.clone_into(option);
     }
     let files = target.spec(&options)?;
@@ -115,17 +124,23 @@ fn suggest_mapping(args: &SuggestMapping) -> Result<bool, String> {
         return Err(format!("{} already exists", out.display()));
     }
     let recording = record(target, &options, args)?;
-    let proposal = Proposal::new(&files, &args.hide, &recording, args.max_steps).map_err(|error| error.render())?;
+    let proposal = Proposal::new(&files, &args.hide, &recording, args.max_steps)
+        .map_err(|error| error.render())?;
     let text = proposal.text(files.root.strip_suffix(".tla").unwrap_or(&files.root));
     match &args.out {
-        Some(out) => fs::write(out, text).map_err(|error| format!("could not write {}: {error}", out.display()))?,
+        Some(out) => fs::write(out, text)
+            .map_err(|error| format!("could not write {}: {error}", out.display()))?,
         None => print!("{text}"),
     }
     Ok(proposal.is_complete())
 }
 
 /// Records the events of the schedules, without the model.
-fn record(target: &dyn Target, options: &Options, args: &SuggestMapping) -> Result<Recording, String> {
+fn record(
+    target: &dyn Target,
+    options: &Options,
+    args: &SuggestMapping,
+) -> Result<Recording, String> {
     let set_up = || Execution::new(target, options).map_err(|error| error.to_string());
     let mut execution = set_up()?;
     let mut recorder = Recorder::new(target.ignored_events());
@@ -141,7 +156,11 @@ fn record(target: &dyn Target, options: &Options, args: &SuggestMapping) -> Resu
         failures += usize::from(!matches!(result, Ok(Ok(()))));
     }
     if failures > 0 {
-        let _ = writeln!(io::stderr(), "note: {failures} of {} executions ended with a failure", schedules.len());
+        let _ = writeln!(
+            io::stderr(),
+            "note: {failures} of {} executions ended with a failure",
+            schedules.len()
+        );
     }
     Ok(recorder.finish())
 }
@@ -150,7 +169,9 @@ fn record(target: &dyn Target, options: &Options, args: &SuggestMapping) -> Resu
 fn schedules(args: &SuggestMapping) -> Result<Vec<Schedule>, String> {
     if args.corpus.is_empty() {
         let mut rng = Rng::new(args.seed);
-        return Ok((0..args.runs).map(|_| Random::with_macros(10).schedule(&mut rng, args.choices)).collect());
+        return Ok((0..args.runs)
+            .map(|_| Random::with_macros(10).schedule(&mut rng, args.choices))
+            .collect());
     }
     let mut files = Vec::new();
     for path in &args.corpus {
@@ -164,8 +185,13 @@ fn schedules(args: &SuggestMapping) -> Result<Vec<Schedule>, String> {
 
 fn files_in(folder: &Path) -> Result<Vec<PathBuf>, String> {
     let entries = fs::read_dir(folder).and_then(|entries| entries.collect::<Result<Vec<_>, _>>());
-    let entries = entries.map_err(|error| format!("could not read {}: {error}", folder.display()))?;
-    let mut files: Vec<PathBuf> = entries.into_iter().map(|entry| entry.path()).filter(|path| path.is_file()).collect();
+    let entries =
+        entries.map_err(|error| format!("could not read {}: {error}", folder.display()))?;
+    let mut files: Vec<PathBuf> = entries
+        .into_iter()
+        .map(|entry| entry.path())
+        .filter(|path| path.is_file())
+        .collect();
     files.sort();
     match files.is_empty() {
         true => Err(format!("{} has no schedules", folder.display())),
@@ -178,9 +204,15 @@ fn check_names(names: &[String], files: &SpecFiles) -> Result<(), String> {
     let modules = load_modules(&Memory::new(files.files.clone()), &files.root);
     let modules = modules.map(|loaded| loaded.modules).unwrap_or_default();
     let known: Vec<String> = modules.iter().flat_map(names_of).collect();
-    let Some(name) = names.iter().find(|name| !known.contains(name)) else { return Ok(()) };
-    let hint = nearest(name, known.iter().map(String::as_str)).map(|near| format!(" (did you mean `{near}`?)"));
-    Err(format!("the spec has no module or operator `{name}`{}", hint.unwrap_or_default()))
+    let Some(name) = names.iter().find(|name| !known.contains(name)) else {
+        return Ok(());
+    };
+    let hint = nearest(name, known.iter().map(String::as_str))
+        .map(|near| format!(" (did you mean `{near}`?)"));
+    Err(format!(
+        "the spec has no module or operator `{name}`{}",
+        hint.unwrap_or_default()
+    ))
 }
 
 fn key_and_value(text: &str) -> Result<(String, String), String> {

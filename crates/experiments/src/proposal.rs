@@ -70,11 +70,20 @@ impl Proposal {
     /// # Errors
     ///
     /// Returns the errors of the spec.
-    pub fn new(files: &SpecFiles, hidden: &[String], recording: &Recording, steps: u64) -> Result<Proposal, LoadError> {
+    pub fn new(
+        files: &SpecFiles,
+        hidden: &[String],
+        recording: &Recording,
+        steps: u64,
+    ) -> Result<Proposal, LoadError> {
         let mut session = SpecSession::new(files, hidden)?;
         let correlations = Terms::new(files, &session).ok().map(FieldCorrelations::new);
-        let mut search =
-            Search::new(&mut session, recording, recording.sample(SEARCHED_RUNS, MIN_RUNS_PER_KIND), steps);
+        let mut search = Search::new(
+            &mut session,
+            recording,
+            recording.sample(SEARCHED_RUNS, MIN_RUNS_PER_KIND),
+            steps,
+        );
         search.correlations = correlations;
         let found = search.best();
         let found = search.repair(found);
@@ -82,9 +91,17 @@ impl Proposal {
         let equivalents = search.equivalents(&found);
         let candidates = std::mem::take(&mut search.candidates);
         let correlations = search.correlations.take();
-        let mut proposal = Proposal { ended: search.is_over().then_some(steps), ..Proposal::default() };
+        let mut proposal = Proposal {
+            ended: search.is_over().then_some(steps),
+            ..Proposal::default()
+        };
         for (number, kind) in recording.kinds.iter().enumerate() {
-            let choice = found.choices.get(number).cloned().flatten().unwrap_or_default();
+            let choice = found
+                .choices
+                .get(number)
+                .cloned()
+                .flatten()
+                .unwrap_or_default();
             let of = |candidate: &usize| candidates.get(number).and_then(|all| all.get(*candidate));
             let mut chosen: Vec<&Candidate> = choice.alternatives.iter().filter_map(of).collect();
             // If no execution reached the events, trust the name.
@@ -93,11 +110,20 @@ impl Proposal {
                 chosen.extend(&named);
             }
             let others = equivalents.get(number).into_iter().flatten().filter_map(of);
-            let others = others.map(|candidate| show(&session, kind, candidate)).collect();
-            proposal.kinds.push(ProposedOperator::new(&session, kind, &chosen, others));
+            let others = others
+                .map(|candidate| show(&session, kind, candidate))
+                .collect();
+            proposal
+                .kinds
+                .push(ProposedOperator::new(&session, kind, &chosen, others));
         }
         proposal.unused = unused(&session, &candidates, &found);
-        let named = |name: &String| proposal.kinds.iter().any(|kind| kind.by_name && *kind.name == **name);
+        let named = |name: &String| {
+            proposal
+                .kinds
+                .iter()
+                .any(|kind| kind.by_name && *kind.name == **name)
+        };
         proposal.unused.retain(|name| !named(name));
         proposal.follow(files, &mut session, recording, correlations)?;
         Ok(proposal)
@@ -114,8 +140,12 @@ impl Proposal {
         let mut checker = ProposalChecker::new(files, self)?;
         let kind_steps = checker.check_runs(self, recording, CHECKED_RUNS);
         if let Some(mut correlations) = correlations {
-            for (number, (proposed, kind_steps)) in self.kinds.iter_mut().zip(&kind_steps).enumerate() {
-                let Some(kind) = recording.kinds.get(number) else { continue };
+            for (number, (proposed, kind_steps)) in
+                self.kinds.iter_mut().zip(&kind_steps).enumerate()
+            {
+                let Some(kind) = recording.kinds.get(number) else {
+                    continue;
+                };
                 if proposed.by_name || proposed.alternatives.is_empty() {
                     continue;
                 }
@@ -133,15 +163,22 @@ impl Proposal {
         let all = checker.check_runs(self, recording, CHECKED_RUNS);
         for (number, (proposed, kind_steps)) in self.kinds.iter_mut().zip(&all).enumerate() {
             let count = recording.kinds.get(number).map_or(0, |kind| kind.count);
-            proposed.counts = [count, kind_steps.reached, kind_steps.reached - kind_steps.forbidden.len()];
-            proposed.conflict = conflict(session, recording, number, kind_steps).filter(|_| proposed.by_name);
+            proposed.counts = [
+                count,
+                kind_steps.reached,
+                kind_steps.reached - kind_steps.forbidden.len(),
+            ];
+            proposed.conflict =
+                conflict(session, recording, number, kind_steps).filter(|_| proposed.by_name);
         }
         Ok(())
     }
 
     /// Returns whether executions reached all kinds of events, and the operators allow every event.
     pub fn is_complete(&self) -> bool {
-        let whole = |proposed: &ProposedOperator| proposed.counts[2] > 0 && proposed.counts[1] == proposed.counts[2];
+        let whole = |proposed: &ProposedOperator| {
+            proposed.counts[2] > 0 && proposed.counts[1] == proposed.counts[2]
+        };
         self.kinds.iter().all(whole)
     }
 
@@ -158,8 +195,11 @@ impl ProposedOperator {
         chosen: &[&Candidate],
         equivalents: Vec<String>,
     ) -> ProposedOperator {
-        let mut params: Vec<usize> =
-            chosen.iter().flat_map(|candidate| &candidate.sources).map(|source| source.field).collect();
+        let mut params: Vec<usize> = chosen
+            .iter()
+            .flat_map(|candidate| &candidate.sources)
+            .map(|source| source.field)
+            .collect();
         params.sort_unstable();
         params.dedup();
         let named = by_name(session, kind);
@@ -167,14 +207,21 @@ impl ProposedOperator {
         ProposedOperator {
             name: kind.name.clone(),
             by_name: chosen.len() == 1 && chosen.iter().all(is_named),
-            fields: params.iter().filter_map(|field| kind.fields.get(*field)).cloned().collect(),
+            fields: params
+                .iter()
+                .filter_map(|field| kind.fields.get(*field))
+                .cloned()
+                .collect(),
             reserved: (0..kind.fields.len())
                 .filter(|field| is_reserved(session, kind, *field))
                 .filter_map(|field| kind.fields.get(field))
                 .cloned()
                 .collect(),
             params,
-            alternatives: chosen.iter().map(|candidate| show(session, kind, candidate)).collect(),
+            alternatives: chosen
+                .iter()
+                .map(|candidate| show(session, kind, candidate))
+                .collect(),
             equations: Vec::new(),
             others: Vec::new(),
             equivalents,
@@ -186,7 +233,9 @@ impl ProposedOperator {
     /// Adds an equation for a field, and parameters for all fields that it uses.
     fn add(&mut self, kind: &EventKind, field: usize, equations: Vec<String>) {
         let mut equations = equations.into_iter();
-        let Some(equation) = equations.next() else { return };
+        let Some(equation) = equations.next() else {
+            return;
+        };
         let others: Vec<String> = equations.take(MAX_OTHERS).collect();
         if !others.is_empty() {
             self.others.push(others.join(", "));
@@ -216,23 +265,38 @@ impl ProposedOperator {
             .iter()
             .enumerate()
             .map(|(place, one)| {
-                let before = self.alternatives.iter().take(place).map(|before| format!("~ENABLED ({before}) /\\ "));
+                let before = self
+                    .alternatives
+                    .iter()
+                    .take(place)
+                    .map(|before| format!("~ENABLED ({before}) /\\ "));
                 format!("{}({one})", before.collect::<String>())
             })
             .collect();
         let step = match parts.as_slice() {
             [] => return None,
             [_] if self.equations.is_empty() => self.alternatives.concat(),
-            _ => parts.iter().map(|part| format!("({part})")).collect::<Vec<_>>().join(" \\/ "),
+            _ => parts
+                .iter()
+                .map(|part| format!("({part})"))
+                .collect::<Vec<_>>()
+                .join(" \\/ "),
         };
         if self.equations.is_empty() {
             return Some(step);
         }
         // Primed variables have no values before the action has assigned them.
-        let (after, before): (Vec<&String>, Vec<&String>) =
-            self.equations.iter().partition(|equation| equation.contains('\''));
+        let (after, before): (Vec<&String>, Vec<&String>) = self
+            .equations
+            .iter()
+            .partition(|equation| equation.contains('\''));
         let step = format!("({step})");
-        let parts: Vec<&str> = before.into_iter().chain([&step]).chain(after).map(String::as_str).collect();
+        let parts: Vec<&str> = before
+            .into_iter()
+            .chain([&step])
+            .chain(after)
+            .map(String::as_str)
+            .collect();
         Some(parts.join(" /\\ "))
     }
 }
@@ -241,15 +305,30 @@ impl ProposedOperator {
 fn unused(session: &SpecSession, candidates: &[Vec<Candidate>], found: &Hypothesis) -> Vec<String> {
     let used = |name: &Rc<str>| {
         found.choices.iter().zip(candidates).any(|(choice, all)| {
-            let alternatives = choice.iter().flat_map(|choice: &Choice| &choice.alternatives);
+            let alternatives = choice
+                .iter()
+                .flat_map(|choice: &Choice| &choice.alternatives);
             alternatives
                 .filter_map(|candidate| all.get(*candidate))
-                .any(|candidate| session.forms.get(candidate.form).is_some_and(|form| form.action == *name))
+                .any(|candidate| {
+                    session
+                        .forms
+                        .get(candidate.form)
+                        .is_some_and(|form| form.action == *name)
+                })
         })
     };
-    let called = |name: &Rc<str>| session.forms.iter().any(|form| form.action == *name && form.depth.is_some());
+    let called = |name: &Rc<str>| {
+        session
+            .forms
+            .iter()
+            .any(|form| form.action == *name && form.depth.is_some())
+    };
     let names = session.actions.iter().map(|action| &action.name);
-    names.filter(|name| called(name) && !used(name)).map(ToString::to_string).collect()
+    names
+        .filter(|name| called(name) && !used(name))
+        .map(ToString::to_string)
+        .collect()
 }
 
 /// The maximum number of states that may agree with an execution.
@@ -285,23 +364,39 @@ impl ProposalChecker {
         for (number, proposed) in proposal.kinds.iter().enumerate() {
             let name = format!("MapKind{number}");
             let params = proposed.fields.join(", ");
-            let params = if params.is_empty() { params } else { format!("({params})") };
+            let params = if params.is_empty() {
+                params
+            } else {
+                format!("({params})")
+            };
             operators.push(proposed.body().map(|body| {
                 text.push_str(&format!("{name}{params} == {body}\n"));
                 Rc::from(name)
             }));
         }
-        Ok(ProposalChecker { session: SpecSession::load(files, "MapProposal", &text)?, operators })
+        Ok(ProposalChecker {
+            session: SpecSession::load(files, "MapProposal", &text)?,
+            operators,
+        })
     }
 
     /// Evaluates the operator of a kind on a state. `args` are the values of its parameters.
     pub fn follow(&mut self, kind: usize, args: &[Value], from: usize) -> Vec<usize> {
-        let Some(Some(render_operator)) = self.operators.get(kind).cloned() else { return Vec::new() };
-        self.session.try_operator(&render_operator, args, from).unwrap_or_default()
+        let Some(Some(render_operator)) = self.operators.get(kind).cloned() else {
+            return Vec::new();
+        };
+        self.session
+            .try_operator(&render_operator, args, from)
+            .unwrap_or_default()
     }
 
     /// Follows the first executions with the operators.
-    pub fn check_runs(&mut self, proposal: &Proposal, recording: &Recording, most: usize) -> Vec<KindSteps> {
+    pub fn check_runs(
+        &mut self,
+        proposal: &Proposal,
+        recording: &Recording,
+        most: usize,
+    ) -> Vec<KindSteps> {
         let mut all = vec![KindSteps::default(); recording.kinds.len()];
         for run in recording.runs.iter().take(most) {
             let mut current_states = self.session.initial.clone();
@@ -314,11 +409,20 @@ impl ProposalChecker {
                 }
                 next_states.sort_unstable();
                 next_states.dedup();
-                let Some(of_kind) = all.get_mut(kind) else { break };
+                let Some(of_kind) = all.get_mut(kind) else {
+                    break;
+                };
                 of_kind.reached += 1;
-                of_kind.steps.extend(self.session.unique_step(*event, &current_states, &next_states));
+                of_kind.steps.extend(self.session.unique_step(
+                    *event,
+                    &current_states,
+                    &next_states,
+                ));
                 if next_states.is_empty() {
-                    let states = current_states.iter().filter_map(|state| self.session.state(*state)).collect();
+                    let states = current_states
+                        .iter()
+                        .filter_map(|state| self.session.state(*state))
+                        .collect();
                     of_kind.forbidden.push((*event, states));
                     break;
                 }
@@ -329,10 +433,22 @@ impl ProposalChecker {
     }
 
     /// Returns the values of the parameters for an event.
-    fn args(&mut self, proposal: &Proposal, recording: &Recording, event: usize) -> Option<Vec<Value>> {
+    fn args(
+        &mut self,
+        proposal: &Proposal,
+        recording: &Recording,
+        event: usize,
+    ) -> Option<Vec<Value>> {
         let (kind, event) = recording.events.get(event)?;
         let fields = &proposal.kinds.get(*kind)?.fields;
-        fields.iter().map(|field| event.field(field).and_then(|value| self.session.convert(value))).collect()
+        fields
+            .iter()
+            .map(|field| {
+                event
+                    .field(field)
+                    .and_then(|value| self.session.convert(value))
+            })
+            .collect()
     }
 }
 
@@ -360,7 +476,11 @@ pub fn conflict(
     let (first, _) = kind_steps.forbidden.first()?;
     let (_, event) = recording.events.get(*first)?;
     let alternative = find_alternative(session, recording, kind, kind_steps);
-    Some(NameConflict { forbidden: kind_steps.forbidden.len(), first: event.to_string(), alternative })
+    Some(NameConflict {
+        forbidden: kind_steps.forbidden.len(),
+        first: event.to_string(),
+        alternative,
+    })
 }
 
 fn find_alternative(
@@ -372,7 +492,10 @@ fn find_alternative(
     let kind = recording.kinds.get(kind)?;
     let mut places = Vec::new();
     for (event, states) in kind_steps.forbidden.iter().take(MAX_TRIED) {
-        let states: Vec<usize> = states.iter().map(|state| session.number(state.clone())).collect();
+        let states: Vec<usize> = states
+            .iter()
+            .map(|state| session.number(state.clone()))
+            .collect();
         places.push((&recording.events.get(*event)?.1, states));
     }
     let mut best = None;
@@ -383,10 +506,17 @@ fn find_alternative(
     for candidate in candidates {
         let mut allows = |event, states: &[usize]| {
             let args = values(session, event, kind, &candidate)?;
-            let mut next_states = states.iter().filter_map(|from| session.try_form(candidate.form, &args, *from));
-            next_states.any(|next_states| !next_states.is_empty()).then_some(())
+            let mut next_states = states
+                .iter()
+                .filter_map(|from| session.try_form(candidate.form, &args, *from));
+            next_states
+                .any(|next_states| !next_states.is_empty())
+                .then_some(())
         };
-        let count = places.iter().filter(|(event, states)| allows(event, states).is_some()).count();
+        let count = places
+            .iter()
+            .filter(|(event, states)| allows(event, states).is_some())
+            .count();
         if count > most {
             (most, best) = (count, Some(candidate));
         }
@@ -396,7 +526,8 @@ fn find_alternative(
 
 /// Returns whether a text has this word.
 pub fn has_word(text: &str, word: &str) -> bool {
-    text.split(|letter: char| !letter.is_alphanumeric() && letter != '_').any(|one| one == word)
+    text.split(|letter: char| !letter.is_alphanumeric() && letter != '_')
+        .any(|one| one == word)
 }
 
 /// Returns the module as text.
@@ -410,14 +541,19 @@ fn render_module(proposal: &Proposal, root: &str) -> String {
     }
     text.push_str(&format!("EXTENDS {root}\n\n"));
     text.extend(
-        proposal.kinds.iter().filter_map(|proposed| Some(render_conflict(proposed, proposed.conflict.as_ref()?))),
+        proposal
+            .kinds
+            .iter()
+            .filter_map(|proposed| Some(render_conflict(proposed, proposed.conflict.as_ref()?))),
     );
     for proposed in proposal.kinds.iter().filter(|proposed| !proposed.by_name) {
         text.push_str(&render_operator(proposed));
         text.push('\n');
     }
     let by_name = proposal.kinds.iter().filter(|proposed| proposed.by_name);
-    let by_name: Vec<String> = by_name.map(|proposed| format!("{} ({})", proposed.name, proposed.progress())).collect();
+    let by_name: Vec<String> = by_name
+        .map(|proposed| format!("{} ({})", proposed.name, proposed.progress()))
+        .collect();
     for (title, names) in [
         ("These events are actions with the same name", &by_name),
         ("No event represents these actions", &proposal.unused),
@@ -432,10 +568,16 @@ fn render_module(proposal: &Proposal, root: &str) -> String {
 /// Returns a comment that warns about the action of the same name.
 fn render_conflict(proposed: &ProposedOperator, conflict: &NameConflict) -> String {
     let (name, [_, reached, _]) = (&proposed.name, proposed.counts);
-    let NameConflict { forbidden, first, alternative } = conflict;
+    let NameConflict {
+        forbidden,
+        first,
+        alternative,
+    } = conflict;
     let reason = match alternative {
         Some((other, [allowed, tried])) => format!("{other} allows {allowed} of {tried} of them"),
-        None => "No other action allows them, so an earlier event may have the wrong action".to_owned(),
+        None => {
+            "No other action allows them, so an earlier event may have the wrong action".to_owned()
+        }
     };
     format!(
         "\\* WARNING: the action {name} forbids {forbidden} of {reached} events with its name.\n\
@@ -448,26 +590,46 @@ fn render_operator(proposed: &ProposedOperator) -> String {
     let mut text = String::new();
     if !proposed.reserved.is_empty() {
         let fields = proposed.reserved.join(", ");
-        text.push_str(&format!("\\* {name} has fields with names that the spec already uses: {fields}.\n"));
+        text.push_str(&format!(
+            "\\* {name} has fields with names that the spec already uses: {fields}.\n"
+        ));
     }
     if proposed.alternatives.is_empty() {
         return text + &format!("\\* {name}: no action explains these events ({progress}).\n");
     }
     text.push_str(&format!("\\* Explains {progress}.\n"));
-    text.extend(proposed.equivalents.iter().map(|other| format!("\\* Another possible action: {other}\n")));
-    text.extend(proposed.others.iter().map(|other| format!("\\* Also true: {other}\n")));
-    let params = if proposed.fields.is_empty() { String::new() } else { format!("({})", proposed.fields.join(", ")) };
+    text.extend(
+        proposed
+            .equivalents
+            .iter()
+            .map(|other| format!("\\* Another possible action: {other}\n")),
+    );
+    text.extend(
+        proposed
+            .others
+            .iter()
+            .map(|other| format!("\\* Also true: {other}\n")),
+    );
+    let params = if proposed.fields.is_empty() {
+        String::new()
+    } else {
+        format!("({})", proposed.fields.join(", "))
+    };
     text.push_str(&format!("{name}{params} ==\n"));
     // Primed variables have no values before the action has assigned them.
-    let (after, before): (Vec<&String>, Vec<&String>) =
-        proposed.equations.iter().partition(|equation| equation.contains('\''));
+    let (after, before): (Vec<&String>, Vec<&String>) = proposed
+        .equations
+        .iter()
+        .partition(|equation| equation.contains('\''));
     text.extend(before.iter().map(|equation| format!("  /\\ {equation}\n")));
     match proposed.alternatives.as_slice() {
         [only] => text.push_str(&format!("  /\\ {only}\n")),
         several => {
             for (place, one) in several.iter().enumerate() {
                 let earlier = several.iter().take(place);
-                let disabled: String = earlier.map(|other| format!("~ENABLED ({other}) /\\ ")).collect();
+                let disabled: String = earlier
+                    .map(|other| format!("~ENABLED ({other}) /\\ "))
+                    .collect();
                 let head = if place == 0 { "/\\ \\/" } else { "   \\/" };
                 text.push_str(&format!("  {head} {disabled}({one})\n"));
             }

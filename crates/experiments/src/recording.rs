@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use modelfuzz_engine::execution::Observer;
 use modelfuzz_adapter::trace::{Event, OBSERVATION, Text, Value};
+use modelfuzz_engine::execution::Observer;
 use modelfuzz_tla::hash::Map;
 
 /// Records the events of executions, one after the other.
@@ -16,7 +16,10 @@ pub struct Recorder {
 impl Recorder {
     /// Creates a recorder. It leaves out events with the names in `ignored`, which the spec does not describe.
     pub fn new(ignored: &[&'static str]) -> Recorder {
-        Recorder { ignored: ignored.to_vec(), runs: Vec::new() }
+        Recorder {
+            ignored: ignored.to_vec(),
+            runs: Vec::new(),
+        }
     }
 
     /// Starts another execution.
@@ -32,7 +35,8 @@ impl Recorder {
 
 impl Observer for Recorder {
     fn event(&mut self, event: &Event) {
-        let left_out = event.name.starts_with(OBSERVATION) || self.ignored.iter().any(|name| *name == event.name);
+        let left_out = event.name.starts_with(OBSERVATION)
+            || self.ignored.iter().any(|name| *name == event.name);
         if let Some(run) = self.runs.last_mut().filter(|_| !left_out) {
             run.push(event.clone());
         }
@@ -69,19 +73,34 @@ impl Recording {
         let mut recording = Recording::default();
         let (mut kinds, mut known) = (Map::default(), Map::default());
         for run in runs {
-            let run = run.into_iter().map(|event| recording.number(event, &mut kinds, &mut known)).collect();
+            let run = run
+                .into_iter()
+                .map(|event| recording.number(event, &mut kinds, &mut known))
+                .collect();
             recording.runs.push(run);
         }
         recording
     }
 
-    fn number(&mut self, event: Event, kinds: &mut Map<Text, usize>, known: &mut Map<Rc<Event>, usize>) -> usize {
+    fn number(
+        &mut self,
+        event: Event,
+        kinds: &mut Map<Text, usize>,
+        known: &mut Map<Rc<Event>, usize>,
+    ) -> usize {
         let event = Rc::new(event);
         let number = *kinds.entry(event.name.clone()).or_insert_with(|| {
-            self.kinds.push(EventKind { name: event.name.clone(), fields: Vec::new(), events: Vec::new(), count: 0 });
+            self.kinds.push(EventKind {
+                name: event.name.clone(),
+                fields: Vec::new(),
+                events: Vec::new(),
+                count: 0,
+            });
             self.kinds.len() - 1
         });
-        let Some(kind) = self.kinds.get_mut(number) else { return 0 };
+        let Some(kind) = self.kinds.get_mut(number) else {
+            return 0;
+        };
         kind.count += 1;
         *known.entry(event.clone()).or_insert_with(|| {
             for (name, _) in &event.fields {
@@ -105,8 +124,11 @@ impl Recording {
         let mut wanted: Vec<usize> = vec![least; self.kinds.len()];
         let mut chosen = Vec::new();
         for (number, run) in self.runs.iter().enumerate() {
-            let kinds: std::collections::BTreeSet<usize> = run.iter().map(|event| self.kind_of(*event)).collect();
-            let needed = kinds.iter().any(|kind| wanted.get(*kind).is_some_and(|left| *left > 0));
+            let kinds: std::collections::BTreeSet<usize> =
+                run.iter().map(|event| self.kind_of(*event)).collect();
+            let needed = kinds
+                .iter()
+                .any(|kind| wanted.get(*kind).is_some_and(|left| *left > 0));
             if number < most || needed {
                 chosen.push(number);
                 kinds.iter().for_each(|kind| {
@@ -126,11 +148,23 @@ impl Recording {
             let (kind, event) = self.events.get(event)?;
             let fields = &self.kinds.get(*kind)?.fields;
             let place = |name: &Text| fields.iter().position(|field| field == name).unwrap_or(0);
-            let of = |(name, value): &(Text, Value)| (format!("field{}", place(name) + 1).into(), value.clone());
-            Some(Event { fields: event.fields.iter().map(of).collect(), ..Event::new(format!("Event{}", kind + 1)) })
+            let of = |(name, value): &(Text, Value)| {
+                (format!("field{}", place(name) + 1).into(), value.clone())
+            };
+            Some(Event {
+                fields: event.fields.iter().map(of).collect(),
+                ..Event::new(format!("Event{}", kind + 1))
+            })
         };
-        let runs = self.runs.iter().map(|run| run.iter().filter_map(|event| renamed(*event)).collect()).collect();
-        (Recording::of(runs), self.kinds.iter().map(|kind| kind.name.clone()).collect())
+        let runs = self
+            .runs
+            .iter()
+            .map(|run| run.iter().filter_map(|event| renamed(*event)).collect())
+            .collect();
+        (
+            Recording::of(runs),
+            self.kinds.iter().map(|kind| kind.name.clone()).collect(),
+        )
     }
 }
 
@@ -146,7 +180,13 @@ mod tests {
     fn different_events_are_kept_once_and_counted() {
         let mut recorder = Recorder::new(&["Noise"]);
         recorder.begin();
-        for event in [event("A", 1), event("B", 1), event("Noise", 1), event("A", 1), event("observe X", 1)] {
+        for event in [
+            event("A", 1),
+            event("B", 1),
+            event("Noise", 1),
+            event("A", 1),
+            event("observe X", 1),
+        ] {
             recorder.event(&event);
         }
         recorder.begin();
@@ -154,11 +194,17 @@ mod tests {
         let recording = recorder.finish();
         assert_eq!(recording.runs, [vec![0, 1, 0], vec![2]]);
         let a = &recording.kinds[0];
-        assert_eq!((a.count, a.events.as_slice(), a.fields.len()), (3, [0, 2].as_slice(), 2));
+        assert_eq!(
+            (a.count, a.events.as_slice(), a.fields.len()),
+            (3, [0, 2].as_slice(), 2)
+        );
         assert_eq!(recording.sample(1, 1), [0]);
         assert_eq!(recording.sample(1, 2), [0, 1]);
         let (anonymous, names) = recording.anonymous();
-        assert_eq!(anonymous.events[2].1.to_string(), "Event1(field1 = 2, field2 = TRUE)");
+        assert_eq!(
+            anonymous.events[2].1.to_string(),
+            "Event1(field1 = 2, field2 = TRUE)"
+        );
         assert_eq!(names, ["A", "B"]);
     }
 }

@@ -91,12 +91,19 @@ impl Evidence {
 impl Hypothesis {
     /// Returns the score of the hypothesis, in bits.
     pub fn score(&self) -> f64 {
-        self.counts.iter().map(|of_kind| kind_score(of_kind)).sum::<f64>() + self.prior + self.correlation_bits
+        self.counts
+            .iter()
+            .map(|of_kind| kind_score(of_kind))
+            .sum::<f64>()
+            + self.prior
+            + self.correlation_bits
     }
 
     /// Returns the number of explained events of a kind.
     pub fn explained(&self, kind: usize) -> usize {
-        self.counts.get(kind).map_or(0, |of_kind| of_kind.iter().map(|counts| counts.explained).sum())
+        self.counts.get(kind).map_or(0, |of_kind| {
+            of_kind.iter().map(|counts| counts.explained).sum()
+        })
     }
 
     /// Returns the results of a candidate by its position among the alternatives.
@@ -110,10 +117,13 @@ impl Hypothesis {
 /// Returns the bits for all events of a kind, minus those that say which alternative explains each event.
 fn kind_score(of_kind: &[Evidence]) -> f64 {
     let all: usize = of_kind.iter().map(|counts| counts.explained).sum();
-    let each = of_kind.iter().filter(|counts| counts.explained > 0).map(|counts| {
-        let explained = counts.explained as f64;
-        explained * (counts.bits() - (all as f64 / explained).log2())
-    });
+    let each = of_kind
+        .iter()
+        .filter(|counts| counts.explained > 0)
+        .map(|counts| {
+            let explained = counts.explained as f64;
+            explained * (counts.bits() - (all as f64 / explained).log2())
+        });
     each.sum()
 }
 
@@ -167,8 +177,11 @@ impl<'s> Search<'s> {
         chosen: Vec<usize>,
         steps_left: u64,
     ) -> Search<'s> {
-        let candidates: Vec<_> =
-            recording.kinds.iter().map(|kind| candidates(&mut *session, recording, kind)).collect();
+        let candidates: Vec<_> = recording
+            .kinds
+            .iter()
+            .map(|kind| candidates(&mut *session, recording, kind))
+            .collect();
         let failing = vec![Map::default(); candidates.len()];
         Search {
             session,
@@ -204,8 +217,14 @@ impl<'s> Search<'s> {
         let form = self.candidates.get(kind)?.get(candidate)?.form;
         let next_states = self.session.try_form(form, &args, from);
         let (failed, succeeded) = self.failing.get_mut(kind)?.entry(candidate).or_default();
-        *(if next_states.is_some() { succeeded } else { failed }) += 1;
-        next_states.filter(|states| !states.is_empty()).map(Rc::from)
+        *(if next_states.is_some() {
+            succeeded
+        } else {
+            failed
+        }) += 1;
+        next_states
+            .filter(|states| !states.is_empty())
+            .map(Rc::from)
     }
 
     /// Returns whether the step limit is reached. Results after that have no meaning.
@@ -227,16 +246,26 @@ impl<'s> Search<'s> {
         }
         let (_, seen) = self.event(event)?;
         let found = self.candidates.get(kind)?.get(candidate)?;
-        let args = values(self.session, &seen, self.recording.kinds.get(kind)?, found).map(Rc::from);
+        let args =
+            values(self.session, &seen, self.recording.kinds.get(kind)?, found).map(Rc::from);
         self.values.insert((candidate, event), args.clone());
         args
     }
 
     /// Returns the next states from any of the current states.
-    pub fn follow(&mut self, candidate: usize, event: usize, current_states: &[usize]) -> Vec<usize> {
+    pub fn follow(
+        &mut self,
+        candidate: usize,
+        event: usize,
+        current_states: &[usize],
+    ) -> Vec<usize> {
         let mut next_states = Vec::new();
         for from in current_states {
-            for state in self.step(candidate, event, *from).iter().flat_map(|states| states.iter()) {
+            for state in self
+                .step(candidate, event, *from)
+                .iter()
+                .flat_map(|states| states.iter())
+            {
                 if !next_states.contains(state) && next_states.len() < MAX_STATES {
                     next_states.push(*state);
                 }
@@ -248,7 +277,11 @@ impl<'s> Search<'s> {
     /// Returns the hypothesis without any actions.
     pub fn start(&self) -> Hypothesis {
         let current_states: Rc<[usize]> = Rc::from(self.session.initial.as_slice());
-        let run = Run { at: 0, current_states, stuck: false };
+        let run = Run {
+            at: 0,
+            current_states,
+            stuck: false,
+        };
         let kinds = self.recording.kinds.len();
         Hypothesis {
             choices: vec![None; kinds],
@@ -264,7 +297,11 @@ impl<'s> Search<'s> {
     /// Returns the next event of an execution.
     pub fn next_event(&self, hypothesis: &Hypothesis, run: usize) -> Option<usize> {
         let at = hypothesis.runs.get(run)?.at;
-        self.recording.runs.get(*self.chosen.get(run)?)?.get(at).copied()
+        self.recording
+            .runs
+            .get(*self.chosen.get(run)?)?
+            .get(at)
+            .copied()
     }
 
     /// Follows each execution as far as the hypothesis explains it.
@@ -279,11 +316,21 @@ impl<'s> Search<'s> {
     }
 
     /// Follows an execution by one event. Returns whether the hypothesis explains the event.
-    pub fn advance_by_event(&mut self, hypothesis: &mut Hypothesis, run: usize, event: usize) -> bool {
+    pub fn advance_by_event(
+        &mut self,
+        hypothesis: &mut Hypothesis,
+        run: usize,
+        event: usize,
+    ) -> bool {
         let kind = self.recording.kind_of(event);
-        let Some(Some(choice)) = hypothesis.choices.get(kind) else { return false };
-        let Some(run_of) = hypothesis.runs.get(run).filter(|run| !run.stuck) else { return false };
-        let (choice, current_states, at) = (choice.clone(), run_of.current_states.clone(), run_of.at);
+        let Some(Some(choice)) = hypothesis.choices.get(kind) else {
+            return false;
+        };
+        let Some(run_of) = hypothesis.runs.get(run).filter(|run| !run.stuck) else {
+            return false;
+        };
+        let (choice, current_states, at) =
+            (choice.clone(), run_of.current_states.clone(), run_of.at);
         let (next_states, member) = self.first_explaining(&choice, event, &current_states);
         if let Some(run) = hypothesis.runs.get_mut(run) {
             run.stuck = next_states.is_empty();
@@ -291,42 +338,76 @@ impl<'s> Search<'s> {
                 (run.at, run.current_states) = (at + 1, Rc::from(next_states.as_slice()));
             }
         }
-        let Some(candidate) = choice.alternatives.get(member).filter(|_| !next_states.is_empty()) else {
+        let Some(candidate) = choice
+            .alternatives
+            .get(member)
+            .filter(|_| !next_states.is_empty())
+        else {
             if let Some(failed) = hypothesis.failed.get_mut(kind) {
                 *failed += 1;
             }
             return false;
         };
         let other = self.change_field(kind, event, run + at);
-        let allowed = other.map(|(field, other)| (field, !self.follow(*candidate, other, &current_states).is_empty()));
+        let allowed = other.map(|(field, other)| {
+            (
+                field,
+                !self.follow(*candidate, other, &current_states).is_empty(),
+            )
+        });
         if let Some(counts) = hypothesis.evidence_mut(kind, member) {
             counts.explained += 1;
-            allowed.into_iter().for_each(|(field, allowed)| counts.add(field, allowed));
+            allowed
+                .into_iter()
+                .for_each(|(field, allowed)| counts.add(field, allowed));
         }
         true
     }
 
     /// Returns the next states. From each current state, the event represents the first alternative that explains it.
     /// Also returns the position of this alternative for the first state.
-    pub fn first_explaining(&mut self, choice: &Choice, event: usize, current_states: &[usize]) -> (Vec<usize>, usize) {
+    pub fn first_explaining(
+        &mut self,
+        choice: &Choice,
+        event: usize,
+        current_states: &[usize],
+    ) -> (Vec<usize>, usize) {
         let (mut next_states, mut by): (Vec<usize>, Option<usize>) = (Vec::new(), None);
         for from in current_states {
             let mut all = choice.alternatives.iter().enumerate();
-            let first = all.find_map(|(member, candidate)| Some((member, self.step(*candidate, event, *from)?)));
-            let Some((member, states)) = first else { continue };
+            let first = all.find_map(|(member, candidate)| {
+                Some((member, self.step(*candidate, event, *from)?))
+            });
+            let Some((member, states)) = first else {
+                continue;
+            };
             by.get_or_insert(member);
-            let new: Vec<usize> = states.iter().copied().filter(|state| !next_states.contains(state)).collect();
-            next_states.extend(new.into_iter().take(MAX_STATES.saturating_sub(next_states.len())));
+            let new: Vec<usize> = states
+                .iter()
+                .copied()
+                .filter(|state| !next_states.contains(state))
+                .collect();
+            next_states.extend(
+                new.into_iter()
+                    .take(MAX_STATES.saturating_sub(next_states.len())),
+            );
         }
         (next_states, by.unwrap_or_default())
     }
 
     /// Replaces a field of an event by the value of another event. Returns the field and the changed event. `number`
     /// selects both.
-    pub fn change_field(&mut self, kind: usize, event: usize, number: usize) -> Option<(usize, usize)> {
+    pub fn change_field(
+        &mut self,
+        kind: usize,
+        event: usize,
+        number: usize,
+    ) -> Option<(usize, usize)> {
         let known = self.recording.kinds.get(kind)?;
         let field = number % known.fields.len().max(1);
-        let other = *known.events.get((number * 7919 + 13) % known.events.len().max(1))?;
+        let other = *known
+            .events
+            .get((number * 7919 + 13) % known.events.len().max(1))?;
         if let Some(mixed) = self.mixtures.get(&(event, other, field)) {
             return mixed.map(|mixed| (field, mixed));
         }
@@ -351,7 +432,10 @@ impl<'s> Search<'s> {
 
     /// Returns a recorded or changed event.
     fn event(&self, number: usize) -> Option<(usize, Rc<Event>)> {
-        let mixed = || self.mixed.get(number.checked_sub(self.recording.events.len())?);
+        let mixed = || {
+            self.mixed
+                .get(number.checked_sub(self.recording.events.len())?)
+        };
         self.recording.events.get(number).or_else(mixed).cloned()
     }
 
@@ -370,7 +454,11 @@ impl<'s> Search<'s> {
                     Some(kind) => next.extend(self.choose_action(hypothesis, kind)),
                     None => {
                         let whole = self.add_correlations(hypothesis.clone());
-                        if !self.is_over() && done.as_ref().is_none_or(|done| done.score() < whole.score()) {
+                        if !self.is_over()
+                            && done
+                                .as_ref()
+                                .is_none_or(|done| done.score() < whole.score())
+                        {
                             done = Some(whole);
                         }
                     }
@@ -383,14 +471,17 @@ impl<'s> Search<'s> {
             next.truncate(MAX_HYPOTHESES);
             kept = next;
         }
-        done.or_else(|| kept.into_iter().next()).unwrap_or_else(|| self.start())
+        done.or_else(|| kept.into_iter().next())
+            .unwrap_or_else(|| self.start())
     }
 
     /// Returns the kind without an action that most executions wait for.
     pub fn next_open_kind(&self, hypothesis: &Hypothesis) -> Option<usize> {
         let mut waiting = vec![0_usize; self.recording.kinds.len()];
         for run in 0..hypothesis.runs.len() {
-            let Some(event) = self.next_event(hypothesis, run) else { continue };
+            let Some(event) = self.next_event(hypothesis, run) else {
+                continue;
+            };
             let kind = self.recording.kind_of(event);
             if hypothesis.choices.get(kind).is_some_and(Option::is_none)
                 && let Some(waiting) = waiting.get_mut(kind)
@@ -399,7 +490,8 @@ impl<'s> Search<'s> {
             }
         }
         let most = waiting.iter().enumerate().filter(|(_, count)| **count > 0);
-        most.max_by_key(|(kind, count)| (**count, std::cmp::Reverse(*kind))).map(|(kind, _)| kind)
+        most.max_by_key(|(kind, count)| (**count, std::cmp::Reverse(*kind)))
+            .map(|(kind, _)| kind)
     }
 }
 
@@ -415,17 +507,32 @@ pub struct Explained {
 
 impl Search<'_> {
     /// Calls `visit` with each event that a hypothesis explains, in the order of the executions.
-    pub fn replay(&mut self, hypothesis: &Hypothesis, visit: &mut dyn FnMut(&SpecSession, &Explained)) {
+    pub fn replay(
+        &mut self,
+        hypothesis: &Hypothesis,
+        visit: &mut dyn FnMut(&SpecSession, &Explained),
+    ) {
         for (run, followed) in hypothesis.runs.iter().enumerate() {
             let mut before: Rc<[usize]> = Rc::from(self.session.initial.as_slice());
             let recording = self.recording;
-            let events = self.chosen.get(run).and_then(|run| recording.runs.get(*run));
+            let events = self
+                .chosen
+                .get(run)
+                .and_then(|run| recording.runs.get(*run));
             for event in events.into_iter().flatten().take(followed.at) {
-                let choice = hypothesis.choices.get(recording.kind_of(*event)).and_then(Option::as_ref);
-                let next_states =
-                    choice.map(|choice| self.first_explaining(choice, *event, &before).0).unwrap_or_default();
+                let choice = hypothesis
+                    .choices
+                    .get(recording.kind_of(*event))
+                    .and_then(Option::as_ref);
+                let next_states = choice
+                    .map(|choice| self.first_explaining(choice, *event, &before).0)
+                    .unwrap_or_default();
                 let after = Rc::from(next_states);
-                let explained = Explained { event: *event, before, after };
+                let explained = Explained {
+                    event: *event,
+                    before,
+                    after,
+                };
                 visit(self.session, &explained);
                 before = explained.after;
             }
@@ -434,7 +541,9 @@ impl Search<'_> {
 
     /// Adds the bits of fields that match the states.
     pub fn add_correlations(&mut self, mut hypothesis: Hypothesis) -> Hypothesis {
-        let Some(mut correlations) = self.correlations.take() else { return hypothesis };
+        let Some(mut correlations) = self.correlations.take() else {
+            return hypothesis;
+        };
         let mut steps: Vec<Vec<Step>> = vec![Vec::new(); self.recording.kinds.len()];
         let recording = self.recording;
         self.replay(&hypothesis, &mut |session, explained| {
@@ -442,7 +551,10 @@ impl Search<'_> {
             // better than a precise one.
             let first = |states: &Rc<[usize]>| session.state(*states.first()?);
             let states = first(&explained.before).zip(first(&explained.after));
-            let step = states.map(|(before, after)| Step { event: explained.event, states: [before, after] });
+            let step = states.map(|(before, after)| Step {
+                event: explained.event,
+                states: [before, after],
+            });
             if let Some(of_kind) = steps.get_mut(recording.kind_of(explained.event)) {
                 of_kind.extend(step);
             }
@@ -461,8 +573,15 @@ impl Search<'_> {
         let choice = hypothesis.choices.get(kind).and_then(Option::as_ref);
         let candidates = choice.iter().flat_map(|choice| &choice.alternatives);
         let sources = candidates.filter_map(|candidate| self.candidates.get(kind)?.get(*candidate));
-        let given: Vec<usize> = sources.flat_map(|candidate| &candidate.sources).map(|source| source.field).collect();
-        let fields = self.recording.kinds.get(kind).map_or(0, |kind| kind.fields.len());
+        let given: Vec<usize> = sources
+            .flat_map(|candidate| &candidate.sources)
+            .map(|source| source.field)
+            .collect();
+        let fields = self
+            .recording
+            .kinds
+            .get(kind)
+            .map_or(0, |kind| kind.fields.len());
         (0..fields).filter(|field| !given.contains(field)).collect()
     }
 }

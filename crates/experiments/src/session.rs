@@ -2,19 +2,21 @@
 
 use std::rc::Rc;
 
-use modelfuzz_engine::model::convert;
 use modelfuzz_adapter::SpecFiles;
+use modelfuzz_engine::model::convert;
 use modelfuzz_tla::ast::OpDef;
 use modelfuzz_tla::hash::{Map, Set};
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::loader::Memory as Files;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{ActionId, Definition, Definitions, Evaluator, ExprId, LoadError, Spec, State, load_modules};
+use modelfuzz_tla::{
+    ActionId, Definition, Definitions, Evaluator, ExprId, LoadError, Spec, State, load_modules,
+};
 
 use crate::correlations::Step;
 use crate::forms::{
-    CallSites, Form, assigns_all_variables, element_kind, find_call_sites, forms, render_calls, required_fields,
-    write_domains,
+    CallSites, Form, assigns_all_variables, element_kind, find_call_sites, forms, render_calls,
+    required_fields, write_domains,
 };
 
 /// The name of the generated module.
@@ -55,29 +57,54 @@ impl SpecSession {
         let loader = Files::new(files.files.clone());
         let plain = Spec::load(&loader, &files.root, &files.config)?;
         let loaded =
-            load_modules(&loader, &files.root).map_err(|(sources, diagnostics)| LoadError { sources, diagnostics })?;
+            load_modules(&loader, &files.root).map_err(|(sources, diagnostics)| LoadError {
+                sources,
+                diagnostics,
+            })?;
         let of_hidden_module = |def: &OpDef| {
-            let file = loaded.sources.file(def.span.file).map(|file| file.path.clone());
-            file.and_then(|path| path.file_stem().map(|stem| stem.to_string_lossy().into_owned()))
-                .is_some_and(|module| hidden.contains(&module))
+            let file = loaded
+                .sources
+                .file(def.span.file)
+                .map(|file| file.path.clone());
+            file.and_then(|path| {
+                path.file_stem()
+                    .map(|stem| stem.to_string_lossy().into_owned())
+            })
+            .is_some_and(|module| hidden.contains(&module))
         };
-        let is_hidden = |def: &OpDef| of_hidden_module(def) || hidden.iter().any(|name| **name == *def.name.name);
+        let is_hidden = |def: &OpDef| {
+            of_hidden_module(def) || hidden.iter().any(|name| **name == *def.name.name)
+        };
         let definitions = Definitions::new(&loaded.modules, plain.config(), is_hidden);
         let known = |name: &str| definitions.get(name).is_some();
         let mut actions = plain.definitions();
         actions.retain(|action| action.level == Level::Action && known(&action.name));
         let names: Set<Rc<str>> = actions.iter().map(|action| action.name.clone()).collect();
-        let mut call_sites = find_call_sites(&definitions, plain.config(), &|name| names.contains(name));
+        let mut call_sites =
+            find_call_sites(&definitions, plain.config(), &|name| names.contains(name));
         let next = plain.config().next.as_ref().map(|next| next.name.clone());
-        actions.retain(|action| !call_sites.choices.contains(&action.name) && Some(&action.name) != next.as_ref());
-        actions.retain(|action| assigns_all_variables(&definitions, &action.name, plain.variables()));
+        actions.retain(|action| {
+            !call_sites.choices.contains(&action.name) && Some(&action.name) != next.as_ref()
+        });
+        actions
+            .retain(|action| assigns_all_variables(&definitions, &action.name, plain.variables()));
         let required_fields = actions
             .iter()
-            .map(|action| (action.name.clone(), required_fields(definitions.get(&action.name))))
+            .map(|action| {
+                (
+                    action.name.clone(),
+                    required_fields(definitions.get(&action.name)),
+                )
+            })
             .collect();
         let unchanged = format!(
             "UNCHANGED <<{}>>",
-            plain.variables().iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
+            plain
+                .variables()
+                .iter()
+                .map(ToString::to_string)
+                .collect::<Vec<_>>()
+                .join(", ")
         );
         call_sites.mark_large_sets(plain.variables());
         let (forms, mut text) = forms(&actions, &call_sites, &unchanged);
@@ -85,13 +112,25 @@ impl SpecSession {
         let mut session = SpecSession::load(files, MODULE, &text)?;
         session.forms = forms;
         for (action, names) in domains {
-            let kinds = names.iter().map(|name| element_kind(name.as_ref()?, &session.spec)).collect();
+            let kinds = names
+                .iter()
+                .map(|name| element_kind(name.as_ref()?, &session.spec))
+                .collect();
             session.kinds.insert(action, kinds);
         }
-        session.known = plain.definitions().into_iter().map(|one| one.name).filter(|name| known(name)).collect();
+        session.known = plain
+            .definitions()
+            .into_iter()
+            .map(|one| one.name)
+            .filter(|name| known(name))
+            .collect();
         session.standard = loaded.standard.clone();
-        (session.unchanged, session.actions, session.call_sites, session.required_fields) =
-            (unchanged, actions, call_sites, required_fields);
+        (
+            session.unchanged,
+            session.actions,
+            session.call_sites,
+            session.required_fields,
+        ) = (unchanged, actions, call_sites, required_fields);
         Ok(session)
     }
 
@@ -107,9 +146,10 @@ impl SpecSession {
         all.push((format!("{module}.tla"), whole));
         let spec = Spec::load(&Files::new(all), &format!("{module}.tla"), &files.config)?;
         let mut evaluator = Evaluator::new(&spec);
-        let initial = evaluator
-            .initial_states(&spec)
-            .map_err(|error| LoadError { sources: spec.sources().clone(), diagnostics: vec![error.to_diagnostic()] })?;
+        let initial = evaluator.initial_states(&spec).map_err(|error| LoadError {
+            sources: spec.sources().clone(),
+            diagnostics: vec![error.to_diagnostic()],
+        })?;
         let mut session = SpecSession {
             spec,
             forms: Vec::new(),
@@ -126,7 +166,10 @@ impl SpecSession {
             states: Vec::new(),
             ids: Map::default(),
         };
-        session.initial = initial.into_iter().map(|state| session.number(state)).collect();
+        session.initial = initial
+            .into_iter()
+            .map(|state| session.number(state))
+            .collect();
         Ok(session)
     }
 
@@ -146,8 +189,13 @@ impl SpecSession {
 
     /// Returns the step of an event if there is exactly one state before it and one after it.
     pub fn unique_step(&self, event: usize, before: &[usize], after: &[usize]) -> Option<Step> {
-        let ([before], [after]) = (before, after) else { return None };
-        Some(Step { event, states: [self.state(*before)?, self.state(*after)?] })
+        let ([before], [after]) = (before, after) else {
+            return None;
+        };
+        Some(Step {
+            event,
+            states: [self.state(*before)?, self.state(*after)?],
+        })
     }
 
     /// Returns whether the spec has a definition that is not hidden.
@@ -157,10 +205,19 @@ impl SpecSession {
 
     /// Returns whether a name has a meaning in the spec, so that it cannot be the name of a parameter.
     pub fn is_reserved(&self, name: &str) -> bool {
-        let declared = self.spec.config().assignments.iter().any(|constant| *constant.name.name == *name);
+        let declared = self
+            .spec
+            .config()
+            .assignments
+            .iter()
+            .any(|constant| *constant.name.name == *name);
         declared
             || self.spec.definition(name).is_some()
-            || self.spec.variables().iter().any(|variable| variable.as_str() == name)
+            || self
+                .spec
+                .variables()
+                .iter()
+                .any(|variable| variable.as_str() == name)
     }
 
     /// Returns whether the spec extends the standard module that defines this operator.
@@ -188,7 +245,12 @@ impl SpecSession {
     }
 
     /// Evaluates an operator on a state. Returns the next states, or `None` if the evaluation fails.
-    pub fn try_operator(&mut self, operator: &Rc<str>, args: &[Value], from: usize) -> Option<Vec<usize>> {
+    pub fn try_operator(
+        &mut self,
+        operator: &Rc<str>,
+        args: &[Value],
+        from: usize,
+    ) -> Option<Vec<usize>> {
         let action = match self.compiled.get(operator) {
             Some(known) => *known,
             None => {
@@ -199,14 +261,23 @@ impl SpecSession {
         }?;
         let mut successors = Vec::new();
         let state = self.states.get(from)?.clone();
-        self.evaluator.step(&self.spec, action, &state, args, &mut successors).ok()?;
-        Some(successors.into_iter().map(|state| self.number(state)).collect())
+        self.evaluator
+            .step(&self.spec, action, &state, args, &mut successors)
+            .ok()?;
+        Some(
+            successors
+                .into_iter()
+                .map(|state| self.number(state))
+                .collect(),
+        )
     }
 
     /// Returns a form as TLA+. `names` are the expressions for the given parameters. Bound variables do not get names
     /// in `reserved`.
     pub fn show(&self, form: usize, names: &[Rc<str>], reserved: &[Rc<str>]) -> String {
-        let Some(form) = self.forms.get(form) else { return String::new() };
+        let Some(form) = self.forms.get(form) else {
+            return String::new();
+        };
         if form.action.is_empty() {
             return self.unchanged.clone();
         }
@@ -216,7 +287,11 @@ impl SpecSession {
                 *given = Some(name.clone());
             }
         }
-        let calls = self.call_sites.calls.get(&form.action).map_or(&[][..], Vec::as_slice);
+        let calls = self
+            .call_sites
+            .calls
+            .get(&form.action)
+            .map_or(&[][..], Vec::as_slice);
         render_calls(&form.action, &given, reserved, calls).join(" \\/ ")
     }
 }

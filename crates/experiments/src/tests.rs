@@ -26,7 +26,10 @@ const CONFIG: &str = "CONSTANTS Server = {n1, n2, n3} Nil = Nil\nINIT Init\nNEXT
 
 fn files() -> SpecFiles {
     SpecFiles {
-        files: vec![("Light.tla".into(), SPEC.into()), ("Light.cfg".into(), CONFIG.into())],
+        files: vec![
+            ("Light.tla".into(), SPEC.into()),
+            ("Light.cfg".into(), CONFIG.into()),
+        ],
         root: "Light.tla".into(),
         config: "Light.cfg".into(),
     }
@@ -44,10 +47,22 @@ fn recorded(names: [&'static str; 3]) -> Recording {
             let node = || Value::Node(NodeId(at));
             let by = i64::from((run + round) % 3) + 1;
             let dim = &mut dim[usize::from(at)];
-            events.push(Event::new(take).with("i", node()).with("times", Value::Int(i64::from(round) + 1)));
+            events.push(
+                Event::new(take)
+                    .with("i", node())
+                    .with("times", Value::Int(i64::from(round) + 1)),
+            );
             *dim += by;
-            events.push(Event::new(turn).with("by", Value::Int(by)).with("i", node()));
-            events.push(Event::new(release).with("i", node()).with("level", Value::Int(*dim)));
+            events.push(
+                Event::new(turn)
+                    .with("by", Value::Int(by))
+                    .with("i", node()),
+            );
+            events.push(
+                Event::new(release)
+                    .with("i", node())
+                    .with("level", Value::Int(*dim)),
+            );
         }
         runs.push(events);
     }
@@ -64,9 +79,15 @@ fn proposed(names: [&'static str; 3]) -> Proposal {
 #[test]
 fn actions_are_found_by_behaviour() {
     let text = proposed(["A", "B", "C"]).text("Light");
-    assert!(text.contains("A(i, times) ==\n  /\\ Take(i)\n  /\\ times = count'\n"), "{text}");
+    assert!(
+        text.contains("A(i, times) ==\n  /\\ Take(i)\n  /\\ times = count'\n"),
+        "{text}"
+    );
     assert!(text.contains("B(by, i) ==\n  /\\ Turn(i, by)\n"), "{text}");
-    assert!(text.contains("C(i, level) ==\n  /\\ level = dim[i]\n  /\\ Let(i)\n"), "{text}");
+    assert!(
+        text.contains("C(i, level) ==\n  /\\ level = dim[i]\n  /\\ Let(i)\n"),
+        "{text}"
+    );
     assert!(text.contains("\\* Explains 120 of 120 events.\n"), "{text}");
 }
 
@@ -84,8 +105,19 @@ fn names_decide_between_equal_candidates() {
 fn hidden_actions_are_not_used() {
     let mut events = vec![Event::new("Odd").with("x", Value::str("?"))];
     events.push(Event::new("Take").with("i", Value::Node(NodeId(0))));
-    let proposal = Proposal::new(&files(), &["Take".to_owned()], &Recording::of(vec![events; 3]), STEPS).unwrap();
-    assert!(!proposal.kinds.iter().any(|kind| kind.alternatives.iter().any(|one| one.contains("Take"))));
+    let proposal = Proposal::new(
+        &files(),
+        &["Take".to_owned()],
+        &Recording::of(vec![events; 3]),
+        STEPS,
+    )
+    .unwrap();
+    assert!(
+        !proposal
+            .kinds
+            .iter()
+            .any(|kind| kind.alternatives.iter().any(|one| one.contains("Take")))
+    );
 }
 
 #[test]
@@ -97,7 +129,11 @@ fn a_proposal_agrees_with_the_operators_of_the_spec() {
         Err(error) => panic!("{}", error.render()),
     };
     for (name, agreement) in &agreements {
-        assert_eq!((agreement.steps, agreement.same), (120, 120), "{name}: {agreement:?}");
+        assert_eq!(
+            (agreement.steps, agreement.same),
+            (120, 120),
+            "{name}: {agreement:?}"
+        );
     }
     assert_eq!(agreements.len(), 3);
 }
@@ -112,7 +148,11 @@ fn a_kind_may_represent_several_actions() {
             let node = || Value::Node(NodeId((run / (round + 1) + round) % 3));
             let taken = i64::from(round) + 1;
             events.push(Event::new("Switch").with("i", node()));
-            events.push(Event::new("Turn").with("i", node()).with("by", Value::Int(1 + taken % 3)));
+            events.push(
+                Event::new("Turn")
+                    .with("i", node())
+                    .with("by", Value::Int(1 + taken % 3)),
+            );
             events.push(Event::new("Switch").with("i", node()));
             events.push(Event::new("Look").with("times", Value::Int(taken)));
         }
@@ -123,17 +163,26 @@ fn a_kind_may_represent_several_actions() {
     let switch = &proposal.kinds[0];
     assert!(
         switch.alternatives.len() == 2
-            && ["Take(i)", "Let(i)"].iter().all(|one| switch.alternatives.contains(&(*one).into())),
+            && ["Take(i)", "Let(i)"]
+                .iter()
+                .all(|one| switch.alternatives.contains(&(*one).into())),
         "{text}"
     );
-    assert!(text.contains("Look(times) ==\n  /\\ times = count\n  /\\ UNCHANGED"), "{text}");
+    assert!(
+        text.contains("Look(times) ==\n  /\\ times = count\n  /\\ UNCHANGED"),
+        "{text}"
+    );
 }
 
 #[test]
 fn an_incomplete_search_says_so() {
     let proposal = Proposal::new(&files(), &[], &recorded(["A", "B", "C"]), 50).unwrap();
     assert_eq!((proposal.ended, proposal.is_complete()), (Some(50), false));
-    assert!(proposal.text("Light").contains("The search stopped after 50 steps of the spec"));
+    assert!(
+        proposal
+            .text("Light")
+            .contains("The search stopped after 50 steps of the spec")
+    );
 }
 
 #[test]
@@ -141,8 +190,14 @@ fn a_misleading_name_gives_a_warning() {
     // The events with the name `Let` take the light.
     let named = proposed(["Let", "Turn", "Release"]);
     let conflict = named.kinds[0].conflict.clone().unwrap();
-    assert_eq!((conflict.forbidden, conflict.first.as_str()), (30, "Let(i = n1, times = 1)"));
+    assert_eq!(
+        (conflict.forbidden, conflict.first.as_str()),
+        (30, "Let(i = n1, times = 1)")
+    );
     assert_eq!(conflict.alternative, Some(("Take(i)".into(), [8, 8])));
     let text = named.text("Light");
-    assert!(text.contains("WARNING: the action Let forbids 30 of 30 events with its name."), "{text}");
+    assert!(
+        text.contains("WARNING: the action Let forbids 30 of 30 events with its name."),
+        "{text}"
+    );
 }

@@ -5,15 +5,20 @@
 //! `cargo test -p modelfuzz-experiments --features raft_rs,openraft --test mapping`.
 //! Targets in C and Go define the same functions, so a build can have only one of them.
 
-#![allow(clippy::unwrap_used, clippy::panic, clippy::print_stderr, reason = "tests panic and print")]
+#![allow(
+    clippy::unwrap_used,
+    clippy::panic,
+    clippy::print_stderr,
+    reason = "tests panic and print"
+)]
 
+use modelfuzz_adapter::schedule::Rng;
+use modelfuzz_adapter::{Options, Target};
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::scheduler::{Random, Scheduler};
 use modelfuzz_experiments::agreement::{Agreement, agreement};
 use modelfuzz_experiments::proposal::{Proposal, STEPS};
 use modelfuzz_experiments::recording::{Recorder, Recording};
-use modelfuzz_adapter::schedule::Rng;
-use modelfuzz_adapter::{Options, Target};
 
 /// A target, and the numbers of correct operators that are expected.
 struct Case {
@@ -35,7 +40,13 @@ const SEEDS: [(u64, u64); 2] = [(3, 4), (5, 6)];
 
 static CASES: &[Case] = &[
     #[cfg(feature = "canary")]
-    Case { target: &canary_target::Canary, options: &[], hidden: &[], least: [3, 0], without_names: true },
+    Case {
+        target: &canary_target::Canary,
+        options: &[],
+        hidden: &[],
+        least: [3, 0],
+        without_names: true,
+    },
     #[cfg(feature = "two_phase_commit")]
     Case {
         target: &two_phase_commit_target::TwoPhaseCommit,
@@ -45,9 +56,21 @@ static CASES: &[Case] = &[
         without_names: true,
     },
     #[cfg(feature = "micro_raft")]
-    Case { target: &micro_raft_target::MicroRaft, options: &[], hidden: &[], least: [16, 0], without_names: false },
+    Case {
+        target: &micro_raft_target::MicroRaft,
+        options: &[],
+        hidden: &[],
+        least: [16, 0],
+        without_names: false,
+    },
     #[cfg(feature = "omnipaxos")]
-    Case { target: &omnipaxos_target::OmniPaxos, options: &[], hidden: &[], least: [16, 0], without_names: false },
+    Case {
+        target: &omnipaxos_target::OmniPaxos,
+        options: &[],
+        hidden: &[],
+        least: [16, 0],
+        without_names: false,
+    },
     #[cfg(feature = "raft_rs")]
     Case {
         target: &raft_rs_target::RaftRs,
@@ -69,14 +92,23 @@ static CASES: &[Case] = &[
         target: &c_raft_target::CRaft,
         options: &[
             ("patch-bug", "success_echoes_last_index"),
-            ("ignore-bug", "old_term_committed,next_index_not_above_match,refusal_reads_as_success"),
+            (
+                "ignore-bug",
+                "old_term_committed,next_index_not_above_match,refusal_reads_as_success",
+            ),
         ],
         hidden: &["RaftEvents", "CRaft", "DiskSynced"],
         least: [10, 4],
         without_names: false,
     },
     #[cfg(feature = "c_register")]
-    Case { target: &c_register_target::CRegister, options: &[], hidden: &[], least: [5, 0], without_names: true },
+    Case {
+        target: &c_register_target::CRegister,
+        options: &[],
+        hidden: &[],
+        least: [5, 0],
+        without_names: true,
+    },
     #[cfg(feature = "etcd_raft")]
     Case {
         target: &etcd_raft_target::EtcdRaft,
@@ -88,7 +120,10 @@ static CASES: &[Case] = &[
     #[cfg(feature = "redis_raft")]
     Case {
         target: &redis_raft_target::RedisRaft,
-        options: &[("ignore-bug", "commit_past_request,next_index_not_above_match")],
+        options: &[(
+            "ignore-bug",
+            "commit_past_request,next_index_not_above_match",
+        )],
         hidden: &["RaftEvents", "RedisRaft"],
         least: [10, 3],
         without_names: false,
@@ -97,8 +132,15 @@ static CASES: &[Case] = &[
 
 impl Case {
     fn options(&self) -> Options {
-        let mut options = Options { model: false, choices: CHOICES, ..self.target.defaults() };
-        let extra = self.options.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
+        let mut options = Options {
+            model: false,
+            choices: CHOICES,
+            ..self.target.defaults()
+        };
+        let extra = self
+            .options
+            .iter()
+            .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
         options.extra.extend(extra);
         options
     }
@@ -127,23 +169,39 @@ impl Case {
         };
         let files = self.target.spec(&self.options()).unwrap();
         let hidden: Vec<String> = self.hidden.iter().map(|name| (*name).to_owned()).collect();
-        let recording = if with_names { seen.clone() } else { seen.anonymous().0 };
+        let recording = if with_names {
+            seen.clone()
+        } else {
+            seen.anonymous().0
+        };
         let proposal = Proposal::new(&files, &hidden, &recording, STEPS).unwrap();
         let agreements = agreement(&files, &proposal, &seen, &others).unwrap();
 
         let (mut correct, mut all) = ([0, 0], [0, 0]);
-        for (operator, (_, agreement)) in proposal.kinds.iter().zip(&agreements).filter(|(_, (_, one))| one.steps > 0) {
+        for (operator, (_, agreement)) in proposal
+            .kinds
+            .iter()
+            .zip(&agreements)
+            .filter(|(_, (_, one))| one.steps > 0)
+        {
             for group in 0..=usize::from(!operator.by_name) {
                 all[group] += 1;
                 correct[group] += usize::from(agreement.same == agreement.steps);
             }
             if agreement.same < agreement.steps {
-                println!("{name}: {}: {agreement:?}: {}", operator.name, operator.alternatives.join(" || "));
+                println!(
+                    "{name}: {}: {agreement:?}: {}",
+                    operator.name,
+                    operator.alternatives.join(" || ")
+                );
             }
         }
-        let count = |of: fn(&Agreement) -> usize| agreements.iter().map(|(_, one)| of(one)).sum::<usize>();
+        let count =
+            |of: fn(&Agreement) -> usize| agreements.iter().map(|(_, one)| of(one)).sum::<usize>();
         let strict = count(|one| one.also_forbidden) * 100 / count(|one| one.forbidden).max(1);
-        println!("{name} {seeds:?}: {correct:?} of {all:?} are correct, {strict} % of forbidden events are forbidden");
+        println!(
+            "{name} {seeds:?}: {correct:?} of {all:?} are correct, {strict} % of forbidden events are forbidden"
+        );
         for group in 0..=usize::from(with_names) {
             assert!(
                 all[group] >= self.least[group] && correct[group] * 5 >= all[group] * 4,
@@ -162,5 +220,8 @@ fn most_operators_are_correct() {
 
 #[test]
 fn most_operators_are_correct_without_names() {
-    CASES.iter().filter(|case| case.without_names).for_each(|case| case.check(false, SEEDS[0]));
+    CASES
+        .iter()
+        .filter(|case| case.without_names)
+        .for_each(|case| case.check(false, SEEDS[0]));
 }

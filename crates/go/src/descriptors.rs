@@ -63,7 +63,11 @@ impl Descriptors {
     pub fn new(mut files: Files) -> Descriptors {
         files.free_deleted();
         let newest = files.newest();
-        Descriptors { files, newest, ..Descriptors::default() }
+        Descriptors {
+            files,
+            newest,
+            ..Descriptors::default()
+        }
     }
 
     /// Returns the changes of files since the last call.
@@ -82,25 +86,44 @@ impl Descriptors {
 
     /// Returns the path of a name that is relative to an open folder.
     fn path(&self, folder: u32, name: &[u8]) -> Result<Box<[u8]>> {
-        let base = if folder == ROOT { &b"."[..] } else { &self.opened(folder)?.path };
+        let base = if folder == ROOT {
+            &b"."[..]
+        } else {
+            &self.opened(folder)?.path
+        };
         let mut path: Vec<&[u8]> = Vec::new();
-        for part in base.split(|byte| *byte == b'/').chain(name.split(|byte| *byte == b'/')) {
+        for part in base
+            .split(|byte| *byte == b'/')
+            .chain(name.split(|byte| *byte == b'/'))
+        {
             match part {
                 b"" | b"." => {}
                 b".." => drop(path.pop()),
                 _ => path.push(part),
             }
         }
-        Ok(if path.is_empty() { b".".as_slice().into() } else { path.join(&b'/').into() })
+        Ok(if path.is_empty() {
+            b".".as_slice().into()
+        } else {
+            path.join(&b'/').into()
+        })
     }
 
     /// Returns the file or folder at a path.
     fn at(&self, path: &[u8]) -> Result<Item> {
         self.files.find(path).ok_or_else(|| {
-            let mut folders =
-                path.iter().enumerate().filter(|(_, byte)| **byte == b'/').filter_map(|(at, _)| path.get(..at));
-            let in_file = folders.any(|folder| matches!(self.files.find(folder), Some(Item::File(_))));
-            if in_file { Failure::NotFolder } else { Failure::Missing }
+            let mut folders = path
+                .iter()
+                .enumerate()
+                .filter(|(_, byte)| **byte == b'/')
+                .filter_map(|(at, _)| path.get(..at));
+            let in_file =
+                folders.any(|folder| matches!(self.files.find(folder), Some(Item::File(_))));
+            if in_file {
+                Failure::NotFolder
+            } else {
+                Failure::Missing
+            }
         })
     }
 
@@ -124,27 +147,50 @@ impl Descriptors {
         let item = match self.at(&path) {
             Ok(_) if flags.create && flags.exclusive => return Err(Failure::Exists),
             Ok(Item::File(_)) if flags.directory => return Err(Failure::NotFolder),
-            Ok(Item::Folder(_)) if flags.create || flags.truncate || flags.write => return Err(Failure::IsFolder),
+            Ok(Item::Folder(_)) if flags.create || flags.truncate || flags.write => {
+                return Err(Failure::IsFolder);
+            }
             Ok(item) => item,
             Err(failure) if !flags.create => return Err(failure),
             Err(_) => {
                 self.check_parent(&path)?;
                 let file = self.next();
-                self.change(Change::CreateFile { path: path.clone(), file, time });
+                self.change(Change::CreateFile {
+                    path: path.clone(),
+                    file,
+                    time,
+                });
                 Item::File(file)
             }
         };
         if let (Item::File(file), true) = (item, flags.truncate) {
-            self.change(Change::Resize { file, length: 0, time });
+            self.change(Change::Resize {
+                file,
+                length: 0,
+                time,
+            });
         }
-        let free = (FIRST..).find(|descriptor| !self.open.contains_key(descriptor)).ok_or(Failure::Invalid)?;
-        self.open.insert(free, Open { item, path, position: 0, flags });
+        let free = (FIRST..)
+            .find(|descriptor| !self.open.contains_key(descriptor))
+            .ok_or(Failure::Invalid)?;
+        self.open.insert(
+            free,
+            Open {
+                item,
+                path,
+                position: 0,
+                flags,
+            },
+        );
         Ok(free)
     }
 
     /// Closes a descriptor.
     pub fn close(&mut self, descriptor: u32) -> Result<()> {
-        self.open.remove(&descriptor).map(drop).ok_or(Failure::BadDescriptor)
+        self.open
+            .remove(&descriptor)
+            .map(drop)
+            .ok_or(Failure::BadDescriptor)
     }
 
     /// Returns the file or folder of a descriptor, and its path.
@@ -161,8 +207,13 @@ impl Descriptors {
     }
 
     fn file(&self, descriptor: u32) -> Result<(u64, &File)> {
-        let Item::File(number) = self.opened(descriptor)?.item else { return Err(Failure::IsFolder) };
-        self.files.file(number).map(|file| (number, file)).ok_or(Failure::BadDescriptor)
+        let Item::File(number) = self.opened(descriptor)?.item else {
+            return Err(Failure::IsFolder);
+        };
+        self.files
+            .file(number)
+            .map(|file| (number, file))
+            .ok_or(Failure::BadDescriptor)
     }
 
     /// Reads from a position, or from that of the descriptor. Returns the number of bytes.
@@ -175,26 +226,45 @@ impl Descriptors {
         let (_, file) = self.file(descriptor)?;
         let bytes = file.data.get(from..).unwrap_or_default();
         let length = bytes.len().min(into.len());
-        into.iter_mut().zip(bytes).for_each(|(to, from)| *to = *from);
+        into.iter_mut()
+            .zip(bytes)
+            .for_each(|(to, from)| *to = *from);
         self.advance(descriptor, at, from + length);
         Ok(length)
     }
 
     /// Writes at a position, or at that of the descriptor.
-    pub fn write(&mut self, descriptor: u32, at: Option<usize>, data: &[u8], time: u64) -> Result<()> {
+    pub fn write(
+        &mut self,
+        descriptor: u32,
+        at: Option<usize>,
+        data: &[u8],
+        time: u64,
+    ) -> Result<()> {
         let (file, File { data: old, .. }) = self.file(descriptor)?;
-        let Open { position, flags, .. } = *self.opened(descriptor)?;
+        let Open {
+            position, flags, ..
+        } = *self.opened(descriptor)?;
         if !flags.write {
             return Err(Failure::BadDescriptor);
         }
-        let to = if flags.append { old.len() } else { at.unwrap_or(position) };
+        let to = if flags.append {
+            old.len()
+        } else {
+            at.unwrap_or(position)
+        };
         if data.is_empty() {
             return Ok(());
         }
         if to.saturating_add(data.len()) > LONGEST {
             return Err(Failure::Invalid);
         }
-        self.change(Change::Write { file, at: to, data: data.into(), time });
+        self.change(Change::Write {
+            file,
+            at: to,
+            data: data.into(),
+            time,
+        });
         if flags.sync {
             self.change(Change::Sync { file });
         }
@@ -218,15 +288,22 @@ impl Descriptors {
             (2, Item::File(_)) => self.file(descriptor)?.1.data.len(),
             _ => return Err(Failure::Invalid),
         };
-        let position = i64::try_from(base).ok().and_then(|base| base.checked_add(offset));
-        let position = position.and_then(|position| usize::try_from(position).ok()).ok_or(Failure::Invalid)?;
+        let position = i64::try_from(base)
+            .ok()
+            .and_then(|base| base.checked_add(offset));
+        let position = position
+            .and_then(|position| usize::try_from(position).ok())
+            .ok_or(Failure::Invalid)?;
         self.advance(descriptor, None, position);
         Ok(position as u64)
     }
 
     /// Sets the length of a file.
     pub fn resize(&mut self, descriptor: u32, length: u64, time: u64) -> Result<()> {
-        let length = usize::try_from(length).ok().filter(|length| *length <= LONGEST).ok_or(Failure::Invalid)?;
+        let length = usize::try_from(length)
+            .ok()
+            .filter(|length| *length <= LONGEST)
+            .ok_or(Failure::Invalid)?;
         let (file, _) = self.file(descriptor)?;
         if !self.opened(descriptor)?.flags.write {
             return Err(Failure::Invalid);
@@ -262,7 +339,9 @@ impl Descriptors {
             (Item::File(_), true) => return Err(Failure::NotFolder),
             (Item::Folder(_), false) => return Err(Failure::IsFolder),
             (Item::Folder(_), true) if *path == *b"." => return Err(Failure::Invalid),
-            (Item::Folder(_), true) if self.files.list(&path).next().is_some() => return Err(Failure::NotEmpty),
+            (Item::Folder(_), true) if self.files.list(&path).next().is_some() => {
+                return Err(Failure::NotEmpty);
+            }
             _ => {}
         }
         self.change(Change::Delete { path });
@@ -270,18 +349,28 @@ impl Descriptors {
     }
 
     /// Gives a file or folder another name.
-    pub fn rename(&mut self, folder: u32, name: &[u8], to_folder: u32, to_name: &[u8]) -> Result<()> {
+    pub fn rename(
+        &mut self,
+        folder: u32,
+        name: &[u8],
+        to_folder: u32,
+        to_name: &[u8],
+    ) -> Result<()> {
         let (from, to) = (self.path(folder, name)?, self.path(to_folder, to_name)?);
         self.check_parent(&from)?;
         self.check_parent(&to)?;
         let item = self.at(&from)?;
-        let inside = to.strip_prefix(&*from).is_some_and(|rest| rest.first().is_none_or(|byte| *byte == b'/'));
+        let inside = to
+            .strip_prefix(&*from)
+            .is_some_and(|rest| rest.first().is_none_or(|byte| *byte == b'/'));
         match (item, self.files.find(&to)) {
             _ if from == to => return Ok(()),
             _ if inside || *from == *b"." => return Err(Failure::Invalid),
             (Item::File(_), Some(Item::Folder(_))) => return Err(Failure::IsFolder),
             (Item::Folder(_), Some(Item::File(_))) => return Err(Failure::NotFolder),
-            (_, Some(Item::Folder(_))) if self.files.list(&to).next().is_some() => return Err(Failure::NotEmpty),
+            (_, Some(Item::Folder(_))) if self.files.list(&to).next().is_some() => {
+                return Err(Failure::NotEmpty);
+            }
             _ => {}
         }
         self.change(Change::Rename { from, to });
@@ -315,14 +404,33 @@ mod tests {
         files.write(file, Some(4), b"2", 6).unwrap();
         assert_eq!(files.seek(file, -3, 2), Ok(4));
         let mut read = [0; 8];
-        assert_eq!((files.read(file, None, &mut read), &read[..3]), (Ok(3), &b"2wo"[..]));
+        assert_eq!(
+            (files.read(file, None, &mut read), &read[..3]),
+            (Ok(3), &b"2wo"[..])
+        );
         assert_eq!(files.read(file, None, &mut read), Ok(0));
         assert_eq!(files.close(file), Ok(()));
-        assert_eq!(files.read(file, None, &mut read), Err(Failure::BadDescriptor));
-        let appending =
-            files.open(ROOT, b"log", Flags { write: true, append: true, sync: true, ..Flags::default() }, 0).unwrap();
+        assert_eq!(
+            files.read(file, None, &mut read),
+            Err(Failure::BadDescriptor)
+        );
+        let appending = files
+            .open(
+                ROOT,
+                b"log",
+                Flags {
+                    write: true,
+                    append: true,
+                    sync: true,
+                    ..Flags::default()
+                },
+                0,
+            )
+            .unwrap();
         files.write(appending, None, b"!", 7).unwrap();
-        let Ok(Item::File(number)) = files.find(ROOT, b"./x/../log") else { panic!("the file is missing") };
+        let Ok(Item::File(number)) = files.find(ROOT, b"./x/../log") else {
+            panic!("the file is missing")
+        };
         assert_eq!(files.files.file(number).unwrap().data, b"one 2wo!");
         assert_eq!(files.take_changes().len(), 5);
     }
@@ -330,18 +438,44 @@ mod tests {
     #[test]
     fn impossible_calls_fail() {
         let mut files = Descriptors::default();
-        assert_eq!(files.open(ROOT, b"log", Flags::default(), 0), Err(Failure::Missing));
+        assert_eq!(
+            files.open(ROOT, b"log", Flags::default(), 0),
+            Err(Failure::Missing)
+        );
         assert_eq!(files.open(ROOT, b"a/log", CREATE, 0), Err(Failure::Missing));
-        assert_eq!(files.open(9, b"log", CREATE, 0), Err(Failure::BadDescriptor));
+        assert_eq!(
+            files.open(9, b"log", CREATE, 0),
+            Err(Failure::BadDescriptor)
+        );
         files.create_folder(ROOT, b"a").unwrap();
         let file = files.open(ROOT, b"a/log", CREATE, 0).unwrap();
         assert_eq!(files.open(ROOT, b"a", CREATE, 0), Err(Failure::IsFolder));
-        assert_eq!(files.open(ROOT, b"a/log", Flags { exclusive: true, ..CREATE }, 0), Err(Failure::Exists));
-        assert_eq!(files.open(ROOT, b"a/log/b", CREATE, 0), Err(Failure::NotFolder));
+        assert_eq!(
+            files.open(
+                ROOT,
+                b"a/log",
+                Flags {
+                    exclusive: true,
+                    ..CREATE
+                },
+                0
+            ),
+            Err(Failure::Exists)
+        );
+        assert_eq!(
+            files.open(ROOT, b"a/log/b", CREATE, 0),
+            Err(Failure::NotFolder)
+        );
         assert_eq!(files.delete(ROOT, b"a", true), Err(Failure::NotEmpty));
         assert_eq!(files.delete(ROOT, b"a", false), Err(Failure::IsFolder));
-        assert_eq!(files.rename(ROOT, b"a", ROOT, b"a/b"), Err(Failure::Invalid));
-        assert_eq!(files.rename(ROOT, b"a", ROOT, b"a/log"), Err(Failure::Invalid));
+        assert_eq!(
+            files.rename(ROOT, b"a", ROOT, b"a/b"),
+            Err(Failure::Invalid)
+        );
+        assert_eq!(
+            files.rename(ROOT, b"a", ROOT, b"a/log"),
+            Err(Failure::Invalid)
+        );
         assert_eq!(files.resize(file, 1 << 40, 0), Err(Failure::Invalid));
         assert_eq!(files.seek(file, -1, 0), Err(Failure::Invalid));
     }

@@ -38,7 +38,11 @@ struct Replaced {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
     /// A new file gets a name.
-    CreateFile { path: Box<[u8]>, file: u64, time: u64 },
+    CreateFile {
+        path: Box<[u8]>,
+        file: u64,
+        time: u64,
+    },
     /// A new folder gets a name.
     CreateFolder { path: Box<[u8]>, folder: u64 },
     /// A file or folder loses its name.
@@ -46,7 +50,12 @@ pub enum Change {
     /// A file or folder gets another name. It replaces the file that had the name before.
     Rename { from: Box<[u8]>, to: Box<[u8]> },
     /// Bytes of a file change.
-    Write { file: u64, at: usize, data: Box<[u8]>, time: u64 },
+    Write {
+        file: u64,
+        at: usize,
+        data: Box<[u8]>,
+        time: u64,
+    },
     /// A file gets another length.
     Resize { file: u64, length: usize, time: u64 },
     /// The data of a file becomes durable.
@@ -68,10 +77,25 @@ impl Files {
         let (tmp, etc, hosts) = (1, 2, 3);
         let mut files = Files::default();
         for change in [
-            Change::CreateFolder { path: b"tmp".as_slice().into(), folder: tmp },
-            Change::CreateFolder { path: b"etc".as_slice().into(), folder: etc },
-            Change::CreateFile { path: b"etc/hosts".as_slice().into(), file: hosts, time: 0 },
-            Change::Write { file: hosts, at: 0, data: b"127.0.0.1 localhost\n".as_slice().into(), time: 0 },
+            Change::CreateFolder {
+                path: b"tmp".as_slice().into(),
+                folder: tmp,
+            },
+            Change::CreateFolder {
+                path: b"etc".as_slice().into(),
+                folder: etc,
+            },
+            Change::CreateFile {
+                path: b"etc/hosts".as_slice().into(),
+                file: hosts,
+                time: 0,
+            },
+            Change::Write {
+                file: hosts,
+                at: 0,
+                data: b"127.0.0.1 localhost\n".as_slice().into(),
+                time: 0,
+            },
             Change::Sync { file: hosts },
         ] {
             files.apply(&change);
@@ -88,7 +112,11 @@ impl Files {
     }
 
     fn item(&self, number: u64) -> Item {
-        if self.contents.contains_key(&number) { Item::File(number) } else { Item::Folder(number) }
+        if self.contents.contains_key(&number) {
+            Item::File(number)
+        } else {
+            Item::Folder(number)
+        }
     }
 
     /// Returns the contents of a file.
@@ -98,15 +126,28 @@ impl Files {
 
     /// Returns the greatest number of a file or folder, or 0.
     pub fn newest(&self) -> u64 {
-        self.names.values().chain(self.contents.keys()).copied().max().unwrap_or(0)
+        self.names
+            .values()
+            .chain(self.contents.keys())
+            .copied()
+            .max()
+            .unwrap_or(0)
     }
 
     /// Lists the names in a folder.
     pub fn list<'a>(&'a self, folder: &[u8]) -> impl Iterator<Item = (&'a [u8], Item)> {
-        let start = if folder == b"." { Vec::new() } else { [folder, b"/"].concat() };
+        let start = if folder == b"." {
+            Vec::new()
+        } else {
+            [folder, b"/"].concat()
+        };
         let inside = self.names.range(start.clone().into_boxed_slice()..);
-        let inside = inside.map_while(move |(path, number)| path.strip_prefix(&*start).map(|name| (name, *number)));
-        inside.filter(|(name, _)| !name.contains(&b'/')).map(|(name, number)| (name, self.item(number)))
+        let inside = inside.map_while(move |(path, number)| {
+            path.strip_prefix(&*start).map(|name| (name, *number))
+        });
+        inside
+            .filter(|(name, _)| !name.contains(&b'/'))
+            .map(|(name, number)| (name, self.item(number)))
     }
 
     /// Applies a change. A change of a file that does not exist has no effect.
@@ -114,7 +155,13 @@ impl Files {
         match change {
             Change::CreateFile { path, file, time } => {
                 self.names.insert(path.clone(), *file);
-                self.contents.insert(*file, Rc::new(File { changed: *time, ..File::default() }));
+                self.contents.insert(
+                    *file,
+                    Rc::new(File {
+                        changed: *time,
+                        ..File::default()
+                    }),
+                );
             }
             Change::CreateFolder { path, folder } => {
                 self.names.insert(path.clone(), *folder);
@@ -123,16 +170,28 @@ impl Files {
                 self.names.remove(path);
             }
             Change::Rename { from, to } => self.rename(from, to),
-            Change::Write { file, at, data, time } => self.replace(*file, *time, *at, data),
+            Change::Write {
+                file,
+                at,
+                data,
+                time,
+            } => self.replace(*file, *time, *at, data),
             Change::Resize { file, length, time } => self.resize(*file, *time, *length),
             Change::Sync { file } => {
                 // Most files do not change between two syncs, and their contents are shared.
-                if let Some(file) = self.contents.get_mut(file).filter(|file| !file.replaced.is_empty()) {
+                if let Some(file) = self
+                    .contents
+                    .get_mut(file)
+                    .filter(|file| !file.replaced.is_empty())
+                {
                     Rc::make_mut(file).replaced.clear();
                 }
             }
             Change::LosePower => {
-                let changed = self.contents.values_mut().filter(|file| !file.replaced.is_empty());
+                let changed = self
+                    .contents
+                    .values_mut()
+                    .filter(|file| !file.replaced.is_empty());
                 changed.for_each(|file| Rc::make_mut(file).lose_power());
                 self.free_deleted();
             }
@@ -141,7 +200,10 @@ impl Files {
 
     /// Makes all data durable.
     pub fn sync_all(&mut self) {
-        let changed = self.contents.values_mut().filter(|file| !file.replaced.is_empty());
+        let changed = self
+            .contents
+            .values_mut()
+            .filter(|file| !file.replaced.is_empty());
         changed.for_each(|file| Rc::make_mut(file).replaced.clear());
     }
 
@@ -153,8 +215,12 @@ impl Files {
 
     fn rename(&mut self, from: &[u8], to: &[u8]) {
         let inside = [from, b"/"].concat();
-        let moved: Vec<_> =
-            self.names.keys().filter(|path| path.as_ref() == from || path.starts_with(&inside)).cloned().collect();
+        let moved: Vec<_> = self
+            .names
+            .keys()
+            .filter(|path| path.as_ref() == from || path.starts_with(&inside))
+            .cloned()
+            .collect();
         for path in moved {
             if let (Some(number), Some(rest)) = (self.names.remove(&path), path.get(from.len()..)) {
                 self.names.insert([to, rest].concat().into(), number);
@@ -163,10 +229,20 @@ impl Files {
     }
 
     fn replace(&mut self, file: u64, time: u64, at: usize, data: &[u8]) {
-        let Some(file) = self.contents.get_mut(&file).map(Rc::make_mut) else { return };
+        let Some(file) = self.contents.get_mut(&file).map(Rc::make_mut) else {
+            return;
+        };
         let (length, end) = (file.data.len(), at.saturating_add(data.len()));
-        let replaced = file.data.get(at.min(length)..end.min(length)).unwrap_or_default().to_vec();
-        file.replaced.push(Replaced { length, at: at.min(length), data: replaced });
+        let replaced = file
+            .data
+            .get(at.min(length)..end.min(length))
+            .unwrap_or_default()
+            .to_vec();
+        file.replaced.push(Replaced {
+            length,
+            at: at.min(length),
+            data: replaced,
+        });
         if end > length {
             file.data.resize(end, 0);
         }
@@ -177,14 +253,20 @@ impl Files {
     }
 
     fn resize(&mut self, file: u64, time: u64, length: usize) {
-        let Some(file) = self.contents.get_mut(&file).map(Rc::make_mut) else { return };
+        let Some(file) = self.contents.get_mut(&file).map(Rc::make_mut) else {
+            return;
+        };
         if length == 0 {
             file.replaced.clear();
             file.data.clear();
         }
         let old = file.data.len();
         let replaced = file.data.get(length..).unwrap_or_default().to_vec();
-        file.replaced.push(Replaced { length: old, at: length.min(old), data: replaced });
+        file.replaced.push(Replaced {
+            length: old,
+            at: length.min(old),
+            data: replaced,
+        });
         if old == 0 {
             // Large new files need memory only for the parts that the program writes.
             file.data = vec![0; length];
@@ -211,11 +293,20 @@ mod tests {
     use super::*;
 
     fn create(path: &str, file: u64) -> Change {
-        Change::CreateFile { path: path.as_bytes().into(), file, time: 0 }
+        Change::CreateFile {
+            path: path.as_bytes().into(),
+            file,
+            time: 0,
+        }
     }
 
     fn write(at: usize, data: &str) -> Change {
-        Change::Write { file: 1, at, data: data.as_bytes().into(), time: 0 }
+        Change::Write {
+            file: 1,
+            at,
+            data: data.as_bytes().into(),
+            time: 0,
+        }
     }
 
     fn files(changes: &[Change]) -> Files {
@@ -236,8 +327,16 @@ mod tests {
             Change::Sync { file: 1 },
             write(3, "..and more"),
             write(1, "x"),
-            Change::Resize { file: 1, length: 2, time: 0 },
-            Change::Resize { file: 1, length: 9, time: 0 },
+            Change::Resize {
+                file: 1,
+                length: 2,
+                time: 0,
+            },
+            Change::Resize {
+                file: 1,
+                length: 9,
+                time: 0,
+            },
             write(12, "end"),
         ];
         let mut files = files(&changes);
@@ -250,8 +349,17 @@ mod tests {
 
     #[test]
     fn a_file_that_is_rewritten_in_place_can_be_empty() {
-        let empty = Change::Resize { file: 1, length: 0, time: 0 };
-        let old = [create("log", 1), write(0, "old"), Change::Sync { file: 1 }, write(3, "er")];
+        let empty = Change::Resize {
+            file: 1,
+            length: 0,
+            time: 0,
+        };
+        let old = [
+            create("log", 1),
+            write(0, "old"),
+            Change::Sync { file: 1 },
+            write(3, "er"),
+        ];
         for rest in [&[][..], &[write(0, "new")]] {
             let mut files = files(&[&old[..], std::slice::from_ref(&empty), rest].concat());
             files.apply(&Change::LosePower);
@@ -261,8 +369,14 @@ mod tests {
 
     #[test]
     fn a_folder_keeps_its_contents_when_it_gets_another_name() {
-        let folder = Change::CreateFolder { path: b"a".as_slice().into(), folder: 2 };
-        let rename = Change::Rename { from: b"a".as_slice().into(), to: b"b".as_slice().into() };
+        let folder = Change::CreateFolder {
+            path: b"a".as_slice().into(),
+            folder: 2,
+        };
+        let rename = Change::Rename {
+            from: b"a".as_slice().into(),
+            to: b"b".as_slice().into(),
+        };
         let files = files(&[folder, create("a/log", 1), create("ab", 3), rename]);
         assert_eq!(files.find(b"b/log"), Some(Item::File(1)));
         assert_eq!(files.find(b"a"), None);
@@ -272,7 +386,13 @@ mod tests {
 
     #[test]
     fn deleted_files_can_be_used_until_they_are_freed() {
-        let mut files = files(&[create("log", 1), Change::Delete { path: b"log".as_slice().into() }, write(0, "x")]);
+        let mut files = files(&[
+            create("log", 1),
+            Change::Delete {
+                path: b"log".as_slice().into(),
+            },
+            write(0, "x"),
+        ]);
         assert_eq!(text(&files), "x");
         files.free_deleted();
         assert_eq!(files.file(1), None);

@@ -59,22 +59,45 @@ struct Sent {
 }
 
 fn not_ready(nodes: &[Started], output: &str) -> String {
-    let waiting = nodes.iter().zip(1..).filter(|(node, _)| node.accepts & FORMS != 0);
+    let waiting = nodes
+        .iter()
+        .zip(1..)
+        .filter(|(node, _)| node.accepts & FORMS != 0);
     let waiting: Vec<String> = waiting.map(|(_, number)| format!("n{number}")).collect();
     let waiting = waiting.join(", ");
-    let output = if output.is_empty() { String::new() } else { format!("\nlatest output of a node:\n{output}") };
-    format!("the cluster is not ready after {LONGEST} ticks: `Formed` returns false on {waiting}{output}")
+    let output = if output.is_empty() {
+        String::new()
+    } else {
+        format!("\nlatest output of a node:\n{output}")
+    };
+    format!(
+        "the cluster is not ready after {LONGEST} ticks: `Formed` returns false on {waiting}{output}"
+    )
 }
 
 fn deliver(nodes: &mut [Started], sent: &mut Sent) -> Result<(), String> {
     while let Some((to, from, body, content)) = sent.messages.pop_front() {
-        call(nodes, to, Call::Receive { from, pieces: [&body, &content] }, sent)?;
+        call(
+            nodes,
+            to,
+            Call::Receive {
+                from,
+                pieces: [&body, &content],
+            },
+            sent,
+        )?;
     }
     Ok(())
 }
 
 fn call(nodes: &mut [Started], node: usize, call: Call<'_>, sent: &mut Sent) -> Result<(), String> {
-    if let Some(Started { machine, records, accepts, .. }) = nodes.get_mut(node) {
+    if let Some(Started {
+        machine,
+        records,
+        accepts,
+        ..
+    }) = nodes.get_mut(node)
+    {
         *accepts = machine.call(call)?;
         *records = machine.take();
         let output = machine.output();
@@ -88,11 +111,16 @@ fn call(nodes: &mut [Started], node: usize, call: Call<'_>, sent: &mut Sent) -> 
 
 /// Carries out what a node did in its last call.
 fn collect(nodes: &mut [Started], node: usize, messages: &mut VecDeque<Message>) {
-    let (Some(Started { records, disk, .. }), Ok(from)) = (nodes.get_mut(node), u8::try_from(node)) else { return };
+    let (Some(Started { records, disk, .. }), Ok(from)) = (nodes.get_mut(node), u8::try_from(node))
+    else {
+        return;
+    };
     for record in records.drain(..) {
         match record {
             Record::Event(_) => {}
-            Record::Send { to, body, content } => messages.push_back((to.index(), from, body, content)),
+            Record::Send { to, body, content } => {
+                messages.push_back((to.index(), from, body, content))
+            }
             Record::Write(record) => disk.apply(&Write::Record(record.into())),
             Record::Change(change) => disk.apply(&Write::Change(change)),
         }

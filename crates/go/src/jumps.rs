@@ -60,7 +60,10 @@ fn function(body: &[u8]) -> Result<Vec<u8>> {
     const GET_LOCAL: u8 = 0x20;
     let mut operators = FunctionBody::new(BinaryReader::new(body, 0)).get_operators_reader()?;
     let (mut out, mut copied) = (Vec::with_capacity(body.len()), 0);
-    let mut open = vec![Label { around: 0, begin: 0 }];
+    let mut open = vec![Label {
+        around: 0,
+        begin: 0,
+    }];
     let (mut innermost_loop, mut table) = (None, None::<Table>);
     let mut last = [Operator::Nop, Operator::Nop];
     while !operators.eof() {
@@ -70,13 +73,23 @@ fn function(body: &[u8]) -> Result<Vec<u8>> {
                 if matches!(operator, Operator::Loop { .. }) {
                     innermost_loop = Some(open.len());
                 }
-                open.push(Label { around: open.len(), begin: at });
+                open.push(Label {
+                    around: open.len(),
+                    begin: at,
+                });
             }
             (_, Operator::End) => drop(open.pop()),
-            ([_, Operator::LocalGet { local_index: 0 }], Operator::BrTable { targets }) if table.is_none() => {
-                let depths = targets.targets().chain([Ok(targets.default())]).collect::<Result<Vec<_>>>()?;
-                let labels: Vec<_> =
-                    depths.iter().filter_map(|depth| open.iter().rev().nth(*depth as usize).copied()).collect();
+            ([_, Operator::LocalGet { local_index: 0 }], Operator::BrTable { targets })
+                if table.is_none() =>
+            {
+                let depths = targets
+                    .targets()
+                    .chain([Ok(targets.default())])
+                    .collect::<Result<Vec<_>>>()?;
+                let labels: Vec<_> = depths
+                    .iter()
+                    .filter_map(|depth| open.iter().rev().nth(*depth as usize).copied())
+                    .collect();
                 // Most calls begin with block 0.
                 if let Some(depth) = depths.first() {
                     out.extend(body.get(copied..at).unwrap_or_default());
@@ -85,14 +98,22 @@ fn function(body: &[u8]) -> Result<Vec<u8>> {
                     write(&mut out, *depth as usize);
                     out.extend([GET_LOCAL, 0]);
                 }
-                table = Some(Table { around: innermost_loop, labels });
+                table = Some(Table {
+                    around: innermost_loop,
+                    labels,
+                });
             }
             (
-                [Operator::I32Const { value }, Operator::LocalSet { local_index: 0 }],
+                [
+                    Operator::I32Const { value },
+                    Operator::LocalSet { local_index: 0 },
+                ],
                 Operator::Br { relative_depth },
             ) => {
                 if let Some(table) = &table
-                    && table.around.is_some_and(|around| open.len() == around + 1 + *relative_depth as usize)
+                    && table
+                        .around
+                        .is_some_and(|around| open.len() == around + 1 + *relative_depth as usize)
                     && let Some(label) = table.labels.get(*value as usize).or(table.labels.last())
                     && open.get(label.around) == Some(label)
                 {
@@ -120,12 +141,22 @@ mod tests {
         let head = b"\0\x03\x40\x02\x40\x02\x40\x02\x40\x20\0";
         let table = b"\x0e\x02\0\x01\x02\x0b";
         let code = |first, second| {
-            [b"\x41\x02\x21\0\x0c", &[first][..], b"\x0b\x41\0\x21\0\x0c", &[second], b"\x0b\x0b\x0b"].concat()
+            [
+                b"\x41\x02\x21\0\x0c",
+                &[first][..],
+                b"\x0b\x41\0\x21\0\x0c",
+                &[second],
+                b"\x0b\x0b\x0b",
+            ]
+            .concat()
         };
         let function = [&head[..], table, &code(2, 1)].concat();
         let section = [&[1, function.len() as u8][..], &function].concat();
         let expected = [&head[..], b"\x45\x0d\0\x20\0", table, &code(1, 1)].concat();
-        assert_eq!(direct(&section).unwrap(), [&[1, expected.len() as u8][..], &expected].concat());
+        assert_eq!(
+            direct(&section).unwrap(),
+            [&[1, expected.len() as u8][..], &expected].concat()
+        );
     }
 
     #[test]

@@ -31,7 +31,12 @@ struct Calls {
 #[derive(Clone, Copy, Debug)]
 pub enum Call<'a> {
     /// The node starts. `pieces` are its options and the records on its disk.
-    Start { node: u8, nodes: u8, restarted: bool, pieces: &'a [&'a [u8]] },
+    Start {
+        node: u8,
+        nodes: u8,
+        restarted: bool,
+        pieces: &'a [&'a [u8]],
+    },
     /// A message arrives: its body and its content.
     Receive { from: u8, pieces: [&'a [u8]; 2] },
     /// A client sends a write.
@@ -70,7 +75,15 @@ impl Machine {
     pub fn new(program: &Program, seed: u64) -> Result<Machine, String> {
         let describe = |error: wasmtime::Error| format!("{}", error.root_cause());
         let disk = Descriptors::new(Files::of_new_node());
-        let mut store = Store::new(&program.engine, World { now: START, random: seed, disk, ..World::default() });
+        let mut store = Store::new(
+            &program.engine,
+            World {
+                now: START,
+                random: seed,
+                disk,
+                ..World::default()
+            },
+        );
         let instance = program.prepared.instantiate(&mut store).map_err(describe)?;
         let region = program.memories.take().ok_or("the program has no memory")?;
         store.data_mut().memory = instance.get_memory(&mut store, "memory");
@@ -79,12 +92,21 @@ impl Machine {
             .map_err(|_| "the program cannot be called: build it with `-buildmode=c-shared`")?;
         initialize.call(&mut store, ()).map_err(describe)?;
         let calls = Calls::find(&instance, &mut store).map_err(|error| {
-            format!("the program does not use the Go package `modelfuzz` of this version: {}", error.root_cause())
+            format!(
+                "the program does not use the Go package `modelfuzz` of this version: {}",
+                error.root_cause()
+            )
         })?;
-        let registers =
-            (0..program.globals).filter_map(|global| instance.get_global(&mut store, &format!("global{global}")));
+        let registers = (0..program.globals)
+            .filter_map(|global| instance.get_global(&mut store, &format!("global{global}")));
         let registers = registers.collect();
-        Ok(Machine { store, region, calls, registers, saved: None })
+        Ok(Machine {
+            store,
+            region,
+            calls,
+            registers,
+            saved: None,
+        })
     }
 
     /// Calls the node and returns what it accepts. [`Machine::take`] returns what it did.
@@ -94,18 +116,29 @@ impl Machine {
     /// Returns the cause and the output of the program if it ended, for example because of a panic.
     pub fn call(&mut self, call: Call<'_>) -> Result<u32, String> {
         self.store.data_mut().begin();
-        self.try_call(call).map_err(|error| self.store.data().explain(&error))
+        self.try_call(call)
+            .map_err(|error| self.store.data().explain(&error))
     }
 
     fn try_call(&mut self, call: Call<'_>) -> wasmtime::Result<u32> {
         match call {
-            Call::Start { node, nodes, restarted, pieces } => {
+            Call::Start {
+                node,
+                nodes,
+                restarted,
+                pieces,
+            } => {
                 let length = self.put(pieces)?;
-                self.calls.start.call(&mut self.store, (node.into(), nodes.into(), restarted.into(), length))
+                self.calls.start.call(
+                    &mut self.store,
+                    (node.into(), nodes.into(), restarted.into(), length),
+                )
             }
             Call::Receive { from, pieces } => {
                 let length = self.put(&pieces)?;
-                self.calls.receive.call(&mut self.store, (from.into(), length))
+                self.calls
+                    .receive
+                    .call(&mut self.store, (from.into(), length))
             }
             Call::Request(value) => self.calls.request.call(&mut self.store, value),
             Call::Read(number) => self.calls.read.call(&mut self.store, number),
@@ -123,7 +156,11 @@ impl Machine {
         }
         let length = u32::try_from(bytes.len())?;
         let at = self.calls.buffer.call(&mut self.store, length)?;
-        let memory = self.store.data().memory.ok_or_else(|| wasmtime::Error::msg("the program has no memory"))?;
+        let memory = self
+            .store
+            .data()
+            .memory
+            .ok_or_else(|| wasmtime::Error::msg("the program has no memory"))?;
         memory.write(&mut self.store, at as usize, &bytes)?;
         Ok(length)
     }
@@ -161,9 +198,24 @@ impl Machine {
     ///
     /// Returns a message if the system has no memory for it.
     pub fn save(&mut self) -> Result<(), String> {
-        let registers = self.registers.iter().map(|global| global.get(&mut self.store)).collect();
-        let World { now, random, ref disk, .. } = *self.store.data();
-        self.saved = Some(Saved { image: self.region.image()?, registers, disk: disk.clone(), now, random });
+        let registers = self
+            .registers
+            .iter()
+            .map(|global| global.get(&mut self.store))
+            .collect();
+        let World {
+            now,
+            random,
+            ref disk,
+            ..
+        } = *self.store.data();
+        self.saved = Some(Saved {
+            image: self.region.image()?,
+            registers,
+            disk: disk.clone(),
+            now,
+            random,
+        });
         Ok(())
     }
 
@@ -173,10 +225,14 @@ impl Machine {
     ///
     /// Returns a message if the system refuses.
     pub fn restore(&mut self) -> Result<(), String> {
-        let Some(saved) = &self.saved else { return Ok(()) };
+        let Some(saved) = &self.saved else {
+            return Ok(());
+        };
         self.region.restore(&saved.image)?;
         for (global, value) in self.registers.iter().zip(&saved.registers) {
-            global.set(&mut self.store, *value).map_err(|error| format!("cannot restore a register of Go: {error}"))?;
+            global
+                .set(&mut self.store, *value)
+                .map_err(|error| format!("cannot restore a register of Go: {error}"))?;
         }
         let world = self.store.data_mut();
         (world.now, world.random) = (saved.now, saved.random);

@@ -50,28 +50,63 @@ pub struct Machines {
 ///
 /// Returns a message for the user if the program fails when it starts, if its state cannot be restored, or if
 /// [`Cluster::new`] fails.
-pub fn cluster(program: &Program, nodes: u8, options: &[(String, String)]) -> Result<Box<dyn System>, String> {
-    let options: String = options.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
+pub fn cluster(
+    program: &Program,
+    nodes: u8,
+    options: &[(String, String)],
+) -> Result<Box<dyn System>, String> {
+    let options: String = options
+        .iter()
+        .map(|(name, value)| format!("{name}={value}\n"))
+        .collect();
     // `Cluster::new` explains invalid numbers of nodes.
     let ids = (0..nodes).filter(|_| NODES.contains(&nodes)).map(NodeId);
-    let mut started = ids.map(|id| start(program, id, nodes, &options)).collect::<Result<Vec<_>, _>>()?;
+    let mut started = ids
+        .map(|id| start(program, id, nodes, &options))
+        .collect::<Result<Vec<_>, _>>()?;
     let are_servers = formation::form(&mut started)?;
     if let Some(first) = started.first_mut() {
         check(&mut first.machine)?;
     }
-    let slots = started.into_iter().map(|started| Slot { first: Some(started), again: None, now: 0, crashes: 0 });
-    let machines = Machines { program: program.clone(), options, slots: RefCell::new(slots.collect()) };
+    let slots = started.into_iter().map(|started| Slot {
+        first: Some(started),
+        again: None,
+        now: 0,
+        crashes: 0,
+    });
+    let machines = Machines {
+        program: program.clone(),
+        options,
+        slots: RefCell::new(slots.collect()),
+    };
     let cluster = Cluster::<GoNode>::new(nodes, Rc::new(machines))?;
-    Ok(if are_servers { Box::new(Servers(cluster)) } else { Box::new(cluster) })
+    Ok(if are_servers {
+        Box::new(Servers(cluster))
+    } else {
+        Box::new(cluster)
+    })
 }
 
 /// Starts a new node.
 fn start(program: &Program, id: NodeId, nodes: u8, options: &str) -> Result<Started, String> {
     let mut machine = Machine::new(program, seed(id, 0))?;
-    let disk = Disk { files: machine.files().clone(), ..Disk::default() };
-    let accepts = machine.call(Call::Start { node: id.0, nodes, restarted: false, pieces: &[options.as_bytes()] })?;
+    let disk = Disk {
+        files: machine.files().clone(),
+        ..Disk::default()
+    };
+    let accepts = machine.call(Call::Start {
+        node: id.0,
+        nodes,
+        restarted: false,
+        pieces: &[options.as_bytes()],
+    })?;
     let records = machine.take();
-    Ok(Started { machine, records, disk, accepts })
+    Ok(Started {
+        machine,
+        records,
+        disk,
+        accepts,
+    })
 }
 
 /// Checks that a node which returns to its saved state does the same again. The saved state depends on the runtime of Go.
@@ -79,7 +114,9 @@ fn check(machine: &mut Machine) -> Result<(), String> {
     let mut run = || {
         machine.restore()?;
         // If the program ends, executions end in the same way, and their reports are better.
-        let ended = [Call::Tick, Call::Timeout, Call::Request(1)].into_iter().find_map(|call| machine.call(call).err());
+        let ended = [Call::Tick, Call::Timeout, Call::Request(1)]
+            .into_iter()
+            .find_map(|call| machine.call(call).err());
         Ok((ended, machine.take(), machine.now(), machine.digest()))
     };
     let (first, second): (_, Result<_, String>) = (run()?, run());
@@ -105,7 +142,12 @@ impl Machines {
     }
 
     /// Starts a node from its disk. Also returns the result of the start. A machine whose program ended can be used again.
-    pub fn again(&self, id: NodeId, nodes: u8, disk: &Disk) -> Result<(Machine, Result<u32, String>), String> {
+    pub fn again(
+        &self,
+        id: NodeId,
+        nodes: u8,
+        disk: &Disk,
+    ) -> Result<(Machine, Result<u32, String>), String> {
         let (kept, now, crashes) = match self.slots.borrow_mut().get_mut(id.index()) {
             Some(slot) => (slot.again.take(), slot.now, slot.crashes),
             None => (None, 0, 0),
@@ -123,15 +165,25 @@ impl Machines {
         };
         machine.set(now, seed(id, crashes), disk.files.clone());
         let options = [self.options.as_bytes()];
-        let pieces: Vec<&[u8]> = options.into_iter().chain(disk.records.iter().map(AsRef::as_ref)).collect();
-        let result = machine.call(Call::Start { node: id.0, nodes, restarted: true, pieces: &pieces });
+        let pieces: Vec<&[u8]> = options
+            .into_iter()
+            .chain(disk.records.iter().map(AsRef::as_ref))
+            .collect();
+        let result = machine.call(Call::Start {
+            node: id.0,
+            nodes,
+            restarted: true,
+            pieces: &pieces,
+        });
         Ok((machine, result))
     }
 
     /// Keeps the machine of a node that crashed, for the next start.
     pub fn keep(&self, id: NodeId, running: Running) {
         let mut slots = self.slots.borrow_mut();
-        let Some(slot) = slots.get_mut(id.index()) else { return };
+        let Some(slot) = slots.get_mut(id.index()) else {
+            return;
+        };
         slot.crashes += 1;
         match running {
             Running::First(started) => {

@@ -76,7 +76,11 @@ impl Region {
     fn new(size: usize, guard: usize, common: Arc<OnceLock<Contents>>) -> Result<Region, String> {
         // SAFETY: a new mapping without access affects no other memory.
         let base = unsafe { map(ptr::null_mut(), RESERVED + guard, libc::PROT_NONE, None, 0) }?;
-        let region = Region { base, state: Mutex::default(), common };
+        let region = Region {
+            base,
+            state: Mutex::default(),
+            common,
+        };
         region.grow(size)?;
         Ok(region)
     }
@@ -87,7 +91,9 @@ impl Region {
 
     fn grow(&self, size: usize) -> Result<(), String> {
         if size > RESERVED {
-            return Err(format!("the program needs {size} bytes of memory, but WebAssembly has only {RESERVED}"));
+            return Err(format!(
+                "the program needs {size} bytes of memory, but WebAssembly has only {RESERVED}"
+            ));
         }
         let mut state = self.lock();
         if size > state.reach {
@@ -105,7 +111,16 @@ impl Region {
         }
         let at = ptr::with_exposed_provenance_mut(self.base + from);
         // SAFETY: the range belongs to this region, and only the program uses its contents.
-        unsafe { map(at, to - from, libc::PROT_READ | libc::PROT_WRITE, file, libc::MAP_FIXED) }.map(drop)
+        unsafe {
+            map(
+                at,
+                to - from,
+                libc::PROT_READ | libc::PROT_WRITE,
+                file,
+                libc::MAP_FIXED,
+            )
+        }
+        .map(drop)
     }
 
     /// Returns the first bytes of the memory. There must be as many.
@@ -129,10 +144,20 @@ impl Region {
                 self.common.get_or_init(|| contents)
             }
         };
-        let common = common.bytes().chunks_exact(PAGE).chain(iter::repeat(&EMPTY[..]));
-        let own = memory.chunks_exact(PAGE).zip(common).map(|(page, common)| (page != common).then(|| page.into()));
+        let common = common
+            .bytes()
+            .chunks_exact(PAGE)
+            .chain(iter::repeat(&EMPTY[..]));
+        let own = memory
+            .chunks_exact(PAGE)
+            .zip(common)
+            .map(|(page, common)| (page != common).then(|| page.into()));
         state.images += 1;
-        Ok(Image { number: state.images, size: state.size, own: own.collect() })
+        Ok(Image {
+            number: state.images,
+            size: state.size,
+            own: own.collect(),
+        })
     }
 
     /// Returns to the contents of an image.
@@ -152,15 +177,22 @@ impl Region {
             self.map_part(0, shared, Some(&common.file))?;
             self.map_part(shared, state.reach.max(image.size), None)?;
             (state.image, state.reach) = (image.number, image.size);
-            state.written =
-                image.own.iter().enumerate().filter(|(_, own)| own.is_some()).map(|(page, _)| page).collect();
+            state.written = image
+                .own
+                .iter()
+                .enumerate()
+                .filter(|(_, own)| own.is_some())
+                .map(|(page, _)| page)
+                .collect();
         }
         for page in &state.written {
             let offset = page * PAGE;
             let to = ptr::with_exposed_provenance_mut::<u8>(self.base + offset);
             let from = match image.own.get(*page) {
                 Some(Some(own)) => own.as_ptr(),
-                Some(None) if offset < common.size => ptr::with_exposed_provenance(common.at + offset),
+                Some(None) if offset < common.size => {
+                    ptr::with_exposed_provenance(common.at + offset)
+                }
                 _ => EMPTY.as_ptr(),
             };
             // SAFETY: both pages are accessible and do not overlap, and the program does not run.
@@ -188,8 +220,11 @@ impl Region {
         let read = File::open("/proc/self/pagemap")
             .and_then(|file| file.read_exact_at(&mut entries, (self.base / PAGE * 8) as u64));
         read.map_err(|error| format!("/proc/self/pagemap: {error}"))?;
-        let entries =
-            entries.chunks_exact(8).map(|entry| entry.iter().rfold(0, |all, byte| all << 8 | u64::from(*byte)));
+        let entries = entries.chunks_exact(8).map(|entry| {
+            entry
+                .iter()
+                .rfold(0, |all, byte| all << 8 | u64::from(*byte))
+        });
         Ok(entries
             .enumerate()
             .filter(|(_, entry)| entry & USED != 0 && entry & OF_FILE == 0)
@@ -210,11 +245,24 @@ impl Contents {
         let write = |error: std::io::Error| format!("cannot save the memory of a node: {error}");
         let size = memory.len();
         file.set_len(size as u64).map_err(write)?;
-        for (number, page) in memory.chunks_exact(PAGE).enumerate().filter(|(_, page)| *page != EMPTY) {
-            file.write_all_at(page, (number * PAGE) as u64).map_err(write)?;
+        for (number, page) in memory
+            .chunks_exact(PAGE)
+            .enumerate()
+            .filter(|(_, page)| *page != EMPTY)
+        {
+            file.write_all_at(page, (number * PAGE) as u64)
+                .map_err(write)?;
         }
         // SAFETY: a new mapping affects no other memory.
-        let at = unsafe { map(ptr::null_mut(), size, libc::PROT_READ, Some(&file), libc::MAP_POPULATE) }?;
+        let at = unsafe {
+            map(
+                ptr::null_mut(),
+                size,
+                libc::PROT_READ,
+                Some(&file),
+                libc::MAP_POPULATE,
+            )
+        }?;
         Ok(Contents { file, at, size })
     }
 
@@ -243,11 +291,28 @@ unsafe fn map(
     file: Option<&File>,
     flags: i32,
 ) -> Result<usize, String> {
-    let anonymous = if file.is_none() { libc::MAP_ANONYMOUS } else { 0 };
+    let anonymous = if file.is_none() {
+        libc::MAP_ANONYMOUS
+    } else {
+        0
+    };
     let flags = flags | anonymous | libc::MAP_PRIVATE | libc::MAP_NORESERVE;
     // SAFETY: the caller guarantees it.
-    let at = unsafe { libc::mmap(at, size, access, flags, file.map_or(-1, AsRawFd::as_raw_fd), 0) };
-    if at == libc::MAP_FAILED { Err(failed("mmap")) } else { Ok(at.expose_provenance()) }
+    let at = unsafe {
+        libc::mmap(
+            at,
+            size,
+            access,
+            flags,
+            file.map_or(-1, AsRawFd::as_raw_fd),
+            0,
+        )
+    };
+    if at == libc::MAP_FAILED {
+        Err(failed("mmap"))
+    } else {
+        Ok(at.expose_provenance())
+    }
 }
 
 fn failed(call: &str) -> String {
@@ -298,7 +363,10 @@ pub struct Memories {
 impl Memories {
     /// Returns the memory that was created last.
     pub fn take(&self) -> Option<Arc<Region>> {
-        self.last.lock().unwrap_or_else(PoisonError::into_inner).take()
+        self.last
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take()
     }
 }
 
@@ -372,7 +440,13 @@ mod tests {
                 region.restore(image).unwrap();
                 region.grow(6 * PAGE).unwrap();
                 let contents: Vec<_> = (0..6).map(|page| read(region, page * PAGE)).collect();
-                let expected = (0..6).map(|page| if page == 1 { *pages as u8 } else { u8::from(page < *pages) });
+                let expected = (0..6).map(|page| {
+                    if page == 1 {
+                        *pages as u8
+                    } else {
+                        u8::from(page < *pages)
+                    }
+                });
                 assert_eq!(contents, expected.collect::<Vec<_>>());
                 (0..6).for_each(|page| write(region, page * PAGE, 9));
             }
@@ -382,6 +456,11 @@ mod tests {
     #[test]
     fn the_memory_is_limited() {
         let region = Region::new(PAGE, PAGE, Arc::default()).unwrap();
-        assert!(region.grow(RESERVED + PAGE).unwrap_err().contains("the program needs 4294971392 bytes"));
+        assert!(
+            region
+                .grow(RESERVED + PAGE)
+                .unwrap_err()
+                .contains("the program needs 4294971392 bytes")
+        );
     }
 }

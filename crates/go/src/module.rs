@@ -93,13 +93,19 @@ mod tests {
     #[test]
     fn globals_are_exported() {
         let module = b"\0asm\x01\0\0\0\x06\x06\x01\x7f\x01\x41\0\x0b\x07\x01\0";
-        assert_eq!(prepare(module).unwrap()[16..], b"\x07\x0b\x01\x07global0\x03\0"[..]);
+        assert_eq!(
+            prepare(module).unwrap()[16..],
+            b"\x07\x0b\x01\x07global0\x03\0"[..]
+        );
     }
 
     #[test]
     fn other_files_are_refused() {
         for bytes in [&b""[..], b"\x7fELF\0\0\0\0\0\0", b"\0asm\x01\0\0\0\x06\x7f"] {
-            assert_eq!(prepare(bytes).unwrap_err(), "the program is not a WebAssembly module");
+            assert_eq!(
+                prepare(bytes).unwrap_err(),
+                "the program is not a WebAssembly module"
+            );
         }
     }
 }

@@ -95,13 +95,21 @@ impl GoNode {
     /// To the program, its writes are synced one after the other. So a crash can happen between two of them, and everything
     /// after a write is visible only if the write is durable. The first writes of a call are synced immediately. Their number
     /// changes with each call, and the last write always waits.
-    fn process(&mut self, result: Result<u32, String>, records: Vec<Record>, cx: &mut Context<'_, GoNode>) {
+    fn process(
+        &mut self,
+        result: Result<u32, String>,
+        records: Vec<Record>,
+        cx: &mut Context<'_, GoNode>,
+    ) {
         self.calls += 1;
         match result {
             Ok(accepts) => self.accepts = accepts,
             Err(error) => (self.accepts, self.ended) = (0, Some(error)),
         }
-        let writes = records.iter().filter(|record| matches!(record, Record::Write(_) | Record::Change(_))).count();
+        let writes = records
+            .iter()
+            .filter(|record| matches!(record, Record::Write(_) | Record::Change(_)))
+            .count();
         let mut safe = self.calls.checked_rem(writes).unwrap_or(0);
         let mut write = |write, cx: &mut Context<'_, GoNode>| {
             cx.disk.write(write);
@@ -115,7 +123,13 @@ impl GoNode {
                 Record::Event(event) if cx.disk.is_dirty() => self.later.push(event),
                 Record::Event(event) => cx.emit(event),
                 Record::Send { to, body, content } => {
-                    cx.send_after_sync(to, Message { body: body.into(), content: content.into() });
+                    cx.send_after_sync(
+                        to,
+                        Message {
+                            body: body.into(),
+                            content: content.into(),
+                        },
+                    );
                 }
                 Record::Write(record) => write(Write::Record(record.into()), cx),
                 Record::Change(change) => write(Write::Change(change), cx),
@@ -132,28 +146,58 @@ impl Node for GoNode {
     const HAS_TICKS: bool = true;
     const ORDERED_LINKS: bool = true;
 
-    fn start(id: NodeId, nodes: u8, machines: &Rc<Machines>, boot: Boot, cx: &mut Context<'_, GoNode>) -> GoNode {
+    fn start(
+        id: NodeId,
+        nodes: u8,
+        machines: &Rc<Machines>,
+        boot: Boot,
+        cx: &mut Context<'_, GoNode>,
+    ) -> GoNode {
         let started = match boot {
             Boot::First => machines.first(id).map(|started| {
-                let Started { records, disk, accepts, .. } = &started;
+                let Started {
+                    records,
+                    disk,
+                    accepts,
+                    ..
+                } = &started;
                 cx.disk.write(Write::Formed(disk.clone()));
                 cx.disk.sync();
                 (Ok(*accepts), records.clone(), Running::First(started))
             }),
-            Boot::Again => machines.again(id, nodes, cx.disk.contents()).map(|(mut machine, result)| {
-                let records = machine.take();
-                (result, records, Running::Again(machine))
-            }),
+            Boot::Again => {
+                machines
+                    .again(id, nodes, cx.disk.contents())
+                    .map(|(mut machine, result)| {
+                        let records = machine.take();
+                        (result, records, Running::Again(machine))
+                    })
+            }
         };
-        let (result, records, running) = started.unwrap_or_else(|error| (Err(error), Vec::new(), Running::Nothing));
+        let (result, records, running) =
+            started.unwrap_or_else(|error| (Err(error), Vec::new(), Running::Nothing));
         let machines = Rc::clone(machines);
-        let mut node = GoNode { id, machines, running, accepts: 0, calls: 0, later: Vec::new(), ended: None };
+        let mut node = GoNode {
+            id,
+            machines,
+            running,
+            accepts: 0,
+            calls: 0,
+            later: Vec::new(),
+            ended: None,
+        };
         node.process(result, records, cx);
         node
     }
 
     fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, GoNode>) {
-        self.call(Call::Receive { from: from.0, pieces: [&message.body, &message.content] }, cx);
+        self.call(
+            Call::Receive {
+                from: from.0,
+                pieces: [&message.body, &message.content],
+            },
+            cx,
+        );
     }
 
     fn timeout(&mut self, cx: &mut Context<'_, GoNode>) {
@@ -201,13 +245,17 @@ impl Node for GoNode {
     }
 
     fn describe(message: &Message) -> Value {
-        values::value(&message.content).unwrap_or_else(|| Value::Str(format!("{} bytes", message.body.len()).into()))
+        values::value(&message.content)
+            .unwrap_or_else(|| Value::Str(format!("{} bytes", message.body.len()).into()))
     }
 }
 
 /// Keeps the machine for the next start.
 impl Drop for GoNode {
     fn drop(&mut self) {
-        self.machines.keep(self.id, std::mem::replace(&mut self.running, Running::Nothing));
+        self.machines.keep(
+            self.id,
+            std::mem::replace(&mut self.running, Running::Nothing),
+        );
     }
 }

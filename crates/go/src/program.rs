@@ -34,9 +34,19 @@ impl Program {
     pub fn load(wasm: &[u8], cache: &Path) -> Result<Program, String> {
         let memories = Arc::new(Memories::default());
         let mut config = Config::new();
-        config.with_host_memory(Arc::clone(&memories) as Arc<_>).memory_init_cow(false).memory_reservation(4 << 30);
-        config.max_wasm_stack(STACK).wasm_backtrace(false).generate_address_map(false).table_lazy_init(false);
-        for mitigation in ["enable_table_access_spectre_mitigation", "enable_heap_access_spectre_mitigation"] {
+        config
+            .with_host_memory(Arc::clone(&memories) as Arc<_>)
+            .memory_init_cow(false)
+            .memory_reservation(4 << 30);
+        config
+            .max_wasm_stack(STACK)
+            .wasm_backtrace(false)
+            .generate_address_map(false)
+            .table_lazy_init(false);
+        for mitigation in [
+            "enable_table_access_spectre_mitigation",
+            "enable_heap_access_spectre_mitigation",
+        ] {
             // SAFETY: the program belongs to the user, so there is nobody from whom it must not read.
             unsafe { config.cranelift_flag_set(mitigation, "false") };
         }
@@ -45,11 +55,19 @@ impl Program {
         (module::VERSION, wasm).hash(&mut hasher);
         let file = cache.join(format!("{:016x}.compiled", hasher.finish()));
         let module = compile(&engine, wasm, &file)?;
-        let globals = module.exports().filter(|export| export.ty().global().is_some()).count();
+        let globals = module
+            .exports()
+            .filter(|export| export.ty().global().is_some())
+            .count();
         let mut linker = Linker::new(&engine);
         world::define(&mut linker, &module).map_err(describe)?;
         let prepared = linker.instantiate_pre(&module).map_err(describe)?;
-        Ok(Program { engine, prepared, memories, globals })
+        Ok(Program {
+            engine,
+            prepared,
+            memories,
+            globals,
+        })
     }
 }
 
@@ -67,7 +85,9 @@ fn compile(engine: &Engine, wasm: &[u8], file: &Path) -> Result<Module, String> 
     let module = Module::new(engine, module::prepare(wasm)?).map_err(describe)?;
     let part = file.with_extension("part");
     if let Ok(bytes) = module.serialize()
-        && fs::write(&part, bytes).and_then(|()| fs::rename(&part, file)).is_err()
+        && fs::write(&part, bytes)
+            .and_then(|()| fs::rename(&part, file))
+            .is_err()
     {
         drop(fs::remove_file(&part));
     }

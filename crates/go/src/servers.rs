@@ -18,8 +18,16 @@ impl Servers {
     /// Delivers all messages, and those that the servers send meanwhile.
     fn deliver_all(&mut self, trace: &mut Trace) {
         for _ in 0..DELIVERIES {
-            let Some(Pending { from, to, .. }) = self.0.pending().into_iter().next() else { break };
-            self.0.apply(Choice::Deliver { link: LinkRef::between(from, to), count: 1 }, trace);
+            let Some(Pending { from, to, .. }) = self.0.pending().into_iter().next() else {
+                break;
+            };
+            self.0.apply(
+                Choice::Deliver {
+                    link: LinkRef::between(from, to),
+                    count: 1,
+                },
+                trace,
+            );
         }
     }
 }
@@ -34,17 +42,33 @@ impl System for Servers {
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
-        let Choice::Tick { count, .. } = choice.clamped() else { return self.0.apply(choice, trace) };
-        let running: Vec<NodeId> = (0..self.nodes()).map(NodeId).filter(|node| self.0.node(*node).is_some()).collect();
-        let Some(first) = running.first().copied() else { return Applied::Skipped };
+        let Choice::Tick { count, .. } = choice.clamped() else {
+            return self.0.apply(choice, trace);
+        };
+        let running: Vec<NodeId> = (0..self.nodes())
+            .map(NodeId)
+            .filter(|node| self.0.node(*node).is_some())
+            .collect();
+        let Some(first) = running.first().copied() else {
+            return Applied::Skipped;
+        };
         for _ in 0..count {
             self.deliver_all(trace);
             for node in &running {
-                self.0.apply(Choice::Tick { node: NodeRef::to(*node), count: 1 }, trace);
+                self.0.apply(
+                    Choice::Tick {
+                        node: NodeRef::to(*node),
+                        count: 1,
+                    },
+                    trace,
+                );
             }
         }
         self.deliver_all(trace);
-        Applied::Done(Choice::Tick { node: NodeRef::to(first), count })
+        Applied::Done(Choice::Tick {
+            node: NodeRef::to(first),
+            count,
+        })
     }
 
     fn check(&mut self) -> Result<(), String> {

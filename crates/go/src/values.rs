@@ -22,7 +22,10 @@ pub fn event(bytes: &[u8]) -> Option<Event> {
     let mut input = Input(bytes);
     let name = input.text()?;
     let fields = input.fields(0)?;
-    input.0.is_empty().then_some(Event { fields, ..Event::new(name) })
+    input.0.is_empty().then_some(Event {
+        fields,
+        ..Event::new(name)
+    })
 }
 
 /// Decodes a value. Returns `None` if it is invalid.
@@ -34,7 +37,9 @@ pub fn value(bytes: &[u8]) -> Option<Value> {
 
 /// Returns the FNV-1a hash of a text.
 fn hash(bytes: &[u8]) -> u64 {
-    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3))
+    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
+        (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3)
+    })
 }
 
 struct Input<'a>(&'a [u8]);
@@ -60,7 +65,9 @@ impl Input<'_> {
 
     fn length(&mut self) -> Option<usize> {
         // Each item has at least one byte.
-        usize::try_from(self.number()?).ok().filter(|length| *length <= self.0.len())
+        usize::try_from(self.number()?)
+            .ok()
+            .filter(|length| *length <= self.0.len())
     }
 
     fn text(&mut self) -> Option<Text> {
@@ -111,7 +118,9 @@ impl Input<'_> {
 
     fn fields(&mut self, depth: usize) -> Option<Vec<(Text, Value)>> {
         let length = self.length()?;
-        (0..length).map(|_| Some((self.text()?, self.value(depth + 1)?))).collect()
+        (0..length)
+            .map(|_| Some((self.text()?, self.value(depth + 1)?)))
+            .collect()
     }
 }
 
@@ -121,14 +130,23 @@ mod tests {
 
     #[test]
     fn events_are_decoded() {
-        let event = event(b"\x05Store\x02\x01i\x03\x01\x01v\x06\x02\x02\x0a\x08\x01\x01t\x02\x03").unwrap();
+        let event =
+            event(b"\x05Store\x02\x01i\x03\x01\x01v\x06\x02\x02\x0a\x08\x01\x01t\x02\x03").unwrap();
         assert_eq!(event.to_string(), "Store(i = n2, v = <<5, [t |-> -2]>>)");
     }
 
     #[test]
     fn invalid_values_are_refused() {
         let nested = [&[6, 1].repeat(70)[..], &[0]].concat();
-        for bytes in [&b""[..], b"\x09", b"\x02", b"\x05\x09a", b"\x00\x00", b"\x06\xff\xff\xff\xff\x0f", &nested] {
+        for bytes in [
+            &b""[..],
+            b"\x09",
+            b"\x02",
+            b"\x05\x09a",
+            b"\x00\x00",
+            b"\x06\xff\xff\xff\xff\x0f",
+            &nested,
+        ] {
             assert_eq!(value(bytes), None);
         }
     }

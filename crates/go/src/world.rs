@@ -14,7 +14,11 @@ pub enum Record {
     /// The node reported an event.
     Event(Event),
     /// The node sent a message.
-    Send { to: NodeId, body: Vec<u8>, content: Vec<u8> },
+    Send {
+        to: NodeId,
+        body: Vec<u8>,
+        content: Vec<u8>,
+    },
     /// The node wrote a record to its disk.
     Write(Vec<u8>),
     /// The node changed a file.
@@ -70,17 +74,28 @@ pub const WASI: &str = "wasi_snapshot_preview1";
 
 /// Returns the memory of the program and the world.
 pub fn parts<'a>(caller: &'a mut Caller<'_, World>) -> Result<(&'a mut [u8], &'a mut World)> {
-    let memory = caller.data().memory.ok_or_else(|| Error::msg("the program has no memory"))?;
+    let memory = caller
+        .data()
+        .memory
+        .ok_or_else(|| Error::msg("the program has no memory"))?;
     Ok(memory.data_and_store_mut(caller))
 }
 
 pub fn slice(memory: &mut [u8], at: u32, length: u32) -> Result<&mut [u8]> {
-    let bytes = memory.get_mut(at as usize..).and_then(|rest| rest.get_mut(..length as usize));
-    bytes.ok_or_else(|| Error::msg(format!("the program passes {length} bytes at the invalid address {at}")))
+    let bytes = memory
+        .get_mut(at as usize..)
+        .and_then(|rest| rest.get_mut(..length as usize));
+    bytes.ok_or_else(|| {
+        Error::msg(format!(
+            "the program passes {length} bytes at the invalid address {at}"
+        ))
+    })
 }
 
 pub fn word(memory: &mut [u8], at: u32) -> Result<u32> {
-    Ok(slice(memory, at, 4)?.iter().rfold(0, |all, byte| all << 8 | u32::from(*byte)))
+    Ok(slice(memory, at, 4)?
+        .iter()
+        .rfold(0, |all, byte| all << 8 | u32::from(*byte)))
 }
 
 pub fn put(memory: &mut [u8], at: u32, bytes: &[u8]) -> Result<()> {
@@ -93,46 +108,77 @@ pub fn define(linker: &mut Linker<World>, module: &Module) -> Result<()> {
     define_modelfuzz(linker)?;
     define_time(linker)?;
     file_calls::define(linker)?;
-    linker.func_wrap(WASI, "proc_exit", |caller: Caller<'_, World>, code: u32| -> Result<()> {
-        let output = caller.data().output();
-        // Programs that log and end, as with `log.Fatal`, put the time before the text. Equal failures need equal texts.
-        let last = output.lines().last().unwrap_or("no output");
-        let last = last.trim_start_matches(|c: char| c.is_ascii_digit() || "/:. ".contains(c));
-        Err(Error::msg(format!("the program ended with exit code {code}: {last}")))
-    })?;
-    for (name, count, size) in [("args_sizes_get", 1, NAME.len()), ("environ_sizes_get", 0, 0)] {
-        linker.func_wrap(WASI, name, move |mut caller: Caller<'_, World>, to: u32, size_to: u32| -> Result<i32> {
-            let (memory, _) = parts(&mut caller)?;
-            put(memory, to, &u32::to_le_bytes(count))?;
-            put(memory, size_to, &u32::try_from(size)?.to_le_bytes())?;
-            Ok(0)
-        })?;
+    linker.func_wrap(
+        WASI,
+        "proc_exit",
+        |caller: Caller<'_, World>, code: u32| -> Result<()> {
+            let output = caller.data().output();
+            // Programs that log and end, as with `log.Fatal`, put the time before the text. Equal failures need equal texts.
+            let last = output.lines().last().unwrap_or("no output");
+            let last = last.trim_start_matches(|c: char| c.is_ascii_digit() || "/:. ".contains(c));
+            Err(Error::msg(format!(
+                "the program ended with exit code {code}: {last}"
+            )))
+        },
+    )?;
+    for (name, count, size) in [
+        ("args_sizes_get", 1, NAME.len()),
+        ("environ_sizes_get", 0, 0),
+    ] {
+        linker.func_wrap(
+            WASI,
+            name,
+            move |mut caller: Caller<'_, World>, to: u32, size_to: u32| -> Result<i32> {
+                let (memory, _) = parts(&mut caller)?;
+                put(memory, to, &u32::to_le_bytes(count))?;
+                put(memory, size_to, &u32::try_from(size)?.to_le_bytes())?;
+                Ok(0)
+            },
+        )?;
     }
-    linker.func_wrap(WASI, "args_get", |mut caller: Caller<'_, World>, list: u32, text: u32| -> Result<i32> {
-        let (memory, _) = parts(&mut caller)?;
-        put(memory, list, &text.to_le_bytes())?;
-        put(memory, text, NAME)?;
-        Ok(0)
-    })?;
+    linker.func_wrap(
+        WASI,
+        "args_get",
+        |mut caller: Caller<'_, World>, list: u32, text: u32| -> Result<i32> {
+            let (memory, _) = parts(&mut caller)?;
+            put(memory, list, &text.to_le_bytes())?;
+            put(memory, text, NAME)?;
+            Ok(0)
+        },
+    )?;
     linker.func_wrap(WASI, "environ_get", |_: u32, _: u32| 0)?;
     linker.func_wrap(WASI, "sched_yield", || 0)?;
     linker.allow_shadowing(false);
     let unsupported = module.imports().filter(|import| import.module() == WASI);
     for import in unsupported {
-        let Some(function) = import.ty().func().cloned() else { continue };
+        let Some(function) = import.ty().func().cloned() else {
+            continue;
+        };
         // This fails if the function is defined above.
-        drop(linker.func_new(WASI, import.name(), function, |_, _, results| {
-            results.iter_mut().for_each(|result| *result = Val::I32(NOT_SUPPORTED));
-            Ok(())
-        }));
+        drop(
+            linker.func_new(WASI, import.name(), function, |_, _, results| {
+                results
+                    .iter_mut()
+                    .for_each(|result| *result = Val::I32(NOT_SUPPORTED));
+                Ok(())
+            }),
+        );
     }
     Ok(())
 }
 
 fn define_modelfuzz(linker: &mut Linker<World>) -> Result<()> {
-    let send = |mut caller: Caller<'_, World>, to: u32, body: u32, length: u32, content: u32, content_length: u32| {
+    let send = |mut caller: Caller<'_, World>,
+                to: u32,
+                body: u32,
+                length: u32,
+                content: u32,
+                content_length: u32| {
         let (memory, world) = parts(&mut caller)?;
-        let to = NodeId(u8::try_from(to).map_err(|_| Error::msg(format!("the program sends to the node {to}")))?);
+        let to = NodeId(
+            u8::try_from(to)
+                .map_err(|_| Error::msg(format!("the program sends to the node {to}")))?,
+        );
         let body = slice(memory, body, length)?.to_vec();
         let content = slice(memory, content, content_length)?.to_vec();
         world.records.push(Record::Send { to, body, content });
@@ -140,24 +186,40 @@ fn define_modelfuzz(linker: &mut Linker<World>) -> Result<()> {
     };
     linker.func_wrap("modelfuzz", "send", send)?;
     // Returns 0 if the node did something else since its last message.
-    linker.func_wrap("modelfuzz", "extend", |mut caller: Caller<'_, World>, at: u32, length: u32| -> Result<u32> {
-        let (memory, world) = parts(&mut caller)?;
-        let Some(Record::Send { body, .. }) = world.records.last_mut() else { return Ok(0) };
-        body.extend_from_slice(slice(memory, at, length)?);
-        Ok(1)
-    })?;
-    linker.func_wrap("modelfuzz", "event", |mut caller: Caller<'_, World>, at: u32, length: u32| {
-        let (memory, world) = parts(&mut caller)?;
-        let event = values::event(slice(memory, at, length)?)
-            .ok_or_else(|| Error::msg("the program reports an invalid event"))?;
-        world.records.push(Record::Event(event));
-        Ok(())
-    })?;
-    linker.func_wrap("modelfuzz", "write", |mut caller: Caller<'_, World>, at: u32, length: u32| {
-        let (memory, world) = parts(&mut caller)?;
-        world.records.push(Record::Write(slice(memory, at, length)?.to_vec()));
-        Ok(())
-    })?;
+    linker.func_wrap(
+        "modelfuzz",
+        "extend",
+        |mut caller: Caller<'_, World>, at: u32, length: u32| -> Result<u32> {
+            let (memory, world) = parts(&mut caller)?;
+            let Some(Record::Send { body, .. }) = world.records.last_mut() else {
+                return Ok(0);
+            };
+            body.extend_from_slice(slice(memory, at, length)?);
+            Ok(1)
+        },
+    )?;
+    linker.func_wrap(
+        "modelfuzz",
+        "event",
+        |mut caller: Caller<'_, World>, at: u32, length: u32| {
+            let (memory, world) = parts(&mut caller)?;
+            let event = values::event(slice(memory, at, length)?)
+                .ok_or_else(|| Error::msg("the program reports an invalid event"))?;
+            world.records.push(Record::Event(event));
+            Ok(())
+        },
+    )?;
+    linker.func_wrap(
+        "modelfuzz",
+        "write",
+        |mut caller: Caller<'_, World>, at: u32, length: u32| {
+            let (memory, world) = parts(&mut caller)?;
+            world
+                .records
+                .push(Record::Write(slice(memory, at, length)?.to_vec()));
+            Ok(())
+        },
+    )?;
     Ok(())
 }
 
@@ -171,36 +233,55 @@ fn define_time(linker: &mut Linker<World>) -> Result<()> {
             if world.clock_reads > CLOCK_READS {
                 world.now += TIMER_SLACK;
             }
-            let now = if clock == 0 { World::date(world.now) } else { world.now };
+            let now = if clock == 0 {
+                World::date(world.now)
+            } else {
+                world.now
+            };
             put(memory, at, &now.to_le_bytes())?;
             Ok(0)
         },
     )?;
-    linker.func_wrap(WASI, "random_get", |mut caller: Caller<'_, World>, at: u32, length: u32| -> Result<i32> {
-        let (memory, world) = parts(&mut caller)?;
-        for byte in slice(memory, at, length)? {
-            *byte = next_random(&mut world.random);
-        }
-        Ok(0)
-    })?;
-    // Go waits only if all goroutines wait. The clock moves to the time at which the first of them continues.
-    let wait =
-        |mut caller: Caller<'_, World>, subscriptions: u32, events: u32, count: u32, ready: u32| -> Result<i32> {
+    linker.func_wrap(
+        WASI,
+        "random_get",
+        |mut caller: Caller<'_, World>, at: u32, length: u32| -> Result<i32> {
             let (memory, world) = parts(&mut caller)?;
-            world.clock_reads = 0;
-            for subscription in slice(memory, subscriptions, count * 48)?.chunks_exact(48) {
-                if let Some([0, _, _, _, _, _, _, _, _, _, _, _, _, _, _, _, timeout @ ..]) = subscription.get(8..32) {
-                    let timeout = timeout.iter().rfold(0, |all, byte| all << 8 | u64::from(*byte));
-                    world.now = (world.now + timeout).next_multiple_of(TIMER_SLACK);
-                    let mut event = [0; 32];
-                    event.iter_mut().zip(subscription.iter().take(8)).for_each(|(to, from)| *to = *from);
-                    put(memory, events, &event)?;
-                    put(memory, ready, &1_u32.to_le_bytes())?;
-                    return Ok(0);
-                }
+            for byte in slice(memory, at, length)? {
+                *byte = next_random(&mut world.random);
             }
-            Err(Error::msg("all goroutines wait forever"))
-        };
+            Ok(0)
+        },
+    )?;
+    // Go waits only if all goroutines wait. The clock moves to the time at which the first of them continues.
+    let wait = |mut caller: Caller<'_, World>,
+                subscriptions: u32,
+                events: u32,
+                count: u32,
+                ready: u32|
+     -> Result<i32> {
+        let (memory, world) = parts(&mut caller)?;
+        world.clock_reads = 0;
+        for subscription in slice(memory, subscriptions, count * 48)?.chunks_exact(48) {
+            if let Some([0, _, _, _, _, _, _, _, _, _, _, _, _, _, _, _, timeout @ ..]) =
+                subscription.get(8..32)
+            {
+                let timeout = timeout
+                    .iter()
+                    .rfold(0, |all, byte| all << 8 | u64::from(*byte));
+                world.now = (world.now + timeout).next_multiple_of(TIMER_SLACK);
+                let mut event = [0; 32];
+                event
+                    .iter_mut()
+                    .zip(subscription.iter().take(8))
+                    .for_each(|(to, from)| *to = *from);
+                put(memory, events, &event)?;
+                put(memory, ready, &1_u32.to_le_bytes())?;
+                return Ok(0);
+            }
+        }
+        Err(Error::msg("all goroutines wait forever"))
+    };
     linker.func_wrap(WASI, "poll_oneoff", wait)?;
     Ok(())
 }
@@ -229,13 +310,17 @@ impl World {
 
     /// Records the changes of files since the last call.
     pub fn record_changes(&mut self) {
-        self.records.extend(self.disk.take_changes().into_iter().map(Record::Change));
+        self.records
+            .extend(self.disk.take_changes().into_iter().map(Record::Change));
     }
 
     /// Keeps the output of the program, which is part of errors: the end of its log, and the beginning of a panic.
     pub fn print(&mut self, text: &[u8]) {
         // Go writes these words separately.
-        if !self.panic.is_empty() || text.starts_with(b"panic: ") || text.starts_with(b"fatal error: ") {
+        if !self.panic.is_empty()
+            || text.starts_with(b"panic: ")
+            || text.starts_with(b"fatal error: ")
+        {
             let left = OUTPUT.saturating_sub(self.panic.len());
             self.panic.extend(text.iter().take(left));
             return;
@@ -249,8 +334,16 @@ impl World {
     /// Explains why the program ended. The first line contains the cause, and the output of the program follows.
     pub fn explain(&self, error: &Error) -> String {
         let (log, panic) = (self.output(), String::from_utf8_lossy(&self.panic));
-        let cause = if panic.is_empty() { error.root_cause().to_string() } else { panic.trim_end().to_owned() };
-        if log.is_empty() { cause } else { format!("{cause}\noutput before:\n{log}") }
+        let cause = if panic.is_empty() {
+            error.root_cause().to_string()
+        } else {
+            panic.trim_end().to_owned()
+        };
+        if log.is_empty() {
+            cause
+        } else {
+            format!("{cause}\noutput before:\n{log}")
+        }
     }
 
     /// Returns the log of the program during the call.
@@ -271,12 +364,18 @@ mod tests {
             world.explain(&Error::msg("all goroutines wait forever"))
         };
         assert_eq!(explain(&[]), "all goroutines wait forever");
-        assert_eq!(explain(&["12:01 start\n"]), "all goroutines wait forever\noutput before:\n12:01 start");
+        assert_eq!(
+            explain(&["12:01 start\n"]),
+            "all goroutines wait forever\noutput before:\n12:01 start"
+        );
         let panic = ["panic: ", "a\n", "\ngoroutine 1\n"];
         assert_eq!(explain(&panic), "panic: a\n\ngoroutine 1");
         // A long log hides neither the panic nor the latest line.
         let text = explain(&[&["12:01 start\n"; 10_000][..], &["12:02 end\n"], &panic].concat());
-        assert!(text.starts_with("panic: a\n\ngoroutine 1\noutput before:\n") && text.ends_with("start\n12:02 end"));
+        assert!(
+            text.starts_with("panic: a\n\ngoroutine 1\noutput before:\n")
+                && text.ends_with("start\n12:02 end")
+        );
         assert!(text.len() < 3 * OUTPUT);
     }
 }

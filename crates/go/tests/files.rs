@@ -6,10 +6,10 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use modelfuzz_go::Program;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, NodeRef};
 use modelfuzz_adapter::trace::Value;
+use modelfuzz_go::Program;
 
 /// The number of random programs.
 const SEEDS: usize = 10;
@@ -17,9 +17,17 @@ const SEEDS: usize = 10;
 /// Runs a command of Go in the folder of the program, and returns its output. Returns `None` if Go is not installed.
 fn go(arguments: &[&str], environment: &[(&str, &str)]) -> Option<String> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/files");
-    let output =
-        modelfuzz_testkit::go().args(arguments).envs(environment.iter().copied()).current_dir(folder).output().ok()?;
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let output = modelfuzz_testkit::go()
+        .args(arguments)
+        .envs(environment.iter().copied())
+        .current_dir(folder)
+        .output()
+        .ok()?;
+    assert!(
+        output.status.success(),
+        "{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
     Some(String::from_utf8(output.stdout).unwrap())
 }
 
@@ -28,7 +36,14 @@ fn files_behave_as_on_this_machine() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
     let (program, native) = (folder.join("files.wasm"), folder.join("files"));
     let wasm = [("GOOS", "wasip1"), ("GOARCH", "wasm")];
-    let build = ["build", "-buildmode=c-shared", "-ldflags=-checklinkname=0", "-o", program.to_str().unwrap(), "."];
+    let build = [
+        "build",
+        "-buildmode=c-shared",
+        "-ldflags=-checklinkname=0",
+        "-o",
+        program.to_str().unwrap(),
+        ".",
+    ];
     if go(&build, &wasm).is_none() {
         return modelfuzz_testkit::skip("Go is not installed");
     }
@@ -41,7 +56,12 @@ fn files_behave_as_on_this_machine() {
         let files = folder.join("below");
         drop(fs::remove_dir_all(&files));
         fs::create_dir(&files).unwrap();
-        let expected = Command::new(&native).arg(&files).arg(seed.to_string()).output().unwrap().stdout;
+        let expected = Command::new(&native)
+            .arg(&files)
+            .arg(seed.to_string())
+            .output()
+            .unwrap()
+            .stdout;
         trace.clear();
         let node = NodeRef::to(NodeId(0));
         system.apply(Choice::Write { node, count: 1 }, &mut trace);

@@ -22,9 +22,15 @@ impl Artifacts {
         let mut artifacts = Artifacts::default();
         let mut inputs = Vec::new();
         for argument in arguments {
-            match argument.to_str().and_then(|text| text.strip_prefix('-')).map(|flag| flag.split_once('=')) {
+            match argument
+                .to_str()
+                .and_then(|text| text.strip_prefix('-'))
+                .map(|flag| flag.split_once('='))
+            {
                 Some(Some(("artifact_prefix", value))) => artifacts.prefix = value.to_owned(),
-                Some(Some(("exact_artifact_path", value))) => artifacts.exact = Some(value.to_owned()),
+                Some(Some(("exact_artifact_path", value))) => {
+                    artifacts.exact = Some(value.to_owned())
+                }
                 Some(_) => {}
                 None => inputs.push(argument.clone()),
             }
@@ -63,15 +69,22 @@ impl Artifacts {
 
     /// Returns the path of the file that contains a failing input, or will contain it. `kind` is `crash` or `timeout`.
     pub fn path(&self, kind: &str, input: &[u8]) -> String {
-        let contains = |file: &&OsString| std::fs::read(file).is_ok_and(|bytes| bytes.starts_with(input));
+        let contains =
+            |file: &&OsString| std::fs::read(file).is_ok_and(|bytes| bytes.starts_with(input));
         if self.exact.is_none()
             && let Some(file) = self.files.iter().find(contains)
         {
             return file.to_string_lossy().into_owned();
         }
-        let path = self.exact.clone().unwrap_or_else(|| format!("{}{kind}-{}", self.prefix, input_name(input)));
+        let path = self
+            .exact
+            .clone()
+            .unwrap_or_else(|| format!("{}{kind}-{}", self.prefix, input_name(input)));
         let relative = std::env::current_dir().ok().and_then(|folder| {
-            Path::new(&path).strip_prefix(folder).ok().map(|below| below.to_string_lossy().into_owned())
+            Path::new(&path)
+                .strip_prefix(folder)
+                .ok()
+                .map(|below| below.to_string_lossy().into_owned())
         });
         relative.unwrap_or(path)
     }
@@ -93,13 +106,24 @@ const OTHER_MODES: [&str; 9] = [
 /// Returns the first path in libFuzzer's arguments that does not exist and that libFuzzer will not create.
 pub fn missing_path(arguments: &[OsString], artifacts: &Artifacts) -> Option<PathBuf> {
     // With this flag, libFuzzer creates the first corpus and the folder for artifacts.
-    let created = usize::from(arguments.iter().any(|argument| argument == "-create_missing_dirs=1"));
+    let created = usize::from(
+        arguments
+            .iter()
+            .any(|argument| argument == "-create_missing_dirs=1"),
+    );
     let folder = std::iter::once(artifacts.folder()).skip(created);
-    inputs(arguments).skip(created).map(Path::to_owned).chain(folder).find(|path| !path.exists())
+    inputs(arguments)
+        .skip(created)
+        .map(Path::to_owned)
+        .chain(folder)
+        .find(|path| !path.exists())
 }
 
 fn inputs(arguments: &[OsString]) -> impl Iterator<Item = &Path> {
-    arguments.iter().filter(|argument| !argument.to_string_lossy().starts_with('-')).map(Path::new)
+    arguments
+        .iter()
+        .filter(|argument| !argument.to_string_lossy().starts_with('-'))
+        .map(Path::new)
 }
 
 /// The folders that a fuzz run writes to. libFuzzer prints no error if it cannot write a file.
@@ -114,9 +138,13 @@ impl Folders {
     /// Reads the folders from libFuzzer's arguments, which do not include the name of the program. Returns `None` if
     /// nothing will be fuzzed.
     pub fn from_arguments(arguments: &[OsString], artifacts: &Artifacts) -> Option<Folders> {
-        let flags: Vec<(&str, &str)> =
-            arguments.iter().filter_map(|argument| argument.to_str()?.strip_prefix('-')?.split_once('=')).collect();
-        let has_other_mode = flags.iter().any(|(name, value)| OTHER_MODES.contains(name) && *value != "0");
+        let flags: Vec<(&str, &str)> = arguments
+            .iter()
+            .filter_map(|argument| argument.to_str()?.strip_prefix('-')?.split_once('='))
+            .collect();
+        let has_other_mode = flags
+            .iter()
+            .any(|(name, value)| OTHER_MODES.contains(name) && *value != "0");
         let runs = flags.iter().rfind(|(name, _)| *name == "runs");
         if has_other_mode || runs.is_some_and(|(_, value)| *value == "0") {
             return None;
@@ -125,8 +153,14 @@ impl Folders {
         if !inputs.is_empty() && inputs.iter().all(|input| input.is_file()) {
             return None;
         }
-        let corpus = inputs.first().filter(|input| input.is_dir()).map(|input| input.to_path_buf());
-        Some(Folders { corpus, artifacts: artifacts.folder() })
+        let corpus = inputs
+            .first()
+            .filter(|input| input.is_dir())
+            .map(|input| input.to_path_buf());
+        Some(Folders {
+            corpus,
+            artifacts: artifacts.folder(),
+        })
     }
 
     /// Checks that files can be written to the folders.
@@ -137,15 +171,22 @@ impl Folders {
     pub fn check(&self) -> Result<(), CommandError> {
         let check = |folder: &Path, help: &str| match writable(folder) {
             // libFuzzer creates missing folders.
-            Err(error) if folder.exists() => {
-                Err(CommandError::usage(format!("could not write to the folder {}: {error}; {help}", folder.display())))
-            }
+            Err(error) if folder.exists() => Err(CommandError::usage(format!(
+                "could not write to the folder {}: {error}; {help}",
+                folder.display()
+            ))),
             _ => Ok(()),
         };
         if let Some(corpus) = &self.corpus {
-            check(corpus, "name a folder for new inputs before it, or use -runs=0 to run only the existing inputs")?;
+            check(
+                corpus,
+                "name a folder for new inputs before it, or use -runs=0 to run only the existing inputs",
+            )?;
         }
-        check(&self.artifacts, "name another folder for failing inputs with -artifact_prefix=FOLDER/")
+        check(
+            &self.artifacts,
+            "name another folder for failing inputs with -artifact_prefix=FOLDER/",
+        )
     }
 
     /// Prints a warning if a folder has become read-only or its disk is full.
@@ -173,15 +214,25 @@ mod tests {
     #[test]
     fn artifacts_are_where_libfuzzer_writes_them() {
         assert_eq!(path("-runs=5 corpus"), NAME);
-        assert_eq!(path("-artifact_prefix=out/a- -artifact_prefix=out/"), format!("out/{NAME}"));
-        assert_eq!(path("-artifact_prefix=out/ -exact_artifact_path=here"), "here");
+        assert_eq!(
+            path("-artifact_prefix=out/a- -artifact_prefix=out/"),
+            format!("out/{NAME}")
+        );
+        assert_eq!(
+            path("-artifact_prefix=out/ -exact_artifact_path=here"),
+            "here"
+        );
         let absolute = std::env::current_dir().unwrap().join("artifacts/");
-        assert_eq!(path(&format!("-artifact_prefix={}", absolute.display())), format!("artifacts/{NAME}"));
+        assert_eq!(
+            path(&format!("-artifact_prefix={}", absolute.display())),
+            format!("artifacts/{NAME}")
+        );
     }
 
     #[test]
     fn a_file_that_is_run_is_its_own_artifact() {
-        let folder = std::env::temp_dir().join(format!("modelfuzz-artifact-{}", std::process::id()));
+        let folder =
+            std::env::temp_dir().join(format!("modelfuzz-artifact-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let (file, other) = (folder.join("file"), folder.join("other"));
         std::fs::write(&file, b"abc").unwrap();
@@ -197,12 +248,20 @@ mod tests {
         let missing = |line: &str| {
             let arguments = arguments(line);
             let missing = missing_path(&arguments, &Artifacts::from_arguments(&arguments));
-            missing.map(|path| path.display().to_string()).unwrap_or_default()
+            missing
+                .map(|path| path.display().to_string())
+                .unwrap_or_default()
         };
         assert_eq!(missing("-merge=1 src nowhere"), "nowhere");
         assert_eq!(missing("-runs=0 -artifact_prefix=nowhere/ src"), "nowhere");
-        assert_eq!(missing("-create_missing_dirs=1 -artifact_prefix=nowhere/ nowhere src"), "");
-        assert_eq!(missing("-create_missing_dirs=1 nowhere nor/here"), "nor/here");
+        assert_eq!(
+            missing("-create_missing_dirs=1 -artifact_prefix=nowhere/ nowhere src"),
+            ""
+        );
+        assert_eq!(
+            missing("-create_missing_dirs=1 nowhere nor/here"),
+            "nor/here"
+        );
         assert_eq!(missing("-runs=5 src Cargo.toml"), "");
     }
 
@@ -210,12 +269,22 @@ mod tests {
     fn only_fuzz_runs_write_to_folders() {
         let corpus = |line: &str| {
             let arguments = arguments(line);
-            Folders::from_arguments(&arguments, &Artifacts::from_arguments(&arguments)).map(|folders| folders.corpus)
+            Folders::from_arguments(&arguments, &Artifacts::from_arguments(&arguments))
+                .map(|folders| folders.corpus)
         };
-        assert_eq!(corpus("-runs=0 -runs=5 -merge=0 src Cargo.toml"), Some(Some("src".into())));
+        assert_eq!(
+            corpus("-runs=0 -runs=5 -merge=0 src Cargo.toml"),
+            Some(Some("src".into()))
+        );
         assert_eq!(corpus(""), Some(None));
         assert_eq!(corpus("Cargo.toml src"), Some(None));
-        for other in ["-runs=0 src", "-merge=1 src tests", "-minimize_crash=1 Cargo.toml", "Cargo.toml", "-help=1"] {
+        for other in [
+            "-runs=0 src",
+            "-merge=1 src tests",
+            "-minimize_crash=1 Cargo.toml",
+            "Cargo.toml",
+            "-help=1",
+        ] {
             assert_eq!(corpus(other), None, "{other}");
         }
     }

@@ -7,6 +7,8 @@ use std::sync::OnceLock;
 
 // This links libFuzzer.
 use libfuzzer_sys as _;
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::{Rng, Schedule};
 use modelfuzz_cli::{CommandError, print_message};
 use modelfuzz_commands::Settings;
 use modelfuzz_commands::log::Log;
@@ -15,8 +17,6 @@ use modelfuzz_engine::coverage::{COUNTERS, CoverageObserver, Distinct};
 use modelfuzz_engine::execution::{Execution, NoveltyFilter, Observer};
 use modelfuzz_engine::oracle::Failure;
 use modelfuzz_engine::scheduler::NoveltyScheduler;
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::{Rng, Schedule};
 use modelfuzz_tla::hash::stable64;
 
 use crate::artifacts::Folders;
@@ -72,9 +72,10 @@ impl Driver {
         debug_path: Option<OsString>,
         log: Option<Log>,
     ) -> Result<Driver, CommandError> {
-        let execution =
-            Execution::new(target, &settings.options).map_err(|error| CommandError::usage(error.to_string()))?;
-        let coverage = CoverageObserver::with_source(settings.coverage, &COUNTERS, settings.capacities);
+        let execution = Execution::new(target, &settings.options)
+            .map_err(|error| CommandError::usage(error.to_string()))?;
+        let coverage =
+            CoverageObserver::with_source(settings.coverage, &COUNTERS, settings.capacities);
         Ok(Driver {
             execution,
             coverage,
@@ -94,7 +95,10 @@ impl Driver {
         if let Some(path) = &self.debug_path {
             schedule.0.truncate(self.choices);
             if let Err(error) = std::fs::write(path, format!("{schedule}\n")) {
-                print_message(format_args!("modelfuzz: could not write {}: {error}\n", path.display()));
+                print_message(format_args!(
+                    "modelfuzz: could not write {}: {error}\n",
+                    path.display()
+                ));
             }
             return Ok(());
         }
@@ -104,7 +108,9 @@ impl Driver {
             None => None,
             Some(filter) => {
                 filter.begin();
-                let run = |execution: &mut Execution| run(execution, &mut self.scheduler, input, schedule, filter);
+                let run = |execution: &mut Execution| {
+                    run(execution, &mut self.scheduler, input, schedule, filter)
+                };
                 let failed = self.execution.without_model(run).err();
                 // The coverage of all inputs of a corpus has to be known.
                 if !filter.admits(failed.is_some()) && engine::is_new_mutation() {
@@ -115,7 +121,13 @@ impl Driver {
             }
         };
         self.checked += 1;
-        run(&mut self.execution, &mut self.scheduler, input, schedule, &mut self.coverage)?;
+        run(
+            &mut self.execution,
+            &mut self.scheduler,
+            input,
+            schedule,
+            &mut self.coverage,
+        )?;
         // The execution with the model has the same failure, unless the system is not deterministic.
         failed.map_or(Ok(()), Err)?;
         self.coverage.end();
@@ -157,11 +169,17 @@ impl Driver {
         }
         let (executions, coverage) = (self.executions, self.coverage.statistics());
         let (Distinct::Exactly(states) | Distinct::About(states)) = coverage.states.distinct;
-        let new = (executions - self.printed.0, states.saturating_sub(self.printed.1));
+        let new = (
+            executions - self.printed.0,
+            states.saturating_sub(self.printed.1),
+        );
         self.printed = (executions, states);
         let mut text = format!("modelfuzz: {executions} executions, {coverage}");
         if new.0 > 0 {
-            text += &format!(", {:.1} new states per thousand executions", new.1 as f64 * 1000.0 / new.0 as f64);
+            text += &format!(
+                ", {:.1} new states per thousand executions",
+                new.1 as f64 * 1000.0 / new.0 as f64
+            );
         }
         if self.checked < executions {
             text += &format!(
@@ -183,7 +201,9 @@ fn run(
     observer: &mut dyn Observer,
 ) -> Result<(), Failure> {
     let mut observer = ChoiceCounter::new(observer, &input_recorder::CHOICE);
-    let Some(undecided) = input.take_undecided() else { return execution.run(schedule, &mut observer) };
+    let Some(undecided) = input.take_undecided() else {
+        return execution.run(schedule, &mut observer);
+    };
     let (mut rng, choices) = (Rng::new(stable64(input.bytes())), schedule.0.len());
     let mut chooser = InputChooser::new(scheduler, input, schedule, undecided);
     execution.run_chosen(&mut chooser, choices, &mut rng, &mut observer)
@@ -192,7 +212,9 @@ fn run(
 /// Sets the driver that executes all inputs. `folders` are checked whenever statistics are printed.
 pub fn install(driver: Driver, folders: Option<Folders>) {
     DRIVER.set(Some(Box::leak(Box::new(RefCell::new(driver)))));
-    folders.into_iter().for_each(|folders| _ = FOLDERS.set(folders));
+    folders
+        .into_iter()
+        .for_each(|folders| _ = FOLDERS.set(folders));
     extern "C" fn finish_at_exit() {
         finish();
         input_recorder::close();
@@ -212,7 +234,10 @@ pub fn finish() {
 
 /// Executes one input. The signature is that of `libfuzzer-sys`, for engines that call this function.
 #[unsafe(no_mangle)]
-#[expect(improper_ctypes_definitions, reason = "libfuzzer-sys declares it like this, and Rust is on both sides")]
+#[expect(
+    improper_ctypes_definitions,
+    reason = "libfuzzer-sys declares it like this, and Rust is on both sides"
+)]
 pub extern "C" fn rust_fuzzer_test_input(bytes: &[u8]) -> i32 {
     test(Input::fixed(bytes))
 }

@@ -10,13 +10,13 @@ use std::cell::{Cell, RefCell};
 use std::ffi::CString;
 use std::process::ExitCode;
 
-use modelfuzz_cli::Exit;
-use modelfuzz_engine::mutate::Mutator;
-use modelfuzz_engine::scheduler::{Chooser, NoveltyScheduler};
 use modelfuzz_adapter::cluster::{Movement, System};
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_adapter::trace::Event;
+use modelfuzz_cli::Exit;
+use modelfuzz_engine::mutate::Mutator;
+use modelfuzz_engine::scheduler::{Chooser, NoveltyScheduler};
 
 #[cfg(not(feature = "libafl"))]
 use crate::driver;
@@ -38,8 +38,13 @@ pub fn run(arguments: &[CString]) -> ExitCode {
     if let Some(exit) = crate::libafl::run_files() {
         return exit;
     }
-    let mut pointers: Vec<*mut libc::c_char> = arguments.iter().map(|argument| argument.as_ptr().cast_mut()).collect();
-    let Ok(mut count) = libc::c_int::try_from(pointers.len()) else { return Exit::Usage.into() };
+    let mut pointers: Vec<*mut libc::c_char> = arguments
+        .iter()
+        .map(|argument| argument.as_ptr().cast_mut())
+        .collect();
+    let Ok(mut count) = libc::c_int::try_from(pointers.len()) else {
+        return Exit::Usage.into();
+    };
     pointers.push(std::ptr::null_mut());
     let mut argv = pointers.as_mut_ptr();
     // OSS-Fuzz finds fuzz targets by this name, which each binary must contain.
@@ -88,7 +93,9 @@ pub fn mutation_executed() {
 
 /// Returns whether the current input is a new mutation; see [`Mutator::made_next`].
 pub fn is_new_mutation() -> bool {
-    MUTATOR.get().is_some_and(|mutator| mutator.borrow().made_next())
+    MUTATOR
+        .get()
+        .is_some_and(|mutator| mutator.borrow().made_next())
 }
 
 /// Mutates the first `size` bytes in place, to at most `max_size` bytes. `max_size` is less than `size` when libFuzzer
@@ -98,8 +105,17 @@ pub fn is_new_mutation() -> bool {
 ///
 /// `data` must point to `size` and to `max_size` bytes that nothing else refers to.
 #[unsafe(no_mangle)]
-unsafe extern "C" fn LLVMFuzzerCustomMutator(data: *mut u8, size: usize, max_size: usize, seed: libc::c_uint) -> usize {
-    BUFFER.set(if MAY_REPLACE.get() { data } else { std::ptr::null_mut() });
+unsafe extern "C" fn LLVMFuzzerCustomMutator(
+    data: *mut u8,
+    size: usize,
+    max_size: usize,
+    seed: libc::c_uint,
+) -> usize {
+    BUFFER.set(if MAY_REPLACE.get() {
+        data
+    } else {
+        std::ptr::null_mut()
+    });
     // SAFETY: the caller guarantees it.
     let bytes = unsafe { std::slice::from_raw_parts_mut(data, size.max(max_size)) };
     match MUTATOR.get() {
@@ -122,7 +138,12 @@ pub struct Input {
 impl Input {
     /// Creates an input that the execution does not change.
     pub fn fixed(bytes: &[u8]) -> Input {
-        Input { data: bytes.as_ptr(), size: bytes.len(), buffer: None, undecided: None }
+        Input {
+            data: bytes.as_ptr(),
+            size: bytes.len(),
+            buffer: None,
+            undecided: None,
+        }
     }
 
     /// Creates an input from the arguments of [`test_one_input`].
@@ -133,13 +154,25 @@ impl Input {
     /// input is used, and nothing else may refer to them.
     #[cfg(not(feature = "libafl"))]
     unsafe fn from_libfuzzer(data: *const u8, size: usize) -> Input {
-        let input = Input { data, size, buffer: None, undecided: None };
-        let undecided = MUTATOR.get().and_then(|mutator| mutator.borrow().undecided());
+        let input = Input {
+            data,
+            size,
+            buffer: None,
+            undecided: None,
+        };
+        let undecided = MUTATOR
+            .get()
+            .and_then(|mutator| mutator.borrow().undecided());
         let buffer = Some(BUFFER.get()).filter(|buffer| !buffer.is_null());
         // SAFETY: the mutator has just written the next input to this buffer, so the buffer has at least `size` bytes.
-        let is_same = |buffer: *mut u8| unsafe { std::slice::from_raw_parts(buffer, size) } == input.bytes();
+        let is_same =
+            |buffer: *mut u8| unsafe { std::slice::from_raw_parts(buffer, size) } == input.bytes();
         match buffer.filter(|buffer| undecided.is_some() && is_same(*buffer)) {
-            Some(buffer) => Input { buffer: Some(buffer), undecided, ..input },
+            Some(buffer) => Input {
+                buffer: Some(buffer),
+                undecided,
+                ..input
+            },
             None => input,
         }
     }
@@ -166,10 +199,16 @@ impl Input {
             signals::wait();
         }
         let (at, bytes) = (index * CHOICE_BYTES, choice.encode());
-        let Some(buffer) = self.buffer.filter(|_| at + CHOICE_BYTES <= self.size) else { return };
+        let Some(buffer) = self.buffer.filter(|_| at + CHOICE_BYTES <= self.size) else {
+            return;
+        };
         for place in [buffer, self.data.cast_mut()] {
             // SAFETY: libFuzzer allocated both places to write to, and both have `size` bytes.
-            unsafe { place.add(at).copy_from_nonoverlapping(bytes.as_ptr(), CHOICE_BYTES) };
+            unsafe {
+                place
+                    .add(at)
+                    .copy_from_nonoverlapping(bytes.as_ptr(), CHOICE_BYTES)
+            };
         }
         input_recorder::change(at, &bytes);
     }
@@ -197,7 +236,14 @@ impl<'a> InputChooser<'a> {
         schedule: &'a mut Schedule,
         undecided: usize,
     ) -> InputChooser<'a> {
-        InputChooser { scheduler, input, schedule, undecided, next: 0, used: 0 }
+        InputChooser {
+            scheduler,
+            input,
+            schedule,
+            undecided,
+            next: 0,
+            used: 0,
+        }
     }
 }
 
@@ -210,7 +256,12 @@ impl Chooser for InputChooser<'_> {
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
         // Choices without an effect are left out. So `next` is never larger than `used`, and no decided choice is
         // overwritten before it is used.
-        let decided = self.schedule.0.get(self.used).filter(|_| self.used < self.undecided).copied();
+        let decided = self
+            .schedule
+            .0
+            .get(self.used)
+            .filter(|_| self.used < self.undecided)
+            .copied();
         let choice = decided.unwrap_or_else(|| self.scheduler.next(system, rng));
         self.used += usize::from(decided.is_some());
         self.input.set(self.next, choice);

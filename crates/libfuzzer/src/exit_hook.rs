@@ -37,7 +37,11 @@ fn report_hang() {
     while seconds < TIMEOUT {
         std::thread::sleep(Duration::from_secs(1));
         let current = CURRENT_EXECUTION.load(Ordering::Relaxed);
-        seconds = if current != 0 && current == execution { seconds + 1 } else { 0 };
+        seconds = if current != 0 && current == execution {
+            seconds + 1
+        } else {
+            0
+        };
         execution = current;
     }
     fail("an execution does not end")
@@ -51,7 +55,9 @@ extern "C" fn report_exit() {
 
 /// Prints an error and ends the process. Signal handlers may call this function.
 pub fn fail(message: &str) -> ! {
-    ["error: ", message, HELP].into_iter().for_each(|text| signals::write(text.as_bytes()));
+    ["error: ", message, HELP]
+        .into_iter()
+        .for_each(|text| signals::write(text.as_bytes()));
     write_execution();
     signals::exit(1)
 }

@@ -17,9 +17,9 @@ use std::ptr;
 use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
+use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_cli::{CommandError, create, print_message};
 use modelfuzz_commands::{ReproFile, minimize_command, replay_command, write_text_beside};
-use modelfuzz_adapter::schedule::Schedule;
 use sha1::{Digest, Sha1};
 
 use crate::artifacts::Artifacts;
@@ -56,7 +56,11 @@ struct Settings {
 /// choices.
 pub fn install(artifacts: Artifacts, capacity: usize, description: String) {
     let capacity = u32::try_from(capacity).unwrap_or(u32::MAX / 2);
-    SETTINGS.get_or_init(|| Settings { artifacts, capacity, description });
+    SETTINGS.get_or_init(|| Settings {
+        artifacts,
+        capacity,
+        description,
+    });
 }
 
 /// Starts the execution of an input.
@@ -102,13 +106,22 @@ pub fn is_frozen() -> bool {
 pub fn current() -> Option<(Vec<u8>, usize)> {
     // Waiting for the lock could block a thread that panics while another one holds the lock.
     let mut attempts = 0..LOCK_ATTEMPTS;
-    let input = attempts.find_map(|_| INPUT.try_lock().inspect_err(|_| std::thread::yield_now()).ok())?.clone()?;
+    let input = attempts
+        .find_map(|_| {
+            INPUT
+                .try_lock()
+                .inspect_err(|_| std::thread::yield_now())
+                .ok()
+        })?
+        .clone()?;
     Some((input, CHOICE.load(Ordering::Relaxed)))
 }
 
 /// Removes the file of this process, unless it has the only copy of an input.
 pub fn close() {
-    let Some(Some(recorder)) = RECORDER.get() else { return };
+    let Some(Some(recorder)) = RECORDER.get() else {
+        return;
+    };
     // A process that the system forked has the same recorder.
     if std::process::id() == recorder.process && !recorder.has_only_copy() {
         remove(&recorder.path);
@@ -136,7 +149,11 @@ struct Recorder {
 
 impl Recorder {
     fn start() -> Option<Recorder> {
-        let Settings { artifacts, capacity, description } = SETTINGS.get()?;
+        let Settings {
+            artifacts,
+            capacity,
+            description,
+        } = SETTINGS.get()?;
         let created = create_file(artifacts.prefix(), *capacity, description);
         let recorder = created.and_then(|(file, path)| Recorder::new(file, path, *capacity));
         let warn = |error: &io::Error| {
@@ -150,13 +167,28 @@ impl Recorder {
     fn new(file: File, path: PathBuf, capacity: u32) -> io::Result<Recorder> {
         let (length, access) = (HEAD + capacity as usize, libc::PROT_READ | libc::PROT_WRITE);
         // SAFETY: this is a new mapping of an open file, which is at least as long. Nothing refers to the memory yet.
-        let memory = unsafe { libc::mmap(ptr::null_mut(), length, access, libc::MAP_SHARED, file.as_raw_fd(), 0) };
+        let memory = unsafe {
+            libc::mmap(
+                ptr::null_mut(),
+                length,
+                access,
+                libc::MAP_SHARED,
+                file.as_raw_fd(),
+                0,
+            )
+        };
         if memory == libc::MAP_FAILED {
             let error = io::Error::last_os_error();
             remove(&path);
             return Err(error);
         }
-        Ok(Recorder { memory: AtomicPtr::new(memory.cast()), capacity, path, _file: file, process: std::process::id() })
+        Ok(Recorder {
+            memory: AtomicPtr::new(memory.cast()),
+            capacity,
+            path,
+            _file: file,
+            process: std::process::id(),
+        })
     }
 
     fn word(&self, at: usize) -> &AtomicU32 {
@@ -171,24 +203,38 @@ impl Recorder {
 
     fn begin(&self, input: &[u8]) {
         let length = self.write(0, input);
-        self.word(RecorderFile::LENGTH).store(length as u32, Ordering::Relaxed);
+        self.word(RecorderFile::LENGTH)
+            .store(length as u32, Ordering::Relaxed);
         self.running().store(1, Ordering::Release);
     }
 
     /// Writes bytes of the input, and returns how many fit.
     fn write(&self, at: usize, bytes: &[u8]) -> usize {
         let capacity = self.capacity as usize;
-        let (at, length) = (at.min(capacity), bytes.len().min(capacity.saturating_sub(at)));
+        let (at, length) = (
+            at.min(capacity),
+            bytes.len().min(capacity.saturating_sub(at)),
+        );
         // SAFETY: the mapping has `capacity` bytes after the head, and only one thread executes inputs.
-        unsafe { ptr::copy_nonoverlapping(bytes.as_ptr(), self.memory.load(Ordering::Relaxed).add(HEAD + at), length) };
+        unsafe {
+            ptr::copy_nonoverlapping(
+                bytes.as_ptr(),
+                self.memory.load(Ordering::Relaxed).add(HEAD + at),
+                length,
+            )
+        };
         length
     }
 
     /// Returns whether an execution is running whose input is in no other file.
     fn has_only_copy(&self) -> bool {
-        let input = fs::read(&self.path).ok().and_then(|bytes| RecorderFile::parse(&bytes)?.input);
+        let input = fs::read(&self.path)
+            .ok()
+            .and_then(|bytes| RecorderFile::parse(&bytes)?.input);
         let artifacts = SETTINGS.get().map(|settings| &settings.artifacts);
-        let is_kept = |input: &Vec<u8>| artifacts.is_some_and(|all| is_kept(all.prefix(), all.exact(), input));
+        let is_kept = |input: &Vec<u8>| {
+            artifacts.is_some_and(|all| is_kept(all.prefix(), all.exact(), input))
+        };
         input.is_some_and(|input| !is_kept(&input))
     }
 }
@@ -229,13 +275,26 @@ impl RecorderFile {
 
     /// Parses the bytes of a file. Returns `None` if the file is incomplete or has another format.
     pub fn parse(bytes: &[u8]) -> Option<RecorderFile> {
-        let number = |at: usize| bytes.get(at..at + 4)?.try_into().ok().map(u32::from_ne_bytes);
+        let number = |at: usize| {
+            bytes
+                .get(at..at + 4)?
+                .try_into()
+                .ok()
+                .map(u32::from_ne_bytes)
+        };
         bytes.strip_prefix(MAGIC)?;
-        let (running, length, capacity) = (number(Self::RUNNING)?, number(Self::LENGTH)?, number(Self::CAPACITY)?);
+        let (running, length, capacity) = (
+            number(Self::RUNNING)?,
+            number(Self::LENGTH)?,
+            number(Self::CAPACITY)?,
+        );
         let description = bytes.get(HEAD.checked_add(capacity as usize)?..)?;
         let input = bytes.get(HEAD..HEAD + length.min(capacity) as usize)?;
         let description = String::from_utf8_lossy(description).into_owned();
-        Some(RecorderFile { input: (running == 1).then(|| input.to_vec()), description })
+        Some(RecorderFile {
+            input: (running == 1).then(|| input.to_vec()),
+            description,
+        })
     }
 }
 
@@ -256,11 +315,19 @@ fn create_file(prefix: &str, capacity: u32, description: &str) -> io::Result<(Fi
     for number in 0..NAMES {
         // Processes on different machines may have the same ID.
         let path = folder.join(format!("{start}{}-{number}", std::process::id()));
-        match create_locked(&folder, &path, &RecorderFile::new_bytes(capacity, description)) {
+        match create_locked(
+            &folder,
+            &path,
+            &RecorderFile::new_bytes(capacity, description),
+        ) {
             Ok(Some(file)) => return Ok((file, path)),
             Ok(None) => {}
             // Another process may have just removed the folder with its last file.
-            Err(error) if matches!(error.kind(), ErrorKind::AlreadyExists | ErrorKind::NotFound) => last_error = error,
+            Err(error)
+                if matches!(error.kind(), ErrorKind::AlreadyExists | ErrorKind::NotFound) =>
+            {
+                last_error = error
+            }
             Err(error) => return Err(error),
         }
     }
@@ -270,7 +337,11 @@ fn create_file(prefix: &str, capacity: u32, description: &str) -> io::Result<(Fi
 /// Creates a file. Returns `None` if another process removed the file before it was locked.
 fn create_locked(folder: &Path, path: &Path, bytes: &[u8]) -> io::Result<Option<File>> {
     fs::create_dir_all(folder)?;
-    let mut file = File::options().read(true).write(true).create_new(true).open(path)?;
+    let mut file = File::options()
+        .read(true)
+        .write(true)
+        .create_new(true)
+        .open(path)?;
     if let Err(error) = file.lock().and_then(|()| file.write_all(bytes)) {
         remove(path);
         return Err(error);
@@ -292,7 +363,10 @@ fn remove(path: &Path) {
 
 /// Returns the name that libFuzzer gives to an input: the SHA-1 of its bytes in hexadecimal.
 pub fn input_name(input: &[u8]) -> String {
-    Sha1::digest(input).iter().map(|byte| format!("{byte:02x}")).collect()
+    Sha1::digest(input)
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
+        .collect()
 }
 
 /// Returns whether libFuzzer has written an input to a file.
@@ -300,7 +374,10 @@ fn is_kept(prefix: &str, exact: Option<&str>, input: &[u8]) -> bool {
     let contains = |path: &str| fs::read(path).is_ok_and(|bytes| bytes.starts_with(input));
     let kinds = ["crash-", "timeout-", "oom-", "slow-unit-"];
     let name = input_name(input);
-    exact.is_some_and(contains) || kinds.iter().any(|kind| contains(&format!("{prefix}{kind}{name}")))
+    exact.is_some_and(contains)
+        || kinds
+            .iter()
+            .any(|kind| contains(&format!("{prefix}{kind}{name}")))
 }
 
 /// Writes the inputs of dead processes to files, and returns a message for each. The files of processes that still run
@@ -311,11 +388,19 @@ fn is_kept(prefix: &str, exact: Option<&str>, input: &[u8]) -> bool {
 /// Returns an error if an input cannot be written. The recorder's file then stays for the next run.
 pub fn recover(prefix: &str) -> Result<Vec<String>, CommandError> {
     let (folder, start) = location(prefix);
-    let Ok(entries) = fs::read_dir(folder) else { return Ok(Vec::new()) };
-    let has_name = |path: &PathBuf| {
-        path.file_name().and_then(|name| name.to_str()?.strip_prefix(&start)).is_some_and(|rest| !rest.is_empty())
+    let Ok(entries) = fs::read_dir(folder) else {
+        return Ok(Vec::new());
     };
-    let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).filter(has_name).collect();
+    let has_name = |path: &PathBuf| {
+        path.file_name()
+            .and_then(|name| name.to_str()?.strip_prefix(&start))
+            .is_some_and(|rest| !rest.is_empty())
+    };
+    let mut paths: Vec<PathBuf> = entries
+        .flatten()
+        .map(|entry| entry.path())
+        .filter(has_name)
+        .collect();
     paths.sort();
     let mut messages = Vec::new();
     for path in paths {
@@ -325,7 +410,9 @@ pub fn recover(prefix: &str) -> Result<Vec<String>, CommandError> {
 }
 
 fn recover_file(prefix: &str, path: &Path) -> Result<Option<String>, CommandError> {
-    let Ok(mut file) = File::open(path) else { return Ok(None) };
+    let Ok(mut file) = File::open(path) else {
+        return Ok(None);
+    };
     if file.try_lock().is_err() || !is_at(&file, path) {
         return Ok(None);
     }
@@ -334,9 +421,10 @@ fn recover_file(prefix: &str, path: &Path) -> Result<Option<String>, CommandErro
         return Ok(None);
     }
     let message = match RecorderFile::parse(&bytes) {
-        Some(RecorderFile { input: Some(input), description }) if !is_kept(prefix, None, &input) => {
-            Some(write_input(prefix, &input, &description)?)
-        }
+        Some(RecorderFile {
+            input: Some(input),
+            description,
+        }) if !is_kept(prefix, None, &input) => Some(write_input(prefix, &input, &description)?),
         _ => None,
     };
     remove(path);
@@ -357,9 +445,18 @@ fn write_input(prefix: &str, input: &[u8], description: &str) -> Result<String, 
         _ => {}
     }
     let recorded = ReproFile::parse(description).unwrap_or_default();
-    let (target, options) = (recorded.target.clone().unwrap_or_else(|| "TARGET".to_owned()), recorded.options.clone());
+    let (target, options) = (
+        recorded
+            .target
+            .clone()
+            .unwrap_or_else(|| "TARGET".to_owned()),
+        recorded.options.clone(),
+    );
     // The bytes are enough to replay the input.
-    let _ = write_text_beside(Path::new(&path), &recorded.with_schedule(Schedule::from_bytes(input, usize::MAX)));
+    let _ = write_text_beside(
+        Path::new(&path),
+        &recorded.with_schedule(Schedule::from_bytes(input, usize::MAX)),
+    );
     Ok(format!(
         "modelfuzz: an earlier process was killed during an execution; the input may be the cause: {path}\n  \
          replay: {}\n  minimise: {}\n",
@@ -376,7 +473,8 @@ pub(crate) mod tests {
 
     /// Creates a folder for a test, and returns the folder and a prefix for artifacts.
     fn folder(test: &str) -> (PathBuf, String) {
-        let folder = std::env::temp_dir().join(format!("modelfuzz-recorder-{test}-{}", std::process::id()));
+        let folder =
+            std::env::temp_dir().join(format!("modelfuzz-recorder-{test}-{}", std::process::id()));
         let _ = fs::remove_dir_all(&folder);
         let prefix = format!("{}/a-", folder.display());
         (folder, prefix)
@@ -396,7 +494,13 @@ pub(crate) mod tests {
     fn files_survive_a_round_trip() {
         let mut bytes = RecorderFile::new_bytes(6, "text");
         let parse = |bytes: &[u8]| RecorderFile::parse(bytes).unwrap();
-        assert_eq!(parse(&bytes), RecorderFile { input: None, description: "text".to_owned() });
+        assert_eq!(
+            parse(&bytes),
+            RecorderFile {
+                input: None,
+                description: "text".to_owned()
+            }
+        );
         (bytes[RecorderFile::RUNNING], bytes[RecorderFile::LENGTH]) = (1, 2);
         bytes[HEAD..HEAD + 2].copy_from_slice(b"ab");
         assert_eq!(parse(&bytes).input.as_deref(), Some(&b"ab"[..]));
@@ -413,7 +517,14 @@ pub(crate) mod tests {
 
     #[test]
     fn files_are_next_to_the_artifacts() {
-        let path = |prefix: &str| location(prefix).0.join(location(prefix).1).to_str().unwrap().to_owned();
+        let path = |prefix: &str| {
+            location(prefix)
+                .0
+                .join(location(prefix).1)
+                .to_str()
+                .unwrap()
+                .to_owned()
+        };
         assert_eq!(path(""), ".modelfuzz/running-");
         assert_eq!(path("out/"), "out/.modelfuzz/running-");
         assert_eq!(path("out/a-"), "out/.modelfuzz/a-running-");
@@ -423,16 +534,24 @@ pub(crate) mod tests {
     #[test]
     fn each_process_has_its_own_file() {
         let (folder, prefix) = folder("own");
-        let (first, second) = (create_file(&prefix, 10, "").unwrap(), create_file(&prefix, 10, "").unwrap());
+        let (first, second) = (
+            create_file(&prefix, 10, "").unwrap(),
+            create_file(&prefix, 10, "").unwrap(),
+        );
         assert!(first.1 != second.1 && File::open(&first.1).unwrap().try_lock().is_err());
-        [&first.1, &second.1].into_iter().for_each(|path| remove(path));
+        [&first.1, &second.1]
+            .into_iter()
+            .for_each(|path| remove(path));
         assert!(!folder.join(FOLDER).exists());
         fs::remove_dir(&folder).unwrap();
     }
 
     #[test]
     fn names_are_those_of_libfuzzer() {
-        assert_eq!(input_name(b"abc"), "a9993e364706816aba3e25717850c26c9cd0d89d");
+        assert_eq!(
+            input_name(b"abc"),
+            "a9993e364706816aba3e25717850c26c9cd0d89d"
+        );
     }
 
     #[test]
@@ -444,8 +563,14 @@ pub(crate) mod tests {
         assert_eq!(messages.len(), 1, "{messages:?}");
         let path = format!("{prefix}killed-{}", input_name(&[0xb8, 1]));
         assert_eq!(fs::read(&path).unwrap(), [0xb8, 1]);
-        assert_eq!(fs::read_to_string(format!("{path}.txt")).unwrap(), format!("{DESCRIPTION}write n2 1\n"));
-        assert!(messages[0].contains(&format!("modelfuzz replay toy {path} --nodes=4\n")), "{messages:?}");
+        assert_eq!(
+            fs::read_to_string(format!("{path}.txt")).unwrap(),
+            format!("{DESCRIPTION}write n2 1\n")
+        );
+        assert!(
+            messages[0].contains(&format!("modelfuzz replay toy {path} --nodes=4\n")),
+            "{messages:?}"
+        );
         assert!(recover(&prefix).unwrap().is_empty() && folder.join(FOLDER).exists());
         drop(living);
         assert_eq!(recover(&prefix).unwrap().len(), 1);
@@ -468,8 +593,19 @@ pub(crate) mod tests {
         drop(execute(&prefix, [0xff, 0]));
         // The name of the recorder's file is valid, but the longer name of the artifact is not.
         let long = format!("{}/{}", folder.display(), "a".repeat(230));
-        let recorder = fs::read_dir(folder.join(FOLDER)).unwrap().next().unwrap().unwrap().path();
-        fs::rename(recorder, folder.join(FOLDER).join(format!("{}running-1", "a".repeat(230)))).unwrap();
+        let recorder = fs::read_dir(folder.join(FOLDER))
+            .unwrap()
+            .next()
+            .unwrap()
+            .unwrap()
+            .path();
+        fs::rename(
+            recorder,
+            folder
+                .join(FOLDER)
+                .join(format!("{}running-1", "a".repeat(230))),
+        )
+        .unwrap();
         let message = recover(&long).unwrap_err().to_string();
         assert!(message.contains("stays in"), "{message}");
         assert_eq!(fs::read_dir(folder.join(FOLDER)).unwrap().count(), 1);

@@ -70,7 +70,10 @@ pub fn prepare(mut line: CommandLine) -> Result<CommandLine, CommandError> {
             )));
         }
     }
-    let (executions, time) = (take(&mut line.arguments, "-runs="), take(&mut line.arguments, "-max_total_time="));
+    let (executions, time) = (
+        take(&mut line.arguments, "-runs="),
+        take(&mut line.arguments, "-max_total_time="),
+    );
     RUN.get_or_init(|| Run {
         artifacts: line.artifacts.clone(),
         executions,
@@ -82,9 +85,20 @@ pub fn prepare(mut line: CommandLine) -> Result<CommandLine, CommandError> {
 }
 
 /// Registers the counters in use. LibAFL clears and reads all registered counters several times for each execution.
-fn register(Capacities { states, transitions, coverage_keys }: Capacities) {
-    let used = [(Domain::States, states), (Domain::Transitions, transitions), (Domain::CoverageKeys, coverage_keys)];
-    let ranges = used.map(|(domain, capacity)| domain.range().start..domain.range().start + capacity);
+fn register(
+    Capacities {
+        states,
+        transitions,
+        coverage_keys,
+    }: Capacities,
+) {
+    let used = [
+        (Domain::States, states),
+        (Domain::Transitions, transitions),
+        (Domain::CoverageKeys, coverage_keys),
+    ];
+    let ranges =
+        used.map(|(domain, capacity)| domain.range().start..domain.range().start + capacity);
     let start = (&raw const COUNTERS).cast::<u8>().cast_mut();
     for range in ranges.into_iter().chain(std::iter::once(ALWAYS..SIZE)) {
         // SAFETY: the ranges are within the counters, which exist as long as the process. They are atomic, so writing
@@ -95,7 +109,11 @@ fn register(Capacities { states, transitions, coverage_keys }: Capacities) {
 
 /// Returns an error if a counter has more than one feature.
 fn check_map(settings: &Settings) -> Result<(), CommandError> {
-    let Capacities { states, transitions, coverage_keys } = settings.capacities;
+    let Capacities {
+        states,
+        transitions,
+        coverage_keys,
+    } = settings.capacities;
     let all = [
         ("state-counters", states, Domain::States),
         ("step-counters", transitions, Domain::Transitions),
@@ -110,7 +128,9 @@ fn check_map(settings: &Settings) -> Result<(), CommandError> {
         }
     }
     match settings.coverage {
-        CoverageSource::Events => Err(CommandError::usage("LibAFL does not support '--coverage=events'")),
+        CoverageSource::Events => Err(CommandError::usage(
+            "LibAFL does not support '--coverage=events'",
+        )),
         _ => Ok(()),
     }
 }
@@ -118,7 +138,13 @@ fn check_map(settings: &Settings) -> Result<(), CommandError> {
 /// Removes a flag and returns its last value. Returns `None` if the value is not a number or is negative, which means
 /// no limit.
 fn take(arguments: &mut Vec<CString>, flag: &str) -> Option<u64> {
-    let value = |argument: &CString| argument.to_str().ok()?.strip_prefix(flag).map(str::to_owned);
+    let value = |argument: &CString| {
+        argument
+            .to_str()
+            .ok()?
+            .strip_prefix(flag)
+            .map(str::to_owned)
+    };
     let last = arguments.iter().filter_map(value).next_back();
     arguments.retain(|argument| value(argument).is_none());
     last?.parse().ok()
@@ -134,7 +160,9 @@ pub fn run_files() -> Option<ExitCode> {
     let run = RUN.get().filter(|run| !run.artifacts.files().is_empty())?;
     handle_signals();
     for file in run.artifacts.files() {
-        let Ok(input) = fs::read(file) else { return Some(Exit::Usage.into()) };
+        let Ok(input) = fs::read(file) else {
+            return Some(Exit::Usage.into());
+        };
         (0..run.executions.unwrap_or(1)).for_each(|_| _ = driver::rust_fuzzer_test_input(&input));
     }
     Some(Exit::Success.into())
@@ -160,7 +188,8 @@ fn check_limits() {
         handle_signals();
     }
     COUNTERS.set(ALWAYS, 1);
-    if run.executions.is_some_and(|most| executions >= most) || run.time.is_some_and(|most| run.start.elapsed() >= most)
+    if run.executions.is_some_and(|most| executions >= most)
+        || run.time.is_some_and(|most| run.start.elapsed() >= most)
     {
         // SAFETY: exit handlers can run here, between two executions.
         unsafe { libc::exit(0) }
@@ -183,7 +212,11 @@ extern "C" fn report_exit() {
 
 /// Writes the input and ends the process, after a failure or a timeout.
 extern "C" fn end_process(signal: libc::c_int) {
-    let (kind, code) = if signal == libc::SIGALRM { ("timeout", TIMEOUT) } else { ("crash", CRASH) };
+    let (kind, code) = if signal == libc::SIGALRM {
+        ("timeout", TIMEOUT)
+    } else {
+        ("crash", CRASH)
+    };
     match RUN.get().zip(input_recorder::current()) {
         Some((run, (input, _))) => write_artifact(&run.artifacts, kind, &input),
         // The execution ended at the same time.
@@ -196,8 +229,16 @@ extern "C" fn end_process(signal: libc::c_int) {
 fn write_artifact(artifacts: &Artifacts, kind: &str, input: &[u8]) {
     let path = artifacts.path(kind, input);
     let exists = fs::read(&path).is_ok_and(|bytes| bytes.starts_with(input));
-    match if exists { Ok(()) } else { fs::write(&path, input) } {
-        Ok(()) => print_message(format_args!("modelfuzz: {kind}: wrote the input to {path}\n")),
-        Err(error) => print_message(format_args!("modelfuzz: {kind}: could not write the input to {path}: {error}\n")),
+    match if exists {
+        Ok(())
+    } else {
+        fs::write(&path, input)
+    } {
+        Ok(()) => print_message(format_args!(
+            "modelfuzz: {kind}: wrote the input to {path}\n"
+        )),
+        Err(error) => print_message(format_args!(
+            "modelfuzz: {kind}: could not write the input to {path}: {error}\n"
+        )),
     }
 }

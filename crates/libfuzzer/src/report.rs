@@ -3,12 +3,14 @@
 use std::path::Path;
 use std::sync::OnceLock;
 
-use modelfuzz_cli::print_message;
-use modelfuzz_commands::Settings;
-use modelfuzz_commands::{ExecutionLog, ReproFile, minimize_command, replay_command, write_text_beside};
-use modelfuzz_engine::oracle::{CRASH, Failure, panicked};
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_cli::print_message;
+use modelfuzz_commands::Settings;
+use modelfuzz_commands::{
+    ExecutionLog, ReproFile, minimize_command, replay_command, write_text_beside,
+};
+use modelfuzz_engine::oracle::{CRASH, Failure, panicked};
 
 use crate::artifacts::Artifacts;
 use crate::{input_recorder, signals};
@@ -47,7 +49,10 @@ pub fn install_panic_hook() {
         input_recorder::freeze();
         default(info);
         if let Some((input, choice)) = input_recorder::current() {
-            let failure = Failure { choice: Some(choice), ..panicked(info) };
+            let failure = Failure {
+                choice: Some(choice),
+                ..panicked(info)
+            };
             print(&failure, &input, &ExecutionLog::default());
         }
         store_input_and_exit();
@@ -69,10 +74,18 @@ pub fn store_input_and_exit() -> ! {
 /// Prints a failure, and writes a text file next to the file that libFuzzer writes. The text file of a panic has no
 /// events, because the system cannot run again.
 pub fn print(failure: &Failure, input: &[u8], log: &ExecutionLog) {
-    let Some(context) = CONTEXT.get() else { return print_message(format_args!("\n{failure}")) };
+    let Some(context) = CONTEXT.get() else {
+        return print_message(format_args!("\n{failure}"));
+    };
     let path = context.artifacts.path("crash", input);
-    print_message(format_args!("\n{}", text(failure, context.target, &context.options, &path)));
-    let file = context.file.clone().with_schedule(Schedule::from_bytes(input, context.choices));
+    print_message(format_args!(
+        "\n{}",
+        text(failure, context.target, &context.options, &path)
+    ));
+    let file = context
+        .file
+        .clone()
+        .with_schedule(Schedule::from_bytes(input, context.choices));
     let file = match failure.class.oracle == CRASH {
         true => file.with_class(&failure.class),
         false => file.with_execution(log, Some(failure)),
@@ -83,7 +96,10 @@ pub fn print(failure: &Failure, input: &[u8], log: &ExecutionLog) {
 }
 
 fn text(failure: &Failure, target: &str, options: &[String], path: &str) -> String {
-    let (replay, minimize) = (replay_command(target, path, options), minimize_command(target, path, options));
+    let (replay, minimize) = (
+        replay_command(target, path, options),
+        minimize_command(target, path, options),
+    );
     format!("{failure}  replay: {replay}\n  minimise: {minimize}\n")
 }
 
@@ -94,9 +110,19 @@ mod tests {
 
     #[test]
     fn reports_end_with_the_next_commands() {
-        let class = Class { oracle: "conformance", detail: "Vote needs term".to_owned() };
-        let failure = Failure::new(class, "Vote(i = n1)".to_owned(), "why\nin detail".to_owned());
-        let failure = Failure { choice: Some(4), ..failure };
+        let class = Class {
+            oracle: "conformance",
+            detail: "Vote needs term".to_owned(),
+        };
+        let failure = Failure::new(
+            class,
+            "Vote(i = n1)".to_owned(),
+            "why\nin detail".to_owned(),
+        );
+        let failure = Failure {
+            choice: Some(4),
+            ..failure
+        };
         let expected = "\
 failure: conformance: Vote needs term
   at choice 5 of the schedule
@@ -107,6 +133,9 @@ failure: conformance: Vote needs term
   minimise: modelfuzz minimize toy 'my files/crash-1' --nodes=5 --inject=bad
 ";
         let options = ["--nodes=5".to_owned(), "--inject=bad".to_owned()];
-        assert_eq!(text(&failure, "toy", &options, "my files/crash-1"), expected);
+        assert_eq!(
+            text(&failure, "toy", &options, "my files/crash-1"),
+            expected
+        );
     }
 }

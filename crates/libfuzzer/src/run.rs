@@ -5,13 +5,13 @@ use std::io::{stderr, stdout};
 use std::path::Path;
 use std::process::ExitCode;
 
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_cli::{CommandError, Console, Exit, not_there, print_message};
 use modelfuzz_commands::log::Log;
 use modelfuzz_commands::{ReproFile, Settings};
 use modelfuzz_engine::mutate::Mutator;
-use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 
 use crate::driver::{self, DEBUG_PATH_VARIABLE, Driver};
 use crate::flags::{CommandLine, OPTIONS_VARIABLE};
@@ -23,7 +23,10 @@ use crate::{engine, exit_hook, input_recorder, jobs, report, shutdown, signals};
 pub fn run(target: &'static dyn Target) -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().collect();
     let (mut out, mut err) = (stdout().lock(), stderr());
-    let mut console = Console { out: &mut out, err: &mut err };
+    let mut console = Console {
+        out: &mut out,
+        err: &mut err,
+    };
     if let Err(error) = follow_parent() {
         return console.conclude(Err(error)).into();
     }
@@ -34,7 +37,9 @@ pub fn run(target: &'static dyn Target) -> ExitCode {
     let line = match CommandLine::parse(target, &arguments, &inherited.to_string_lossy()) {
         Ok(Ok(line)) => line,
         Ok(Err(help)) => {
-            let printed = write!(console.out, "{help}").map(|()| Exit::Success).map_err(CommandError::from);
+            let printed = write!(console.out, "{help}")
+                .map(|()| Exit::Success)
+                .map_err(CommandError::from);
             return console.conclude(printed).into();
         }
         Err(error) => return console.conclude(Err(error)).into(),
@@ -53,7 +58,11 @@ pub fn run(target: &'static dyn Target) -> ExitCode {
 }
 
 /// Starts several processes of this binary and waits for them.
-fn run_jobs(line: &CommandLine, arguments: &[OsString], console: &mut Console<'_>) -> Result<ExitCode, CommandError> {
+fn run_jobs(
+    line: &CommandLine,
+    arguments: &[OsString],
+    console: &mut Console<'_>,
+) -> Result<ExitCode, CommandError> {
     if line.log.is_some() {
         return Err(CommandError::usage(
             "the argument '--log' cannot be used with '--jobs': each job has a log of its own",
@@ -63,35 +72,57 @@ fn run_jobs(line: &CommandLine, arguments: &[OsString], console: &mut Console<'_
         return Err(not_there(missing));
     }
     let binary = std::env::current_exe();
-    let binary = binary.map_err(|error| CommandError::Internal(format!("could not find this program: {error}")))?;
+    let binary = binary
+        .map_err(|error| CommandError::Internal(format!("could not find this program: {error}")))?;
     let is_jobs = |place: usize| {
-        let text = |place: usize| arguments.get(place).and_then(|argument| argument.to_str()).unwrap_or_default();
+        let text = |place: usize| {
+            arguments
+                .get(place)
+                .and_then(|argument| argument.to_str())
+                .unwrap_or_default()
+        };
         text(place).starts_with("--jobs") || place > 0 && text(place - 1) == "--jobs"
     };
-    let own: Vec<OsString> =
-        (1..arguments.len()).filter(|place| !is_jobs(*place)).map(|place| arguments[place].clone()).collect();
+    let own: Vec<OsString> = (1..arguments.len())
+        .filter(|place| !is_jobs(*place))
+        .map(|place| arguments[place].clone())
+        .collect();
     jobs::run(&binary, &own, line.jobs, line.artifacts.prefix(), console)
 }
 
 /// Lets this process end with its parent, if the parent asks for it.
 fn follow_parent() -> Result<(), CommandError> {
-    let Some(parent) = variable(jobs::PARENT_VARIABLE) else { return Ok(()) };
+    let Some(parent) = variable(jobs::PARENT_VARIABLE) else {
+        return Ok(());
+    };
     // SAFETY: this is the only thread, so no other one reads the environment.
     unsafe {
         // This process is the parent of the processes that it starts.
         std::env::remove_var(jobs::PARENT_VARIABLE);
     }
-    match parent.to_str().and_then(|parent| parent.parse().ok()).is_none_or(shutdown::follow_parent) {
+    match parent
+        .to_str()
+        .and_then(|parent| parent.parse().ok())
+        .is_none_or(shutdown::follow_parent)
+    {
         true => Ok(()),
-        false => Err(CommandError::Internal("the parent process has ended".to_owned())),
+        false => Err(CommandError::Internal(
+            "the parent process has ended".to_owned(),
+        )),
     }
 }
 
 /// Runs a command if the first argument names one. Returns an error if the argument is similar to a command.
-fn run_command(target: &dyn Target, arguments: &[OsString], console: &mut Console<'_>) -> Option<Exit> {
+fn run_command(
+    target: &dyn Target,
+    arguments: &[OsString],
+    console: &mut Console<'_>,
+) -> Option<Exit> {
     let name = arguments.get(1)?.to_str()?;
-    let text: Option<Vec<String>> =
-        arguments[1..].iter().map(|argument| argument.to_str().map(str::to_owned)).collect();
+    let text: Option<Vec<String>> = arguments[1..]
+        .iter()
+        .map(|argument| argument.to_str().map(str::to_owned))
+        .collect();
     let similar = modelfuzz_commands::similar_command(name);
     // The parent process of `verdict` reports how it ends.
     if similar.as_deref() == Some(name) && name != "verdict" {
@@ -105,7 +136,9 @@ fn run_command(target: &dyn Target, arguments: &[OsString], console: &mut Consol
     let similar = similar.filter(|_| !name.starts_with('-') && !Path::new(name).exists())?;
     let message = match similar == name {
         true => "the arguments of commands must be UTF-8".to_owned(),
-        false => format!("no such file, folder or command: {name}; a command with a similar name exists: '{similar}'"),
+        false => format!(
+            "no such file, folder or command: {name}; a command with a similar name exists: '{similar}'"
+        ),
     };
     Some(console.conclude(Err(CommandError::usage(message))))
 }
@@ -122,7 +155,11 @@ fn prepare(
     #[cfg(feature = "libafl")]
     let line = crate::libafl::prepare(line)?;
     let settings = &line.settings;
-    let log = line.log.as_ref().map(|path| Log::append(&path.to_string_lossy())).transpose()?;
+    let log = line
+        .log
+        .as_ref()
+        .map(|path| Log::append(&path.to_string_lossy()))
+        .transpose()?;
     let coverage = settings.coverage;
     if coverage.needs_code() && !cfg!(fuzzing) {
         return Err(CommandError::usage(format!(
@@ -142,11 +179,18 @@ fn prepare(
         input_recorder::install(line.artifacts.clone(), capacity, file.text());
         warn_about_left_out_choices(target, settings);
     }
-    driver::install(Driver::new(target, settings, variable(DEBUG_PATH_VARIABLE), log)?, line.folders.clone());
-    engine::install_mutator(Mutator::new(settings.options.choices), !arguments.iter().any(changes_inputs));
+    driver::install(
+        Driver::new(target, settings, variable(DEBUG_PATH_VARIABLE), log)?,
+        line.folders.clone(),
+    );
+    engine::install_mutator(
+        Mutator::new(settings.options.choices),
+        !arguments.iter().any(changes_inputs),
+    );
     report::install(target, settings, line.artifacts.clone());
     report::install_panic_hook();
-    let failed = |error| CommandError::Internal(format!("could not install signal handlers: {error}"));
+    let failed =
+        |error| CommandError::Internal(format!("could not install signal handlers: {error}"));
     signals::install().map_err(failed)?;
     #[cfg(not(any(fuzzing, sanitized, feature = "libafl")))]
     crate::sanitizer::install(&line.arguments);
@@ -157,11 +201,17 @@ fn prepare(
 /// then.
 fn changes_inputs(argument: &OsString) -> bool {
     let flags = ["-only_ascii=", "-focus_function=", "-data_flow_trace="];
-    argument.to_str().is_some_and(|argument| flags.iter().any(|flag| argument.starts_with(flag)))
+    argument
+        .to_str()
+        .is_some_and(|argument| flags.iter().any(|flag| argument.starts_with(flag)))
 }
 
 fn warn_about_left_out_choices(target: &dyn Target, settings: &Settings) {
-    let left_out: Vec<&str> = target.left_out_choices(&settings.options).iter().map(|kind| kind.word()).collect();
+    let left_out: Vec<&str> = target
+        .left_out_choices(&settings.options)
+        .iter()
+        .map(|kind| kind.word())
+        .collect();
     if !left_out.is_empty() {
         print_message(format_args!(
             "modelfuzz: warning: the target leaves out these choices, so bugs that need them are not found: {}\n",
@@ -170,7 +220,10 @@ fn warn_about_left_out_choices(target: &dyn Target, settings: &Settings) {
     }
 }
 
-#[expect(clippy::disallowed_methods, reason = "cargo-fuzz and parent processes set environment variables")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "cargo-fuzz and parent processes set environment variables"
+)]
 fn variable(name: &str) -> Option<OsString> {
     std::env::var_os(name)
 }

@@ -25,10 +25,20 @@ static PRINTS_STATISTICS: AtomicBool = AtomicBool::new(false);
 /// Reads the flags of libFuzzer that matter at the end of the process. Call this before libFuzzer starts.
 pub fn install(arguments: &[CString]) {
     let value = |flag: &str| {
-        arguments.iter().rev().find_map(|argument| argument.to_str().ok()?.strip_prefix(flag)?.parse::<i32>().ok())
+        arguments.iter().rev().find_map(|argument| {
+            argument
+                .to_str()
+                .ok()?
+                .strip_prefix(flag)?
+                .parse::<i32>()
+                .ok()
+        })
     };
     EXIT_CODE.store(value("-error_exitcode=").unwrap_or(77), Ordering::Relaxed);
-    PRINTS_STATISTICS.store(value("-print_final_stats=").is_some_and(|value| value != 0), Ordering::Relaxed);
+    PRINTS_STATISTICS.store(
+        value("-print_final_stats=").is_some_and(|value| value != 0),
+        Ordering::Relaxed,
+    );
     // libFuzzer's references are weak, so the linker may leave out functions that nothing else refers to.
     std::hint::black_box((
         __sanitizer_acquire_crash_state as extern "C" fn() -> libc::c_int,
@@ -40,7 +50,9 @@ pub fn install(arguments: &[CString]) {
 /// Stores the current input and ends the process. Returns if this is impossible: libFuzzer has not started, or this is
 /// not the main thread.
 pub fn store_input_and_exit() {
-    let Some(store_input) = STORE_INPUT.get().filter(|_| signals::is_main_thread()) else { return };
+    let Some(store_input) = STORE_INPUT.get().filter(|_| signals::is_main_thread()) else {
+        return;
+    };
     if !PRINTS_STATISTICS.load(Ordering::Relaxed) {
         signals::silence();
     }

@@ -82,7 +82,10 @@ extern "C" fn give_up(_: libc::c_int) {
 
 /// Restores the old action of a signal, and sends the signal again.
 fn pass_on(signal: libc::c_int) {
-    let old = SIGNALS.iter().zip(REPLACED.get().into_iter().flatten()).find(|(other, _)| **other == signal);
+    let old = SIGNALS
+        .iter()
+        .zip(REPLACED.get().into_iter().flatten())
+        .find(|(other, _)| **other == signal);
     let Some((_, Some(old))) = old else { return };
     // SAFETY: the action was valid before, and signal handlers may call both functions.
     unsafe {

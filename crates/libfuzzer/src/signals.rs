@@ -20,7 +20,10 @@ use crate::exit_hook;
 
 /// The signals of crashes with their messages.
 const CRASHES: [(libc::c_int, &str); 5] = [
-    (libc::SIGSEGV, "modelfuzz: SIGSEGV: invalid address or stack overflow\n"),
+    (
+        libc::SIGSEGV,
+        "modelfuzz: SIGSEGV: invalid address or stack overflow\n",
+    ),
     (libc::SIGBUS, "modelfuzz: SIGBUS: invalid address\n"),
     (libc::SIGILL, "modelfuzz: SIGILL: invalid instruction\n"),
     (libc::SIGFPE, "modelfuzz: SIGFPE: invalid arithmetic\n"),
@@ -32,7 +35,14 @@ const DUMP: libc::c_int = libc::SIGTRAP;
 
 /// The other signals that libFuzzer handles. They keep their actions but use the alternate stack, because systems such
 /// as Go run on small stacks.
-const OTHERS: [libc::c_int; 6] = [DUMP, libc::SIGINT, libc::SIGTERM, libc::SIGUSR1, libc::SIGUSR2, libc::SIGALRM];
+const OTHERS: [libc::c_int; 6] = [
+    DUMP,
+    libc::SIGINT,
+    libc::SIGTERM,
+    libc::SIGUSR1,
+    libc::SIGUSR2,
+    libc::SIGALRM,
+];
 
 /// The size of the alternate stack of the main thread in bytes.
 const STACK: usize = 256 * 1024;
@@ -50,16 +60,30 @@ pub fn install() -> io::Result<()> {
     MAIN.store(unsafe { libc::pthread_self() } as usize, Ordering::Relaxed);
     if !cfg!(sanitized) {
         let memory: &'static mut [MaybeUninit<u8>] = Box::leak(Box::new_uninit_slice(STACK));
-        let stack = libc::stack_t { ss_sp: memory.as_mut_ptr().cast(), ss_flags: 0, ss_size: memory.len() };
+        let stack = libc::stack_t {
+            ss_sp: memory.as_mut_ptr().cast(),
+            ss_flags: 0,
+            ss_size: memory.len(),
+        };
         // SAFETY: the memory is leaked, so it stays valid, and nothing else uses it.
         check(unsafe { libc::sigaltstack(&raw const stack, ptr::null_mut()) })?;
     }
     for (signal, _) in CRASHES {
-        handle(signal, report_crash as *const () as libc::sighandler_t, libc::SA_SIGINFO)?;
+        handle(
+            signal,
+            report_crash as *const () as libc::sighandler_t,
+            libc::SA_SIGINFO,
+        )?;
     }
     // A file that reaches its size limit is like a full disk. libFuzzer would report a crash of the system.
-    handle(libc::SIGXFSZ, ignore as *const () as libc::sighandler_t, libc::SA_RESTART)?;
-    OTHERS.into_iter().try_for_each(|signal| handle(signal, libc::SIG_DFL, 0))
+    handle(
+        libc::SIGXFSZ,
+        ignore as *const () as libc::sighandler_t,
+        libc::SA_RESTART,
+    )?;
+    OTHERS
+        .into_iter()
+        .try_for_each(|signal| handle(signal, libc::SIG_DFL, 0))
 }
 
 /// Replaces libFuzzer's handlers for failed executions and timeouts. The main thread calls `handler`.
@@ -78,7 +102,11 @@ pub fn end_with(handler: extern "C" fn(libc::c_int)) -> io::Result<()> {
 pub fn report_and_exit() {
     for (signal, _) in CRASHES.into_iter().filter(|_| !cfg!(sanitized)) {
         // Without a handler, the process dies without a message.
-        let _ = handle(signal, report_exit as *const () as libc::sighandler_t, libc::SA_SIGINFO | libc::SA_RESETHAND);
+        let _ = handle(
+            signal,
+            report_exit as *const () as libc::sighandler_t,
+            libc::SA_SIGINFO | libc::SA_RESETHAND,
+        );
     }
 }
 
@@ -114,7 +142,11 @@ pub fn current_action(signal: libc::c_int) -> io::Result<libc::sigaction> {
 ///
 /// Returns the last error of the operating system.
 pub fn check(result: libc::c_int) -> io::Result<()> {
-    if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
+    if result == 0 {
+        Ok(())
+    } else {
+        Err(io::Error::last_os_error())
+    }
 }
 
 /// Handles a crash during a command.
@@ -132,7 +164,10 @@ extern "C" fn report_crash(signal: libc::c_int, _: *mut libc::siginfo_t, _: *mut
 extern "C" fn ignore(_: libc::c_int) {}
 
 fn write_message(signal: libc::c_int) {
-    let message = CRASHES.iter().find(|(crash, _)| *crash == signal).map_or("", |(_, message)| message);
+    let message = CRASHES
+        .iter()
+        .find(|(crash, _)| *crash == signal)
+        .map_or("", |(_, message)| message);
     write(message.as_bytes());
 }
 
@@ -146,7 +181,12 @@ pub fn write(text: &[u8]) {
 #[cfg(not(any(fuzzing, sanitized, feature = "libafl")))]
 pub fn silence() {
     // SAFETY: the path is a C string. If it cannot be opened, `dup2` fails and changes nothing.
-    unsafe { libc::dup2(libc::open(c"/dev/null".as_ptr(), libc::O_WRONLY), libc::STDERR_FILENO) };
+    unsafe {
+        libc::dup2(
+            libc::open(c"/dev/null".as_ptr(), libc::O_WRONLY),
+            libc::STDERR_FILENO,
+        )
+    };
 }
 
 /// Ends the process without exit handlers. Signal handlers may call this function.

@@ -44,12 +44,15 @@ pub fn install() {
 
 fn replace_handler() -> Option<Watchdog> {
     let mut action = current_action(libc::SIGALRM).ok()?;
-    if [libc::SIG_DFL, libc::SIG_IGN].contains(&action.sa_sigaction) || action.sa_flags & libc::SA_SIGINFO == 0 {
+    if [libc::SIG_DFL, libc::SIG_IGN].contains(&action.sa_sigaction)
+        || action.sa_flags & libc::SA_SIGINFO == 0
+    {
         return None;
     }
     let timer = create_timer()?;
     // SAFETY: with SA_SIGINFO, a handler has this type.
-    let handler = unsafe { std::mem::transmute::<libc::sighandler_t, Handler>(action.sa_sigaction) };
+    let handler =
+        unsafe { std::mem::transmute::<libc::sighandler_t, Handler>(action.sa_sigaction) };
     action.sa_sigaction = handle_timeout as *const () as libc::sighandler_t;
     // SAFETY: the new handler has the type that SA_SIGINFO requires.
     let result = unsafe { libc::sigaction(libc::SIGALRM, &raw const action, ptr::null_mut()) };
@@ -59,8 +62,12 @@ fn replace_handler() -> Option<Watchdog> {
 /// Creates a timer that sends [`SIGNAL`].
 fn create_timer() -> Option<usize> {
     // SAFETY: all zeros are a valid event and a valid action. The fields that matter are set below.
-    let (mut event, mut action): (libc::sigevent, libc::sigaction) =
-        unsafe { (MaybeUninit::zeroed().assume_init(), MaybeUninit::zeroed().assume_init()) };
+    let (mut event, mut action): (libc::sigevent, libc::sigaction) = unsafe {
+        (
+            MaybeUninit::zeroed().assume_init(),
+            MaybeUninit::zeroed().assume_init(),
+        )
+    };
     event.sigev_notify = libc::SIGEV_SIGNAL;
     event.sigev_signo = SIGNAL;
     action.sa_sigaction = end_process as *const () as libc::sighandler_t;
@@ -75,8 +82,14 @@ fn create_timer() -> Option<usize> {
 }
 
 /// Calls libFuzzer's handler while the timer runs.
-extern "C" fn handle_timeout(signal: libc::c_int, info: *mut libc::siginfo_t, context: *mut libc::c_void) {
-    let Some(Some(watchdog)) = WATCHDOG.get() else { return };
+extern "C" fn handle_timeout(
+    signal: libc::c_int,
+    info: *mut libc::siginfo_t,
+    context: *mut libc::c_void,
+) {
+    let Some(Some(watchdog)) = WATCHDOG.get() else {
+        return;
+    };
     // Another thread may receive a second signal. It has nothing to report, and must not stop the timer.
     let is_first = !IS_REPORTING.swap(true, Ordering::Relaxed);
     if is_first {
@@ -91,8 +104,17 @@ extern "C" fn handle_timeout(signal: libc::c_int, info: *mut libc::siginfo_t, co
 
 /// Starts the timer, or stops it if `seconds` is 0.
 fn set_timer(timer: usize, seconds: libc::time_t) {
-    let none = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-    let time = libc::itimerspec { it_interval: none, it_value: libc::timespec { tv_sec: seconds, tv_nsec: 0 } };
+    let none = libc::timespec {
+        tv_sec: 0,
+        tv_nsec: 0,
+    };
+    let time = libc::itimerspec {
+        it_interval: none,
+        it_value: libc::timespec {
+            tv_sec: seconds,
+            tv_nsec: 0,
+        },
+    };
     // SAFETY: the timer exists as long as the process, and signal handlers may call the function.
     unsafe { libc::timer_settime(timer as libc::timer_t, 0, &raw const time, ptr::null_mut()) };
 }

@@ -1,7 +1,7 @@
 /* Shared mappings.
  *
- * A copy of the process must not share memory with the original. Shared memory without a file becomes private, and shared mappings of
- * files are made again from the files of the copy. */
+ * A copy of the process must not share memory with the original. Shared memory without a file
+ * becomes private, and shared mappings of files are made again from the files of the copy. */
 #include "shim.h"
 #include <sys/mman.h>
 
@@ -12,12 +12,14 @@ static struct mapping {
     int protection, flags;
     off_t from;
     struct disk_file *file;
-} *mappings; /* allocated with the first one */
+} * mappings; /* allocated with the first one */
 static int count;
 static bool anonymous; /* The server asked for shared memory without a file. */
 
 /* Returns true if a child of the server would expect to see what its parent writes to memory. */
-bool shares_memory(void) { return anonymous; }
+bool shares_memory(void) {
+    return anonymous;
+}
 
 /* The filter in guard.c lets private mappings pass to the kernel. */
 long do_mmap(void *address, size_t length, int protection, int flags, int fd, off_t from) {
@@ -28,17 +30,20 @@ long do_mmap(void *address, size_t length, int protection, int flags, int fd, of
     } else if (object && object->kind != DISK_FILE) {
         return -ENODEV;
     }
-    long at = kernel(SYS_mmap, address, length, protection, flags, (long) fd, from);
+    long at = kernel(SYS_mmap, address, length, protection, flags, (long)fd, from);
     bool shared = !(flags & MAP_PRIVATE) && object;
-    if ((at < 0 && at > -4096) || !shared) return at;
+    if ((at < 0 && at > -4096) || !shared)
+        return at;
     if (count == MAPPINGS) {
         report_unsupported("more than 256 shared mappings");
         return at;
     }
-    if (!mappings) mappings = allocate(MAPPINGS * sizeof *mappings);
+    if (!mappings)
+        mappings = allocate(MAPPINGS * sizeof *mappings);
     object->file->mapped = true;
     object->file->references++;
-    mappings[count++] = (struct mapping) {(char *) at, length, protection, flags | MAP_FIXED, from, object->file};
+    mappings[count++] =
+        (struct mapping){(char *)at, length, protection, flags | MAP_FIXED, from, object->file};
     return at;
 }
 
@@ -46,9 +51,12 @@ long do_munmap(void *address, size_t length) {
     char *from = address, *to = from + length;
     for (int i = 0; i < count; i++) {
         struct mapping *m = &mappings[i];
-        if (m->address >= to || m->address + m->length <= from) continue;
-        if (from > m->address) m->length = from - m->address; /* The end, or the rest, of the mapping is gone. */
-        else *m = mappings[--count], i--;
+        if (m->address >= to || m->address + m->length <= from)
+            continue;
+        if (from > m->address)
+            m->length = from - m->address; /* The end, or the rest, of the mapping is gone. */
+        else
+            *m = mappings[--count], i--;
     }
     return kernel(SYS_munmap, address, length);
 }
@@ -56,7 +64,9 @@ long do_munmap(void *address, size_t length) {
 /* Also writes the files of the mappings to the data that survives a crash. */
 long do_msync(char *address, size_t length, int flags) {
     for (int i = 0; i < count && flags & MS_SYNC; i++)
-        if (mappings[i].address < address + length && mappings[i].address + mappings[i].length > address) sync_file(-1, mappings[i].file);
+        if (mappings[i].address < address + length &&
+            mappings[i].address + mappings[i].length > address)
+            sync_file(-1, mappings[i].file);
     return 0;
 }
 
@@ -64,8 +74,10 @@ long do_msync(char *address, size_t length, int flags) {
 void move_mappings(void) {
     for (int i = 0; i < count; i++) {
         struct mapping *m = &mappings[i];
-        if (!m->file->name) continue;
-        long fd = kernel(SYS_openat, AT_FDCWD, m->file->name, (m->protection & PROT_WRITE ? O_RDWR : O_RDONLY) | O_CLOEXEC);
+        if (!m->file->name)
+            continue;
+        long fd = kernel(SYS_openat, AT_FDCWD, m->file->name,
+                         (m->protection & PROT_WRITE ? O_RDWR : O_RDONLY) | O_CLOEXEC);
         kernel(SYS_mmap, m->address, m->length, m->protection, m->flags, fd, m->from);
         kernel(SYS_close, fd);
     }

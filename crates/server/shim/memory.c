@@ -1,7 +1,8 @@
 /* Memory of the library's own.
  *
- * The server's allocator never sees these allocations, so they cannot change the server's addresses. Sizes are rounded up to
- * powers of two, and released blocks are used again. All blocks lie close together: `fork` copies few pages. */
+ * The server's allocator never sees these allocations, so they cannot change the server's
+ * addresses. Sizes are rounded up to powers of two, and released blocks are used again. All blocks
+ * lie close together: `fork` copies few pages. */
 #include "shim.h"
 #include <sys/mman.h>
 
@@ -11,39 +12,45 @@ static char *free_from, *free_to;
 
 static int size_class(size_t size) {
     int class = SMALLEST;
-    while ((size_t) 1 << class < size) class++;
+    while ((size_t)1 << class < size)
+        class ++;
     return class;
 }
 
 static void *map(size_t size) {
-    long at = kernel(SYS_mmap, 0, size, (long) (PROT_READ | PROT_WRITE), (long) (MAP_PRIVATE | MAP_ANONYMOUS), -1L, 0L);
+    long at = kernel(SYS_mmap, 0, size, (long)(PROT_READ | PROT_WRITE),
+                     (long)(MAP_PRIVATE | MAP_ANONYMOUS), -1L, 0L);
     if (at < 0 && at > -4096) {
-        static const char message[] = "modelfuzz: no memory left in the process of the server (see MF_MEMORY)\n";
+        static const char message[] =
+            "modelfuzz: no memory left in the process of the server (see MF_MEMORY)\n";
         kernel_write(2, message, sizeof message - 1);
         kernel(SYS_exit_group, 94);
     }
-    return (void *) at;
+    return (void *)at;
 }
 
 void *allocate(size_t size) {
     int class = size_class(size);
-    size = (size_t) 1 << class;
+    size = (size_t)1 << class;
     void *block = released[class];
     if (block) {
-        released[class] = *(void **) block;
+        released[class] = *(void **)block;
         return memset(block, 0, size);
     }
-    if (size >= CHUNK) return map(size);
-    if ((size_t) (free_to - free_from) < size) free_from = map(CHUNK), free_to = free_from + CHUNK;
+    if (size >= CHUNK)
+        return map(size);
+    if ((size_t)(free_to - free_from) < size)
+        free_from = map(CHUNK), free_to = free_from + CHUNK;
     block = free_from;
     free_from += size;
     return block;
 }
 
 void release(void *memory, size_t size) {
-    if (!memory) return;
+    if (!memory)
+        return;
     int class = size_class(size);
-    *(void **) memory = released[class];
+    *(void **)memory = released[class];
     released[class] = memory;
 }
 
@@ -53,18 +60,22 @@ char *copy_text(const char *text) {
 }
 
 void release_text(char *text) {
-    if (text) release(text, strlen(text) + 1);
+    if (text)
+        release(text, strlen(text) + 1);
 }
 
 /* Returns where `length` more bytes can be written. The caller adds them to `end`. */
 char *buffer_room(struct buffer *b, size_t length) {
-    if (b->start == b->end) b->start = b->end = 0;
+    if (b->start == b->end)
+        b->start = b->end = 0;
     if (b->end + length > b->capacity) {
         struct buffer larger = {.capacity = 256};
-        while (larger.capacity < buffer_length(b) + length) larger.capacity *= 2;
+        while (larger.capacity < buffer_length(b) + length)
+            larger.capacity *= 2;
         larger.bytes = allocate(larger.capacity);
         larger.end = buffer_length(b);
-        if (larger.end) memcpy(larger.bytes, b->bytes + b->start, larger.end);
+        if (larger.end)
+            memcpy(larger.bytes, b->bytes + b->start, larger.end);
         release(b->bytes, b->capacity);
         *b = larger;
     }
@@ -72,20 +83,25 @@ char *buffer_room(struct buffer *b, size_t length) {
 }
 
 void buffer_append(struct buffer *b, const void *bytes, size_t length) {
-    if (!length) return;
+    if (!length)
+        return;
     memcpy(buffer_room(b, length), bytes, length);
     b->end += length;
 }
 
-/* Moves at most `length` bytes from the buffer to `to`. With `peek` the bytes stay in the buffer. */
+/* Moves at most `length` bytes from the buffer to `to`. With `peek` the bytes stay in the buffer.
+ */
 size_t buffer_take(struct buffer *b, void *to, size_t length, bool peek) {
-    if (length > buffer_length(b)) length = buffer_length(b);
-    if (length) memcpy(to, b->bytes + b->start, length);
-    if (!peek) b->start += length;
+    if (length > buffer_length(b))
+        length = buffer_length(b);
+    if (length)
+        memcpy(to, b->bytes + b->start, length);
+    if (!peek)
+        b->start += length;
     return length;
 }
 
 void buffer_release(struct buffer *b) {
     release(b->bytes, b->capacity);
-    *b = (struct buffer) {0};
+    *b = (struct buffer){0};
 }

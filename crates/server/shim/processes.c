@@ -1,7 +1,9 @@
-/* Copies of this process, which the controller asks for, and children that the server starts itself.
+/* Copies of this process, which the controller asks for, and children that the server starts
+ * itself.
  *
- * A child of the server runs to its end before `fork` returns in the parent. What the child writes to pipes and connections lies in a
- * journal until then: a file in memory with records `struct entry` and their bytes. */
+ * A child of the server runs to its end before `fork` returns in the parent. What the child writes
+ * to pipes and connections lies in a journal until then: a file in memory with records `struct
+ * entry` and their bytes. */
 #include "shim.h"
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -10,22 +12,34 @@
 bool orphan;
 static int own_id, parent = 1, started;
 static int journal = -1;
-struct entry { struct object *to; size_t length; }; /* without an object: the name of something that is not under control */
+struct entry {
+    struct object *to;
+    size_t length;
+}; /* without an object: the name of something that is not under control */
 
 enum { CHILDREN = 64 };
 static struct child { int id, status; } ended[CHILDREN]; /* children that nobody waited for */
 static int ended_count;
 
-int process_id(void) { return own_id ? own_id : 1000 * node + 100; }
-int parent_id(void) { return parent; }
+int process_id(void) {
+    return own_id ? own_id : 1000 * node + 100;
+}
+int parent_id(void) {
+    return parent;
+}
 
 /* The kernel sends no signal when a copy ends. */
-static long copy_process(void) { return kernel(SYS_clone, 0L, 0L, 0L, 0L, 0L); }
+static long copy_process(void) {
+    return kernel(SYS_clone, 0L, 0L, 0L, 0L, 0L);
+}
 
-/* Makes a copy of this process, which connects to the controller at `socket` and works in `folder`. Returns in both. */
+/* Makes a copy of this process, which connects to the controller at `socket` and works in `folder`.
+ * Returns in both. */
 void branch(const char *socket, const char *folder) {
-    while (kernel(SYS_wait4, -1L, 0L, WNOHANG | __WALL, 0L) > 0) {} /* earlier copies */
-    if (copy_process()) return;
+    while (kernel(SYS_wait4, -1L, 0L, WNOHANG | __WALL, 0L) > 0) {
+    } /* earlier copies */
+    if (copy_process())
+        return;
     check_limits_again();
     kernel(SYS_close, CONTROL);
     move_files(folder);
@@ -48,49 +62,61 @@ static void replay_journal(int fd) {
         char *text = buffer_room(&bytes, entry.length + 1);
         for (size_t done = 0; done < entry.length;) {
             long part = kernel(SYS_read, fd, text + done, entry.length - done);
-            if (part <= 0) return buffer_release(&bytes);
+            if (part <= 0)
+                return buffer_release(&bytes);
             done += part;
         }
         text[entry.length] = 0;
         bool known = false; /* The child may have written to an object of its own. */
-        for (int i = 0; i <= highest_descriptor && !known; i++) known = objects[i] == entry.to;
-        if (!entry.to) report_unsupported(text);
-        else if (known && entry.to->kind == PIPE) write_channel(entry.to, text, entry.length);
-        else if (known) write_socket(entry.to, text, entry.length, MSG_NOSIGNAL);
+        for (int i = 0; i <= highest_descriptor && !known; i++)
+            known = objects[i] == entry.to;
+        if (!entry.to)
+            report_unsupported(text);
+        else if (known && entry.to->kind == PIPE)
+            write_channel(entry.to, text, entry.length);
+        else if (known)
+            write_socket(entry.to, text, entry.length, MSG_NOSIGNAL);
     }
     buffer_release(&bytes);
 }
 
 long do_fork(int *child_id) {
-    if (shares_memory()) report_unsupported("memory that a server shares with its children");
+    if (shares_memory())
+        report_unsupported("memory that a server shares with its children");
     long record = kernel(SYS_memfd_create, "journal", 0);
     int id = process_id() + ++started;
     long child = copy_process();
-    if (child < 0) return child;
+    if (child < 0)
+        return child;
     if (!child) {
         parent = process_id(), own_id = id, started = 0, ended_count = 0;
         orphan = true, journal = record;
         forget_other_threads();
         for (int i = 0; i <= highest_descriptor; i++)
-            if (objects[i]) objects[i]->references++; /* The parent has it open, too. */
+            if (objects[i])
+                objects[i]->references++; /* The parent has it open, too. */
         check_limits_again();
         kernel(SYS_prctl, PR_SET_PDEATHSIG, SIGKILL, 0L, 0L, 0L);
-        if (child_id) *child_id = id;
+        if (child_id)
+            *child_id = id;
         return 0;
     }
     int status = 0;
-    while (kernel(SYS_wait4, child, &status, __WALL, 0L) == -EINTR) {}
+    while (kernel(SYS_wait4, child, &status, __WALL, 0L) == -EINTR) {
+    }
     replay_journal(record);
     kernel(SYS_close, record);
-    if (ended_count == CHILDREN) ended_count--;
-    ended[ended_count++] = (struct child) {id, status};
+    if (ended_count == CHILDREN)
+        ended_count--;
+    ended[ended_count++] = (struct child){id, status};
     child_ended();
     return id;
 }
 
 static int find_child(int id) {
     for (int i = 0; i < ended_count; i++)
-        if (id <= 0 || ended[i].id == id) return i;
+        if (id <= 0 || ended[i].id == id)
+            return i;
     return -1;
 }
 
@@ -102,21 +128,27 @@ static struct child take_child(int index) {
 }
 
 long do_wait4(int id, int *status, int options, void *usage) {
-    (void) options;
+    (void)options;
     int index = find_child(id);
-    if (index < 0) return -ECHILD;
+    if (index < 0)
+        return -ECHILD;
     struct child child = take_child(index);
-    if (status) *status = child.status;
-    if (usage) memset(usage, 0, sizeof(struct rusage));
+    if (status)
+        *status = child.status;
+    if (usage)
+        memset(usage, 0, sizeof(struct rusage));
     return child.id;
 }
 
 long do_waitid(int type, int id, siginfo_t *info, int options, void *usage) {
     int index = find_child(type == P_PID ? id : -1);
-    if (index < 0) return -ECHILD;
+    if (index < 0)
+        return -ECHILD;
     struct child child = options & WNOWAIT ? ended[index] : take_child(index);
-    if (usage) memset(usage, 0, sizeof(struct rusage));
-    if (!info) return 0;
+    if (usage)
+        memset(usage, 0, sizeof(struct rusage));
+    if (!info)
+        return 0;
     memset(info, 0, sizeof *info);
     info->si_signo = SIGCHLD;
     info->si_pid = child.id;

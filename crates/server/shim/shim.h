@@ -1,6 +1,7 @@
 /* Internal header of the preloaded library. README.md explains how the files work together.
  *
- * Functions called `do_NAME` carry out the system call NAME for the server. Like the kernel, they return a result or -errno. */
+ * Functions called `do_NAME` carry out the system call NAME for the server. Like the kernel, they
+ * return a result or -errno. */
 #ifndef SHIM_H
 #define SHIM_H
 
@@ -8,7 +9,8 @@
 #error "the library that controls server processes supports only x86_64 Linux"
 #endif
 #define _GNU_SOURCE
-#undef _FORTIFY_SOURCE /* This library defines the functions that fortified headers would replace. */
+#undef _FORTIFY_SOURCE /* This library defines the functions that fortified headers would replace. \
+                        */
 #include <errno.h>
 #ifndef __GLIBC__
 #error "the library that controls server processes needs glibc"
@@ -42,13 +44,19 @@ long kernel(long number, ...);
 extern const char kernel_return[]; /* the instruction after the only `syscall` of this library */
 void kernel_write(int fd, const void *bytes, size_t length);
 
-/* ---- memory.c: memory of the library's own, so that the server's allocator sees no difference ---- */
-struct buffer { char *bytes; size_t start, end, capacity; };
+/* ---- memory.c: memory of the library's own, so that the server's allocator sees no difference
+ * ---- */
+struct buffer {
+    char *bytes;
+    size_t start, end, capacity;
+};
 void *allocate(size_t size); /* zeroed */
 void release(void *memory, size_t size);
 char *copy_text(const char *text);
 void release_text(char *text);
-static inline size_t buffer_length(const struct buffer *b) { return b->end - b->start; }
+static inline size_t buffer_length(const struct buffer *b) {
+    return b->end - b->start;
+}
 char *buffer_room(struct buffer *b, size_t length);
 void buffer_append(struct buffer *b, const void *bytes, size_t length);
 size_t buffer_take(struct buffer *b, void *to, size_t length, bool peek);
@@ -68,15 +76,20 @@ extern int clock_reads;
 #define START (1700000000LL * SECOND)
 int64_t read_clock(void);
 struct timespec to_timespec(int64_t nanoseconds);
-static inline int64_t from_timespec(const struct timespec *t) { return t->tv_sec * SECOND + t->tv_nsec; }
+static inline int64_t from_timespec(const struct timespec *t) {
+    return t->tv_sec * SECOND + t->tv_nsec;
+}
 /* The point of time that is `t` from now. */
-static inline int64_t deadline(const struct timespec *t) { return t ? now + from_timespec(t) : NEVER; }
+static inline int64_t deadline(const struct timespec *t) {
+    return t ? now + from_timespec(t) : NEVER;
+}
 long do_clock_gettime(clockid_t which, struct timespec *to);
 long do_clock_getres(clockid_t which, struct timespec *to);
 long do_gettimeofday(struct timeval *to, void *zone);
 long do_time(time_t *to);
 long do_nanosleep(const struct timespec *time, struct timespec *rest);
-long do_clock_nanosleep(clockid_t which, int flags, const struct timespec *time, struct timespec *rest);
+long do_clock_nanosleep(clockid_t which, int flags, const struct timespec *time,
+                        struct timespec *rest);
 void replace_vdso(void);
 
 /* ---- randomness.c ---- */
@@ -102,19 +115,35 @@ int thread_id(void);
 void forget_other_threads(void);
 long start_thread(const greg_t *registers);
 void end_thread(void) __attribute__((noreturn));
-long do_futex(uint32_t *address, int operation, uint32_t value, const struct timespec *timeout, uint32_t *address2, uint32_t value3);
-struct signals { uint64_t blocked, pending; };
-struct signals *thread_signals(int id); /* of a thread, or 0 if there is none; id 0: the current thread */
+long do_futex(uint32_t *address, int operation, uint32_t value, const struct timespec *timeout,
+              uint32_t *address2, uint32_t value3);
+struct signals {
+    uint64_t blocked, pending;
+};
+struct signals *
+thread_signals(int id); /* of a thread, or 0 if there is none; id 0: the current thread */
 void interrupt_thread(int id);
 
 /* ---- descriptors.c: the server's descriptors, and the objects behind them ---- */
-enum kind { DISK_FILE, TEXT, RANDOM, PIPE, EVENT, TIMER, EPOLL, SOCKET, LISTENER, CONNECTING, STREAM };
+enum kind {
+    DISK_FILE,
+    TEXT,
+    RANDOM,
+    PIPE,
+    EVENT,
+    TIMER,
+    EPOLL,
+    SOCKET,
+    LISTENER,
+    CONNECTING,
+    STREAM
+};
 struct object {
     enum kind kind;
-    int references;      /* descriptors that share this object */
-    int flags;           /* O_NONBLOCK and the access mode */
-    int changes;         /* how often the object became ready, for edge-triggered epoll */
-    uint32_t id;         /* of a connection */
+    int references; /* descriptors that share this object */
+    int flags;      /* O_NONBLOCK and the access mode */
+    int changes;    /* how often the object became ready, for edge-triggered epoll */
+    uint32_t id;    /* of a connection */
     uint16_t port, peer_port;
     int error;           /* of a connection */
     bool ended;          /* the other side closed */
@@ -125,13 +154,17 @@ struct object {
     uint64_t count;      /* of an eventfd */
     bool semaphore;      /* eventfd with EFD_SEMAPHORE */
     int64_t next, interval; /* of a timer */
-    struct watch *watches; int watch_count, watch_capacity; /* of an epoll instance */
-    struct disk_file *file; int open_flags; /* of a file on disk */
-    bool listed;         /* a folder whose entries are in `in` */
+    struct watch *watches;
+    int watch_count, watch_capacity; /* of an epoll instance */
+    struct disk_file *file;
+    int open_flags; /* of a file on disk */
+    bool listed;    /* a folder whose entries are in `in` */
 };
 extern struct object *objects[LIMIT];
 extern int highest_descriptor;
-static inline struct object *object_of(int fd) { return (unsigned) fd < LIMIT ? objects[fd] : 0; }
+static inline struct object *object_of(int fd) {
+    return (unsigned)fd < LIMIT ? objects[fd] : 0;
+}
 struct object *new_object(enum kind kind, int flags);
 int new_descriptor(struct object *object);
 int attach(int fd, struct object *object);
@@ -178,7 +211,8 @@ long do_getpeername(int fd, struct sockaddr *address, socklen_t *length);
 long do_getsockopt(int fd, int level, int name, void *value, socklen_t *length);
 long do_setsockopt(int fd, int level, int name, const void *value, socklen_t length);
 long do_shutdown(int fd, int how);
-long do_recvfrom(int fd, void *to, size_t length, int flags, struct sockaddr *address, socklen_t *address_length);
+long do_recvfrom(int fd, void *to, size_t length, int flags, struct sockaddr *address,
+                 socklen_t *address_length);
 long do_sendto(int fd, const void *from, size_t length, int flags);
 long do_recvmsg(int fd, struct msghdr *message, int flags);
 long do_sendmsg(int fd, const struct msghdr *message, int flags);
@@ -194,7 +228,11 @@ long do_poll(struct pollfd *fds, nfds_t count, int64_t until);
 long do_select(int count, fd_set *readable, fd_set *writable, fd_set *exceptional, int64_t until);
 
 /* ---- paths.c: where a path leads ---- */
-struct path { int folder; const char *name; bool inside; }; /* `inside`: `name` is relative to the folder of the server */
+struct path {
+    int folder;
+    const char *name;
+    bool inside;
+}; /* `inside`: `name` is relative to the folder of the server */
 void begin_paths(void);
 struct path find_path(int folder, const char *path, char *room);
 struct object *open_text(const char *path);

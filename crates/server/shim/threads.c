@@ -1,8 +1,10 @@
 /* Threads are coroutines of the one kernel thread.
  *
- * The C library creates threads as usual, but its system calls (clone, futex, exit) end here (see guard.c). Therefore mutexes, condition
- * variables, semaphores, thread-specific data and cancellation need no code in this library. A thread runs until it waits, so the order
- * is always the same. `fork` copies all threads: a process that waits is a snapshot, and the controller can start from it many times. */
+ * The C library creates threads as usual, but its system calls (clone, futex, exit) end here (see
+ * guard.c). Therefore mutexes, condition variables, semaphores, thread-specific data and
+ * cancellation need no code in this library. A thread runs until it waits, so the order is always
+ * the same. `fork` copies all threads: a process that waits is a snapshot, and the controller can
+ * start from it many times. */
 #include "shim.h"
 #include <linux/futex.h>
 #include <sched.h>
@@ -14,61 +16,68 @@ enum state { FREE, RUNNABLE, WAITING };
 static struct thread {
     enum state state;
     struct wait *wait;
-    void *stack;          /* the stack pointer of a thread that does not run */
-    void *local;          /* address of its thread-local variables: the base of segment fs */
-    int *clear_at_exit;   /* the C library waits for this number to become 0 */
+    void *stack;        /* the stack pointer of a thread that does not run */
+    void *local;        /* address of its thread-local variables: the base of segment fs */
+    int *clear_at_exit; /* the C library waits for this number to become 0 */
     struct signals signals;
 } threads[THREADS] = {{.state = RUNNABLE}};
 static int current, used = 1; /* Threads from `used` on are free. */
-static int kernel_id; /* The C library knows the first thread by the number that the kernel gave it. */
+static int
+    kernel_id; /* The C library knows the first thread by the number that the kernel gave it. */
 static uint64_t waits;
-static uint32_t late; /* During so many runs of the process, only the first thread that can run does so. The others run later. */
+static uint32_t late; /* During so many runs of the process, only the first thread that can run does
+                         so. The others run later. */
 static int only = -1; /* this thread */
-static int yields; /* how often it let others run since the process waited */
+static int yields;    /* how often it let others run since the process waited */
 
-/* void switch_stacks(void **save, void *load): saves the registers that a function must preserve, and continues on another stack. */
+/* void switch_stacks(void **save, void *load): saves the registers that a function must preserve,
+ * and continues on another stack. */
 void switch_stacks(void **save, void *load);
-__asm__(
-    ".text\n"
-    ".globl switch_stacks\n"
-    ".hidden switch_stacks\n"
-    ".type switch_stacks, @function\n"
-    "switch_stacks:\n"
-    "    .cfi_startproc\n"
-    "    push %rbp\n"
-    "    push %rbx\n"
-    "    push %r12\n"
-    "    push %r13\n"
-    "    push %r14\n"
-    "    push %r15\n"
-    "    sub $8, %rsp\n"
-    "    stmxcsr (%rsp)\n"
-    "    fnstcw 4(%rsp)\n"
-    "    mov %rsp, (%rdi)\n"
-    "    mov %rsi, %rsp\n"
-    "    ldmxcsr (%rsp)\n"
-    "    fldcw 4(%rsp)\n"
-    "    add $8, %rsp\n"
-    "    pop %r15\n"
-    "    pop %r14\n"
-    "    pop %r13\n"
-    "    pop %r12\n"
-    "    pop %rbx\n"
-    "    pop %rbp\n"
-    "    xor %eax, %eax\n"
-    "    ret\n"
-    "    .cfi_endproc\n"
-    ".size switch_stacks, . - switch_stacks\n");
+__asm__(".text\n"
+        ".globl switch_stacks\n"
+        ".hidden switch_stacks\n"
+        ".type switch_stacks, @function\n"
+        "switch_stacks:\n"
+        "    .cfi_startproc\n"
+        "    push %rbp\n"
+        "    push %rbx\n"
+        "    push %r12\n"
+        "    push %r13\n"
+        "    push %r14\n"
+        "    push %r15\n"
+        "    sub $8, %rsp\n"
+        "    stmxcsr (%rsp)\n"
+        "    fnstcw 4(%rsp)\n"
+        "    mov %rsp, (%rdi)\n"
+        "    mov %rsi, %rsp\n"
+        "    ldmxcsr (%rsp)\n"
+        "    fldcw 4(%rsp)\n"
+        "    add $8, %rsp\n"
+        "    pop %r15\n"
+        "    pop %r14\n"
+        "    pop %r13\n"
+        "    pop %r12\n"
+        "    pop %rbx\n"
+        "    pop %rbp\n"
+        "    xor %eax, %eax\n"
+        "    ret\n"
+        "    .cfi_endproc\n"
+        ".size switch_stacks, . - switch_stacks\n");
 
 static void set_thread_pointer(void *local) {
-    static int direct = -1; /* the processor has an instruction for this, and the kernel permits it */
-    if (direct < 0) direct = getauxval(AT_HWCAP2) >> 1 & 1;
-    if (direct) __asm__ volatile("wrfsbase %0" : : "r"(local));
-    else kernel(SYS_arch_prctl, 0x1002 /* ARCH_SET_FS */, local);
+    static int direct =
+        -1; /* the processor has an instruction for this, and the kernel permits it */
+    if (direct < 0)
+        direct = getauxval(AT_HWCAP2) >> 1 & 1;
+    if (direct)
+        __asm__ volatile("wrfsbase %0" : : "r"(local));
+    else
+        kernel(SYS_arch_prctl, 0x1002 /* ARCH_SET_FS */, local);
 }
 
 static void switch_to(int next) {
-    if (next == current) return;
+    if (next == current)
+        return;
     struct thread *from = &threads[current], *to = &threads[next];
     __asm__("mov %%fs:0, %0" : "=r"(from->local));
     current = next;
@@ -77,34 +86,46 @@ static void switch_to(int next) {
 }
 
 static bool can_run(const struct thread *t) {
-    if (t->state != WAITING) return t->state == RUNNABLE;
-    return t->wait->woken || t->wait->interrupted || t->wait->until <= now || (t->wait->ready && t->wait->ready(t->wait->argument));
+    if (t->state != WAITING)
+        return t->state == RUNNABLE;
+    return t->wait->woken || t->wait->interrupted || t->wait->until <= now ||
+           (t->wait->ready && t->wait->ready(t->wait->argument));
 }
 
 /* Returns the first thread that can run, in a circle from `first` on, or -1. */
 static int choose(int first) {
     for (int i = 0; i < used; i++) {
         int candidate = (first + i) % used;
-        if (late && only >= 0 && candidate != only) continue;
-        if (can_run(&threads[candidate])) return only = candidate;
+        if (late && only >= 0 && candidate != only)
+            continue;
+        if (can_run(&threads[candidate]))
+            return only = candidate;
     }
     return -1;
 }
 
-void set_late_threads(uint32_t runs) { late = runs; }
+void set_late_threads(uint32_t runs) {
+    late = runs;
+}
 
 /* Runs other threads until `first` or another thread can continue, and switches to it. */
 static void run_next(int first) {
-    for (int next; ; ) {
-        if ((next = choose(first)) >= 0) return switch_to(next);
+    for (int next;;) {
+        if ((next = choose(first)) >= 0)
+            return switch_to(next);
         int64_t until = next_timer();
         for (int i = 0; i < used; i++)
-            if (can_run(&threads[i])) until = now; /* a late thread */
-            else if (threads[i].state == WAITING && threads[i].wait->until < until) until = threads[i].wait->until;
-        if (late) late--;
+            if (can_run(&threads[i]))
+                until = now; /* a late thread */
+            else if (threads[i].state == WAITING && threads[i].wait->until < until)
+                until = threads[i].wait->until;
+        if (late)
+            late--;
         only = -1, yields = 0;
-        if (!orphan) hand_over('I', until);
-        else if (until != NEVER) now = until;
+        if (!orphan)
+            hand_over('I', until);
+        else if (until != NEVER)
+            now = until;
         else {
             report_unsupported("a child process that waits for its parent");
             kernel(SYS_exit_group, 93);
@@ -115,7 +136,8 @@ static void run_next(int first) {
 /* Blocks the current thread until somebody wakes it, `ready` returns true, or the time comes. */
 enum outcome wait_for(struct wait *wait) {
     struct thread *me = &threads[current];
-    if (raise_pending_signals()) return INTERRUPTED;
+    if (raise_pending_signals())
+        return INTERRUPTED;
     wait->order = ++waits;
     me->wait = wait, me->state = WAITING;
     run_next(current);
@@ -128,21 +150,27 @@ enum outcome wait_for(struct wait *wait) {
 }
 
 void let_others_run(void) {
-    if (used == 1) return;
-    if (late && yields++ < 1000) return;
+    if (used == 1)
+        return;
+    if (late && yields++ < 1000)
+        return;
     late = 0; /* The thread probably does this until another one has run. */
     int next = choose((current + 1) % used);
-    if (next >= 0) switch_to(next);
+    if (next >= 0)
+        switch_to(next);
 }
 
 int thread_id(void) {
     return current ? FIRST_THREAD_ID + current : process_id();
 }
 
-void begin_threads(void) { kernel_id = kernel(SYS_gettid); }
+void begin_threads(void) {
+    kernel_id = kernel(SYS_gettid);
+}
 
 static struct thread *find_thread(int id) {
-    if (!id) return &threads[current];
+    if (!id)
+        return &threads[current];
     int index = id == process_id() || id == kernel_id ? 0 : id - FIRST_THREAD_ID;
     return index >= 0 && index < THREADS && threads[index].state != FREE ? &threads[index] : 0;
 }
@@ -155,25 +183,32 @@ struct signals *thread_signals(int id) {
 /* Ends the wait of a thread that received a signal. */
 void interrupt_thread(int id) {
     struct thread *t = find_thread(id);
-    if (t && t->wait) t->wait->interrupted = true;
+    if (t && t->wait)
+        t->wait->interrupted = true;
 }
 
 /* After `fork`, the child has only the thread that called it. */
 void forget_other_threads(void) {
     late = 0;
     for (int i = 0; i < used; i++)
-        if (i != current) threads[i].state = FREE;
+        if (i != current)
+            threads[i].state = FREE;
 }
 
-/* Carries out `clone` for a thread of the C library. `registers` are those of the caller at its system call. */
+/* Carries out `clone` for a thread of the C library. `registers` are those of the caller at its
+ * system call. */
 long start_thread(const greg_t *registers) {
     unsigned long flags = registers[REG_RDI];
     int index = 1;
-    while (index < THREADS && threads[index].state != FREE) index++;
-    if (index == THREADS) return -EAGAIN;
-    if (index >= used) used = index + 1;
-    /* What `switch_stacks` finds on the stack of the new thread: it returns 0 from the system call. */
-    uint64_t *stack = (uint64_t *) registers[REG_RSI];
+    while (index < THREADS && threads[index].state != FREE)
+        index++;
+    if (index == THREADS)
+        return -EAGAIN;
+    if (index >= used)
+        used = index + 1;
+    /* What `switch_stacks` finds on the stack of the new thread: it returns 0 from the system call.
+     */
+    uint64_t *stack = (uint64_t *)registers[REG_RSI];
     *--stack = registers[REG_RIP];
     *--stack = registers[REG_RBP];
     *--stack = registers[REG_RBX];
@@ -181,18 +216,20 @@ long start_thread(const greg_t *registers) {
     *--stack = registers[REG_R13];
     *--stack = registers[REG_R14];
     *--stack = registers[REG_R15];
-    uint32_t *modes = (uint32_t *) --stack;
+    uint32_t *modes = (uint32_t *)--stack;
     __asm__ volatile("stmxcsr %0\n fnstcw %1" : "=m"(modes[0]), "=m"(modes[1]));
     int id = FIRST_THREAD_ID + index;
-    threads[index] = (struct thread) {
+    threads[index] = (struct thread){
         .state = RUNNABLE,
         .stack = stack,
-        .local = (void *) registers[REG_R8],
-        .clear_at_exit = flags & CLONE_CHILD_CLEARTID ? (int *) registers[REG_R10] : 0,
+        .local = (void *)registers[REG_R8],
+        .clear_at_exit = flags & CLONE_CHILD_CLEARTID ? (int *)registers[REG_R10] : 0,
         .signals = {.blocked = threads[current].signals.blocked},
     };
-    if (flags & CLONE_PARENT_SETTID) *(int *) registers[REG_RDX] = id;
-    if (flags & CLONE_CHILD_SETTID) *(int *) registers[REG_R10] = id;
+    if (flags & CLONE_PARENT_SETTID)
+        *(int *)registers[REG_RDX] = id;
+    if (flags & CLONE_CHILD_SETTID)
+        *(int *)registers[REG_R10] = id;
     return id;
 }
 
@@ -203,9 +240,12 @@ static int wake(const void *address, int most, uint32_t bits) {
         struct wait *first = 0;
         for (int i = 0; i < used; i++) {
             struct wait *wait = threads[i].state == WAITING ? threads[i].wait : 0;
-            if (wait && wait->address == address && !wait->woken && wait->bits & bits && (!first || wait->order < first->order)) first = wait;
+            if (wait && wait->address == address && !wait->woken && wait->bits & bits &&
+                (!first || wait->order < first->order))
+                first = wait;
         }
-        if (!first) break;
+        if (!first)
+            break;
         first->woken = true;
     }
     return woken;
@@ -214,8 +254,10 @@ static int wake(const void *address, int most, uint32_t bits) {
 void end_thread(void) {
     struct thread *me = &threads[current];
     int alive = 0;
-    for (int i = 0; i < used; i++) alive += threads[i].state != FREE;
-    if (alive == 1) kernel(SYS_exit_group, 0);
+    for (int i = 0; i < used; i++)
+        alive += threads[i].state != FREE;
+    if (alive == 1)
+        kernel(SYS_exit_group, 0);
     me->state = FREE;
     if (me->clear_at_exit) {
         *me->clear_at_exit = 0;
@@ -228,12 +270,16 @@ void end_thread(void) {
 static int requeue(const void *from, const void *to, int most) {
     int moved = 0;
     for (int i = 0; i < used && moved < most; i++)
-        if (threads[i].state == WAITING && threads[i].wait->address == from && !threads[i].wait->woken) threads[i].wait->address = to, moved++;
+        if (threads[i].state == WAITING && threads[i].wait->address == from &&
+            !threads[i].wait->woken)
+            threads[i].wait->address = to, moved++;
     return moved;
 }
 
-long do_futex(uint32_t *address, int operation, uint32_t value, const struct timespec *timeout, uint32_t *address2, uint32_t value3) {
-    int most = value > THREADS ? THREADS : (int) value, most2 = (uintptr_t) timeout > THREADS ? THREADS : (int) (uintptr_t) timeout;
+long do_futex(uint32_t *address, int operation, uint32_t value, const struct timespec *timeout,
+              uint32_t *address2, uint32_t value3) {
+    int most = value > THREADS ? THREADS : (int)value,
+        most2 = (uintptr_t)timeout > THREADS ? THREADS : (int)(uintptr_t)timeout;
     struct wait wait = {.address = address, .bits = ~0u, .until = NEVER};
     switch (operation & FUTEX_CMD_MASK) {
     case FUTEX_WAIT:
@@ -241,12 +287,16 @@ long do_futex(uint32_t *address, int operation, uint32_t value, const struct tim
         break;
     case FUTEX_WAIT_BITSET:
         wait.bits = value3;
-        if (timeout) wait.until = from_timespec(timeout);
+        if (timeout)
+            wait.until = from_timespec(timeout);
         break;
-    case FUTEX_WAKE: return wake(address, most, ~0u);
-    case FUTEX_WAKE_BITSET: return wake(address, most, value3);
+    case FUTEX_WAKE:
+        return wake(address, most, ~0u);
+    case FUTEX_WAKE_BITSET:
+        return wake(address, most, value3);
     case FUTEX_CMP_REQUEUE:
-        if (*address != value3) return -EAGAIN;
+        if (*address != value3)
+            return -EAGAIN;
         /* fall through */
     case FUTEX_REQUEUE: {
         int woken = wake(address, most, ~0u);
@@ -256,7 +306,8 @@ long do_futex(uint32_t *address, int operation, uint32_t value, const struct tim
         report_unsupported("futex with priority inheritance");
         return -ENOSYS;
     }
-    if (*address != value) return -EAGAIN;
+    if (*address != value)
+        return -EAGAIN;
     enum outcome outcome = wait_for(&wait);
     return outcome == WOKEN ? 0 : outcome == TIMED_OUT ? -ETIMEDOUT : -EINTR;
 }

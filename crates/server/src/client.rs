@@ -79,8 +79,11 @@ impl Workload {
     /// Returns the next write, or `None` if clients cannot write.
     pub fn write(&mut self, requests: &Requests) -> Option<Call> {
         let kinds = [&requests.set, &requests.add, &requests.compare_and_set];
-        let possible: Vec<(usize, &String)> =
-            kinds.into_iter().enumerate().filter_map(|(kind, text)| Some((kind, text.as_ref()?))).collect();
+        let possible: Vec<(usize, &String)> = kinds
+            .into_iter()
+            .enumerate()
+            .filter_map(|(kind, text)| Some((kind, text.as_ref()?)))
+            .collect();
         let (kind, text) = *possible.get(self.writes.checked_rem(possible.len())?)?;
         self.writes += 1;
         let value = self.calls + 1;
@@ -88,7 +91,10 @@ impl Workload {
         let operation = match kind {
             0 => StoreOperation::Set(value),
             1 => StoreOperation::Add(1),
-            _ => StoreOperation::CompareAndSet { expected: *last, new: value },
+            _ => StoreOperation::CompareAndSet {
+                expected: *last,
+                new: value,
+            },
         };
         if kind != 1 {
             *last = value;
@@ -98,31 +104,50 @@ impl Workload {
 
     /// Returns the next read, or `None` if clients cannot read.
     pub fn read(&mut self, requests: &Requests) -> Option<Call> {
-        requests.get.as_ref().map(|text| self.call(text, StoreOperation::Get))
+        requests
+            .get
+            .as_ref()
+            .map(|text| self.call(text, StoreOperation::Get))
     }
 
     fn call(&mut self, text: &str, operation: StoreOperation) -> Call {
-        let key = if text.contains("{key}") { self.calls % KEYS as u64 + 1 } else { 0 };
+        let key = if text.contains("{key}") {
+            self.calls % KEYS as u64 + 1
+        } else {
+            0
+        };
         self.calls += 1;
         let (expected, value) = match operation {
             StoreOperation::Set(value) | StoreOperation::Add(value) => (0, value),
             StoreOperation::CompareAndSet { expected, new } => (expected, new),
             StoreOperation::Get => (0, 0),
         };
-        let text = text.replace("{key}", &format!("key{key}")).replace("{value}", &value.to_string());
-        Call { number: self.calls, key, operation, text: text.replace("{expected}", &expected.to_string()) }
+        let text = text
+            .replace("{key}", &format!("key{key}"))
+            .replace("{value}", &value.to_string());
+        Call {
+            number: self.calls,
+            key,
+            operation,
+            text: text.replace("{expected}", &expected.to_string()),
+        }
     }
 }
 
 impl Call {
     /// Returns the event of the call, as an observation.
     pub fn event(&self) -> Event {
-        let event =
-            Event::new("observe Called").with("call", Value::uint(self.number)).with("key", Value::uint(self.key));
+        let event = Event::new("observe Called")
+            .with("call", Value::uint(self.number))
+            .with("key", Value::uint(self.key));
         match self.operation {
-            StoreOperation::Set(value) => event.with("operation", Value::str("set")).with("value", Value::uint(value)),
+            StoreOperation::Set(value) => event
+                .with("operation", Value::str("set"))
+                .with("value", Value::uint(value)),
             StoreOperation::Get => event.with("operation", Value::str("get")),
-            StoreOperation::Add(value) => event.with("operation", Value::str("add")).with("value", Value::uint(value)),
+            StoreOperation::Add(value) => event
+                .with("operation", Value::str("add"))
+                .with("value", Value::uint(value)),
             StoreOperation::CompareAndSet { expected, new } => event
                 .with("operation", Value::str("compare_and_set"))
                 .with("expected", Value::uint(expected))
@@ -167,9 +192,14 @@ fn frame(bytes: &[u8]) -> Option<(Reply, usize)> {
     let (length, rest) = bytes.split_first_chunk::<4>()?;
     let length = u32::from_be_bytes(*length) as usize;
     let content = rest.get(..length)?;
-    let text = std::str::from_utf8(content).ok().filter(|text| !text.contains(|c: char| c.is_control() && c != '\n'));
+    let text = std::str::from_utf8(content)
+        .ok()
+        .filter(|text| !text.contains(|c: char| c.is_control() && c != '\n'));
     let digits = || content.iter().map(|byte| format!("{byte:02x}")).collect();
-    Some((Reply::Text(text.map_or_else(digits, str::to_owned)), length + 4))
+    Some((
+        Reply::Text(text.map_or_else(digits, str::to_owned)),
+        length + 4,
+    ))
 }
 
 /// Parses a reply or request in the protocol of Redis. Returns it with its length.
@@ -180,11 +210,17 @@ fn redis_reply(bytes: &[u8]) -> Option<(Reply, usize)> {
     match bytes.first()? {
         b'-' => Some((Reply::Error(rest.to_owned()), start)),
         b'$' => {
-            let Some(length) = count() else { return Some((Reply::Nothing, start)) };
+            let Some(length) = count() else {
+                return Some((Reply::Nothing, start));
+            };
             let text = bytes.get(start..start + length)?;
             let after = bytes.get(start + length..start + length + 2)?;
             // No line ends after a snapshot that a server sends to its replicas.
-            let end = if after == b"\r\n" { start + length + 2 } else { start + length };
+            let end = if after == b"\r\n" {
+                start + length + 2
+            } else {
+                start + length
+            };
             Some((Reply::Text(String::from_utf8_lossy(text).into_owned()), end))
         }
         b'*' => {
@@ -209,16 +245,34 @@ mod tests {
 
     fn replies(protocol: Protocol, bytes: &[u8]) -> (Vec<Reply>, usize) {
         let mut received = bytes.to_vec();
-        (std::iter::from_fn(|| protocol.take_reply(&mut received)).collect(), received.len())
+        (
+            std::iter::from_fn(|| protocol.take_reply(&mut received)).collect(),
+            received.len(),
+        )
     }
 
     #[test]
     fn replies_of_redis_end_where_their_length_says() {
         let text = |text: &str| Reply::Text(text.to_owned());
-        let (found, rest) = replies(Protocol::Redis, b"+OK\r\n$2\r\n41\r\n$-1\r\n-ERR no\r\n:7\r\n$5\r\nab");
-        assert_eq!(found, [text("OK"), text("41"), Reply::Nothing, Reply::Error("ERR no".to_owned()), text("7")]);
+        let (found, rest) = replies(
+            Protocol::Redis,
+            b"+OK\r\n$2\r\n41\r\n$-1\r\n-ERR no\r\n:7\r\n$5\r\nab",
+        );
+        assert_eq!(
+            found,
+            [
+                text("OK"),
+                text("41"),
+                Reply::Nothing,
+                Reply::Error("ERR no".to_owned()),
+                text("7")
+            ]
+        );
         assert_eq!(rest, 6);
-        assert_eq!(replies(Protocol::Redis, b"*2\r\n$1\r\na\r\n:3\r\n").0, [text("a 3")]);
+        assert_eq!(
+            replies(Protocol::Redis, b"*2\r\n$1\r\na\r\n:3\r\n").0,
+            [text("a 3")]
+        );
         let results: Vec<_> = found.iter().map(Reply::result).collect();
         assert_eq!(results, [Some(1), Some(41), Some(0), None, Some(7)]);
     }
@@ -226,13 +280,24 @@ mod tests {
     #[test]
     fn messages_between_servers_of_redis_are_split() {
         let text = |text: &str| Reply::Text(text.to_owned());
-        let (found, rest) = replies(Protocol::Redis, b"PING\r\n$4\r\nDATA*2\r\n$3\r\nACK\r\n$2\r\n14\r\n+CONT");
-        assert_eq!((found, rest), (vec![text("PING"), text("DATA"), text("ACK 14")], 5));
+        let (found, rest) = replies(
+            Protocol::Redis,
+            b"PING\r\n$4\r\nDATA*2\r\n$3\r\nACK\r\n$2\r\n14\r\n+CONT",
+        );
+        assert_eq!(
+            (found, rest),
+            (vec![text("PING"), text("DATA"), text("ACK 14")], 5)
+        );
     }
 
     #[test]
     fn frames_start_with_their_length() {
-        let bytes = [&Protocol::Frames.request("vote 3")[..], &[0, 0, 0, 2, 0, 255], &[0, 0, 0, 9, b'x']].concat();
+        let bytes = [
+            &Protocol::Frames.request("vote 3")[..],
+            &[0, 0, 0, 2, 0, 255],
+            &[0, 0, 0, 9, b'x'],
+        ]
+        .concat();
         let expected = ["vote 3", "00ff"].map(|text| Reply::Text(text.to_owned()));
         assert_eq!(replies(Protocol::Frames, &bytes), (expected.to_vec(), 5));
     }
@@ -240,17 +305,25 @@ mod tests {
     #[test]
     fn writes_take_turns_on_all_keys() {
         let text = |text: &str| Some(text.to_owned());
-        let requests =
-            Requests { set: text("SET {key} {value}"), add: text("ADD {key} {value}"), ..Requests::default() };
+        let requests = Requests {
+            set: text("SET {key} {value}"),
+            add: text("ADD {key} {value}"),
+            ..Requests::default()
+        };
         let mut workload = Workload::default();
-        let texts: Vec<String> =
-            std::iter::from_fn(|| workload.write(&requests)).take(3).map(|call| call.text).collect();
+        let texts: Vec<String> = std::iter::from_fn(|| workload.write(&requests))
+            .take(3)
+            .map(|call| call.text)
+            .collect();
         assert_eq!(texts, ["SET key1 1", "ADD key2 1", "SET key1 3"]);
         assert!(workload.read(&requests).is_none());
     }
 
     #[test]
     fn lines_are_replies() {
-        assert_eq!(replies(Protocol::Lines, b"ok\nmo"), (vec![Reply::Text("ok".to_owned())], 2));
+        assert_eq!(
+            replies(Protocol::Lines, b"ok\nmo"),
+            (vec![Reply::Text("ok".to_owned())], 2)
+        );
     }
 }

@@ -131,20 +131,26 @@ impl Cluster {
             for name in [name.clone(), format!("{name}.synced")] {
                 copy_folder(&self.folder.join(&name), &folder.join(&name))?;
             }
-            let process = node.process.as_mut().ok_or_else(|| io::Error::other(format!("{name} is down")))?;
+            let process = node
+                .process
+                .as_mut()
+                .ok_or_else(|| io::Error::other(format!("{name} is down")))?;
             processes.push(copy_process(process, door, &folder.join(&name))?);
         }
         let mut copy = Cluster::new(processes, folder.to_owned(), self.protocol);
         copy.network = self.network.clone();
         copy.output = self.output.clone();
         for (copy, node) in copy.nodes.iter_mut().zip(&self.nodes) {
-            (copy.clock, copy.client, copy.listens) = (node.clock, node.client.clone(), node.listens.clone());
+            (copy.clock, copy.client, copy.listens) =
+                (node.clock, node.client.clone(), node.listens.clone());
         }
         Ok(copy)
     }
 
     pub fn is_up(&self, id: NodeId) -> bool {
-        self.nodes.get(id.index()).is_some_and(|node| node.process.is_some())
+        self.nodes
+            .get(id.index())
+            .is_some_and(|node| node.process.is_some())
     }
 
     /// Returns whether a node accepts connections of clients.
@@ -154,12 +160,23 @@ impl Cluster {
 
     /// Lets a node carry out commands and run until it waits. Calls that fail at once are answered in the same run.
     pub fn run(&mut self, id: NodeId, commands: &[u8], trace: &mut Trace) {
-        let pending = self.nodes.get_mut(id.index()).map(|node| std::mem::take(&mut node.faults.commands));
+        let pending = self
+            .nodes
+            .get_mut(id.index())
+            .map(|node| std::mem::take(&mut node.faults.commands));
         let mut commands = [pending.as_deref().unwrap_or_default(), commands].concat();
         for _ in 0..ANSWERS {
-            let Some(process) = self.nodes.get_mut(id.index()).and_then(|node| node.process.as_mut()) else { return };
+            let Some(process) = self
+                .nodes
+                .get_mut(id.index())
+                .and_then(|node| node.process.as_mut())
+            else {
+                return;
+            };
             let reports = process.run(&commands);
-            self.output.iter_mut().for_each(|output| output.read(id, trace));
+            self.output
+                .iter_mut()
+                .for_each(|output| output.read(id, trace));
             let reports = match reports {
                 Ok(reports) => reports,
                 Err(ending) if self.is_caused_by_disk(id, &ending) => {
@@ -196,7 +213,13 @@ impl Cluster {
                 }
                 (Packet::Connect(_), _) => frame::push(commands, Command::Refused(end.id)),
                 (Packet::Data(bytes), Some(peer)) => {
-                    frame::push(commands, Command::Deliver { id: peer.id, bytes: &bytes });
+                    frame::push(
+                        commands,
+                        Command::Deliver {
+                            id: peer.id,
+                            bytes: &bytes,
+                        },
+                    );
                 }
                 (Packet::Close, Some(peer)) => {
                     self.network.remove(end);
@@ -209,12 +232,17 @@ impl Cluster {
 
     /// Returns whether a node runs and listens on a port.
     fn listens(&self, id: NodeId, port: u16) -> bool {
-        self.nodes.get(id.index()).is_some_and(|node| node.process.is_some() && node.listens.contains(&port))
+        self.nodes
+            .get(id.index())
+            .is_some_and(|node| node.process.is_some() && node.listens.contains(&port))
     }
 
     /// Handles a report of a process. Appends answers to `answers`.
     pub fn handle(&mut self, id: NodeId, report: Report, answers: &mut Vec<u8>, trace: &mut Trace) {
-        let end = |number| End { host: Host::Node(id), id: number };
+        let end = |number| End {
+            host: Host::Node(id),
+            id: number,
+        };
         match report {
             Report::Listens { port } => {
                 self.network.listen(id, port);
@@ -229,13 +257,21 @@ impl Cluster {
             }
             Report::Sends { id: number, bytes } => self.handle_bytes(id, end(number), bytes, trace),
             Report::Closes { id: number } => match self.network.peer(end(number)) {
-                Some(End { host: Host::Client, .. }) => self.lose_client(id),
+                Some(End {
+                    host: Host::Client, ..
+                }) => self.lose_client(id),
                 _ => drop(self.send(end(number), Packet::Close)),
             },
-            Report::Clock { now } => self.nodes.get_mut(id.index()).into_iter().for_each(|node| node.clock = now),
+            Report::Clock { now } => self
+                .nodes
+                .get_mut(id.index())
+                .into_iter()
+                .for_each(|node| node.clock = now),
             Report::Uncontrolled { text } => drop(self.uncontrolled.insert(text)),
             Report::Observes { text } => {
-                self.output.iter_mut().for_each(|output| output.observe(id, &text, trace));
+                self.output
+                    .iter_mut()
+                    .for_each(|output| output.observe(id, &text, trace));
             }
             Report::Hello { .. } | Report::Waits { .. } | Report::WaitsBeforeData { .. } => {}
         }
@@ -244,7 +280,9 @@ impl Cluster {
     fn handle_bytes(&mut self, id: NodeId, from: End, bytes: Vec<u8>, trace: &mut Trace) {
         self.add_to_hash(id, &bytes);
         match self.network.peer(from) {
-            Some(End { host: Host::Client, .. }) => self.reply(id, &bytes, trace),
+            Some(End {
+                host: Host::Client, ..
+            }) => self.reply(id, &bytes, trace),
             peer => {
                 if let (Some(output), Some(to)) = (&mut self.output, peer) {
                     output.add_messages(Step::Send, from, to.host, &bytes, trace);
@@ -258,9 +296,17 @@ impl Cluster {
     fn add_to_hash(&mut self, id: NodeId, bytes: &[u8]) {
         let mut hasher = DefaultHasher::new();
         (self.hash, id.0).hash(&mut hasher);
-        let name = self.folder.parent().and_then(Path::file_name).unwrap_or_default().as_encoded_bytes();
+        let name = self
+            .folder
+            .parent()
+            .and_then(Path::file_name)
+            .unwrap_or_default()
+            .as_encoded_bytes();
         let mut rest = bytes;
-        while let Some(at) = rest.windows(name.len().max(1)).position(|part| part == name) {
+        while let Some(at) = rest
+            .windows(name.len().max(1))
+            .position(|part| part == name)
+        {
             rest.get(..at).hash(&mut hasher);
             rest = rest.get(at + name.len()..).unwrap_or_default();
         }
@@ -272,36 +318,72 @@ impl Cluster {
         let content = self.movements.as_ref().map(|_| message::describe(&packet));
         let message = self.network.send(from, packet)?;
         if let (Some(movements), Some(content)) = (&mut self.movements, content)
-            && let (Host::Node(sender), Some(Host::Node(receiver))) = (from.host, self.network.destination(from))
+            && let (Host::Node(sender), Some(Host::Node(receiver))) =
+                (from.host, self.network.destination(from))
         {
-            let what = Moved::Sent { content, waits: false };
-            movements.push(Movement { message, from: sender, to: receiver, what });
+            let what = Moved::Sent {
+                content,
+                waits: false,
+            };
+            movements.push(Movement {
+                message,
+                from: sender,
+                to: receiver,
+                what,
+            });
         }
         Some(message)
     }
 
     /// Delivers the next packet from one node to another. Returns whether there was one.
     pub fn deliver(&mut self, from: NodeId, to: NodeId, trace: &mut Trace) -> bool {
-        let Some((end, number, packet)) = self.network.take(Host::Node(from), Host::Node(to)) else { return false };
+        let Some((end, number, packet)) = self.network.take(Host::Node(from), Host::Node(to))
+        else {
+            return false;
+        };
         if self.output.is_none() {
             let (i, j) = (Value::Node(from), Value::Node(to));
-            let event = Event::new("Deliver").with("i", i).with("j", j).with("m", message::describe(&packet));
+            let event = Event::new("Deliver")
+                .with("i", i)
+                .with("j", j)
+                .with("m", message::describe(&packet));
             trace.push(event);
         }
-        let what = if self.is_up(to) { Moved::Delivered } else { Moved::Lost };
-        self.movements.iter_mut().for_each(|all| all.push(Movement { message: number, from, to, what: what.clone() }));
+        let what = if self.is_up(to) {
+            Moved::Delivered
+        } else {
+            Moved::Lost
+        };
+        self.movements.iter_mut().for_each(|all| {
+            all.push(Movement {
+                message: number,
+                from,
+                to,
+                what: what.clone(),
+            })
+        });
         let mut commands = Vec::new();
         match packet {
             Packet::Connect(port) => return self.connect(end, to, port, trace),
             Packet::Data(bytes) => {
-                let Some(peer) = self.network.peer(end) else { return true };
+                let Some(peer) = self.network.peer(end) else {
+                    return true;
+                };
                 if let (Some(output), true) = (&mut self.output, what == Moved::Delivered) {
                     output.add_messages(Step::Deliver, end, peer.host, &bytes, trace);
                 }
-                frame::push(&mut commands, Command::Deliver { id: peer.id, bytes: &bytes });
+                frame::push(
+                    &mut commands,
+                    Command::Deliver {
+                        id: peer.id,
+                        bytes: &bytes,
+                    },
+                );
             }
             Packet::Close => {
-                let Some(peer) = self.network.peer(end) else { return true };
+                let Some(peer) = self.network.peer(end) else {
+                    return true;
+                };
                 self.network.remove(end);
                 frame::push(&mut commands, Command::Closed(peer.id));
             }
@@ -312,11 +394,19 @@ impl Cluster {
 
     /// Delivers a request to open a connection. The caller learns the result at once.
     fn connect(&mut self, caller: End, to: NodeId, port: u16, trace: &mut Trace) -> bool {
-        let Host::Node(from) = caller.host else { return true };
+        let Host::Node(from) = caller.host else {
+            return true;
+        };
         let mut answer = Vec::new();
         if self.listens(to, port) && self.is_up(from) {
             let id = self.network.new_connection();
-            self.network.establish(caller, End { host: Host::Node(to), id });
+            self.network.establish(
+                caller,
+                End {
+                    host: Host::Node(to),
+                    id,
+                },
+            );
             let mut accept = Vec::new();
             frame::push(&mut accept, Command::Accept { port, id });
             self.run(to, &accept, trace);
@@ -332,8 +422,13 @@ impl Cluster {
     ///
     /// If the node then has nothing to report, its timers up to `alone_until` fire, too.
     pub fn pass_time(&mut self, id: NodeId, time: i64, alone_until: i64, trace: &mut Trace) {
-        let Some(node) = self.nodes.get_mut(id.index()) else { return };
-        let timer = node.process.as_ref().map_or(0, |process| process.waits_until);
+        let Some(node) = self.nodes.get_mut(id.index()) else {
+            return;
+        };
+        let timer = node
+            .process
+            .as_ref()
+            .map_or(0, |process| process.waits_until);
         node.clock = time.max(timer);
         let mut commands = Vec::new();
         frame::push(&mut commands, Command::Time(node.clock));
@@ -368,10 +463,21 @@ impl Cluster {
                 let until = node.process.as_ref()?.waits_until;
                 (until >= 0).then(|| (until.max(node.clock + MILLISECOND) - start, index))
             };
-            let mut timers: Vec<(i64, u8)> = (0..).zip(self.nodes.iter().zip(&starts)).filter_map(timer).collect();
+            let mut timers: Vec<(i64, u8)> = (0..)
+                .zip(self.nodes.iter().zip(&starts))
+                .filter_map(timer)
+                .collect();
             timers.sort_unstable();
-            let Some((time, index)) = timers.first().copied().filter(|(time, _)| *time <= duration) else { break };
-            let alone = timers.get(1).map_or(duration, |(next, _)| duration.min(next + LATENCY));
+            let Some((time, index)) = timers
+                .first()
+                .copied()
+                .filter(|(time, _)| *time <= duration)
+            else {
+                break;
+            };
+            let alone = timers
+                .get(1)
+                .map_or(duration, |(next, _)| duration.min(next + LATENCY));
             let start = starts.get(usize::from(index)).copied().unwrap_or(START);
             self.pass_time(NodeId(index), start + time, start + alone, trace);
         }
@@ -382,7 +488,9 @@ impl Cluster {
 
     /// Removes the process of a node from the cluster, which ends it.
     pub fn stop(&mut self, id: NodeId, loses_packets: bool) {
-        let Some(node) = self.nodes.get_mut(id.index()) else { return };
+        let Some(node) = self.nodes.get_mut(id.index()) else {
+            return;
+        };
         node.process = None;
         node.listens.clear();
         self.lose_client(id);
@@ -390,26 +498,47 @@ impl Cluster {
     }
 
     /// Starts a node again, as a copy of a process that has not read its data yet.
-    pub fn restart(&mut self, id: NodeId, fresh: &mut Cluster, door: &Door, trace: &mut Trace) -> io::Result<()> {
-        let (Some(node), Some(fresh)) = (self.nodes.get_mut(id.index()), fresh.nodes.get_mut(id.index())) else {
+    pub fn restart(
+        &mut self,
+        id: NodeId,
+        fresh: &mut Cluster,
+        door: &Door,
+        trace: &mut Trace,
+    ) -> io::Result<()> {
+        let (Some(node), Some(fresh)) = (
+            self.nodes.get_mut(id.index()),
+            fresh.nodes.get_mut(id.index()),
+        ) else {
             return Ok(());
         };
-        let Some(process) = &mut fresh.process else { return Ok(()) };
-        node.process = Some(copy_process(process, door, &self.folder.join(id.to_string()))?);
+        let Some(process) = &mut fresh.process else {
+            return Ok(());
+        };
+        node.process = Some(copy_process(
+            process,
+            door,
+            &self.folder.join(id.to_string()),
+        )?);
         node.listens = fresh.listens.clone();
         node.faults.restart();
         self.output.iter_mut().for_each(|output| output.restart(id));
         let mut commands = Vec::new();
         frame::push(&mut commands, Command::Time(node.clock));
         // Connections have new numbers after each restart, so this number is different, too.
-        frame::push(&mut commands, Command::Life(self.network.new_connection() & 0xffff));
+        frame::push(
+            &mut commands,
+            Command::Life(self.network.new_connection() & 0xffff),
+        );
         self.run(id, &commands, trace);
         Ok(())
     }
 
     /// Replaces the files of a node by those that it synced.
     pub fn lose_unsynced(&self, id: NodeId) -> io::Result<()> {
-        copy_folder(&self.folder.join(format!("{id}.synced")), &self.folder.join(id.to_string()))
+        copy_folder(
+            &self.folder.join(format!("{id}.synced")),
+            &self.folder.join(id.to_string()),
+        )
     }
 }
 
@@ -417,11 +546,21 @@ impl Cluster {
 impl Cluster {
     /// Sends a request to a node that [accepts clients](Cluster::accepts_clients).
     pub fn request(&mut self, id: NodeId, text: &str, request: Request, trace: &mut Trace) {
-        let Some(connection) = self.client_connection(id, trace) else { return };
-        let Some(node) = self.nodes.get_mut(id.index()) else { return };
+        let Some(connection) = self.client_connection(id, trace) else {
+            return;
+        };
+        let Some(node) = self.nodes.get_mut(id.index()) else {
+            return;
+        };
         node.client.waiting.push_back(request);
         let mut commands = Vec::new();
-        frame::push(&mut commands, Command::Deliver { id: connection, bytes: &self.protocol.request(text) });
+        frame::push(
+            &mut commands,
+            Command::Deliver {
+                id: connection,
+                bytes: &self.protocol.request(text),
+            },
+        );
         self.run(id, &commands, trace);
     }
 
@@ -431,25 +570,41 @@ impl Cluster {
             return Some(connection);
         }
         let connection = self.network.new_connection();
-        let ends = [Host::Client, Host::Node(id)].map(|host| End { host, id: connection });
+        let ends = [Host::Client, Host::Node(id)].map(|host| End {
+            host,
+            id: connection,
+        });
         self.network.establish(ends[0], ends[1]);
         self.nodes.get_mut(id.index())?.client.connection = Some(connection);
         let mut commands = Vec::new();
-        frame::push(&mut commands, Command::Accept { port: port(id.index()), id: connection });
+        frame::push(
+            &mut commands,
+            Command::Accept {
+                port: port(id.index()),
+                id: connection,
+            },
+        );
         self.run(id, &commands, trace);
         self.nodes.get(id.index())?.client.connection
     }
 
     fn lose_client(&mut self, id: NodeId) {
-        let Some(node) = self.nodes.get_mut(id.index()) else { return };
+        let Some(node) = self.nodes.get_mut(id.index()) else {
+            return;
+        };
         if let Some(connection) = std::mem::take(&mut node.client).connection {
-            self.network.remove(End { host: Host::Client, id: connection });
+            self.network.remove(End {
+                host: Host::Client,
+                id: connection,
+            });
         }
     }
 
     /// Handles bytes that a node sent to the clients.
     fn reply(&mut self, id: NodeId, bytes: &[u8], trace: &mut Trace) {
-        let Some(node) = self.nodes.get_mut(id.index()) else { return };
+        let Some(node) = self.nodes.get_mut(id.index()) else {
+            return;
+        };
         node.client.received.extend(bytes);
         while let Some(reply) = self.protocol.take_reply(&mut node.client.received) {
             match node.client.waiting.pop_front() {
@@ -470,7 +625,9 @@ impl Cluster {
 
 /// Copies a process that waits.
 fn copy_process(process: &mut Process, door: &Door, folder: &Path) -> io::Result<Process> {
-    process.copy(&door.path, folder).map_err(|ending| io::Error::other(format!("a copied process {ending}")))?;
+    process
+        .copy(&door.path, folder)
+        .map_err(|ending| io::Error::other(format!("a copied process {ending}")))?;
     Process::accept_copy(&door.listener).map(|(_, process, _)| process)
 }
 

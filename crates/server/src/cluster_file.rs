@@ -121,16 +121,23 @@ impl ClusterFile {
     /// # Errors
     ///
     /// Returns a message for the user if the file cannot be read or has an error.
-    #[expect(clippy::disallowed_methods, reason = "a cluster file can name environment variables, such as a folder")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "a cluster file can name environment variables, such as a folder"
+    )]
     pub fn read(path: &Path) -> Result<ClusterFile, String> {
         let shown = path.display();
-        let text = fs::read_to_string(path).map_err(|error| format!("could not read {shown}: {error}"))?;
         let text =
-            fill_environment(&text, |name| std::env::var(name).ok()).map_err(|error| format!("{shown}: {error}"))?;
-        let mut file: ClusterFile = toml::from_str(&text).map_err(|error| format!("{shown}: {error}"))?;
+            fs::read_to_string(path).map_err(|error| format!("could not read {shown}: {error}"))?;
+        let text = fill_environment(&text, |name| std::env::var(name).ok())
+            .map_err(|error| format!("{shown}: {error}"))?;
+        let mut file: ClusterFile =
+            toml::from_str(&text).map_err(|error| format!("{shown}: {error}"))?;
         let folder = path.parent().unwrap_or(Path::new("")).canonicalize();
         let here = || Path::new(".").canonicalize();
-        file.folder = folder.or_else(|_| here()).map_err(|error| format!("{shown}: {error}"))?;
+        file.folder = folder
+            .or_else(|_| here())
+            .map_err(|error| format!("{shown}: {error}"))?;
         file.check().map_err(|error| format!("{shown}: {error}"))?;
         Ok(file)
     }
@@ -140,32 +147,53 @@ impl ClusterFile {
             return Err("`command` is empty: expected a program and its arguments".to_owned());
         }
         let words = Kind::OPTIONAL.map(Kind::word);
-        if let Some(word) = self.choices.iter().find(|word| !words.contains(&word.as_str())) {
-            return Err(format!("invalid value `{word}` in `choices`: expected one of {}", words.join(", ")));
+        if let Some(word) = self
+            .choices
+            .iter()
+            .find(|word| !words.contains(&word.as_str()))
+        {
+            return Err(format!(
+                "invalid value `{word}` in `choices`: expected one of {}",
+                words.join(", ")
+            ));
         }
         for node in self.commands.keys() {
             node.parse::<modelfuzz_adapter::node::NodeId>()?;
         }
-        self.form.iter().chain(&self.start).try_for_each(|request| self.split_request(request).map(drop))
+        self.form
+            .iter()
+            .chain(&self.start)
+            .try_for_each(|request| self.split_request(request).map(drop))
     }
 
     /// Lists the optional choices that schedulers draw.
     pub fn optional_choices(&self) -> Vec<Kind> {
-        Kind::OPTIONAL.into_iter().filter(|kind| self.choices.iter().any(|word| word == kind.word())).collect()
+        Kind::OPTIONAL
+            .into_iter()
+            .filter(|kind| self.choices.iter().any(|word| word == kind.word()))
+            .collect()
     }
 
     /// Reads the spec, if the cluster has one.
     pub fn spec(&self) -> Result<Option<SpecFiles>, String> {
-        let Some(spec) = &self.spec else { return Ok(None) };
-        let config = self.config.clone().unwrap_or_else(|| spec.with_extension("cfg"));
+        let Some(spec) = &self.spec else {
+            return Ok(None);
+        };
+        let config = self
+            .config
+            .clone()
+            .unwrap_or_else(|| spec.with_extension("cfg"));
         SpecFiles::read(&self.folder.join(spec), &self.folder.join(config)).map(Some)
     }
 
     /// Reads the description of the output. Without one, each line with an event is a JSON object.
     pub fn log_format(&self) -> Result<LogFormat, String> {
-        let Some(path) = &self.log_format else { return Ok(LogFormat::default()) };
+        let Some(path) = &self.log_format else {
+            return Ok(LogFormat::default());
+        };
         let path = self.folder.join(path);
-        let text = fs::read_to_string(&path).map_err(|error| format!("could not read {}: {error}", path.display()))?;
+        let text = fs::read_to_string(&path)
+            .map_err(|error| format!("could not read {}: {error}", path.display()))?;
         LogFormat::parse(&text).map_err(|error| format!("{}: {error}", path.display()))
     }
 
@@ -174,24 +202,37 @@ impl ClusterFile {
         let (node, request) = request
             .split_once(' ')
             .ok_or_else(|| format!("invalid request `{request}`: expected a node and a request"))?;
-        Ok((node.parse::<modelfuzz_adapter::node::NodeId>()?.index(), request))
+        Ok((
+            node.parse::<modelfuzz_adapter::node::NodeId>()?.index(),
+            request,
+        ))
     }
 
     /// Returns the command of a node. `folder` is the folder in which it runs.
     pub fn command(&self, node: usize, folder: &Path) -> Vec<String> {
-        self.command_template(node).iter().map(|word| self.fill(word, node, folder)).collect()
+        self.command_template(node)
+            .iter()
+            .map(|word| self.fill(word, node, folder))
+            .collect()
     }
 
     /// Returns the command of a node with its placeholders.
     pub fn command_template(&self, node: usize) -> &[String] {
-        self.commands.get(&format!("n{}", node + 1)).unwrap_or(&self.command)
+        self.commands
+            .get(&format!("n{}", node + 1))
+            .unwrap_or(&self.command)
     }
 
     /// Replaces the placeholders in a text: `{port}`, `{node}`, `{number}`, `{folder}`, `{here}` and `{port.n1}`.
     pub fn fill(&self, text: &str, node: usize, folder: &Path) -> String {
-        let mut text = self.fill_names(text, node).replace("{folder}", &folder.to_string_lossy());
+        let mut text = self
+            .fill_names(text, node)
+            .replace("{folder}", &folder.to_string_lossy());
         for other in 0..16 {
-            text = text.replace(&format!("{{port.n{}}}", other + 1), &port(other).to_string());
+            text = text.replace(
+                &format!("{{port.n{}}}", other + 1),
+                &port(other).to_string(),
+            );
         }
         text
     }
@@ -199,7 +240,9 @@ impl ClusterFile {
     /// Replaces the placeholders that do not depend on the place where the servers run.
     pub fn fill_names(&self, text: &str, node: usize) -> String {
         let name = format!("n{}", node + 1);
-        let text = text.replace("{port}", &format!("{{port.{name}}}")).replace("{node}", &name);
+        let text = text
+            .replace("{port}", &format!("{{port.{name}}}"))
+            .replace("{node}", &name);
         let text = text.replace("{number}", &(node + 1).to_string());
         text.replace("{here}", &self.folder.to_string_lossy())
     }
@@ -210,12 +253,16 @@ impl ClusterFile {
 /// # Errors
 ///
 /// Returns a message for the user if the variable is not set.
-fn fill_environment(text: &str, variable: impl Fn(&str) -> Option<String>) -> Result<String, String> {
+fn fill_environment(
+    text: &str,
+    variable: impl Fn(&str) -> Option<String>,
+) -> Result<String, String> {
     let mut parts = text.split("{env.");
     let mut filled = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         let (name, rest) = part.split_once('}').ok_or("`{env.` has no `}`")?;
-        let value = variable(name).ok_or_else(|| format!("the environment variable `{name}` is not set"))?;
+        let value = variable(name)
+            .ok_or_else(|| format!("the environment variable `{name}` is not set"))?;
         filled.push_str(&value);
         filled.push_str(rest);
     }
@@ -239,21 +286,35 @@ mod tests {
 
     #[test]
     fn placeholders_are_replaced() {
-        let file = parse("command = ['server', '{port}', '{folder}/{node}', '{port.n1}', '{number}']").unwrap();
-        assert_eq!(file.command(1, Path::new("/x")), ["server", "7002", "/x/n2", "7001", "2"]);
+        let file =
+            parse("command = ['server', '{port}', '{folder}/{node}', '{port.n1}', '{number}']")
+                .unwrap();
+        assert_eq!(
+            file.command(1, Path::new("/x")),
+            ["server", "7002", "/x/n2", "7001", "2"]
+        );
     }
 
     #[test]
     fn environment_variables_are_replaced() {
         let fill = |text| fill_environment(text, |name| (name == "A").then(|| "/x".to_owned()));
-        assert_eq!(fill("'{env.A}/b' '{env.A}' {port}").unwrap(), "'/x/b' '/x' {port}");
-        assert_eq!(fill("{env.B}").unwrap_err(), "the environment variable `B` is not set");
+        assert_eq!(
+            fill("'{env.A}/b' '{env.A}' {port}").unwrap(),
+            "'/x/b' '/x' {port}"
+        );
+        assert_eq!(
+            fill("{env.B}").unwrap_err(),
+            "the environment variable `B` is not set"
+        );
     }
 
     #[test]
     fn one_node_can_have_its_own_command() {
         let file = parse("command = ['a']\n[commands]\nn3 = ['b']").unwrap();
-        assert_eq!([0, 2].map(|node| file.command(node, Path::new(""))), [["a"], ["b"]]);
+        assert_eq!(
+            [0, 2].map(|node| file.command(node, Path::new(""))),
+            [["a"], ["b"]]
+        );
     }
 
     #[test]
@@ -262,7 +323,8 @@ mod tests {
         assert!(error("command = []").contains("`command` is empty"));
         assert!(error("comand = ['x']").contains("unknown field `comand`"));
         assert!(
-            error("command = ['x']\nchoices = ['crash']").contains("`crash` in `choices`: expected one of disk, late")
+            error("command = ['x']\nchoices = ['crash']")
+                .contains("`crash` in `choices`: expected one of disk, late")
         );
         assert!(error("command = ['x']\nform = ['JOIN']").contains("invalid request `JOIN`"));
         assert!(error("command = ['x']\nform = ['x JOIN']").contains("invalid node `x`"));

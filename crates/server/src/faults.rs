@@ -39,19 +39,26 @@ fn state(fault: DiskFault) -> u32 {
 
 /// Returns the event of a crash. `is_kept` says whether the writes that were not synced are kept.
 pub fn crash_event(id: NodeId, is_kept: bool) -> Event {
-    Event::new("Crash").with("i", Value::Node(id)).with("kept", Value::Bool(is_kept))
+    Event::new("Crash")
+        .with("i", Value::Node(id))
+        .with("kept", Value::Bool(is_kept))
 }
 
 impl Cluster {
     /// Returns whether the disk of a node can fail in this way now.
     pub fn can_break_disk(&self, id: NodeId, fault: DiskFault) -> bool {
-        let is_full = self.nodes.get(id.index()).is_some_and(|node| node.faults.disk_is_full);
+        let is_full = self
+            .nodes
+            .get(id.index())
+            .is_some_and(|node| node.faults.disk_is_full);
         self.is_up(id) && (fault == DiskFault::Fails || !is_full)
     }
 
     /// Lets the disk of a node fail. The process notices this at its next write.
     pub fn break_disk(&mut self, id: NodeId, fault: DiskFault) {
-        let Some(Node { faults, .. }) = self.nodes.get_mut(id.index()) else { return };
+        let Some(Node { faults, .. }) = self.nodes.get_mut(id.index()) else {
+            return;
+        };
         frame::push(&mut faults.commands, Command::Disk(state(fault)));
         faults.disk_is_full |= fault == DiskFault::Full;
         (faults.disk_has_failed, faults.disk_needs_repair) = (true, true);
@@ -60,7 +67,11 @@ impl Cluster {
     /// Repairs all disks. Returns whether one needed it.
     pub fn repair_disks(&mut self) -> bool {
         let mut is_repaired = false;
-        for Node { faults, .. } in self.nodes.iter_mut().filter(|node| node.faults.disk_needs_repair) {
+        for Node { faults, .. } in self
+            .nodes
+            .iter_mut()
+            .filter(|node| node.faults.disk_needs_repair)
+        {
             frame::push(&mut faults.commands, Command::Disk(0));
             (faults.disk_is_full, faults.disk_needs_repair, is_repaired) = (false, false, true);
         }
@@ -77,7 +88,10 @@ impl Cluster {
     /// Returns whether a process ended because its disk failed. Many servers do this on purpose, with an error code or
     /// `abort`. Other signals are bugs.
     pub fn is_caused_by_disk(&self, id: NodeId, ending: &str) -> bool {
-        let has_failed = self.nodes.get(id.index()).is_some_and(|node| node.faults.disk_has_failed);
+        let has_failed = self
+            .nodes
+            .get(id.index())
+            .is_some_and(|node| node.faults.disk_has_failed);
         has_failed && (ending.starts_with("exited") || ending.contains("SIGABRT"))
     }
 }

@@ -16,7 +16,11 @@ impl TemporaryFolder {
     /// Creates a folder in memory, if the system has such a place. Programs in it may not be executable.
     pub fn in_memory() -> io::Result<TemporaryFolder> {
         let memory = Path::new("/dev/shm");
-        if memory.is_dir() { TemporaryFolder::new(memory) } else { TemporaryFolder::on_disk() }
+        if memory.is_dir() {
+            TemporaryFolder::new(memory)
+        } else {
+            TemporaryFolder::on_disk()
+        }
     }
 
     /// Creates a folder for temporary files.
@@ -28,8 +32,15 @@ impl TemporaryFolder {
     fn new(parent: &Path) -> io::Result<TemporaryFolder> {
         for entry in fs::read_dir(parent)?.flatten() {
             let name = entry.file_name();
-            let pid = name.to_str().and_then(|name| name.strip_prefix(PREFIX)).and_then(|rest| rest.split('-').next());
-            if pid.is_some_and(|pid| !Path::new("/proc").join(pid.trim_start_matches('0')).exists()) {
+            let pid = name
+                .to_str()
+                .and_then(|name| name.strip_prefix(PREFIX))
+                .and_then(|rest| rest.split('-').next());
+            if pid.is_some_and(|pid| {
+                !Path::new("/proc")
+                    .join(pid.trim_start_matches('0'))
+                    .exists()
+            }) {
                 let _ = fs::remove_dir_all(entry.path());
             }
         }

@@ -80,13 +80,18 @@ pub fn push(frame: &mut Vec<u8>, command: Command<'_>) {
         Command::Closed(id) => record(b'X', id, &[]),
         Command::Disk(state) => record(b'F', state, &[]),
         Command::Late(runs) => record(b'G', runs, &[]),
-        Command::Copy { socket, folder } => record(b'K', 0, &[socket.as_bytes(), b"\0", folder.as_bytes(), b"\0"]),
+        Command::Copy { socket, folder } => record(
+            b'K',
+            0,
+            &[socket.as_bytes(), b"\0", folder.as_bytes(), b"\0"],
+        ),
     }
 }
 
 /// Sends a frame that contains the given records.
 pub fn send(stream: &mut impl Write, records: &[u8]) -> io::Result<()> {
-    let length = u32::try_from(records.len()).map_err(|_| io::Error::other("the frame is too long"))?;
+    let length =
+        u32::try_from(records.len()).map_err(|_| io::Error::other("the frame is too long"))?;
     let mut frame = Vec::with_capacity(records.len() + 4);
     frame.extend(length.to_le_bytes());
     frame.extend(records);
@@ -125,10 +130,21 @@ fn report(kind: u8, id: u32, bytes: &[u8]) -> Option<Report> {
     let text = || String::from_utf8_lossy(bytes).into_owned();
     let time = || bytes.try_into().map(i64::from_le_bytes).ok();
     Some(match kind {
-        b'H' => Report::Hello { node: id, pid: u32::from_le_bytes(bytes.try_into().ok()?) },
-        b'L' => Report::Listens { port: u16::try_from(id).ok()? },
-        b'C' => Report::Connects { id, port: u16::from_le_bytes(bytes.try_into().ok()?) },
-        b'D' => Report::Sends { id, bytes: bytes.to_vec() },
+        b'H' => Report::Hello {
+            node: id,
+            pid: u32::from_le_bytes(bytes.try_into().ok()?),
+        },
+        b'L' => Report::Listens {
+            port: u16::try_from(id).ok()?,
+        },
+        b'C' => Report::Connects {
+            id,
+            port: u16::from_le_bytes(bytes.try_into().ok()?),
+        },
+        b'D' => Report::Sends {
+            id,
+            bytes: bytes.to_vec(),
+        },
         b'X' => Report::Closes { id },
         b'O' => Report::Observes { text: text() },
         b'U' => Report::Uncontrolled { text: text() },
@@ -146,12 +162,21 @@ mod tests {
     #[test]
     fn records_are_read_back() {
         let mut records = Vec::new();
-        push(&mut records, Command::Deliver { id: 7, bytes: b"PING" });
+        push(
+            &mut records,
+            Command::Deliver {
+                id: 7,
+                bytes: b"PING",
+            },
+        );
         push(&mut records, Command::Closed(7));
         push(&mut records, Command::Time(5));
         let mut frame = Vec::new();
         send(&mut frame, &records).unwrap();
-        let sent = Report::Sends { id: 7, bytes: b"PING".to_vec() };
+        let sent = Report::Sends {
+            id: 7,
+            bytes: b"PING".to_vec(),
+        };
         let expected = [sent, Report::Closes { id: 7 }, Report::Clock { now: 5 }];
         assert_eq!(receive(&mut frame.as_slice()).unwrap(), expected);
     }

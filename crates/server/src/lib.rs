@@ -37,7 +37,10 @@ use system::Servers;
 pub struct Server;
 
 /// One line of help for each option that only this target has.
-const OPTION_HELP: [(&str, &str); 1] = [("cluster", "the file that describes the servers, such as redis.toml")];
+const OPTION_HELP: [(&str, &str); 1] = [(
+    "cluster",
+    "the file that describes the servers, such as redis.toml",
+)];
 
 /// The spec of a cluster without a spec of its own. Its states are only coverage.
 const SPEC: &str = include_str!("../Servers.tla");
@@ -49,7 +52,11 @@ impl Target for Server {
 
     fn defaults(&self) -> Options {
         let extra = BTreeMap::from([("cluster".to_owned(), String::new())]);
-        Options { choices: 60, extra, ..Options::default() }
+        Options {
+            choices: 60,
+            extra,
+            ..Options::default()
+        }
     }
 
     fn option_help(&self) -> &'static [(&'static str, &'static str)] {
@@ -61,8 +68,15 @@ impl Target for Server {
             return Ok(files);
         }
         let nodes: Vec<String> = (1..=options.nodes).map(|node| format!("n{node}")).collect();
-        let config = format!("INIT Init\nNEXT Next\nCONSTANT Node = {{{}}}\nVIEW View", nodes.join(", "));
-        Ok(SpecFiles::new([("Servers.tla", SPEC)], "Servers.tla", ("Servers.cfg", config.as_str())))
+        let config = format!(
+            "INIT Init\nNEXT Next\nCONSTANT Node = {{{}}}\nVIEW View",
+            nodes.join(", ")
+        );
+        Ok(SpecFiles::new(
+            [("Servers.tla", SPEC)],
+            "Servers.tla",
+            ("Servers.cfg", config.as_str()),
+        ))
     }
 
     fn ignored_events(&self) -> &'static [&'static str] {
@@ -74,7 +88,9 @@ impl Target for Server {
     }
 
     fn optional_choices(&self, options: &Options) -> Vec<Kind> {
-        cluster_file(options).map(|file| file.optional_choices()).unwrap_or_default()
+        cluster_file(options)
+            .map(|file| file.optional_choices())
+            .unwrap_or_default()
     }
 
     fn observe(&self) -> Option<Observe> {
@@ -94,9 +110,16 @@ impl Target for Server {
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
         let file = cluster_file(options)?;
         let reader = match file.spec()? {
-            Some(SpecFiles { files, root, config }) => {
+            Some(SpecFiles {
+                files,
+                root,
+                config,
+            }) => {
                 let spec = Spec::load(&Memory::new(files), &root, &config);
-                Some(EventReader::new(&mut spec.map_err(|error| error.render())?, file.log_format()?))
+                Some(EventReader::new(
+                    &mut spec.map_err(|error| error.render())?,
+                    file.log_format()?,
+                ))
             }
             None => None,
         };

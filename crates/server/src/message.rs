@@ -27,7 +27,10 @@ pub struct Splitter {
 
 impl Splitter {
     pub fn new(protocol: Protocol) -> Splitter {
-        Splitter { protocol, rest: BTreeMap::new() }
+        Splitter {
+            protocol,
+            rest: BTreeMap::new(),
+        }
     }
 
     /// Adds bytes that were sent or delivered. Returns the messages that are complete now, each as one line.
@@ -35,7 +38,9 @@ impl Splitter {
         let rest = self.rest.entry((from, step)).or_default();
         rest.extend(bytes);
         let messages = std::iter::from_fn(|| self.protocol.take_reply(rest));
-        messages.map(|message| message.text().replace(|c: char| c.is_control(), " ")).collect()
+        messages
+            .map(|message| message.text().replace(|c: char| c.is_control(), " "))
+            .collect()
     }
 }
 
@@ -61,7 +66,11 @@ fn words(bytes: &[u8]) -> String {
         }
         text.push_str(&String::from_utf8_lossy(word));
     }
-    if text.is_empty() { "data".to_owned() } else { text }
+    if text.is_empty() {
+        "data".to_owned()
+    } else {
+        text
+    }
 }
 
 #[cfg(test)]
@@ -76,6 +85,9 @@ mod tests {
         };
         assert_eq!(message(1), "\"REPLCONF ACK\"");
         assert_eq!(message(1), message(20_000));
-        assert_eq!(describe(&Packet::Data(vec![0, 1, 2])).to_string(), "\"data\"");
+        assert_eq!(
+            describe(&Packet::Data(vec![0, 1, 2])).to_string(),
+            "\"data\""
+        );
     }
 }

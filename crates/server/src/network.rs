@@ -95,7 +95,10 @@ impl Network {
             (_, None) => self.peer(from)?.host,
         };
         self.packets += 1;
-        let stream = self.streams.entry(from).or_insert_with(|| Stream { to, packets: VecDeque::new() });
+        let stream = self.streams.entry(from).or_insert_with(|| Stream {
+            to,
+            packets: VecDeque::new(),
+        });
         stream.packets.push_back((self.packets, packet));
         Some(self.packets)
     }
@@ -108,22 +111,31 @@ impl Network {
     /// Returns the numbers of the packets from one host to another, in the order of delivery.
     pub fn numbers(&self, from: Host, to: Host) -> Vec<u64> {
         let streams = self.streams_between(from, to);
-        let mut numbers: Vec<u64> = streams.flat_map(|(_, stream)| stream.packets.iter().map(|(n, _)| *n)).collect();
+        let mut numbers: Vec<u64> = streams
+            .flat_map(|(_, stream)| stream.packets.iter().map(|(n, _)| *n))
+            .collect();
         numbers.sort_unstable();
         numbers
     }
 
     /// Returns the connections that hold packets from one host to another, the one with the oldest packet first.
     fn ready(&self, from: Host, to: Host) -> Vec<End> {
-        let first = |(end, stream): (&End, &Stream)| stream.packets.front().map(|(number, _)| (*number, *end));
+        let first = |(end, stream): (&End, &Stream)| {
+            stream.packets.front().map(|(number, _)| (*number, *end))
+        };
         let mut ready: Vec<(u64, End)> = self.streams_between(from, to).filter_map(first).collect();
         ready.sort_unstable();
         ready.into_iter().map(|(_, end)| end).collect()
     }
 
     fn streams_between(&self, from: Host, to: Host) -> impl Iterator<Item = (&End, &Stream)> {
-        let all = End { host: from, id: 0 }..=End { host: from, id: u32::MAX };
-        self.streams.range(all).filter(move |(_, stream)| stream.to == to)
+        let all = End { host: from, id: 0 }..=End {
+            host: from,
+            id: u32::MAX,
+        };
+        self.streams
+            .range(all)
+            .filter(move |(_, stream)| stream.to == to)
     }
 
     /// Returns whether packets from one host to another are on their way.
@@ -143,8 +155,14 @@ impl Network {
 
     /// Returns the connection that delivers the next packet from one host to another.
     pub fn next_end(&self, from: Host, to: Host) -> Option<End> {
-        let is_next = |end: &End| self.streams.get(end).is_some_and(|stream| end.host == from && stream.to == to);
-        self.preferred.filter(is_next).or_else(|| self.ready(from, to).first().copied())
+        let is_next = |end: &End| {
+            self.streams
+                .get(end)
+                .is_some_and(|stream| end.host == from && stream.to == to)
+        };
+        self.preferred
+            .filter(is_next)
+            .or_else(|| self.ready(from, to).first().copied())
     }
 
     /// Takes the next packet from one host to another out of the network.
@@ -162,17 +180,29 @@ impl Network {
     /// Returns the sender and receiver of the oldest packet between two nodes whose link works.
     pub fn oldest(&self, is_cut: impl Fn(NodeId, NodeId) -> bool) -> Option<(NodeId, NodeId)> {
         let first = |(end, stream): (&End, &Stream)| match (end.host, stream.to) {
-            (Host::Node(from), Host::Node(to)) if !is_cut(from, to) => Some((stream.packets.front()?.0, (from, to))),
+            (Host::Node(from), Host::Node(to)) if !is_cut(from, to) => {
+                Some((stream.packets.front()?.0, (from, to)))
+            }
             _ => None,
         };
-        self.streams.iter().filter_map(first).min().map(|(_, nodes)| nodes)
+        self.streams
+            .iter()
+            .filter_map(first)
+            .min()
+            .map(|(_, nodes)| nodes)
     }
 
     /// Breaks a connection: its packets are lost, and both ends learn that it is closed. Returns the lost packets.
     pub fn cut(&mut self, end: End) -> Vec<u64> {
         let mut lost = Vec::new();
         for end in [Some(end), self.peer(end)].into_iter().flatten() {
-            lost.extend(self.streams.remove(&end).into_iter().flat_map(|stream| stream.packets).map(|(n, _)| n));
+            lost.extend(
+                self.streams
+                    .remove(&end)
+                    .into_iter()
+                    .flat_map(|stream| stream.packets)
+                    .map(|(n, _)| n),
+            );
             self.send(end, Packet::Close);
         }
         lost
@@ -183,7 +213,12 @@ impl Network {
         if loses_packets {
             self.streams.retain(|end, _| end.host != host);
         }
-        let ends: Vec<End> = self.peers.keys().filter(|end| end.host == host).copied().collect();
+        let ends: Vec<End> = self
+            .peers
+            .keys()
+            .filter(|end| end.host == host)
+            .copied()
+            .collect();
         for end in ends {
             self.send(end, Packet::Close);
         }
@@ -224,7 +259,9 @@ mod tests {
         network.send(first, data("c"));
         assert_eq!(network.busy_connections(A, B), 2);
         network.prefer(A, B, 1);
-        let order: Vec<Packet> = std::iter::from_fn(|| network.take(A, B)).map(|(_, _, packet)| packet).collect();
+        let order: Vec<Packet> = std::iter::from_fn(|| network.take(A, B))
+            .map(|(_, _, packet)| packet)
+            .collect();
         assert_eq!(order, [data("b"), data("a"), data("c")]);
     }
 
@@ -243,9 +280,17 @@ mod tests {
             let (mut network, first, second) = network();
             network.send(first, data("sent"));
             network.crash(A, loses_packets);
-            let arrived: Vec<Packet> = std::iter::from_fn(|| network.take(A, B)).map(|(_, _, packet)| packet).collect();
+            let arrived: Vec<Packet> = std::iter::from_fn(|| network.take(A, B))
+                .map(|(_, _, packet)| packet)
+                .collect();
             assert_eq!(arrived.contains(&data("sent")), !loses_packets);
-            assert_eq!(arrived.iter().filter(|packet| **packet == Packet::Close).count(), 2);
+            assert_eq!(
+                arrived
+                    .iter()
+                    .filter(|packet| **packet == Packet::Close)
+                    .count(),
+                2
+            );
             assert!(network.peer(second).is_some());
         }
     }
@@ -253,6 +298,9 @@ mod tests {
     #[test]
     fn a_connection_to_an_unknown_port_goes_nowhere() {
         let (mut network, ..) = network();
-        assert_eq!(network.send(End { host: A, id: 9 }, Packet::Connect(1)), None);
+        assert_eq!(
+            network.send(End { host: A, id: 9 }, Packet::Connect(1)),
+            None
+        );
     }
 }

@@ -16,7 +16,14 @@ use crate::message::{Splitter, Step};
 use crate::network::{End, Host};
 
 /// Texts that mark the line with the cause, the most specific one first.
-const CAUSES: [&str; 6] = ["==> ", "panicked at", "Assertion", "assert", "panic", "Segmentation fault"];
+const CAUSES: [&str; 6] = [
+    "==> ",
+    "panicked at",
+    "Assertion",
+    "assert",
+    "panic",
+    "Segmentation fault",
+];
 
 /// The numbers of lines that a report shows before and after the cause.
 const SHOWN: (usize, usize) = (4, 16);
@@ -38,7 +45,12 @@ impl Output {
     /// Opens the files with the output of all nodes.
     ///
     /// If `messages` is a protocol, messages between nodes are lines, too.
-    pub fn open(folder: &Path, nodes: usize, reader: EventReader, messages: Option<Protocol>) -> io::Result<Output> {
+    pub fn open(
+        folder: &Path,
+        nodes: usize,
+        reader: EventReader,
+        messages: Option<Protocol>,
+    ) -> io::Result<Output> {
         let files = (0..nodes).map(|node| Ok((Rc::new(File::open(path(folder, node))?), 0)));
         Ok(Output {
             reader: Rc::new(reader),
@@ -51,18 +63,30 @@ impl Output {
 
     /// Starts again, after the files were emptied.
     pub fn reset(&mut self) {
-        self.files.iter_mut().for_each(|(_, position)| *position = 0);
+        self.files
+            .iter_mut()
+            .for_each(|(_, position)| *position = 0);
         self.error = None;
     }
 
     /// Appends the events of the lines that a node has written since the last call.
     pub fn read(&mut self, id: NodeId, trace: &mut Trace) {
-        let Some((file, mut position)) = self.files.get(id.index()).cloned() else { return };
+        let Some((file, mut position)) = self.files.get(id.index()).cloned() else {
+            return;
+        };
         let mut bytes = vec![0; 1 << 16];
         while let Ok(length @ 1..) = file.read_at(&mut bytes, position) {
-            let end = bytes.iter().take(length).rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
+            let end = bytes
+                .iter()
+                .take(length)
+                .rposition(|byte| *byte == b'\n')
+                .map_or(0, |end| end + 1);
             // A line without an end is read later, unless it is too long for that.
-            let end = if end == 0 && length == bytes.len() { length } else { end };
+            let end = if end == 0 && length == bytes.len() {
+                length
+            } else {
+                end
+            };
             if end == 0 {
                 break;
             }
@@ -71,14 +95,20 @@ impl Output {
                 self.add_line(id, line, trace);
             }
         }
-        self.files.get_mut(id.index()).into_iter().for_each(|(_, last)| *last = position);
+        self.files
+            .get_mut(id.index())
+            .into_iter()
+            .for_each(|(_, last)| *last = position);
     }
 
     /// Appends the event of a line of a node, if the line is an event.
     fn add_line(&mut self, id: NodeId, line: &str, trace: &mut Trace) {
         match self.reader.event(line, &id.to_string()) {
             Ok(event) => trace.extend(event),
-            Err(error) => drop(self.error.get_or_insert_with(|| format!("{id}: {line}\n{error}"))),
+            Err(error) => drop(
+                self.error
+                    .get_or_insert_with(|| format!("{id}: {line}\n{error}")),
+            ),
         }
     }
 
@@ -97,8 +127,17 @@ impl Output {
     }
 
     /// Appends the events of messages from one node to another, such as `send n1->n2 APPENDENTRIES 3 4`.
-    pub fn add_messages(&mut self, step: Step, from: End, to: Host, bytes: &[u8], trace: &mut Trace) {
-        let (Some(splitter), Host::Node(sender), Host::Node(receiver)) = (&mut self.splitter, from.host, to) else {
+    pub fn add_messages(
+        &mut self,
+        step: Step,
+        from: End,
+        to: Host,
+        bytes: &[u8],
+        trace: &mut Trace,
+    ) {
+        let (Some(splitter), Host::Node(sender), Host::Node(receiver)) =
+            (&mut self.splitter, from.host, to)
+        else {
             return;
         };
         let (word, id) = match step {
@@ -120,11 +159,20 @@ pub fn path(folder: &Path, node: usize) -> PathBuf {
 pub fn describe_ending(folder: &Path, node: NodeId, ending: &str) -> String {
     let text = fs::read(path(folder, node.index())).unwrap_or_default();
     let text = String::from_utf8_lossy(&text);
-    let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
+    let lines: Vec<&str> = text
+        .lines()
+        .filter(|line| !line.trim().is_empty())
+        .collect();
     let mut message = format!("a server {ending}");
-    let Some((place, cause)) = find_cause(&lines) else { return message };
+    let Some((place, cause)) = find_cause(&lines) else {
+        return message;
+    };
     message.push_str(&format!(": {cause}\nthe output of {node}:"));
-    for line in lines.iter().skip(place.saturating_sub(SHOWN.0)).take(SHOWN.0 + SHOWN.1) {
+    for line in lines
+        .iter()
+        .skip(place.saturating_sub(SHOWN.0))
+        .take(SHOWN.0 + SHOWN.1)
+    {
         message.push_str("\n  ");
         message.push_str(line);
     }
@@ -141,11 +189,22 @@ fn find_cause(lines: &[&str]) -> Option<(usize, String)> {
             .find_map(|(index, line)| Some((index, line.get(line.find(*mark)?..)?.to_owned())))
     };
     // Other errors can contain ports or counts, which must not make equal causes different.
-    let is_error = |line: &&str| ["error", "fatal"].iter().any(|word| line.to_lowercase().contains(word));
-    let index = || lines.iter().rposition(is_error).or(lines.len().checked_sub(1));
+    let is_error = |line: &&str| {
+        ["error", "fatal"]
+            .iter()
+            .any(|word| line.to_lowercase().contains(word))
+    };
+    let index = || {
+        lines
+            .iter()
+            .rposition(is_error)
+            .or(lines.len().checked_sub(1))
+    };
     CAUSES.iter().find_map(marked).or_else(|| {
         let index = index()?;
-        let line = lines.get(index)?.trim_start_matches(|c: char| !c.is_alphabetic());
+        let line = lines
+            .get(index)?
+            .trim_start_matches(|c: char| !c.is_alphabetic());
         Some((index, line.replace(|c: char| c.is_ascii_digit(), "#")))
     })
 }
@@ -156,9 +215,19 @@ mod tests {
 
     #[test]
     fn the_cause_is_the_line_with_the_assertion() {
-        let lines = ["12:M 01 Jan # === ASSERTION FAILED ===", "12:M 01 Jan # ==> log.c:7 'x' is not true", "12:M bye"];
-        assert_eq!(find_cause(&lines), Some((1, "==> log.c:7 'x' is not true".to_owned())));
-        assert_eq!(find_cause(&["12: An Error: port 71", "13: bye"]), Some((0, "An Error: port ##".to_owned())));
+        let lines = [
+            "12:M 01 Jan # === ASSERTION FAILED ===",
+            "12:M 01 Jan # ==> log.c:7 'x' is not true",
+            "12:M bye",
+        ];
+        assert_eq!(
+            find_cause(&lines),
+            Some((1, "==> log.c:7 'x' is not true".to_owned()))
+        );
+        assert_eq!(
+            find_cause(&["12: An Error: port 71", "13: bye"]),
+            Some((0, "An Error: port ##".to_owned()))
+        );
         assert_eq!(find_cause(&["12: done"]), Some((0, "done".to_owned())));
         assert_eq!(find_cause(&[]), None);
     }

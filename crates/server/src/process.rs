@@ -36,23 +36,47 @@ pub struct Launch<'a> {
 impl Launch<'_> {
     /// Starts the program.
     pub fn spawn(&self) -> io::Result<Child> {
-        let (program, arguments) =
-            self.command.split_first().ok_or_else(|| io::Error::other("the command is empty"))?;
+        let (program, arguments) = self
+            .command
+            .split_first()
+            .ok_or_else(|| io::Error::other("the command is empty"))?;
         fs::create_dir_all(self.folder)?;
-        let output = OpenOptions::new().create(true).append(true).open(self.output)?;
+        let output = OpenOptions::new()
+            .create(true)
+            .append(true)
+            .open(self.output)?;
         let mut program = Program::new(find_program(program));
-        program.args(arguments).current_dir(self.folder).env_clear().env("PATH", PATH).env("TZ", "UTC");
-        program.env("HOME", self.folder).envs(self.environment.iter().map(|(name, value)| (name, value)));
-        program.env("LD_PRELOAD", self.preload).env("MF_CONTROL", self.socket).env("MF_NODE", self.node.to_string());
-        program.env("MF_MEMORY", MEMORY.to_string()).env("MF_SECONDS", PATIENCE.as_secs().to_string());
-        program.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output).spawn()
+        program
+            .args(arguments)
+            .current_dir(self.folder)
+            .env_clear()
+            .env("PATH", PATH)
+            .env("TZ", "UTC");
+        program
+            .env("HOME", self.folder)
+            .envs(self.environment.iter().map(|(name, value)| (name, value)));
+        program
+            .env("LD_PRELOAD", self.preload)
+            .env("MF_CONTROL", self.socket)
+            .env("MF_NODE", self.node.to_string());
+        program
+            .env("MF_MEMORY", MEMORY.to_string())
+            .env("MF_SECONDS", PATIENCE.as_secs().to_string());
+        program
+            .stdin(Stdio::null())
+            .stdout(output.try_clone()?)
+            .stderr(output)
+            .spawn()
     }
 }
 
 /// Returns the path of a program. A server that knows its own path then never names the folder in which it runs.
 fn find_program(name: &str) -> PathBuf {
     let paths = PATH.split(':').map(|folder| Path::new(folder).join(name));
-    paths.filter(|_| !name.contains('/')).find(|path| path.is_file()).unwrap_or_else(|| PathBuf::from(name))
+    paths
+        .filter(|_| !name.contains('/'))
+        .find(|path| path.is_file())
+        .unwrap_or_else(|| PathBuf::from(name))
 }
 
 /// The time after which a process that does not wait counts as stuck.
@@ -80,12 +104,19 @@ impl Process {
     ///
     /// Fails if the copy ends before it connects.
     pub fn accept_copy(listener: &UnixListener) -> io::Result<(usize, Process, Vec<Report>)> {
-        let mut wanted = libc::pollfd { fd: listener.as_raw_fd(), events: libc::POLLIN, revents: 0 };
+        let mut wanted = libc::pollfd {
+            fd: listener.as_raw_fd(),
+            events: libc::POLLIN,
+            revents: 0,
+        };
         let milliseconds = i32::try_from(PATIENCE.as_millis()).unwrap_or(i32::MAX);
         // SAFETY: the pointer refers to one structure, which lives until the call returns.
         match unsafe { libc::poll(&mut wanted, 1, milliseconds) } {
             1 => Process::accept(listener),
-            _ => Err(io::Error::new(io::ErrorKind::TimedOut, "a copy of a server did not start")),
+            _ => Err(io::Error::new(
+                io::ErrorKind::TimedOut,
+                "a copy of a server did not start",
+            )),
         }
     }
 
@@ -100,8 +131,14 @@ impl Process {
             Report::Hello { node, pid } => Some((*node as usize, *pid)),
             _ => None,
         });
-        let (node, pid) = hello.ok_or_else(|| io::Error::other("a process did not say which node it is"))?;
-        let mut process = Process { stream, pid, waits_until: 0, is_fresh: false };
+        let (node, pid) =
+            hello.ok_or_else(|| io::Error::other("a process did not say which node it is"))?;
+        let mut process = Process {
+            stream,
+            pid,
+            waits_until: 0,
+            is_fresh: false,
+        };
         process.note_waiting(&reports);
         Ok((node, process, reports))
     }
@@ -112,15 +149,24 @@ impl Process {
     ///
     /// Returns a description of the end of the process if it ended, or if it did not wait and was killed.
     pub fn run(&mut self, commands: &[u8]) -> Result<Vec<Report>, String> {
-        let reports = frame::send(self.stream.get_mut(), commands).and_then(|()| frame::receive(&mut self.stream));
+        let reports = frame::send(self.stream.get_mut(), commands)
+            .and_then(|()| frame::receive(&mut self.stream));
         match reports {
             Ok(reports) => {
                 self.note_waiting(&reports);
                 Ok(reports)
             }
-            Err(error) if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut) => {
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut
+                ) =>
+            {
                 kill(self.pid);
-                Err(format!("did not wait for anything within {} seconds", PATIENCE.as_secs()))
+                Err(format!(
+                    "did not wait for anything within {} seconds",
+                    PATIENCE.as_secs()
+                ))
             }
             Err(_) => Err(self.ending()),
         }
@@ -143,7 +189,13 @@ impl Process {
     pub fn copy(&mut self, socket: &Path, folder: &Path) -> Result<(), String> {
         let (socket, folder) = (socket.to_string_lossy(), folder.to_string_lossy());
         let mut commands = Vec::new();
-        frame::push(&mut commands, Command::Copy { socket: &socket, folder: &folder });
+        frame::push(
+            &mut commands,
+            Command::Copy {
+                socket: &socket,
+                folder: &folder,
+            },
+        );
         self.run(&commands).map(drop)
     }
 
@@ -154,10 +206,17 @@ impl Process {
     fn ending(&self) -> String {
         for _ in 0..1000 {
             let text = fs::read_to_string(format!("/proc/{}/stat", self.pid)).unwrap_or_default();
-            let mut fields = text.rsplit(") ").next().unwrap_or_default().split_whitespace();
+            let mut fields = text
+                .rsplit(") ")
+                .next()
+                .unwrap_or_default()
+                .split_whitespace();
             match fields.next() {
                 Some("Z" | "X") => {
-                    let status = fields.next_back().and_then(|status| status.parse().ok()).unwrap_or(0);
+                    let status = fields
+                        .next_back()
+                        .and_then(|status| status.parse().ok())
+                        .unwrap_or(0);
                     return describe_status(status);
                 }
                 Some(_) => std::thread::sleep(Duration::from_millis(1)),

@@ -12,7 +12,9 @@ pub fn share(allowed: Option<&libc::cpu_set_t>, processes: impl Iterator<Item = 
     let Some(allowed) = allowed else { return };
     set(0, allowed);
     // SAFETY: the call has no requirements.
-    let Ok(current) = usize::try_from(unsafe { libc::sched_getcpu() }) else { return };
+    let Ok(current) = usize::try_from(unsafe { libc::sched_getcpu() }) else {
+        return;
+    };
     if current >= libc::CPU_SETSIZE as usize {
         return;
     }
@@ -20,7 +22,9 @@ pub fn share(allowed: Option<&libc::cpu_set_t>, processes: impl Iterator<Item = 
     // SAFETY: `current` is within the set.
     unsafe { libc::CPU_SET(current, &mut one) };
     set(0, &one);
-    processes.filter_map(|process| i32::try_from(process).ok()).for_each(|process| set(process, &one));
+    processes
+        .filter_map(|process| i32::try_from(process).ok())
+        .for_each(|process| set(process, &one));
 }
 
 /// Lets this process use all of its processors again.
@@ -32,7 +36,8 @@ pub fn release(allowed: Option<&libc::cpu_set_t>) {
 pub fn allowed() -> Option<libc::cpu_set_t> {
     let mut allowed = empty();
     // SAFETY: the kernel writes at most the given number of bytes to the set.
-    let result = unsafe { libc::sched_getaffinity(0, mem::size_of::<libc::cpu_set_t>(), &mut allowed) };
+    let result =
+        unsafe { libc::sched_getaffinity(0, mem::size_of::<libc::cpu_set_t>(), &mut allowed) };
     (result == 0).then_some(allowed)
 }
 

@@ -33,17 +33,21 @@ pub fn launch(
 ) -> Result<(Cluster, Door, Vec<Child>), String> {
     let failed = |what: &str, error: io::Error| format!("could not {what}: {error}");
     let library = library.join("shim.so");
-    fs::write(&library, SHIM).map_err(|error| failed("write the library for the servers", error))?;
+    fs::write(&library, SHIM)
+        .map_err(|error| failed("write the library for the servers", error))?;
     let probes = file.probes.iter().map(|probe| file.folder.join(probe));
-    let preload: Vec<String> =
-        std::iter::once(library).chain(probes).map(|path| path.to_string_lossy().into_owned()).collect();
+    let preload: Vec<String> = std::iter::once(library)
+        .chain(probes)
+        .map(|path| path.to_string_lossy().into_owned())
+        .collect();
     let path = folder.join("control");
     let listener = UnixListener::bind(&path).map_err(|error| failed("create a socket", error))?;
     let door = Door { listener, path };
     let (mut children, mut processes) = (Vec::new(), Vec::new());
     for node in 0..nodes {
         let home = folder.join("fresh").join(format!("n{}", node + 1));
-        write_files(file, node, &home).map_err(|error| failed("write the files of a server", error))?;
+        write_files(file, node, &home)
+            .map_err(|error| failed("write the files of a server", error))?;
         let command = file.command(node, &home);
         let launch = Launch {
             command: &command,
@@ -59,7 +63,9 @@ pub fn launch(
             socket: &door.path,
         };
         let program = command.first().cloned().unwrap_or_default();
-        let child = launch.spawn().map_err(|error| failed(&format!("start `{program}`"), error))?;
+        let child = launch
+            .spawn()
+            .map_err(|error| failed(&format!("start `{program}`"), error))?;
         children.push(child);
         processes.push(first_report(&door, &mut children, folder, node)?);
     }
@@ -108,18 +114,35 @@ fn first_report(
                 door.listener.set_nonblocking(false).map_err(failed)?;
                 return Ok((process, reports));
             }
-            Err(error) if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::UnexpectedEof) => {}
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    io::ErrorKind::WouldBlock | io::ErrorKind::UnexpectedEof
+                ) => {}
             Err(error) => return Err(failed(error)),
         }
-        let status = children.get_mut(node).map(Child::try_wait).transpose().map_err(failed)?.flatten();
+        let status = children
+            .get_mut(node)
+            .map(Child::try_wait)
+            .transpose()
+            .map_err(failed)?
+            .flatten();
         if let Some(status) = status {
-            let ending = process::describe_status(std::os::unix::process::ExitStatusExt::into_raw(status));
+            let ending =
+                process::describe_status(std::os::unix::process::ExitStatusExt::into_raw(status));
             return Err(output::describe_ending(folder, id, &ending));
         }
         std::thread::sleep(std::time::Duration::from_millis(1));
     }
     let _ = children.get_mut(node).map(Child::kill);
-    Err(output::describe_ending(folder, id, &format!("did not wait for anything within {} seconds", START_UP / 1000)))
+    Err(output::describe_ending(
+        folder,
+        id,
+        &format!(
+            "did not wait for anything within {} seconds",
+            START_UP / 1000
+        ),
+    ))
 }
 
 /// Sends the requests that form the cluster, and then lets time pass. Returns the events in the output of the servers.
@@ -134,21 +157,35 @@ pub fn form(cluster: &mut Cluster, file: &ClusterFile, folder: &Path) -> Result<
     for request in &file.form {
         let (node, text) = file.split_request(request)?;
         if node >= nodes {
-            return Err(format!("invalid request `{request}` in `form`: the cluster has {nodes} nodes"));
+            return Err(format!(
+                "invalid request `{request}` in `form`: the cluster has {nodes} nodes"
+            ));
         }
         cluster.formed = None;
         let id = NodeId(u8::try_from(node).unwrap_or(u8::MAX));
-        cluster.request(id, &file.fill(text, node, &cluster.folder.clone()), Request::Form, trace);
+        cluster.request(
+            id,
+            &file.fill(text, node, &cluster.folder.clone()),
+            Request::Form,
+            trace,
+        );
         let is_done = |cluster: &Cluster| cluster.formed.is_some() || cluster.ended.is_some();
         cluster.operate(FORMING * MILLISECOND, is_cut, is_done, trace);
         match (&cluster.formed, &cluster.ended) {
             (_, Some((id, ending))) => return Err(output::describe_ending(folder, *id, ending)),
-            (Some(Reply::Error(error)), _) => return Err(format!("the request `{request}` failed: {error}")),
+            (Some(Reply::Error(error)), _) => {
+                return Err(format!("the request `{request}` failed: {error}"));
+            }
             (None, _) => return Err(format!("there was no reply to the request `{request}`")),
             _ => {}
         }
     }
-    cluster.operate(i64::from(file.settle) * MILLISECOND, is_cut, |cluster| cluster.ended.is_some(), trace);
+    cluster.operate(
+        i64::from(file.settle) * MILLISECOND,
+        is_cut,
+        |cluster| cluster.ended.is_some(),
+        trace,
+    );
     match &cluster.ended {
         Some((id, ending)) => Err(output::describe_ending(folder, *id, ending)),
         None if cluster.output.is_none() => Ok(Trace::new()),
@@ -159,7 +196,10 @@ pub fn form(cluster: &mut Cluster, file: &ClusterFile, folder: &Path) -> Result<
 /// Reports calls of the servers that modelfuzz does not control, because executions may not be reproducible.
 pub fn check_control(file: &ClusterFile, cluster: &Cluster) -> Result<(), String> {
     let calls: Vec<&str> = cluster.uncontrolled.iter().map(String::as_str).collect();
-    let calls: Vec<&str> = calls.into_iter().filter(|call| !file.allow.iter().any(|allowed| allowed == call)).collect();
+    let calls: Vec<&str> = calls
+        .into_iter()
+        .filter(|call| !file.allow.iter().any(|allowed| allowed == call))
+        .collect();
     if calls.is_empty() {
         return Ok(());
     }

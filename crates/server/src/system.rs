@@ -60,19 +60,32 @@ impl Servers {
     /// # Errors
     ///
     /// Returns a message for the user if a server does not start or does not answer.
-    pub fn start(file: ClusterFile, nodes: u8, reader: Option<EventReader>) -> Result<Servers, String> {
+    pub fn start(
+        file: ClusterFile,
+        nodes: u8,
+        reader: Option<EventReader>,
+    ) -> Result<Servers, String> {
         let failed = |error| format!("could not create a folder: {error}");
-        let (folder, library) =
-            (TemporaryFolder::in_memory().map_err(failed)?, TemporaryFolder::on_disk().map_err(failed)?);
-        let (mut fresh, door, children) = launch(&file, usize::from(nodes), folder.path(), library.path())?;
+        let (folder, library) = (
+            TemporaryFolder::in_memory().map_err(failed)?,
+            TemporaryFolder::on_disk().map_err(failed)?,
+        );
+        let (mut fresh, door, children) =
+            launch(&file, usize::from(nodes), folder.path(), library.path())?;
         let copied = |error: io::Error| format!("could not copy the servers: {error}");
-        let mut formed = fresh.copy(&door, &folder.path().join("formed")).map_err(copied)?;
-        let output = reader.map(|reader| Output::open(folder.path(), usize::from(nodes), reader, file.messages));
-        formed.output =
-            output.transpose().map_err(|error| format!("could not open the output of the servers: {error}"))?;
+        let mut formed = fresh
+            .copy(&door, &folder.path().join("formed"))
+            .map_err(copied)?;
+        let output = reader
+            .map(|reader| Output::open(folder.path(), usize::from(nodes), reader, file.messages));
+        formed.output = output
+            .transpose()
+            .map_err(|error| format!("could not open the output of the servers: {error}"))?;
         let first_events = form(&mut formed, &file, folder.path())?;
         check_control(&file, &formed)?;
-        let mut cluster = formed.copy(&door, &folder.path().join("run")).map_err(copied)?;
+        let mut cluster = formed
+            .copy(&door, &folder.path().join("run"))
+            .map_err(copied)?;
         if let Some(warning) = check_replies(&file, &mut cluster) {
             // Nobody may read this any more.
             let _ = writeln!(io::stderr(), "warning: {warning}");
@@ -106,13 +119,17 @@ impl Servers {
     }
 
     fn has_packets(&self, from: NodeId, to: NodeId) -> bool {
-        self.cluster.network.has_packets(Host::Node(from), Host::Node(to)) && !self.is_cut(from, to)
+        self.cluster
+            .network
+            .has_packets(Host::Node(from), Host::Node(to))
+            && !self.is_cut(from, to)
     }
 
     fn restart_from_copy(&mut self) -> io::Result<()> {
         if self.executions.is_multiple_of(SAME_PROCESSOR) {
             let nodes = self.fresh.nodes.iter().chain(&self.formed.nodes);
-            let processes = nodes.filter_map(|node| node.process.as_ref().map(|process| process.pid));
+            let processes =
+                nodes.filter_map(|node| node.process.as_ref().map(|process| process.pid));
             processor::share(self.processors.as_ref(), processes);
         }
         self.executions += 1;
@@ -120,7 +137,9 @@ impl Servers {
             process::empty(&output::path(self.folder.path(), node))?;
         }
         let movements = self.cluster.movements.is_some();
-        self.cluster = self.formed.copy(&self.door, &self.folder.path().join("run"))?;
+        self.cluster = self
+            .formed
+            .copy(&self.door, &self.folder.path().join("run"))?;
         self.cluster.movements = movements.then(Vec::new);
         self.cluster.output.iter_mut().for_each(Output::reset);
         Ok(())
@@ -131,8 +150,15 @@ impl Servers {
         if let Some(error) = &self.error {
             return Some(format!("the operating system failed: {error}"));
         }
-        if let Some(error) = self.cluster.output.as_ref().and_then(|output| output.error.as_ref()) {
-            return Some(format!("a line of the output is no event of the spec\n{error}"));
+        if let Some(error) = self
+            .cluster
+            .output
+            .as_ref()
+            .and_then(|output| output.error.as_ref())
+        {
+            return Some(format!(
+                "a line of the output is no event of the spec\n{error}"
+            ));
         }
         let (node, ending) = self.cluster.ended.as_ref()?;
         Some(output::describe_ending(self.folder.path(), *node, ending))
@@ -143,7 +169,10 @@ impl Drop for Servers {
     fn drop(&mut self) {
         processor::release(self.processors.as_ref());
         for cluster in [&mut self.cluster, &mut self.formed, &mut self.fresh] {
-            cluster.nodes.iter_mut().for_each(|node| node.process = None);
+            cluster
+                .nodes
+                .iter_mut()
+                .for_each(|node| node.process = None);
         }
         // The processes end when their sockets are closed. A server that ignores this must not survive.
         for child in &mut self.children {
@@ -166,10 +195,15 @@ impl System for Servers {
     fn reset(&mut self, trace: &mut Trace) {
         trace.extend(self.first_events.iter().cloned());
         (self.sides, self.workload) = (None, Workload::default());
-        self.error = self.restart_from_copy().err().map(|error| error.to_string());
+        self.error = self
+            .restart_from_copy()
+            .err()
+            .map(|error| error.to_string());
         let file = self.file.clone();
         for request in &file.start {
-            let Ok((node, text)) = file.split_request(request) else { continue };
+            let Ok((node, text)) = file.split_request(request) else {
+                continue;
+            };
             let id = NodeId(u8::try_from(node).unwrap_or(u8::MAX));
             let text = file.fill(text, node, &self.cluster.folder.clone());
             self.cluster.request(id, &text, Request::Form, trace);
@@ -177,7 +211,8 @@ impl System for Servers {
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
-        self.act(choice.clamped(), trace).map_or(Applied::Skipped, Applied::Done)
+        self.act(choice.clamped(), trace)
+            .map_or(Applied::Skipped, Applied::Done)
     }
 
     fn check(&mut self) -> Result<(), String> {
@@ -192,8 +227,17 @@ impl System for Servers {
         let nodes = || (0..self.size()).map(NodeId);
         let links = nodes().flat_map(|from| nodes().map(move |to| (from, to)));
         let open = links.filter(|(from, to)| from != to && self.has_packets(*from, *to));
-        let numbers = |from, to| self.cluster.network.numbers(Host::Node(from), Host::Node(to));
-        open.map(|(from, to)| Pending { from, to, messages: numbers(from, to) }).collect()
+        let numbers = |from, to| {
+            self.cluster
+                .network
+                .numbers(Host::Node(from), Host::Node(to))
+        };
+        open.map(|(from, to)| Pending {
+            from,
+            to,
+            messages: numbers(from, to),
+        })
+        .collect()
     }
 
     fn watch_messages(&mut self, on: bool) {
@@ -201,7 +245,11 @@ impl System for Servers {
     }
 
     fn take_movements(&mut self) -> Vec<Movement> {
-        self.cluster.movements.as_mut().map(std::mem::take).unwrap_or_default()
+        self.cluster
+            .movements
+            .as_mut()
+            .map(std::mem::take)
+            .unwrap_or_default()
     }
 }
 
@@ -221,20 +269,30 @@ impl Servers {
             Choice::Restart { node } => self.restart(node, trace),
             Choice::Partition { sides } => self.partition(sides),
             Choice::Heal => {
-                let (is_healed, is_repaired) = (self.sides.take().is_some(), self.cluster.repair_disks());
+                let (is_healed, is_repaired) =
+                    (self.sides.take().is_some(), self.cluster.repair_disks());
                 (is_healed || is_repaired).then_some(Choice::Heal)
             }
             Choice::Disk { node, fault } => self.break_disk(node, fault),
             Choice::Late { node, count } => {
                 let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
                 self.cluster.delay_threads(id, count);
-                Some(Choice::Late { node: NodeRef::to(id), count })
+                Some(Choice::Late {
+                    node: NodeRef::to(id),
+                    count,
+                })
             }
         }
     }
 
-    fn pick_link(&self, link: LinkRef, possible: impl Fn(NodeId, NodeId) -> bool) -> Option<(NodeId, NodeId)> {
-        link.resolve(self.size(), |from, to| self.has_packets(from, to) && possible(from, to))
+    fn pick_link(
+        &self,
+        link: LinkRef,
+        possible: impl Fn(NodeId, NodeId) -> bool,
+    ) -> Option<(NodeId, NodeId)> {
+        link.resolve(self.size(), |from, to| {
+            self.has_packets(from, to) && possible(from, to)
+        })
     }
 
     fn pick_node(&self, node: NodeRef, possible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
@@ -243,28 +301,55 @@ impl Servers {
 
     fn deliver(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
         let (from, to) = self.pick_link(link, |_, _| true)?;
-        let delivered = (0..count).take_while(|_| self.has_packets(from, to) && self.cluster.deliver(from, to, trace));
+        let delivered = (0..count)
+            .take_while(|_| self.has_packets(from, to) && self.cluster.deliver(from, to, trace));
         let count = u8::try_from(delivered.count()).unwrap_or(count);
-        Some(Choice::Deliver { link: LinkRef::between(from, to), count })
+        Some(Choice::Deliver {
+            link: LinkRef::between(from, to),
+            count,
+        })
     }
 
     /// Lets another connection between the same nodes deliver next.
     fn reorder(&mut self, link: LinkRef, depth: u8) -> Option<Choice> {
-        let connections = |from, to| self.cluster.network.busy_connections(Host::Node(from), Host::Node(to));
+        let connections = |from, to| {
+            self.cluster
+                .network
+                .busy_connections(Host::Node(from), Host::Node(to))
+        };
         let (from, to) = self.pick_link(link, |from, to| connections(from, to) > 1)?;
         let behind = connections(from, to).checked_sub(1)?;
         let depth = usize::from(depth.saturating_sub(1)).checked_rem(behind)? + 1;
-        self.cluster.network.prefer(Host::Node(from), Host::Node(to), depth);
-        Some(Choice::Reorder { link: LinkRef::between(from, to), depth: u8::try_from(depth).ok()? })
+        self.cluster
+            .network
+            .prefer(Host::Node(from), Host::Node(to), depth);
+        Some(Choice::Reorder {
+            link: LinkRef::between(from, to),
+            depth: u8::try_from(depth).ok()?,
+        })
     }
 
     fn break_connection(&mut self, link: LinkRef) -> Option<Choice> {
         let (from, to) = self.pick_link(link, |_, _| true)?;
-        let end: End = self.cluster.network.next_end(Host::Node(from), Host::Node(to))?;
+        let end: End = self
+            .cluster
+            .network
+            .next_end(Host::Node(from), Host::Node(to))?;
         let lost = self.cluster.network.cut(end);
-        let movement = |message| Movement { message, from, to, what: Moved::Lost };
-        self.cluster.movements.iter_mut().for_each(|all| all.extend(lost.iter().copied().map(movement)));
-        Some(Choice::Drop { link: LinkRef::between(from, to), count: 1 })
+        let movement = |message| Movement {
+            message,
+            from,
+            to,
+            what: Moved::Lost,
+        };
+        self.cluster
+            .movements
+            .iter_mut()
+            .for_each(|all| all.extend(lost.iter().copied().map(movement)));
+        Some(Choice::Drop {
+            link: LinkRef::between(from, to),
+            count: 1,
+        })
     }
 
     fn time_out(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
@@ -273,8 +358,15 @@ impl Servers {
         if self.cluster.output.is_none() {
             trace.push(Event::new("Timeout").with("i", Value::Node(id)));
         }
-        self.cluster.pass_time(id, clock + i64::from(self.file.timeout) * MILLISECOND, 0, trace);
-        Some(Choice::Timeout { node: NodeRef::to(id) })
+        self.cluster.pass_time(
+            id,
+            clock + i64::from(self.file.timeout) * MILLISECOND,
+            0,
+            trace,
+        );
+        Some(Choice::Timeout {
+            node: NodeRef::to(id),
+        })
     }
 
     /// Lets the whole cluster work without further failures for a while.
@@ -283,31 +375,43 @@ impl Servers {
         let duration = i64::from(count) * i64::from(self.file.tick) * MILLISECOND;
         let sides = self.sides;
         let is_cut = |from, to| sides.is_some_and(|sides| are_apart(sides, from, to));
-        self.cluster.operate(duration, is_cut, |cluster| cluster.ended.is_some(), trace);
-        Some(Choice::Tick { node: NodeRef::to(id), count })
+        self.cluster
+            .operate(duration, is_cut, |cluster| cluster.ended.is_some(), trace);
+        Some(Choice::Tick {
+            node: NodeRef::to(id),
+            count,
+        })
     }
 
     fn write(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.cluster.accepts_clients(id))?;
         let mut written = 0;
         while written < count && self.cluster.accepts_clients(id) {
-            let Some(call) = self.workload.write(&self.file.requests) else { break };
+            let Some(call) = self.workload.write(&self.file.requests) else {
+                break;
+            };
             self.call(id, &call, trace);
             written += 1;
         }
-        (written > 0).then(|| Choice::Write { node: NodeRef::to(id), count: written })
+        (written > 0).then(|| Choice::Write {
+            node: NodeRef::to(id),
+            count: written,
+        })
     }
 
     fn read(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.cluster.accepts_clients(id))?;
         let call = self.workload.read(&self.file.requests)?;
         self.call(id, &call, trace);
-        Some(Choice::Read { node: NodeRef::to(id) })
+        Some(Choice::Read {
+            node: NodeRef::to(id),
+        })
     }
 
     fn call(&mut self, id: NodeId, call: &Call, trace: &mut Trace) {
         trace.push(call.event());
-        self.cluster.request(id, &call.text, Request::Call(call.number), trace);
+        self.cluster
+            .request(id, &call.text, Request::Call(call.number), trace);
     }
 
     fn crash(&mut self, node: NodeRef, unsynced: Unsynced, trace: &mut Trace) -> Option<Choice> {
@@ -318,7 +422,10 @@ impl Servers {
             self.error.get_or_insert(error.to_string());
         }
         trace.push(crash_event(id, !is_lost));
-        Some(Choice::Crash { node: NodeRef::to(id), unsynced })
+        Some(Choice::Crash {
+            node: NodeRef::to(id),
+            unsynced,
+        })
     }
 
     fn restart(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
@@ -327,13 +434,18 @@ impl Servers {
         if let Err(error) = self.cluster.restart(id, &mut self.fresh, &self.door, trace) {
             self.error.get_or_insert(error.to_string());
         }
-        Some(Choice::Restart { node: NodeRef::to(id) })
+        Some(Choice::Restart {
+            node: NodeRef::to(id),
+        })
     }
 
     fn break_disk(&mut self, node: NodeRef, fault: DiskFault) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.cluster.can_break_disk(id, fault))?;
         self.cluster.break_disk(id, fault);
-        Some(Choice::Disk { node: NodeRef::to(id), fault })
+        Some(Choice::Disk {
+            node: NodeRef::to(id),
+            fault,
+        })
     }
 
     fn partition(&mut self, sides: u8) -> Option<Choice> {

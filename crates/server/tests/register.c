@@ -23,7 +23,8 @@ static void save(long value, int is_synced) {
     int file = open("value", O_WRONLY | O_CREAT | O_TRUNC, 0666);
     assert(file >= 0);
     assert(write(file, text, snprintf(text, sizeof text, "%ld\n", value)) > 0);
-    if (is_synced) fsync(file);
+    if (is_synced)
+        fsync(file);
     close(file);
 }
 
@@ -32,7 +33,8 @@ static void copy(const char *port, long value) {
     struct sockaddr_in to = address(port);
     int link = socket(AF_INET, SOCK_STREAM, 0);
     if (connect(link, (struct sockaddr *)&to, sizeof to) == 0)
-        if (write(link, text, snprintf(text, sizeof text, "PUT %ld\n", value)) < 0) perror("write");
+        if (write(link, text, snprintf(text, sizeof text, "PUT %ld\n", value)) < 0)
+            perror("write");
     close(link);
 }
 
@@ -40,13 +42,16 @@ int main(int count, char **arguments) {
     /* At the start, no other node listens. A server must survive this. */
     struct sockaddr_in last = address(arguments[count - 1]);
     int link = socket(AF_INET, SOCK_STREAM, 0);
-    if (connect(link, (struct sockaddr *)&last, sizeof last) != 0) perror("connect");
+    if (connect(link, (struct sockaddr *)&last, sizeof last) != 0)
+        perror("connect");
     close(link);
 
     long value = 0;
     FILE *old = fopen("value", "r");
-    if (old && fscanf(old, "%ld", &value) != 1) value = 0;
-    if (old) fclose(old);
+    if (old && fscanf(old, "%ld", &value) != 1)
+        value = 0;
+    if (old)
+        fclose(old);
     printf("{\"event\": \"Start\", \"v\": %ld}\n", value), fflush(stdout);
 
     struct pollfd fds[CLIENTS] = {{.fd = socket(AF_INET, SOCK_STREAM, 0), .events = POLLIN}};
@@ -56,7 +61,8 @@ int main(int count, char **arguments) {
         poll(fds, open, -1);
         for (int at = open - 1; at > 0; at--) {
             char line[256];
-            if (!fds[at].revents) continue;
+            if (!fds[at].revents)
+                continue;
             ssize_t length = read(fds[at].fd, line, sizeof line - 1);
             if (length <= 0) {
                 close(fds[at].fd), fds[at] = fds[--open];
@@ -64,18 +70,22 @@ int main(int count, char **arguments) {
             }
             line[length] = 0;
             char reply[32] = "";
-            if (!strncmp(line, "DIE", 3)) assert(!"asked to die");
-            if (!strncmp(line, "GET", 3)) snprintf(reply, sizeof reply, "%ld\n", value);
+            if (!strncmp(line, "DIE", 3))
+                assert(!"asked to die");
+            if (!strncmp(line, "GET", 3))
+                snprintf(reply, sizeof reply, "%ld\n", value);
             if (sscanf(line, "SET %ld", &value) == 1) {
                 save(value, 1);
-                for (int other = 2; other < count; other++) copy(arguments[other], value);
+                for (int other = 2; other < count; other++)
+                    copy(arguments[other], value);
                 strcpy(reply, "ok\n");
             }
             if (sscanf(line, "PUT %ld", &value) == 1) {
                 save(value, 0);
                 printf("{\"event\": \"Put\", \"v\": %ld}\n", value), fflush(stdout);
             }
-            if (*reply && write(fds[at].fd, reply, strlen(reply)) < 0) perror("write");
+            if (*reply && write(fds[at].fd, reply, strlen(reply)) < 0)
+                perror("write");
         }
         if (fds[0].revents && open < CLIENTS)
             fds[open++] = (struct pollfd){.fd = accept(fds[0].fd, NULL, NULL), .events = POLLIN};

@@ -1,5 +1,5 @@
-/* A server for the tests, with two bugs: it ignores errors of the disk, and a second thread publishes new values.
- * Usage: store PORT */
+/* A server for the tests, with two bugs: it ignores errors of the disk, and a second thread
+ * publishes new values. Usage: store PORT */
 #include <arpa/inet.h>
 #include <assert.h>
 #include <fcntl.h>
@@ -32,23 +32,29 @@ static void answer(int client, int file, const char *request) {
     pthread_mutex_lock(&lock);
     if (sscanf(request, "SET %ld", &newest) == 1) {
         char record[32];
-        if (write(file, record, snprintf(record, sizeof record, "%ld\n", newest)) < 0) perror("write");
-        if (fsync(file) < 0) perror("fsync");
+        if (write(file, record, snprintf(record, sizeof record, "%ld\n", newest)) < 0)
+            perror("write");
+        if (fsync(file) < 0)
+            perror("fsync");
         pthread_cond_signal(&changed);
     } else {
         snprintf(text, sizeof text, "%ld\n", published);
     }
     pthread_mutex_unlock(&lock);
-    if (write(client, text, strlen(text)) < 0) perror("write");
+    if (write(client, text, strlen(text)) < 0)
+        perror("write");
 }
 
 int main(int count, char **arguments) {
     assert(count == 2);
     FILE *old = fopen("log", "r");
-    while (old && fscanf(old, "%ld", &newest) == 1) {}
-    if (old) fclose(old);
+    while (old && fscanf(old, "%ld", &newest) == 1) {
+    }
+    if (old)
+        fclose(old);
     int file = open("log", O_WRONLY | O_CREAT | O_APPEND, 0666);
-    if (file < 0 || (newest == 0 && write(file, "0\n", 2) < 0)) return 3;
+    if (file < 0 || (newest == 0 && write(file, "0\n", 2) < 0))
+        return 3;
 
     pthread_t publisher;
     assert(pthread_create(&publisher, NULL, publish, NULL) == 0);
@@ -59,7 +65,8 @@ int main(int count, char **arguments) {
         poll(fds, open, -1);
         for (int at = open - 1; at > 0; at--) {
             char line[256];
-            if (!fds[at].revents) continue;
+            if (!fds[at].revents)
+                continue;
             ssize_t length = read(fds[at].fd, line, sizeof line - 1);
             if (length <= 0) {
                 close(fds[at].fd), fds[at] = fds[--open];

@@ -42,11 +42,17 @@ impl BuildHasher for FixedState {
 }
 
 /// A hash map with fixed seeds.
-#[expect(clippy::disallowed_types, reason = "the one place that fixes the seeds")]
+#[expect(
+    clippy::disallowed_types,
+    reason = "the one place that fixes the seeds"
+)]
 pub type Map<K, V> = std::collections::HashMap<K, V, FixedState>;
 
 /// A hash set with fixed seeds.
-#[expect(clippy::disallowed_types, reason = "the one place that fixes the seeds")]
+#[expect(
+    clippy::disallowed_types,
+    reason = "the one place that fixes the seeds"
+)]
 pub type Set<K> = std::collections::HashSet<K, FixedState>;
 
 #[cfg(test)]

@@ -3,8 +3,8 @@
 use crate::diagnostic::Diagnostic;
 use crate::hash::{Map, Set};
 use crate::resolve::tree::{
-    Arg, Body, Builtin, Callee, DeclId, DefId, Expr, ExprKind, Instance, LetDef, LocalId, Operator, Quantifier,
-    Resolved,
+    Arg, Body, Builtin, Callee, DeclId, DefId, Expr, ExprKind, Instance, LetDef, LocalId, Operator,
+    Quantifier, Resolved,
 };
 use crate::source::Span;
 
@@ -47,7 +47,11 @@ impl Levels {
     ///
     /// Reports each operator whose argument has too high a level, such as a prime inside a prime.
     pub fn check(tree: &Resolved) -> Result<Levels, Vec<Diagnostic>> {
-        let mut checker = Checker { tree, levels: Levels::default(), errors: Vec::new() };
+        let mut checker = Checker {
+            tree,
+            levels: Levels::default(),
+            errors: Vec::new(),
+        };
         checker.levels.defs = vec![Level::Constant; tree.defs.len()];
         // Recursive operators are used before they are defined, so their levels need a second pass.
         let repeat = tree.defs.iter().any(|def| def.recursive);
@@ -62,8 +66,14 @@ impl Levels {
         checker.instances();
         // The operands of a substitution are checked at each use.
         let mut met = Set::default();
-        checker.errors.retain(|error| met.insert((error.span, error.message.clone())));
-        if checker.errors.is_empty() { Ok(checker.levels) } else { Err(checker.errors) }
+        checker
+            .errors
+            .retain(|error| met.insert((error.span, error.message.clone())));
+        if checker.errors.is_empty() {
+            Ok(checker.levels)
+        } else {
+            Err(checker.errors)
+        }
     }
 
     /// Returns the level of a definition applied to constants.
@@ -102,7 +112,9 @@ impl<'t> Checker<'t> {
             }
         }
         for instance in &tree.instances {
-            let about = about_states.get(instance.module.0 as usize).is_some_and(|about| *about);
+            let about = about_states
+                .get(instance.module.0 as usize)
+                .is_some_and(|about| *about);
             if !about && !self.has_variables(instance) {
                 continue;
             }
@@ -115,15 +127,37 @@ impl<'t> Checker<'t> {
 
     fn substitution(&mut self, decl: DeclId, level: Level, span: Span) {
         let most = self.decl(decl);
-        let Some(decl) = self.tree.decls.get(decl.0 as usize).filter(|_| level > most) else { return };
-        let what = if decl.variable { "variable" } else { "constant" };
-        let message = format!("the substitution for the {what} `{}` must be {most}, but this is {level}", decl.name);
+        let Some(decl) = self
+            .tree
+            .decls
+            .get(decl.0 as usize)
+            .filter(|_| level > most)
+        else {
+            return;
+        };
+        let what = if decl.variable {
+            "variable"
+        } else {
+            "constant"
+        };
+        let message = format!(
+            "the substitution for the {what} `{}` must be {most}, but this is {level}",
+            decl.name
+        );
         let error = Diagnostic::new(span, message).label(decl.span, "declared here");
-        self.errors.push(error.note("only a module without variables accepts other expressions for its constants"));
+        self.errors.push(
+            error.note(
+                "only a module without variables accepts other expressions for its constants",
+            ),
+        );
     }
 
     fn levels(&mut self, parts: impl IntoIterator<Item = &'t Expr>) -> Level {
-        parts.into_iter().map(|part| self.level(part)).max().unwrap_or_default()
+        parts
+            .into_iter()
+            .map(|part| self.level(part))
+            .max()
+            .unwrap_or_default()
     }
 
     fn level(&mut self, expr: &'t Expr) -> Level {
@@ -133,7 +167,11 @@ impl<'t> Checker<'t> {
             ExprKind::Builtin(builtin, args) => self.builtin(*builtin, args, expr.span),
             ExprKind::Call(callee, args) => {
                 let of = self.callee(callee);
-                let args = args.iter().map(|arg| self.arg(arg)).max().unwrap_or_default();
+                let args = args
+                    .iter()
+                    .map(|arg| self.arg(arg))
+                    .max()
+                    .unwrap_or_default();
                 of.max(args)
             }
             ExprKind::Part(part) => {
@@ -172,15 +210,25 @@ impl<'t> Checker<'t> {
     }
 
     fn decl(&self, decl: DeclId) -> Level {
-        let variable = self.tree.decls.get(decl.0 as usize).is_some_and(|decl| decl.variable);
-        if variable { Level::State } else { Level::Constant }
+        let variable = self
+            .tree
+            .decls
+            .get(decl.0 as usize)
+            .is_some_and(|decl| decl.variable);
+        if variable {
+            Level::State
+        } else {
+            Level::Constant
+        }
     }
 
     fn callee(&mut self, callee: &'t Callee) -> Level {
         let (of, path) = match callee {
             Callee::Def(def, path) => (self.levels.of(*def), path),
             Callee::Decl(decl, path) => (self.decl(*decl), path),
-            Callee::Local(local) => return self.levels.locals.get(local).copied().unwrap_or_default(),
+            Callee::Local(local) => {
+                return self.levels.locals.get(local).copied().unwrap_or_default();
+            }
             Callee::Builtin(_) => return Level::Constant,
         };
         let mut level = of;
@@ -188,7 +236,9 @@ impl<'t> Checker<'t> {
             for arg in step.args.iter() {
                 level = level.max(self.arg(arg));
             }
-            let Some(instance) = self.tree.instances.get(step.instance.0 as usize) else { continue };
+            let Some(instance) = self.tree.instances.get(step.instance.0 as usize) else {
+                continue;
+            };
             self.parameters(instance, &step.args);
             for (_, arg) in &instance.with {
                 level = level.max(self.arg(arg).min(Level::State));
@@ -199,7 +249,11 @@ impl<'t> Checker<'t> {
 
     /// Checks the arguments of a parametrised instance, `I(p) == INSTANCE M WITH c <- p`, like its substitutions.
     fn parameters(&mut self, instance: &'t Instance, args: &'t [Arg]) {
-        let Some(highest) = args.iter().max_by_key(|arg| self.arg(arg)).filter(|_| self.has_variables(instance)) else {
+        let Some(highest) = args
+            .iter()
+            .max_by_key(|arg| self.arg(arg))
+            .filter(|_| self.has_variables(instance))
+        else {
             return;
         };
         for (param, arg) in instance.params.iter().zip(args) {
@@ -216,7 +270,10 @@ impl<'t> Checker<'t> {
     }
 
     fn has_variables(&self, instance: &Instance) -> bool {
-        instance.with.iter().any(|(decl, _)| self.decl(*decl) == Level::State)
+        instance
+            .with
+            .iter()
+            .any(|(decl, _)| self.decl(*decl) == Level::State)
     }
 
     fn arg(&mut self, arg: &'t Arg) -> Level {
@@ -229,7 +286,12 @@ impl<'t> Checker<'t> {
 
     fn let_def(&mut self, def: &'t LetDef) {
         match def {
-            LetDef::Operator { local, lambda, .. } | LetDef::Function { local, function: lambda, .. } => {
+            LetDef::Operator { local, lambda, .. }
+            | LetDef::Function {
+                local,
+                function: lambda,
+                ..
+            } => {
                 let level = self.level(&lambda.body);
                 self.levels.locals.insert(*local, level);
             }
@@ -239,17 +301,21 @@ impl<'t> Checker<'t> {
 
     fn builtin(&mut self, builtin: Builtin, args: &'t [Expr], span: Span) -> Level {
         match (builtin, args) {
-            (Builtin::Prime, [arg]) => match self.at_most(arg, Level::State, "the operand of a prime", span) {
-                Level::Constant => Level::Constant,
-                _ => Level::Action,
-            },
-            (Builtin::Unchanged, [arg]) => match self.at_most(arg, Level::State, "the operand of UNCHANGED", span) {
-                Level::Constant => Level::Constant,
-                _ => Level::Action,
-            },
-            (Builtin::Enabled, [arg]) => {
-                self.at_most(arg, Level::Action, "the operand of ENABLED", span).min(Level::State)
+            (Builtin::Prime, [arg]) => {
+                match self.at_most(arg, Level::State, "the operand of a prime", span) {
+                    Level::Constant => Level::Constant,
+                    _ => Level::Action,
+                }
             }
+            (Builtin::Unchanged, [arg]) => {
+                match self.at_most(arg, Level::State, "the operand of UNCHANGED", span) {
+                    Level::Constant => Level::Constant,
+                    _ => Level::Action,
+                }
+            }
+            (Builtin::Enabled, [arg]) => self
+                .at_most(arg, Level::Action, "the operand of ENABLED", span)
+                .min(Level::State),
             (Builtin::Compose, args) => {
                 args.iter().for_each(|arg| {
                     self.at_most(arg, Level::Action, r"an operand of \cdot", span);
@@ -287,7 +353,8 @@ impl<'t> Checker<'t> {
         let level = self.level(expr);
         if level > most {
             let message = format!("{what} must be {most}, but this is {level}");
-            self.errors.push(Diagnostic::new(expr.span, message).label(span, "used here"));
+            self.errors
+                .push(Diagnostic::new(expr.span, message).label(span, "used here"));
         }
         level.min(most)
     }

@@ -51,7 +51,8 @@ impl Operator {
 
     /// Returns true for operators that are words, such as `SUBSET`.
     pub fn is_word(&self) -> bool {
-        self.name.starts_with(|first: char| first.is_ascii_alphabetic())
+        self.name
+            .starts_with(|first: char| first.is_ascii_alphabetic())
     }
 
     /// Returns all its spellings.
@@ -62,28 +63,73 @@ impl Operator {
 
 /// Finds an operator by its canonical name.
 pub(crate) fn find(name: &str, fixity: Fixity) -> Option<&'static Operator> {
-    OPERATORS.iter().find(|operator| operator.name == name && operator.fixity == fixity)
+    OPERATORS
+        .iter()
+        .find(|operator| operator.name == name && operator.fixity == fixity)
 }
 
 /// Unary minus. It is written `-` in expressions, and `-.` where it is defined or passed as an argument.
 pub(crate) static NEGATION: &Operator = &OPERATORS[0];
 
-const fn prefix(name: &'static str, synonyms: &'static [&'static str], low: u8, high: u8) -> Operator {
-    Operator { name, synonyms, fixity: Fixity::Prefix, low, high, left: false }
+const fn prefix(
+    name: &'static str,
+    synonyms: &'static [&'static str],
+    low: u8,
+    high: u8,
+) -> Operator {
+    Operator {
+        name,
+        synonyms,
+        fixity: Fixity::Prefix,
+        low,
+        high,
+        left: false,
+    }
 }
 
 const fn postfix(name: &'static str, synonyms: &'static [&'static str]) -> Operator {
-    Operator { name, synonyms, fixity: Fixity::Postfix, low: 15, high: 15, left: false }
+    Operator {
+        name,
+        synonyms,
+        fixity: Fixity::Postfix,
+        low: 15,
+        high: 15,
+        left: false,
+    }
 }
 
 /// An infix operator that is not associative.
-const fn infix(name: &'static str, synonyms: &'static [&'static str], low: u8, high: u8) -> Operator {
-    Operator { name, synonyms, fixity: Fixity::Infix, low, high, left: false }
+const fn infix(
+    name: &'static str,
+    synonyms: &'static [&'static str],
+    low: u8,
+    high: u8,
+) -> Operator {
+    Operator {
+        name,
+        synonyms,
+        fixity: Fixity::Infix,
+        low,
+        high,
+        left: false,
+    }
 }
 
 /// An infix operator that associates to the left.
-const fn left(name: &'static str, synonyms: &'static [&'static str], low: u8, high: u8) -> Operator {
-    Operator { name, synonyms, fixity: Fixity::Infix, low, high, left: true }
+const fn left(
+    name: &'static str,
+    synonyms: &'static [&'static str],
+    low: u8,
+    high: u8,
+) -> Operator {
+    Operator {
+        name,
+        synonyms,
+        fixity: Fixity::Infix,
+        low,
+        high,
+        left: true,
+    }
 }
 
 /// All operator symbols.
@@ -208,7 +254,10 @@ mod tests {
         for operator in &OPERATORS {
             assert!(operator.low <= operator.high, "{}", operator.name);
             for spelling in operator.spellings() {
-                assert!(!seen.contains(&(spelling, operator.fixity)), "{spelling} twice");
+                assert!(
+                    !seen.contains(&(spelling, operator.fixity)),
+                    "{spelling} twice"
+                );
                 seen.push((spelling, operator.fixity));
             }
         }
@@ -216,8 +265,18 @@ mod tests {
 
     #[test]
     fn synonyms_have_one_name() {
-        let named = |spelling| OPERATORS.iter().find(|one| one.spellings().any(|other| other == spelling));
-        for (spelling, name) in [("#", "/="), (r"\leq", "<="), (r"\land", r"/\"), (r"\o", r"\circ"), ("∈", r"\in")] {
+        let named = |spelling| {
+            OPERATORS
+                .iter()
+                .find(|one| one.spellings().any(|other| other == spelling))
+        };
+        for (spelling, name) in [
+            ("#", "/="),
+            (r"\leq", "<="),
+            (r"\land", r"/\"),
+            (r"\o", r"\circ"),
+            ("∈", r"\in"),
+        ] {
             assert_eq!(named(spelling).map(|one| one.name), Some(name));
         }
         assert_eq!(NEGATION.name, "-.");

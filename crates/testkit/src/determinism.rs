@@ -2,11 +2,11 @@
 
 use std::fmt::Write;
 
-use modelfuzz_engine::scheduler::{Random, Scheduler};
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::schedule::{Rng, Schedule};
 use modelfuzz_adapter::trace::Trace;
 use modelfuzz_adapter::{Options, Target};
+use modelfuzz_engine::scheduler::{Random, Scheduler};
 
 /// The number of schedules for each number of nodes.
 const SCHEDULES: u64 = 300;
@@ -16,12 +16,23 @@ const SCHEDULES: u64 = 300;
 /// The command `check-target` also compares executions in different processes.
 pub fn check_determinism(target: &dyn Target, options: &Options) {
     for nodes in [3, 5] {
-        let new_system = || target.system(&Options { nodes, ..options.clone() }).unwrap();
+        let new_system = || {
+            target
+                .system(&Options {
+                    nodes,
+                    ..options.clone()
+                })
+                .unwrap()
+        };
         let mut used = new_system();
         for seed in 0..SCHEDULES {
             let schedule = schedule(seed);
             let trace = trace(&mut *used, &schedule);
-            assert_eq!(trace, self::trace(&mut *new_system(), &schedule), "schedule {seed} with {nodes} nodes");
+            assert_eq!(
+                trace,
+                self::trace(&mut *new_system(), &schedule),
+                "schedule {seed} with {nodes} nodes"
+            );
         }
     }
 }
@@ -31,7 +42,9 @@ pub fn check_determinism(target: &dyn Target, options: &Options) {
 /// Systems that start slowly use this function instead of [`check_determinism`], and compare two results.
 pub fn random_traces(target: &dyn Target, options: &Options, schedules: u64) -> Vec<String> {
     let mut system = target.system(options).unwrap();
-    (0..schedules).map(|seed| trace(&mut *system, &schedule(seed))).collect()
+    (0..schedules)
+        .map(|seed| trace(&mut *system, &schedule(seed)))
+        .collect()
 }
 
 fn schedule(seed: u64) -> Schedule {

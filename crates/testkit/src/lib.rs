@@ -13,9 +13,9 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use modelfuzz_engine::execution::Execution;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::{Options, Target};
+use modelfuzz_engine::execution::Execution;
 
 pub use determinism::{check_determinism, random_traces};
 pub use stories::{check_cluster_stories, check_stories};
@@ -30,7 +30,12 @@ pub fn options(target: &dyn Target, changes: &[&str]) -> Options {
             "model" => options.model = value == "on",
             "oracles" => options.oracles = value.parse().unwrap(),
             "inject" => options.injected_bug = Some(value.to_owned()),
-            _ => *options.extra.get_mut(name).unwrap_or_else(|| panic!("unknown option {name}")) = value.to_owned(),
+            _ => {
+                *options
+                    .extra
+                    .get_mut(name)
+                    .unwrap_or_else(|| panic!("unknown option {name}")) = value.to_owned()
+            }
         }
     }
     options
@@ -39,12 +44,18 @@ pub fn options(target: &dyn Target, changes: &[&str]) -> Options {
 /// Runs a schedule and returns the class of its failure, if there is one.
 pub fn failure(target: &dyn Target, schedule: &Schedule, options: &Options) -> Option<String> {
     let mut execution = Execution::new(target, options).unwrap_or_else(|error| panic!("{error}"));
-    execution.run(schedule, &mut ()).err().map(|failure| failure.class.to_string())
+    execution
+        .run(schedule, &mut ())
+        .err()
+        .map(|failure| failure.class.to_string())
 }
 
 /// Reads a schedule from `tests/findings` in the root of this repository. Files with the extension `txt` contain text.
 pub fn recorded_schedule(target: &dyn Target, file: &str) -> Schedule {
-    let path = repository().join("tests/findings").join(target.name()).join(file);
+    let path = repository()
+        .join("tests/findings")
+        .join(target.name())
+        .join(file);
     let bytes = fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     match file.ends_with(".txt") {
         true => String::from_utf8(bytes).unwrap().parse().unwrap(),
@@ -56,7 +67,9 @@ pub fn recorded_schedule(target: &dyn Target, file: &str) -> Schedule {
 /// was missing.
 pub fn is_built(built: bool, missing: &str) -> bool {
     if !built {
-        skip(&format!("the build does not contain the system, which needs {missing}"));
+        skip(&format!(
+            "the build does not contain the system, which needs {missing}"
+        ));
     }
     built
 }
@@ -64,13 +77,23 @@ pub fn is_built(built: bool, missing: &str) -> bool {
 /// Returns the command `go`. If `.ci/setup` installed Go, because this machine has none or an old one, returns that one.
 pub fn go() -> Command {
     let installed = repository().join("target/tools/go/bin/go");
-    Command::new(if installed.is_file() { installed } else { "go".into() })
+    Command::new(if installed.is_file() {
+        installed
+    } else {
+        "go".into()
+    })
 }
 
 /// Prints why a test is skipped. Panics instead if the environment variable `CI` is set, because CI installs all tools.
-#[expect(clippy::disallowed_methods, reason = "CI services set this environment variable")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "CI services set this environment variable"
+)]
 pub fn skip(reason: &str) {
-    assert!(std::env::var_os("CI").is_none(), "CI is set, but a test cannot run: {reason}");
+    assert!(
+        std::env::var_os("CI").is_none(),
+        "CI is set, but a test cannot run: {reason}"
+    );
     skip_optional(reason);
 }
 

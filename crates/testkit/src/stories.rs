@@ -33,20 +33,35 @@ pub fn check_stories<F: FnMut(&str) -> String>(folder: &str, new_run: impl Fn() 
         }
     }
     assert!(count > 0, "{} contains no stories", folder.display());
-    assert!(differences.is_empty(), "stories differ (UPDATE_STORIES=1 updates them):\n{}", differences.join("\n"));
+    assert!(
+        differences.is_empty(),
+        "stories differ (UPDATE_STORIES=1 updates them):\n{}",
+        differences.join("\n")
+    );
 }
 
 /// Returns a story with the actual output.
 fn run_story(story: &str, mut run: impl FnMut(&str) -> String) -> String {
-    let paragraphs = story.split("\n\n").map(str::trim).filter(|paragraph| !paragraph.is_empty());
+    let paragraphs = story
+        .split("\n\n")
+        .map(str::trim)
+        .filter(|paragraph| !paragraph.is_empty());
     let actual = paragraphs.map(|paragraph| match paragraph.split_once("\n----") {
-        Some((input, _)) => format!("{input}\n----\n{}", run(input)).trim_end().to_owned() + "\n",
+        Some((input, _)) => {
+            format!("{input}\n----\n{}", run(input))
+                .trim_end()
+                .to_owned()
+                + "\n"
+        }
         None => format!("{paragraph}\n"),
     });
     actual.collect::<Vec<_>>().join("\n")
 }
 
-#[expect(clippy::disallowed_methods, reason = "the developer asks for updates with an environment variable")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the developer asks for updates with an environment variable"
+)]
 fn update() -> bool {
     std::env::var("UPDATE_STORIES").is_ok_and(|value| value == "1")
 }
@@ -71,7 +86,9 @@ fn start(target: &dyn Target, system: &mut Option<Box<dyn System>>, line: &str) 
     options.nodes = words.next().unwrap().parse().unwrap();
     for word in words {
         match word.split_once('=') {
-            Some((option, value)) => drop(options.extra.insert(option.to_owned(), value.to_owned())),
+            Some((option, value)) => {
+                drop(options.extra.insert(option.to_owned(), value.to_owned()))
+            }
             None => options.injected_bug = Some(word.to_owned()),
         }
     }
@@ -92,13 +109,19 @@ fn apply(system: &mut dyn System, schedule: &str) -> String {
             Applied::Done(done) => writeln!(output, "{done}").unwrap(),
             Applied::Skipped => writeln!(output, "{choice}: skipped").unwrap(),
         }
-        trace.iter().for_each(|event| writeln!(output, "  {}", event_line(event)).unwrap());
+        trace
+            .iter()
+            .for_each(|event| writeln!(output, "  {}", event_line(event)).unwrap());
     }
     output
 }
 
 fn event_line(event: &Event) -> String {
-    let fields: Vec<String> = event.fields.iter().map(|(name, value)| format!("{name} = {}", brief(value))).collect();
+    let fields: Vec<String> = event
+        .fields
+        .iter()
+        .map(|(name, value)| format!("{name} = {}", brief(value)))
+        .collect();
     format!("{}({})", event.name, fields.join(", "))
 }
 
@@ -106,13 +129,33 @@ fn event_line(event: &Event) -> String {
 fn brief(value: &Value) -> String {
     match value {
         Value::Record(fields) if fields.first().is_some_and(|(name, _)| name == "mtype") => {
-            let [kind, term, source, dest, rest @ ..] = fields.as_slice() else { panic!("{value}") };
-            let Value::Str(kind) = &kind.1 else { panic!("{value}") };
-            let rest: String = rest.iter().map(|(name, value)| format!(" {}={}", &name[1..], brief(value))).collect();
-            format!("{kind}[{}->{} {}={}{rest}]", source.1, dest.1, &term.0[1..], term.1)
+            let [kind, term, source, dest, rest @ ..] = fields.as_slice() else {
+                panic!("{value}")
+            };
+            let Value::Str(kind) = &kind.1 else {
+                panic!("{value}")
+            };
+            let rest: String = rest
+                .iter()
+                .map(|(name, value)| format!(" {}={}", &name[1..], brief(value)))
+                .collect();
+            format!(
+                "{kind}[{}->{} {}={}{rest}]",
+                source.1,
+                dest.1,
+                &term.0[1..],
+                term.1
+            )
         }
-        Value::Record(fields) => fields.iter().map(|(_, value)| brief(value)).collect::<Vec<_>>().join(":"),
-        Value::Seq(items) => format!("<<{}>>", items.iter().map(brief).collect::<Vec<_>>().join(", ")),
+        Value::Record(fields) => fields
+            .iter()
+            .map(|(_, value)| brief(value))
+            .collect::<Vec<_>>()
+            .join(":"),
+        Value::Seq(items) => format!(
+            "<<{}>>",
+            items.iter().map(brief).collect::<Vec<_>>().join(", ")
+        ),
         Value::Set(items) => {
             let mut items: Vec<String> = items.iter().map(brief).collect();
             items.sort();

@@ -6,7 +6,10 @@ use std::process::Command;
 /// Returns the path of `tla2tools.jar`: the environment variable `TLA2TOOLS_JAR` or `target/tools/tla2tools.jar`.
 ///
 /// If the file does not exist, calls [`skip`](crate::skip) and returns `None`.
-#[expect(clippy::disallowed_methods, reason = "the developer sets this environment variable")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the developer sets this environment variable"
+)]
 pub fn jar() -> Option<PathBuf> {
     let given = std::env::var_os("TLA2TOOLS_JAR").map(PathBuf::from);
     let jar = given.unwrap_or_else(|| crate::repository().join("target/tools/tla2tools.jar"));
@@ -31,6 +34,8 @@ pub fn command(jar: &Path, work: &Path, library: Option<&Path>, brief: bool) -> 
     command.arg(format!("-Djava.io.tmpdir={}", work.display()));
     command.args(brief.then_some("-XX:TieredStopAtLevel=1"));
     command.args(["-XX:+UseSerialGC", "-cp"]).arg(jar);
-    command.args(["tlc2.TLC", "-workers", "1", "-metadir"]).arg(work.join("states"));
+    command
+        .args(["tlc2.TLC", "-workers", "1", "-metadir"])
+        .arg(work.join("states"));
     command
 }

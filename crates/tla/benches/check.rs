@@ -8,7 +8,12 @@
 //!
 //! The CPU time is that of the whole process, as Linux reports it. For TLC, it includes the start of the Java machine.
 
-#![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a benchmark stops at the first error")]
+#![expect(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "a benchmark stops at the first error"
+)]
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -22,8 +27,18 @@ use modelfuzz_tla::loader::Directories;
 const MODELS: &[(&str, &str, &str, &str)] = &[
     ("raft", "specs/raft", "MCRaft", "MCRaft"),
     ("paxos", "tests/tla/specs", "Paxos", "PaxosBench"),
-    ("two-phase commit", "tests/tla/specs", "TwoPhase", "TwoPhaseBench"),
-    ("dining philosophers", "tests/tla/specs", "Philosophers", "PhilosophersBench"),
+    (
+        "two-phase commit",
+        "tests/tla/specs",
+        "TwoPhase",
+        "TwoPhaseBench",
+    ),
+    (
+        "dining philosophers",
+        "tests/tla/specs",
+        "Philosophers",
+        "PhilosophersBench",
+    ),
     ("sequences", "tests/tla/specs", "Queues", "QueuesBench"),
     ("message bag", "tests/tla/specs", "Raft", "RaftSmallBench"),
 ];
@@ -42,7 +57,11 @@ impl Run {
     fn measure(search: impl FnOnce() -> u64) -> Run {
         let (start, cpu) = (Instant::now(), cpu_seconds());
         let generated = search();
-        Run { generated, cpu_seconds: (cpu_seconds() - cpu).max(0.01), seconds: start.elapsed().as_secs_f64() }
+        Run {
+            generated,
+            cpu_seconds: (cpu_seconds() - cpu).max(0.01),
+            seconds: start.elapsed().as_secs_f64(),
+        }
     }
 
     fn rate(self) -> f64 {
@@ -55,7 +74,13 @@ fn cpu_seconds() -> f64 {
     let text = std::fs::read_to_string("/proc/self/stat").expect("this benchmark needs Linux");
     let after_name = text.rsplit_once(')').unwrap().1;
     // The fields 14 to 17 are the user and system times in hundredths of a second.
-    after_name.split_whitespace().skip(11).take(4).map(|field| field.parse().unwrap_or(0.0)).sum::<f64>() / 100.0
+    after_name
+        .split_whitespace()
+        .skip(11)
+        .take(4)
+        .map(|field| field.parse().unwrap_or(0.0))
+        .sum::<f64>()
+        / 100.0
 }
 
 fn run_modelfuzz(folder: &Path, module: &str, config: &str, count: usize) -> Run {
@@ -63,10 +88,22 @@ fn run_modelfuzz(folder: &Path, module: &str, config: &str, count: usize) -> Run
     let load = || Spec::load(&loader, &format!("{module}.tla"), &format!("{config}.cfg"));
     Run::measure(|| {
         let spec = load().unwrap_or_else(|error| panic!("{}", error.render()));
-        let limits = CheckLimits { deadlock: false, ..CheckLimits::default() };
-        let workers = Workers { count, load: &|| load().ok(), print: &|_| {}, interrupt: None };
+        let limits = CheckLimits {
+            deadlock: false,
+            ..CheckLimits::default()
+        };
+        let workers = Workers {
+            count,
+            load: &|| load().ok(),
+            print: &|_| {},
+            interrupt: None,
+        };
         let result = check_with(&spec, limits, &workers, &|_| None);
-        assert!(matches!(result.verdict, Verdict::Ok), "{module}: {:?}", result.verdict);
+        assert!(
+            matches!(result.verdict, Verdict::Ok),
+            "{module}: {:?}",
+            result.verdict
+        );
         result.generated
     })
 }
@@ -76,14 +113,36 @@ fn run_tlc(jar: &Path, folder: &Path, module: &str, config: &str) -> Run {
     std::fs::create_dir_all(&work).unwrap();
     let mut command = Command::new("java");
     // With one worker, this garbage collector needs the least CPU time.
-    command.arg("-XX:+UseSerialGC").arg(format!("-Djava.io.tmpdir={}", work.display())).arg("-cp").arg(jar);
-    command.args(["tlc2.TLC", "-workers", "1", "-deadlock", "-metadir"]).arg(&work);
-    command.args(["-config", &format!("{config}.cfg"), &format!("{module}.tla")]).current_dir(folder);
+    command
+        .arg("-XX:+UseSerialGC")
+        .arg(format!("-Djava.io.tmpdir={}", work.display()))
+        .arg("-cp")
+        .arg(jar);
+    command
+        .args(["tlc2.TLC", "-workers", "1", "-deadlock", "-metadir"])
+        .arg(&work);
+    command
+        .args([
+            "-config",
+            &format!("{config}.cfg"),
+            &format!("{module}.tla"),
+        ])
+        .current_dir(folder);
     let run = Run::measure(|| {
-        let output = command.stdin(Stdio::null()).stderr(Stdio::null()).output().expect("java must be installed");
+        let output = command
+            .stdin(Stdio::null())
+            .stderr(Stdio::null())
+            .output()
+            .expect("java must be installed");
         let text = String::from_utf8_lossy(&output.stdout);
-        let counts = text.lines().rev().find_map(|line| line.split_once(" states generated, "));
-        let number = counts.unwrap_or_else(|| panic!("{text}")).0.replace(',', "");
+        let counts = text
+            .lines()
+            .rev()
+            .find_map(|line| line.split_once(" states generated, "));
+        let number = counts
+            .unwrap_or_else(|| panic!("{text}"))
+            .0
+            .replace(',', "");
         number.parse().unwrap()
     });
     std::fs::remove_dir_all(&work).unwrap();
@@ -94,26 +153,52 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
     let mut values: Vec<f64> = values.collect();
     values.sort_by(f64::total_cmp);
     let middle = values.len() / 2;
-    if values.len() % 2 == 1 { values[middle] } else { (values[middle - 1] + values[middle]) / 2.0 }
+    if values.len() % 2 == 1 {
+        values[middle]
+    } else {
+        (values[middle - 1] + values[middle]) / 2.0
+    }
 }
 
-#[expect(clippy::disallowed_methods, reason = "the user selects the models and the version of TLC")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the user selects the models and the version of TLC"
+)]
 fn main() {
     let jar = std::env::var_os("TLA2TOOLS_JAR").map(PathBuf::from);
-    let arguments: Vec<String> = std::env::args().skip(1).filter(|argument| !argument.starts_with("--")).collect();
-    let rounds: usize = arguments.first().map_or(1, |rounds| rounds.parse().expect("ROUNDS must be a number"));
-    let is_selected =
-        |name: &str| arguments.len() < 2 || arguments[1..].iter().any(|selected| name.contains(selected.as_str()));
-    println!("{:20} {:>10} {:>12} {:>12} {:>10}", "model", "generated", "states/CPU-s", "2 workers", "TLC");
+    let arguments: Vec<String> = std::env::args()
+        .skip(1)
+        .filter(|argument| !argument.starts_with("--"))
+        .collect();
+    let rounds: usize = arguments
+        .first()
+        .map_or(1, |rounds| rounds.parse().expect("ROUNDS must be a number"));
+    let is_selected = |name: &str| {
+        arguments.len() < 2
+            || arguments[1..]
+                .iter()
+                .any(|selected| name.contains(selected.as_str()))
+    };
+    println!(
+        "{:20} {:>10} {:>12} {:>12} {:>10}",
+        "model", "generated", "states/CPU-s", "2 workers", "TLC"
+    );
     for (name, folder, module, config) in MODELS.iter().filter(|model| is_selected(model.0)) {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(folder);
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("../..")
+            .join(folder);
         let rounds: Vec<(Run, Run, Option<Run>)> = (0..rounds)
             .map(|_| {
                 let one = run_modelfuzz(&folder, module, config, 1);
                 let two = run_modelfuzz(&folder, module, config, 2);
-                let tlc = jar.as_ref().map(|jar| run_tlc(jar, &folder, module, config));
+                let tlc = jar
+                    .as_ref()
+                    .map(|jar| run_tlc(jar, &folder, module, config));
                 assert_eq!(one.generated, two.generated, "{name}");
-                assert!(tlc.is_none_or(|tlc| tlc.generated == one.generated), "{name}: TLC generates other states");
+                assert!(
+                    tlc.is_none_or(|tlc| tlc.generated == one.generated),
+                    "{name}: TLC generates other states"
+                );
                 (one, two, tlc)
             })
             .collect();
@@ -121,7 +206,12 @@ fn main() {
         let speedup = median(rounds.iter().map(|(one, two, _)| one.seconds / two.seconds));
         let tlc = jar.as_ref().map_or_else(
             || "-".to_owned(),
-            |_| format!("{:.0}", median(rounds.iter().filter_map(|(.., tlc)| tlc.map(Run::rate)))),
+            |_| {
+                format!(
+                    "{:.0}",
+                    median(rounds.iter().filter_map(|(.., tlc)| tlc.map(Run::rate)))
+                )
+            },
         );
         let generated = rounds.first().map_or(0, |(one, ..)| one.generated);
         println!("{name:20} {generated:>10} {rate:>12.0} {speedup:>11.2}x {tlc:>10}");

@@ -36,7 +36,12 @@ impl Comparison {
     /// Describes the differences, one per line, such as `log[2].term: the spec has 1, the event has 2`.
     pub fn differences(&self) -> Vec<String> {
         let mut lines = Vec::new();
-        self.compare(&self.place, Some(&self.first.1), Some(&self.second.1), &mut lines);
+        self.compare(
+            &self.place,
+            Some(&self.first.1),
+            Some(&self.second.1),
+            &mut lines,
+        );
         shortened(lines, &self.place, "differences")
     }
 
@@ -50,12 +55,22 @@ impl Comparison {
         has_parts(value) && (*value == self.first.1 || *value == self.second.1)
     }
 
-    fn compare(&self, place: &str, first: Option<&Value>, second: Option<&Value>, lines: &mut Vec<String>) {
+    fn compare(
+        &self,
+        place: &str,
+        first: Option<&Value>,
+        second: Option<&Value>,
+        lines: &mut Vec<String>,
+    ) {
         match (first, second) {
             (Some(first), Some(second)) if first == second => {}
             _ if lines.len() >= MAX_FOUND => {}
-            (Some(_), Some(_)) if place.len() > MAX_PATH => self.push_difference(place, first, second, lines),
-            (Some(Value::Set(first)), Some(Value::Set(second))) => self.compare_sets(place, first, second, lines),
+            (Some(_), Some(_)) if place.len() > MAX_PATH => {
+                self.push_difference(place, first, second, lines)
+            }
+            (Some(Value::Set(first)), Some(Value::Set(second))) => {
+                self.compare_sets(place, first, second, lines)
+            }
             (Some(one), Some(other)) => match (one.domain(), other.domain()) {
                 (Some(domain), Some(others)) => {
                     let more = others.iter().filter(|argument| !domain.contains(argument));
@@ -74,17 +89,36 @@ impl Comparison {
         }
     }
 
-    fn push_difference(&self, place: &str, first: Option<&Value>, second: Option<&Value>, lines: &mut Vec<String>) {
+    fn push_difference(
+        &self,
+        place: &str,
+        first: Option<&Value>,
+        second: Option<&Value>,
+        lines: &mut Vec<String>,
+    ) {
         let shown = |value: Option<&Value>| {
-            value.map_or("nothing".to_owned(), |value| value.brief(DIFFERENCE_VALUE).to_string())
+            value.map_or("nothing".to_owned(), |value| {
+                value.brief(DIFFERENCE_VALUE).to_string()
+            })
         };
-        lines.push(format!("{place}: {} {}, {} {}", self.first.0, shown(first), self.second.0, shown(second)));
+        lines.push(format!(
+            "{place}: {} {}, {} {}",
+            self.first.0,
+            shown(first),
+            self.second.0,
+            shown(second)
+        ));
     }
 
     fn compare_sets(&self, place: &str, first: &Set, second: &Set, lines: &mut Vec<String>) {
-        for (word, set, other) in [(self.first.0, first, second), (self.second.0, second, first)] {
+        for (word, set, other) in [
+            (self.first.0, first, second),
+            (self.second.0, second, first),
+        ] {
             let only = set.iter().filter(|element| !other.contains(element));
-            let only: Vec<String> = only.map(|element| element.brief(DIFFERENCE_VALUE).to_string()).collect();
+            let only: Vec<String> = only
+                .map(|element| element.brief(DIFFERENCE_VALUE).to_string())
+                .collect();
             if !only.is_empty() {
                 lines.push(format!("{place}: only {word}: {}", only.join(", ")));
             }
@@ -101,7 +135,11 @@ fn has_parts(value: &Value) -> bool {
 /// variables in the order of their values.
 pub fn state_changes(variables: &[Symbol], before: &State, after: &State) -> Vec<String> {
     let values = before.values().iter().zip(after.values());
-    variables.iter().zip(values).flat_map(|(name, (old, new))| changes(name.as_str(), old, new)).collect()
+    variables
+        .iter()
+        .zip(values)
+        .flat_map(|(name, (old, new))| changes(name.as_str(), old, new))
+        .collect()
 }
 
 /// Describes the changes of a variable, one per line.
@@ -122,14 +160,20 @@ fn compare(place: &str, old: &Value, new: &Value, lines: &mut Vec<String>) {
         (Value::Seq(_), Value::Seq(_)) => lines.push(replacement(place, old, new)),
         _ if place.len() > MAX_PATH => lines.push(replacement(place, old, new)),
         _ => match (old.domain(), new.domain()) {
-            (Some(before), Some(after)) => compare_functions(place, (old, &before), (new, &after), lines),
+            (Some(before), Some(after)) => {
+                compare_functions(place, (old, &before), (new, &after), lines)
+            }
             _ => lines.push(replacement(place, old, new)),
         },
     }
 }
 
 fn replacement(place: &str, old: &Value, new: &Value) -> String {
-    format!("{place}: {} -> {}", old.brief(CHANGE_VALUE), new.brief(CHANGE_VALUE))
+    format!(
+        "{place}: {} -> {}",
+        old.brief(CHANGE_VALUE),
+        new.brief(CHANGE_VALUE)
+    )
 }
 
 fn compare_sets(place: &str, before: &Set, after: &Set, lines: &mut Vec<String>) {
@@ -151,16 +195,27 @@ fn compare_functions(
 ) {
     for argument in before.iter() {
         match (old.apply(argument), new.apply(argument)) {
-            (Some(value), None) => {
-                lines.push(format!("{place}: -{} (was {})", argument.brief(CHANGE_VALUE), value.brief(CHANGE_VALUE)))
-            }
-            (Some(value), Some(changed)) => compare(&path_to(place, argument, CHANGE_VALUE), value, changed, lines),
+            (Some(value), None) => lines.push(format!(
+                "{place}: -{} (was {})",
+                argument.brief(CHANGE_VALUE),
+                value.brief(CHANGE_VALUE)
+            )),
+            (Some(value), Some(changed)) => compare(
+                &path_to(place, argument, CHANGE_VALUE),
+                value,
+                changed,
+                lines,
+            ),
             _ => {}
         }
     }
     for argument in after.iter().filter(|argument| !before.contains(argument)) {
         if let Some(value) = new.apply(argument) {
-            lines.push(format!("{place}: +{} (is {})", argument.brief(CHANGE_VALUE), value.brief(CHANGE_VALUE)));
+            lines.push(format!(
+                "{place}: +{} (is {})",
+                argument.brief(CHANGE_VALUE),
+                value.brief(CHANGE_VALUE)
+            ));
         }
     }
 }
@@ -169,7 +224,11 @@ fn compare_functions(
 fn shortened(mut lines: Vec<String>, place: &str, what: &str) -> Vec<String> {
     if lines.len() > LISTED {
         let more = lines.len() - LISTED;
-        let at_least = if lines.len() < MAX_FOUND { "" } else { "at least " };
+        let at_least = if lines.len() < MAX_FOUND {
+            ""
+        } else {
+            "at least "
+        };
         lines.truncate(LISTED);
         lines.push(format!("{place}: {at_least}{more} more {what}"));
     }
@@ -178,7 +237,11 @@ fn shortened(mut lines: Vec<String>, place: &str, what: &str) -> Vec<String> {
 
 /// Returns the path to a part of `place`, such as `log[2]` or `(a \cup b)[2]`.
 fn path_to(place: &str, argument: &Value, limit: usize) -> String {
-    let place = if place.contains([' ', '\n']) { format!("({place})") } else { place.to_owned() };
+    let place = if place.contains([' ', '\n']) {
+        format!("({place})")
+    } else {
+        place.to_owned()
+    };
     match argument {
         Value::Str(field) => format!("{place}.{field}"),
         other => format!("{place}[{}]", other.brief(limit)),
@@ -190,66 +253,125 @@ mod tests {
     use super::*;
 
     fn differences(first: Value, second: Value) -> Vec<String> {
-        Comparison { place: "x".to_owned(), first: ("A has", first), second: ("B has", second) }.differences()
+        Comparison {
+            place: "x".to_owned(),
+            first: ("A has", first),
+            second: ("B has", second),
+        }
+        .differences()
     }
 
     fn entry(term: i64) -> Value {
-        Value::record(vec![("term".into(), Value::Int(term)), ("value".into(), Value::Int(7))])
+        Value::record(vec![
+            ("term".into(), Value::Int(term)),
+            ("value".into(), Value::Int(7)),
+        ])
     }
 
     #[test]
     fn the_innermost_differences_are_listed() {
-        let set = |numbers: &[i64]| Value::set(numbers.iter().map(|number| Value::Int(*number)).collect());
-        assert_eq!(differences(Value::Int(1), Value::Int(2)), ["x: A has 1, B has 2"]);
-        assert_eq!(differences(set(&[1, 2, 3]), set(&[2, 4])), ["x: only A has: 1, 3", "x: only B has: 4"]);
-        assert_eq!(differences(entry(1), entry(2)), ["x.term: A has 1, B has 2"]);
-        let logs = (Value::seq(vec![entry(1), entry(1)]), Value::seq(vec![entry(3)]));
+        let set = |numbers: &[i64]| {
+            Value::set(numbers.iter().map(|number| Value::Int(*number)).collect())
+        };
+        assert_eq!(
+            differences(Value::Int(1), Value::Int(2)),
+            ["x: A has 1, B has 2"]
+        );
+        assert_eq!(
+            differences(set(&[1, 2, 3]), set(&[2, 4])),
+            ["x: only A has: 1, 3", "x: only B has: 4"]
+        );
+        assert_eq!(
+            differences(entry(1), entry(2)),
+            ["x.term: A has 1, B has 2"]
+        );
+        let logs = (
+            Value::seq(vec![entry(1), entry(1)]),
+            Value::seq(vec![entry(3)]),
+        );
         let second = "x[2]: A has [term |-> 1, value |-> 7], B has nothing";
-        assert_eq!(differences(logs.0, logs.1), ["x[1].term: A has 1, B has 3", second]);
+        assert_eq!(
+            differences(logs.0, logs.1),
+            ["x[1].term: A has 1, B has 3", second]
+        );
     }
 
     #[test]
     fn many_differences_are_counted() {
-        let long = |from: i64| Value::seq((0..20).map(|number| Value::Int(from + number)).collect());
+        let long =
+            |from: i64| Value::seq((0..20).map(|number| Value::Int(from + number)).collect());
         let lines = differences(long(0), long(1));
-        assert_eq!((lines.len(), lines[12].as_str()), (13, "x: 8 more differences"));
+        assert_eq!(
+            (lines.len(), lines[12].as_str()),
+            (13, "x: 8 more differences")
+        );
     }
 
     #[test]
     fn differences_of_huge_values_are_limited() {
-        let deep = |end: i64| (0..100_000).fold(Value::Int(end), |value, _| Value::seq(vec![value]));
+        let deep =
+            |end: i64| (0..100_000).fold(Value::Int(end), |value, _| Value::seq(vec![value]));
         let lines = differences(deep(1), deep(2));
-        assert!(lines.len() == 1 && lines[0].starts_with("x[1][1]") && lines[0].len() < 3 * MAX_PATH, "{lines:?}");
-        let shared = |end: i64| (0..60).fold(Value::Int(end), |value, _| Value::seq(vec![value.clone(), value]));
+        assert!(
+            lines.len() == 1 && lines[0].starts_with("x[1][1]") && lines[0].len() < 3 * MAX_PATH,
+            "{lines:?}"
+        );
+        let shared = |end: i64| {
+            (0..60).fold(Value::Int(end), |value, _| {
+                Value::seq(vec![value.clone(), value])
+            })
+        };
         let lines = differences(shared(1), shared(2));
-        assert_eq!((lines.len(), lines[12].as_str()), (13, "x: at least 988 more differences"));
+        assert_eq!(
+            (lines.len(), lines[12].as_str()),
+            (13, "x: at least 988 more differences")
+        );
     }
 
     /// Nests pairs of two equal values. The text of the result is exponentially longer than its memory.
     fn doubled(times: usize) -> Value {
-        (0..times).fold(Value::Int(1), |value, _| Value::seq(vec![value.clone(), value]))
+        (0..times).fold(Value::Int(1), |value, _| {
+            Value::seq(vec![value.clone(), value])
+        })
     }
 
     #[test]
     fn changes_print_only_the_beginning_of_huge_values() {
         let lines = changes("x", &doubled(60), &doubled(61));
-        assert!(lines.len() == 1 && lines[0].len() < 3 * CHANGE_VALUE, "{}", lines[0].len());
-        assert_eq!(changes("x", &doubled(1), &doubled(2)), ["x: <<1, 1>> -> <<<<1, 1>>, <<1, 1>>>>"]);
+        assert!(
+            lines.len() == 1 && lines[0].len() < 3 * CHANGE_VALUE,
+            "{}",
+            lines[0].len()
+        );
+        assert_eq!(
+            changes("x", &doubled(1), &doubled(2)),
+            ["x: <<1, 1>> -> <<<<1, 1>>, <<1, 1>>>>"]
+        );
     }
 
     #[test]
     fn the_search_for_changes_is_limited() {
-        let pair = |value: Value| Value::record(vec![("a".into(), value.clone()), ("b".into(), value)]);
+        let pair =
+            |value: Value| Value::record(vec![("a".into(), value.clone()), ("b".into(), value)]);
         let shared = |end: i64| (0..60).fold(Value::Int(end), |value, _| pair(value));
         let lines = changes("x", &shared(1), &shared(2));
-        assert_eq!((lines.len(), lines[12].as_str()), (13, "x: at least 988 more changes"));
+        assert_eq!(
+            (lines.len(), lines[12].as_str()),
+            (13, "x: at least 988 more changes")
+        );
     }
 
     #[test]
     fn changes_of_deep_values_are_limited() {
-        let deep =
-            |end: i64| (0..100_000).fold(Value::Int(end), |value, _| Value::record(vec![(Symbol::new("a"), value)]));
+        let deep = |end: i64| {
+            (0..100_000).fold(Value::Int(end), |value, _| {
+                Value::record(vec![(Symbol::new("a"), value)])
+            })
+        };
         let lines = changes("x", &deep(1), &deep(2));
-        assert!(lines.len() == 1 && lines[0].starts_with("x.a.a.a"), "{lines:?}");
+        assert!(
+            lines.len() == 1 && lines[0].starts_with("x.a.a.a"),
+            "{lines:?}"
+        );
     }
 }

@@ -23,7 +23,10 @@ impl Inputs {
     pub fn new(mut folders: Vec<PathBuf>) -> Inputs {
         folders.sort();
         folders.dedup();
-        Inputs { variables: Some(Vec::new()), folders }
+        Inputs {
+            variables: Some(Vec::new()),
+            folders,
+        }
     }
 
     /// Allows files in another folder and below.
@@ -31,7 +34,10 @@ impl Inputs {
     pub fn with_folder(self, folder: PathBuf) -> Inputs {
         let mut folders = self.folders;
         folders.push(folder);
-        Inputs { variables: self.variables, ..Inputs::new(folders) }
+        Inputs {
+            variables: self.variables,
+            ..Inputs::new(folders)
+        }
     }
 
     /// Sets an environment variable.
@@ -55,18 +61,34 @@ impl Inputs {
     /// Fails if the file is outside of the allowed folders, cannot be read or is not valid UTF-8.
     pub fn read(&self, path: &str) -> Result<String, String> {
         if self.folders.is_empty() {
-            return Err(format!("cannot read `{path}`: this command does not allow a spec to read files"));
+            return Err(format!(
+                "cannot read `{path}`: this command does not allow a spec to read files"
+            ));
         }
-        let places = std::iter::once(PathBuf::from(path)).chain(self.folders.iter().map(|folder| folder.join(path)));
+        let places = std::iter::once(PathBuf::from(path))
+            .chain(self.folders.iter().map(|folder| folder.join(path)));
         let Some(found) = places.into_iter().find(|place| place.is_file()) else {
             return Err(format!("there is no file `{path}`"));
         };
-        let real =
-            |path: &Path| path.canonicalize().map_err(|error| format!("cannot read `{}`: {error}", path.display()));
+        let real = |path: &Path| {
+            path.canonicalize()
+                .map_err(|error| format!("cannot read `{}`: {error}", path.display()))
+        };
         let file = real(&found)?;
-        if !self.folders.iter().any(|folder| real(folder).is_ok_and(|folder| file.starts_with(folder))) {
-            let folders: Vec<String> = self.folders.iter().map(|folder| format!("`{}`", folder.display())).collect();
-            return Err(format!("cannot read `{path}`: the spec may only read files in {}", folders.join(", ")));
+        if !self
+            .folders
+            .iter()
+            .any(|folder| real(folder).is_ok_and(|folder| file.starts_with(folder)))
+        {
+            let folders: Vec<String> = self
+                .folders
+                .iter()
+                .map(|folder| format!("`{}`", folder.display()))
+                .collect();
+            return Err(format!(
+                "cannot read `{path}`: the spec may only read files in {}",
+                folders.join(", ")
+            ));
         }
         crate::loader::read(&file)
     }
@@ -82,9 +104,23 @@ mod tests {
         let inputs = Inputs::new(vec![source.join("value"), source.join("eval")]);
         assert!(inputs.read("symbol.rs").unwrap().contains("Symbol"));
         assert!(inputs.read("registers.rs").unwrap().contains("TLCGet"));
-        assert!(inputs.read("none.rs").unwrap_err().contains("there is no file `none.rs`"));
-        for path in ["../lib.rs".to_owned(), source.join("lib.rs").display().to_string()] {
-            assert!(inputs.read(&path).unwrap_err().contains("the spec may only read files in"), "{path}");
+        assert!(
+            inputs
+                .read("none.rs")
+                .unwrap_err()
+                .contains("there is no file `none.rs`")
+        );
+        for path in [
+            "../lib.rs".to_owned(),
+            source.join("lib.rs").display().to_string(),
+        ] {
+            assert!(
+                inputs
+                    .read(&path)
+                    .unwrap_err()
+                    .contains("the spec may only read files in"),
+                "{path}"
+            );
         }
         assert!(Inputs::default().read("symbol.rs").is_err());
     }

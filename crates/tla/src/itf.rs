@@ -19,16 +19,25 @@ const EXACT: i64 = (1 << 53) - 1;
 /// action that led to each state, and may be empty. If the trace is too large, [`cut`] returns a message.
 pub fn trace(variables: &[&str], states: &[State], actions: &[String]) -> Json {
     let named = |state: &State| -> Vec<(String, Value)> {
-        variables.iter().zip(state.values()).map(|(name, value)| ((*name).to_owned(), value.clone())).collect()
+        variables
+            .iter()
+            .zip(state.values())
+            .map(|(name, value)| ((*name).to_owned(), value.clone()))
+            .collect()
     };
     trace_of(&states.iter().map(named).collect::<Vec<_>>(), actions)
 }
 
 /// Returns a trace like [`trace`]. Each state is a list of names and values.
 pub fn trace_of(states: &[Vec<(String, Value)>], actions: &[String]) -> Json {
-    let variables: Vec<&String> =
-        states.first().map(|state| state.iter().map(|(name, _)| name).collect()).unwrap_or_default();
-    let mut writer = Writer { left: VALUES, cut: false };
+    let variables: Vec<&String> = states
+        .first()
+        .map(|state| state.iter().map(|(name, _)| name).collect())
+        .unwrap_or_default();
+    let mut writer = Writer {
+        left: VALUES,
+        cut: false,
+    };
     let states: Vec<Json> = states
         .iter()
         .enumerate()
@@ -38,7 +47,11 @@ pub fn trace_of(states: &[Vec<(String, Value)>], actions: &[String]) -> Json {
                 meta.insert("action".to_owned(), json!(action));
             }
             let mut fields = Map::from_iter([("#meta".to_owned(), Json::Object(meta))]);
-            fields.extend(state.iter().map(|(name, value)| (name.clone(), writer.value(value))));
+            fields.extend(
+                state
+                    .iter()
+                    .map(|(name, value)| (name.clone(), writer.value(value))),
+            );
             Json::Object(fields)
         })
         .collect();
@@ -83,11 +96,16 @@ impl Writer {
             Value::Str(symbol) | Value::Model(symbol) => json!(symbol.as_str()),
             Value::Seq(seq) => Json::Array(self.all(seq.as_slice())),
             Value::Set(set) => json!({"#set": self.all(set.as_slice())}),
-            Value::Record(record) => {
-                Json::Object(record.fields().map(|(name, value)| (name.to_string(), self.value(value))).collect())
-            }
+            Value::Record(record) => Json::Object(
+                record
+                    .fields()
+                    .map(|(name, value)| (name.to_string(), self.value(value)))
+                    .collect(),
+            ),
             Value::Function(function) => {
-                let pairs = function.entries().map(|(key, value)| json!([self.value(key), self.value(value)]));
+                let pairs = function
+                    .entries()
+                    .map(|(key, value)| json!([self.value(key), self.value(value)]));
                 json!({"#map": pairs.collect::<Vec<Json>>()})
             }
             Value::Lazy(_) => match value.as_set() {
@@ -114,18 +132,36 @@ mod tests {
 
     #[test]
     fn values_are_converted_to_json() {
-        let json = |value: &Value| Writer { left: VALUES, cut: false }.value(value);
+        let json = |value: &Value| {
+            Writer {
+                left: VALUES,
+                cut: false,
+            }
+            .value(value)
+        };
         let nested = (0..100).fold(Value::Int(0), |inner, _| Value::seq(vec![inner]));
         let function = Value::function(Set::new(vec![Value::model("a")]), vec![Value::Int(1)]);
         for (value, expected) in [
             (Value::Bool(true), json!(true)),
             (Value::Int(-5), json!(-5)),
-            (Value::Int(i64::MAX), json!({"#bigint": "9223372036854775807"})),
+            (
+                Value::Int(i64::MAX),
+                json!({"#bigint": "9223372036854775807"}),
+            ),
             (Value::string("x"), json!("x")),
             (Value::model("n1"), json!("n1")),
-            (Value::seq(vec![Value::Int(1), Value::string("b")]), json!([1, "b"])),
-            (Value::set(vec![Value::Int(2), Value::Int(1)]), json!({"#set": [1, 2]})),
-            (Value::record(vec![("f".into(), Value::Int(1))]), json!({"f": 1})),
+            (
+                Value::seq(vec![Value::Int(1), Value::string("b")]),
+                json!([1, "b"]),
+            ),
+            (
+                Value::set(vec![Value::Int(2), Value::Int(1)]),
+                json!({"#set": [1, 2]}),
+            ),
+            (
+                Value::record(vec![("f".into(), Value::Int(1))]),
+                json!({"f": 1}),
+            ),
             (function, json!({"#map": [["a", 1]]})),
             (Value::interval(1, 2), json!({"#set": [1, 2]})),
             (Value::naturals(), json!({"#unserializable": "Nat"})),
@@ -137,19 +173,30 @@ mod tests {
 
     #[test]
     fn a_trace_of_values_with_shared_parts_is_bounded() {
-        let shared = (0..50).fold(Value::Int(1), |value, _| Value::seq(vec![value.clone(), value]));
+        let shared = (0..50).fold(Value::Int(1), |value, _| {
+            Value::seq(vec![value.clone(), value])
+        });
         let trace = trace(&["n"], &[State::new(vec![shared])], &[]);
-        assert_eq!(cut(&trace), Some("the trace has more than 2000000 values; the rest is left out"));
+        assert_eq!(
+            cut(&trace),
+            Some("the trace has more than 2000000 values; the rest is left out")
+        );
         let last = json!({"#unserializable": "left out: the trace has more than 2000000 values"});
         assert_eq!(trace["states"][0]["n"][1], last);
     }
 
     #[test]
     fn a_trace_names_its_variables_and_actions() {
-        let states = [State::new(vec![Value::Int(0)]), State::new(vec![Value::Int(1)])];
+        let states = [
+            State::new(vec![Value::Int(0)]),
+            State::new(vec![Value::Int(1)]),
+        ];
         let trace = trace(&["n"], &states, &["Init".to_owned(), "Next".to_owned()]);
         assert_eq!((&trace["vars"], cut(&trace)), (&json!(["n"]), None));
-        assert_eq!(trace["states"][1], json!({"#meta": {"index": 1, "action": "Next"}, "n": 1}));
+        assert_eq!(
+            trace["states"][1],
+            json!({"#meta": {"index": 1, "action": "Next"}, "n": 1})
+        );
         assert_eq!(trace["#meta"]["format"], json!("ITF"));
     }
 }

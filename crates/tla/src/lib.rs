@@ -97,9 +97,12 @@ pub mod value;
 pub use difference::{Comparison, changes, state_changes};
 pub use eval::{EvalError, Evaluator, FailedCondition, Interrupt, Limits, SearchStats};
 pub use modelfuzz_syntax::{ast, cfg, diagnostic, hash, level, loader, pretty, source};
-pub use modelfuzz_syntax::{is_standard, load_modules, nearest, parse_config, parse_expression, parse_module, shorten};
+pub use modelfuzz_syntax::{
+    is_standard, load_modules, nearest, parse_config, parse_expression, parse_module, shorten,
+};
 pub use spec::{
-    ActionId, Definition, Definitions, ExprId, LoadError, Possible, Spec, UncheckedParameter, check_modules,
+    ActionId, Definition, Definitions, ExprId, LoadError, Possible, Spec, UncheckedParameter,
+    check_modules,
 };
 pub use state::State;
 

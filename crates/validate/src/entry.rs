@@ -61,32 +61,70 @@ struct Parameter {
 impl Interpreter {
     pub fn new(spec: &mut Spec, format: Rc<LogFormat>) -> Interpreter {
         let renamed = |name: &str| -> Vec<String> {
-            format.fields.iter().filter(|(_, other)| *other == name).map(|(field, _)| field.clone()).collect()
+            format
+                .fields
+                .iter()
+                .filter(|(_, other)| *other == name)
+                .map(|(field, _)| field.clone())
+                .collect()
         };
-        let fields = |name: &str| renamed(name).into_iter().chain([name.to_owned()]).collect::<Vec<String>>();
+        let fields = |name: &str| {
+            renamed(name)
+                .into_iter()
+                .chain([name.to_owned()])
+                .collect::<Vec<String>>()
+        };
         let definitions = spec.definitions();
-        let parameter = |name: &Rc<str>| Parameter { name: name.to_string().into(), fields: fields(name) };
-        let actions = definitions.iter().filter(|definition| definition.level == Level::Action);
-        let actions = actions.map(|action| (action.name.to_string(), action.params.iter().map(parameter).collect()));
-        let inside = |name: &str| fields(name).into_iter().map(|field| format!("{}.{field}", format.state));
-        let variables = spec.variables().iter().enumerate().map(|(index, name)| Observable {
-            name: Rc::from(name.as_str()),
-            value: Observed::Variable(index),
-            fields: inside(name.as_str()).chain(fields(name.as_str())).collect(),
+        let parameter = |name: &Rc<str>| Parameter {
+            name: name.to_string().into(),
+            fields: fields(name),
+        };
+        let actions = definitions
+            .iter()
+            .filter(|definition| definition.level == Level::Action);
+        let actions = actions.map(|action| {
+            (
+                action.name.to_string(),
+                action.params.iter().map(parameter).collect(),
+            )
         });
+        let inside = |name: &str| {
+            fields(name)
+                .into_iter()
+                .map(|field| format!("{}.{field}", format.state))
+        };
+        let variables = spec
+            .variables()
+            .iter()
+            .enumerate()
+            .map(|(index, name)| Observable {
+                name: Rc::from(name.as_str()),
+                value: Observed::Variable(index),
+                fields: inside(name.as_str()).chain(fields(name.as_str())).collect(),
+            });
         let mut observables: Vec<Observable> = variables.collect();
         for definition in &definitions {
             if definition.level == Level::State && definition.params.is_empty() {
                 // A field outside of the state can have the same name by accident, so it must be in the description.
-                let fields = inside(&definition.name).chain(renamed(&definition.name)).collect();
+                let fields = inside(&definition.name)
+                    .chain(renamed(&definition.name))
+                    .collect();
                 let expression = spec.expression(&definition.name).ok();
-                let observable =
-                    |id| Observable { name: definition.name.clone(), value: Observed::Operator(id), fields };
+                let observable = |id| Observable {
+                    name: definition.name.clone(),
+                    value: Observed::Operator(id),
+                    fields,
+                };
                 observables.extend(expression.map(observable));
             }
         }
         let actions = actions.collect();
-        Interpreter { values: Values::new(spec, format.clone()), format, actions, observables }
+        Interpreter {
+            values: Values::new(spec, format.clone()),
+            format,
+            actions,
+            observables,
+        }
     }
 
     /// Returns the variable or operator with an index of [`Entry::state`].
@@ -105,8 +143,15 @@ impl Interpreter {
             Some(Json::String(name)) => name,
             _ if format.ignore_unknown => return Ok(None),
             Some(other) => {
-                let help = "name another field in the description of the log: event = \"FIELD\"".to_owned();
-                return Err((format!("the field `{}` is {other}, expected the name of an event", format.event), help));
+                let help = "name another field in the description of the log: event = \"FIELD\""
+                    .to_owned();
+                return Err((
+                    format!(
+                        "the field `{}` is {other}, expected the name of an event",
+                        format.event
+                    ),
+                    help,
+                ));
             }
             None => return Err(self.without_event(fields)),
         };
@@ -115,13 +160,22 @@ impl Interpreter {
         }
         let action = format.events.get(name).unwrap_or(name);
         let Some(parameters) = self.actions.get(action) else {
-            return if format.ignore_unknown { Ok(None) } else { Err(self.unknown(name, action)) };
+            return if format.ignore_unknown {
+                Ok(None)
+            } else {
+                Err(self.unknown(name, action))
+            };
         };
         let logged = find(fields, &format.node);
-        let node_name = logged.and_then(|node| self.values.node_name(node)).or(node.map(str::to_owned));
+        let node_name = logged
+            .and_then(|node| self.values.node_name(node))
+            .or(node.map(str::to_owned));
         let mut event = Event::new(action.clone());
         for (position, parameter) in parameters.iter().enumerate() {
-            let found = parameter.fields.iter().find_map(|field| Some((field, find(fields, field)?)));
+            let found = parameter
+                .fields
+                .iter()
+                .find_map(|field| Some((field, find(fields, field)?)));
             let value = match (found, &node_name) {
                 (Some((field, value)), _) => self.values.argument(field, value)?,
                 // Most actions of a node have the node as their first parameter.
@@ -130,14 +184,24 @@ impl Interpreter {
             };
             event.fields.push((parameter.name.clone(), value));
         }
-        Ok(Some(Entry { event, node: node_name, state: self.state(fields) }))
+        Ok(Some(Entry {
+            event,
+            node: node_name,
+            state: self.state(fields),
+        }))
     }
 
     /// Returns the parts of the state that the line mentions.
     fn state(&self, fields: &Fields) -> Vec<(usize, Json)> {
         let mut state = Vec::new();
         for (index, observable) in self.observables.iter().enumerate() {
-            let Some(value) = observable.fields.iter().find_map(|field| find(fields, field)) else { continue };
+            let Some(value) = observable
+                .fields
+                .iter()
+                .find_map(|field| find(fields, field))
+            else {
+                continue;
+            };
             // A spec can have a variable with the name of the object that contains the other variables.
             if *observable.name != *self.format.state || !self.has_variables(value) {
                 state.push((index, value.clone()));
@@ -147,20 +211,36 @@ impl Interpreter {
     }
 
     fn has_variables(&self, value: &Json) -> bool {
-        let Json::Object(fields) = value else { return false };
-        self.observables.iter().any(|observable| observable.fields.iter().any(|field| fields.contains_key(field)))
+        let Json::Object(fields) = value else {
+            return false;
+        };
+        self.observables.iter().any(|observable| {
+            observable
+                .fields
+                .iter()
+                .any(|field| fields.contains_key(field))
+        })
     }
 
     fn without_event(&self, fields: &Fields) -> Problem {
         let names: Vec<&str> = fields.keys().map(String::as_str).collect();
         let help = "name the field with the event in a description (--log-format=FILE): event = \"FIELD\"\n      or skip \
                     all lines without an action: ignore_unknown = true";
-        (format!("the line has no field `{}`; its fields are {}", self.format.event, names.join(", ")), help.to_owned())
+        (
+            format!(
+                "the line has no field `{}`; its fields are {}",
+                self.format.event,
+                names.join(", ")
+            ),
+            help.to_owned(),
+        )
     }
 
     fn unknown(&self, name: &str, action: &str) -> Problem {
         let similar = nearest(action, self.actions.keys().map(String::as_str));
-        let similar = similar.map_or(String::new(), |near| format!("; a similar action is `{near}`"));
+        let similar = similar.map_or(String::new(), |near| {
+            format!("; a similar action is `{near}`")
+        });
         let help = format!(
             "skip this event with --ignore='{name}', or give it the name of an action in a description \
              (--log-format=FILE): events.\"{name}\" = \"ACTION\""

@@ -47,10 +47,20 @@ impl EventReader {
     /// Returns a message for the user if the line has an event that the spec does not know, or lacks one of its arguments.
     pub fn event(&self, line: &str, node: &str) -> Result<Option<Event>, String> {
         let format = &self.0.format;
-        if format.ignore_lines.iter().any(|pattern| pattern.is_match(line)) {
+        if format
+            .ignore_lines
+            .iter()
+            .any(|pattern| pattern.is_match(line))
+        {
             return Ok(None);
         }
-        let fields = format.syntax.parse(Line { text: line, is_complete: true }, &format.event);
+        let fields = format.syntax.parse(
+            Line {
+                text: line,
+                is_complete: true,
+            },
+            &format.event,
+        );
         let entry = fields.and_then(|fields| match fields {
             Some(fields) => self.0.entry(&fields, Some(node)),
             None => Ok(None),

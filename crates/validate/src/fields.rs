@@ -39,11 +39,15 @@ impl Pattern {
 /// class of characters. It can be empty.
 fn find_literal(regex: &str) -> String {
     // With alternatives, no text is necessary. Flags such as `(?i)` change the meaning of a text.
-    let has_flags = regex.split("(?").skip(1).any(|rest| !rest.starts_with(['<', 'P', ':']));
+    let has_flags = regex
+        .split("(?")
+        .skip(1)
+        .any(|rest| !rest.starts_with(['<', 'P', ':']));
     if regex.contains('|') || has_flags {
         return String::new();
     }
-    let (mut longest, mut text, mut depth, mut is_escaped) = (String::new(), String::new(), 0_usize, false);
+    let (mut longest, mut text, mut depth, mut is_escaped) =
+        (String::new(), String::new(), 0_usize, false);
     for c in regex.chars().take_while(|c| *c != '[').chain(['$']) {
         if depth == 0 && !is_escaped && !r"\.+*?(){}^$".contains(c) {
             text.push(c);
@@ -84,7 +88,9 @@ impl Syntax {
                 let groups = pattern.regex.captures(line.text)?;
                 let named = pattern.regex.capture_names().flatten();
                 let mut fields: Fields = named
-                    .filter_map(|group| Some((group.to_owned(), parse_scalar(groups.name(group)?.as_str()))))
+                    .filter_map(|group| {
+                        Some((group.to_owned(), parse_scalar(groups.name(group)?.as_str())))
+                    })
                     .collect();
                 if let Some(name) = name {
                     fields.insert(event.to_owned(), Json::String(name.clone()));
@@ -100,23 +106,38 @@ fn parse_json(line: Line<'_>) -> Result<Fields, Problem> {
         Ok(Json::Object(fields)) => return Ok(fields),
         Ok(Json::Array(_)) => {
             let help = "write each object on its own line: jq -c '.[]' FILE > NEW_FILE";
-            return Err(("expected a JSON object, found an array".to_owned(), help.to_owned()));
+            return Err((
+                "expected a JSON object, found an array".to_owned(),
+                help.to_owned(),
+            ));
         }
         Ok(other) => {
             let help = "if the log is not JSON, describe its lines with --log-format=FILE (see docs/logs.md)";
-            return Err((format!("expected a JSON object, found {other}"), help.to_owned()));
+            return Err((
+                format!("expected a JSON object, found {other}"),
+                help.to_owned(),
+            ));
         }
         Err(error) => error,
     };
     if error.is_eof() {
         let help = match line.is_complete {
             true => "write each JSON object on one line: jq -c . FILE > NEW_FILE",
-            false => "the program was probably stopped while it wrote this line: delete the line and try again",
+            false => {
+                "the program was probably stopped while it wrote this line: delete the line and try again"
+            }
         };
-        return Err(("the line ends in the middle of a JSON object".to_owned(), help.to_owned()));
+        return Err((
+            "the line ends in the middle of a JSON object".to_owned(),
+            help.to_owned(),
+        ));
     }
     let message = match line.text.trim_start().starts_with('{') {
-        true => format!("invalid JSON at column {}: {}", error.column(), without_place(&error)),
+        true => format!(
+            "invalid JSON at column {}: {}",
+            error.column(),
+            without_place(&error)
+        ),
         false => "expected a JSON object, found other text".to_owned(),
     };
     let help = "if the log has other lines, skip them with `ignore_lines`; if it is not JSON, describe its lines \
@@ -127,7 +148,11 @@ fn parse_json(line: Line<'_>) -> Result<Fields, Problem> {
 /// Returns the message of a JSON error without its line and column, which would be those of a single line.
 fn without_place(error: &serde_json::Error) -> String {
     let message = error.to_string();
-    message.split(" at line ").next().unwrap_or(&message).to_owned()
+    message
+        .split(" at line ")
+        .next()
+        .unwrap_or(&message)
+        .to_owned()
 }
 
 /// Parses `key=value` pairs. Values with spaces are in quotes. A key without a value is true.
@@ -135,7 +160,9 @@ fn parse_logfmt(text: &str) -> Result<Fields, Problem> {
     let mut fields = Fields::new();
     let mut rest = text.trim();
     while !rest.is_empty() {
-        let end = rest.find(|c: char| c == '=' || c.is_whitespace()).unwrap_or(rest.len());
+        let end = rest
+            .find(|c: char| c == '=' || c.is_whitespace())
+            .unwrap_or(rest.len());
         let (key, after) = rest.split_at(end);
         let (value, after) = match after.strip_prefix('=') {
             None => (Json::Bool(true), after),
@@ -156,10 +183,16 @@ fn parse_logfmt(text: &str) -> Result<Fields, Problem> {
 fn parse_quoted(text: &str) -> Result<(Json, &str), Problem> {
     let mut strings = serde_json::Deserializer::from_str(text).into_iter::<String>();
     match strings.next() {
-        Some(Ok(value)) => Ok((Json::String(value), text.get(strings.byte_offset()..).unwrap_or_default())),
+        Some(Ok(value)) => Ok((
+            Json::String(value),
+            text.get(strings.byte_offset()..).unwrap_or_default(),
+        )),
         _ => {
             let help = "end the value with a quote, and write quotes inside as \\\"";
-            Err((format!("a value in quotes has no end: {text}"), help.to_owned()))
+            Err((
+                format!("a value in quotes has no end: {text}"),
+                help.to_owned(),
+            ))
         }
     }
 }
@@ -187,7 +220,10 @@ mod tests {
     use serde_json::json;
 
     fn line(text: &str) -> Line<'_> {
-        Line { text, is_complete: true }
+        Line {
+            text,
+            is_complete: true,
+        }
     }
 
     #[test]
@@ -217,11 +253,17 @@ mod tests {
     fn the_first_pattern_that_matches_gives_the_fields() {
         let pattern = |text| Pattern::new(Regex::new(text).unwrap());
         let syntax = Syntax::Patterns(vec![
-            (Some("Lead".to_owned()), pattern(r"(?<i>n\d) leads in term (?<term>\d+)")),
+            (
+                Some("Lead".to_owned()),
+                pattern(r"(?<i>n\d) leads in term (?<term>\d+)"),
+            ),
             (None, pattern(r"(?<i>n\d): (?<event>\w+)")),
         ]);
         let parse = |text| syntax.parse(line(text), "event").unwrap().map(Json::Object);
-        assert_eq!(parse("12:00 n1 leads in term 3"), Some(json!({"event": "Lead", "i": "n1", "term": 3})));
+        assert_eq!(
+            parse("12:00 n1 leads in term 3"),
+            Some(json!({"event": "Lead", "i": "n1", "term": 3}))
+        );
         assert_eq!(parse("n2: Vote"), Some(json!({"event": "Vote", "i": "n2"})));
         assert_eq!(parse("listening"), None);
     }

@@ -109,14 +109,21 @@ impl LogFormat {
     ///
     /// Returns a message for the user if the text is not TOML, or if a key or value is wrong.
     pub fn parse(text: &str) -> Result<LogFormat, String> {
-        let document: DocumentMut = text.parse().map_err(|error: toml_edit::TomlError| error.to_string())?;
+        let document: DocumentMut = text
+            .parse()
+            .map_err(|error: toml_edit::TomlError| error.to_string())?;
         let table = document.as_table();
         if let Some((key, _)) = table.iter().find(|(key, _)| !KEYS.contains(key)) {
-            let similar = nearest(key, KEYS).map_or(String::new(), |near| format!(": did you mean `{near}`?"));
-            return Err(format!("unknown key `{key}`{similar}\nhelp: the keys are {}", KEYS.join(", ")));
+            let similar = nearest(key, KEYS)
+                .map_or(String::new(), |near| format!(": did you mean `{near}`?"));
+            return Err(format!(
+                "unknown key `{key}`{similar}\nhelp: the keys are {}",
+                KEYS.join(", ")
+            ));
         }
         let default = LogFormat::default();
-        let name = |key: &str, default: String| string(table, key).map(|given| given.unwrap_or(default));
+        let name =
+            |key: &str, default: String| string(table, key).map(|given| given.unwrap_or(default));
         Ok(LogFormat {
             syntax: syntax(table)?,
             event: name("event", default.event)?,
@@ -127,7 +134,10 @@ impl LogFormat {
             received: name("received", default.received)?,
             ignore: strings(table, "ignore")?,
             ignore_unknown: boolean(table, "ignore_unknown")?,
-            ignore_lines: strings(table, "ignore_lines")?.iter().map(|text| pattern(text)).collect::<Result<_, _>>()?,
+            ignore_lines: strings(table, "ignore_lines")?
+                .iter()
+                .map(|text| pattern(text))
+                .collect::<Result<_, _>>()?,
             events: names(table, "events")?,
             fields: names(table, "fields")?,
             values: names(table, "values")?,
@@ -148,8 +158,12 @@ impl LogFormat {
 
 /// Returns whether a text matches a pattern in which `*` stands for any text.
 fn matches(pattern: &str, text: &str) -> bool {
-    let Some((start, rest)) = pattern.split_once('*') else { return pattern == text };
-    let Some(text) = text.strip_prefix(start) else { return false };
+    let Some((start, rest)) = pattern.split_once('*') else {
+        return pattern == text;
+    };
+    let Some(text) = text.strip_prefix(start) else {
+        return false;
+    };
     text.char_indices()
         .map(|(at, _)| at)
         .chain([text.len()])
@@ -166,11 +180,15 @@ fn syntax(table: &Table) -> Result<Syntax, String> {
     }
     match string(table, "syntax")?.as_deref() {
         None | Some("text") if !patterns.is_empty() => Ok(Syntax::Patterns(patterns)),
-        Some(_) if !patterns.is_empty() => Err("`pattern` and `patterns` need `syntax = \"text\"`".to_owned()),
+        Some(_) if !patterns.is_empty() => {
+            Err("`pattern` and `patterns` need `syntax = \"text\"`".to_owned())
+        }
         Some("text") => Err("`syntax = \"text\"` needs a `pattern` with named groups".to_owned()),
         None | Some("json") => Ok(Syntax::Json),
         Some("logfmt") => Ok(Syntax::Logfmt),
-        Some(other) => Err(format!("invalid value `{other}` for `syntax`: expected json, logfmt or text")),
+        Some(other) => Err(format!(
+            "invalid value `{other}` for `syntax`: expected json, logfmt or text"
+        )),
     }
 }
 
@@ -179,29 +197,51 @@ fn pattern(text: &str) -> Result<Regex, String> {
 }
 
 fn wrong(key: &str, expected: &str, item: &Item) -> String {
-    format!("invalid value for `{key}`: expected {expected}, found {}", item.type_name())
+    format!(
+        "invalid value for `{key}`: expected {expected}, found {}",
+        item.type_name()
+    )
 }
 
 fn string(table: &Table, key: &str) -> Result<Option<String>, String> {
-    let Some(item) = table.get(key) else { return Ok(None) };
-    item.as_str().map(|text| Some(text.to_owned())).ok_or_else(|| wrong(key, "a string", item))
+    let Some(item) = table.get(key) else {
+        return Ok(None);
+    };
+    item.as_str()
+        .map(|text| Some(text.to_owned()))
+        .ok_or_else(|| wrong(key, "a string", item))
 }
 
 fn boolean(table: &Table, key: &str) -> Result<bool, String> {
-    let Some(item) = table.get(key) else { return Ok(false) };
-    item.as_bool().ok_or_else(|| wrong(key, "true or false", item))
+    let Some(item) = table.get(key) else {
+        return Ok(false);
+    };
+    item.as_bool()
+        .ok_or_else(|| wrong(key, "true or false", item))
 }
 
 fn strings(table: &Table, key: &str) -> Result<Vec<String>, String> {
-    let Some(item) = table.get(key) else { return Ok(Vec::new()) };
-    let all = item.as_array().map(|array| array.iter().map(|text| text.as_str().map(str::to_owned)).collect());
-    all.flatten().ok_or_else(|| wrong(key, "an array of strings", item))
+    let Some(item) = table.get(key) else {
+        return Ok(Vec::new());
+    };
+    let all = item.as_array().map(|array| {
+        array
+            .iter()
+            .map(|text| text.as_str().map(str::to_owned))
+            .collect()
+    });
+    all.flatten()
+        .ok_or_else(|| wrong(key, "an array of strings", item))
 }
 
 /// Reads a table of strings.
 fn names(table: &Table, key: &str) -> Result<BTreeMap<String, String>, String> {
-    let Some(item) = table.get(key) else { return Ok(BTreeMap::new()) };
-    let Some(inner) = item.as_table_like() else { return Err(wrong(key, "a table", item)) };
+    let Some(item) = table.get(key) else {
+        return Ok(BTreeMap::new());
+    };
+    let Some(inner) = item.as_table_like() else {
+        return Err(wrong(key, "a table", item));
+    };
     let pair = |(name, item): (&str, &Item)| match item.as_str() {
         Some(text) => Ok((name.to_owned(), text.to_owned())),
         None => Err(wrong(&format!("{key}.{name}"), "a string", item)),
@@ -216,7 +256,11 @@ fn types(table: &Table) -> Result<BTreeMap<String, FieldType>, String> {
             "number" => FieldType::Number,
             "text" => FieldType::Text,
             "node" => FieldType::Node,
-            _ => return Err(format!("invalid type `{name}` for `{field}`: expected set, number, text or node")),
+            _ => {
+                return Err(format!(
+                    "invalid type `{name}` for `{field}`: expected set, number, text or node"
+                ));
+            }
         };
         Ok((field, found))
     };
@@ -229,9 +273,13 @@ mod tests {
 
     #[test]
     fn stars_match_any_text() {
-        for (pattern, text, expected) in
-            [("a", "a", true), ("a", "ab", false), ("a*", "ab", true), ("*b*", "abc", true), ("*b", "abc", false)]
-        {
+        for (pattern, text, expected) in [
+            ("a", "a", true),
+            ("a", "ab", false),
+            ("a*", "ab", true),
+            ("*b*", "abc", true),
+            ("*b", "abc", false),
+        ] {
             assert_eq!(matches(pattern, text), expected, "{pattern} {text}");
         }
     }
@@ -240,12 +288,24 @@ mod tests {
     fn mistakes_in_a_description_are_reported() {
         let cases = [
             ("evnt = 'a'", "unknown key `evnt`: did you mean `event`?"),
-            ("event = 3", "invalid value for `event`: expected a string, found integer"),
-            ("ignore = [1]", "invalid value for `ignore`: expected an array of strings"),
-            ("syntax = 'xml'", "invalid value `xml` for `syntax`: expected json, logfmt or text"),
+            (
+                "event = 3",
+                "invalid value for `event`: expected a string, found integer",
+            ),
+            (
+                "ignore = [1]",
+                "invalid value for `ignore`: expected an array of strings",
+            ),
+            (
+                "syntax = 'xml'",
+                "invalid value `xml` for `syntax`: expected json, logfmt or text",
+            ),
             ("syntax = 'text'", "needs a `pattern`"),
             ("pattern = '('", "invalid pattern"),
-            ("types.a = 'list'", "invalid type `list` for `a`: expected set, number, text or node"),
+            (
+                "types.a = 'list'",
+                "invalid type `list` for `a`: expected set, number, text or node",
+            ),
             ("event = ", "TOML parse error at line 1"),
         ];
         for (text, expected) in cases {

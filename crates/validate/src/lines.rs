@@ -54,7 +54,12 @@ pub(crate) struct Line<'l> {
 
 impl<'r> Lines<'r> {
     pub fn new(log: &str, input: Box<dyn BufRead + 'r>) -> Lines<'r> {
-        Lines { log: log.into(), input, buffer: Vec::new(), number: 0 }
+        Lines {
+            log: log.into(),
+            input,
+            buffer: Vec::new(),
+            number: 0,
+        }
     }
 
     /// Returns the next line that is not blank, or `None` at the end.
@@ -65,7 +70,9 @@ impl<'r> Lines<'r> {
     pub fn next(&mut self) -> Result<Option<Line<'_>>, InputError> {
         loop {
             self.buffer.clear();
-            let read = (&mut self.input).take(MAX_LINE).read_until(b'\n', &mut self.buffer);
+            let read = (&mut self.input)
+                .take(MAX_LINE)
+                .read_until(b'\n', &mut self.buffer);
             match read {
                 Ok(0) => return Ok(None),
                 Ok(_) => self.number += 1,
@@ -77,11 +84,20 @@ impl<'r> Lines<'r> {
         }
         self.check()?;
         let is_complete = self.buffer.last() == Some(&b'\n');
-        let bytes = self.buffer.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&self.buffer);
+        let bytes = self
+            .buffer
+            .strip_prefix(b"\xef\xbb\xbf")
+            .unwrap_or(&self.buffer);
         match std::str::from_utf8(bytes) {
-            Ok(text) => Ok(Some(Line { text: text.trim_end_matches(['\n', '\r']), is_complete })),
+            Ok(text) => Ok(Some(Line {
+                text: text.trim_end_matches(['\n', '\r']),
+                is_complete,
+            })),
             Err(error) => {
-                let message = format!("byte {} of this line is not valid UTF-8", error.valid_up_to() + 1);
+                let message = format!(
+                    "byte {} of this line is not valid UTF-8",
+                    error.valid_up_to() + 1
+                );
                 let help = "write the log as UTF-8, or convert it: iconv -f LATIN1 -t UTF-8 FILE > NEW_FILE";
                 Err(self.error((message, help.to_owned())))
             }
@@ -94,26 +110,46 @@ impl<'r> Lines<'r> {
             let message = format!("this line is longer than {} MiB", MAX_LINE >> 20);
             return Err(self.error((message, "write one event on each line".to_owned())));
         }
-        let starts_with =
-            |magic: &[&[u8]]| self.number == 1 && magic.iter().any(|magic| self.buffer.starts_with(magic));
-        let (message, help) = if starts_with(&[b"\x1f\x8b", b"\x28\xb5\x2f\xfd", b"BZh", b"\xfd7zXZ"]) {
-            ("the file is compressed", "decompress it first, for example: zcat FILE | modelfuzz validate SPEC.tla -")
-        } else if starts_with(&[b"\xff\xfe", b"\xfe\xff"]) || self.buffer.iter().take(64).any(|byte| *byte == 0) {
-            ("the file is not UTF-8 but probably UTF-16", "convert it: iconv -f UTF-16 -t UTF-8 FILE > NEW_FILE")
-        } else {
-            return Ok(());
+        let starts_with = |magic: &[&[u8]]| {
+            self.number == 1 && magic.iter().any(|magic| self.buffer.starts_with(magic))
         };
+        let (message, help) =
+            if starts_with(&[b"\x1f\x8b", b"\x28\xb5\x2f\xfd", b"BZh", b"\xfd7zXZ"]) {
+                (
+                    "the file is compressed",
+                    "decompress it first, for example: zcat FILE | modelfuzz validate SPEC.tla -",
+                )
+            } else if starts_with(&[b"\xff\xfe", b"\xfe\xff"])
+                || self.buffer.iter().take(64).any(|byte| *byte == 0)
+            {
+                (
+                    "the file is not UTF-8 but probably UTF-16",
+                    "convert it: iconv -f UTF-16 -t UTF-8 FILE > NEW_FILE",
+                )
+            } else {
+                return Ok(());
+            };
         Err(self.error((message.to_owned(), help.to_owned())))
     }
 
     fn unreadable(&self, error: &io::Error) -> InputError {
         let help = "check that the path names a file that you may read".to_owned();
-        InputError { log: self.log.to_string(), line: None, message: format!("could not read the log: {error}"), help }
+        InputError {
+            log: self.log.to_string(),
+            line: None,
+            message: format!("could not read the log: {error}"),
+            help,
+        }
     }
 
     /// Creates an error for the last line.
     pub fn error(&self, (message, help): Problem) -> InputError {
-        InputError { log: self.log.to_string(), line: Some(self.number), message, help }
+        InputError {
+            log: self.log.to_string(),
+            line: Some(self.number),
+            message,
+            help,
+        }
     }
 }
 
@@ -139,15 +175,38 @@ mod tests {
     #[test]
     fn other_encodings_are_reported_with_a_command_that_converts_them() {
         let cases: [(&[u8], &str, &str); 5] = [
-            (b"one\ntw\xe9\n", "a.log:2: byte 3 of this line is not valid UTF-8", "iconv -f LATIN1"),
-            (b"\xff\xfe{\0}\0\n\0", "a.log:1: the file is not UTF-8 but probably UTF-16", "iconv -f UTF-16"),
-            (b"{\0}\0\n\0", "a.log:1: the file is not UTF-8 but probably UTF-16", "iconv -f UTF-16"),
-            (b"\x1f\x8b\x08\0abc", "a.log:1: the file is compressed", "zcat"),
-            (&vec![b'x'; 17 << 20], "a.log:1: this line is longer than 16 MiB", "one event on each line"),
+            (
+                b"one\ntw\xe9\n",
+                "a.log:2: byte 3 of this line is not valid UTF-8",
+                "iconv -f LATIN1",
+            ),
+            (
+                b"\xff\xfe{\0}\0\n\0",
+                "a.log:1: the file is not UTF-8 but probably UTF-16",
+                "iconv -f UTF-16",
+            ),
+            (
+                b"{\0}\0\n\0",
+                "a.log:1: the file is not UTF-8 but probably UTF-16",
+                "iconv -f UTF-16",
+            ),
+            (
+                b"\x1f\x8b\x08\0abc",
+                "a.log:1: the file is compressed",
+                "zcat",
+            ),
+            (
+                &vec![b'x'; 17 << 20],
+                "a.log:1: this line is longer than 16 MiB",
+                "one event on each line",
+            ),
         ];
         for (bytes, message, help) in cases {
             let error = read(bytes).unwrap_err();
-            assert!(error.starts_with(message) && error.contains(help), "{error}");
+            assert!(
+                error.starts_with(message) && error.contains(help),
+                "{error}"
+            );
         }
     }
 }

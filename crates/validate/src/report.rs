@@ -77,7 +77,14 @@ pub struct AcceptedLine {
 impl LogReport {
     pub(crate) fn new(log: String) -> LogReport {
         let (actions, compared) = (BTreeMap::new(), BTreeMap::new());
-        LogReport { log, verdict: Verdict::Accepted, events: 0, ignored: 0, actions, compared }
+        LogReport {
+            log,
+            verdict: Verdict::Accepted,
+            events: 0,
+            ignored: 0,
+            actions,
+            compared,
+        }
     }
 
     /// Returns the result in one line, without the name of the log.
@@ -85,12 +92,19 @@ impl LogReport {
         match &self.verdict {
             Verdict::Accepted => format!("accepted ({})", self.lines()),
             Verdict::Rejected(rejection) => {
-                let Rejection { log, line, cause, .. } = &**rejection;
+                let Rejection {
+                    log, line, cause, ..
+                } = &**rejection;
                 format!("rejected at {log}:{line}: {}", shorten(cause))
             }
             Verdict::Invalid(error) => {
-                let place = error.line.map_or(String::new(), |line| format!(" at line {line}"));
-                format!("not checked: error{place}: {}", shorten(error.message.lines().next().unwrap_or_default()))
+                let place = error
+                    .line
+                    .map_or(String::new(), |line| format!(" at line {line}"));
+                format!(
+                    "not checked: error{place}: {}",
+                    shorten(error.message.lines().next().unwrap_or_default())
+                )
             }
         }
     }
@@ -100,7 +114,10 @@ impl LogReport {
         let plural = if self.events == 1 { "" } else { "s" };
         match self.ignored {
             0 => format!("{} event{plural}", self.events),
-            ignored => format!("{} event{plural}, {ignored} other lines ignored", self.events),
+            ignored => format!(
+                "{} event{plural}, {ignored} other lines ignored",
+                self.events
+            ),
         }
     }
 
@@ -109,9 +126,16 @@ impl LogReport {
         let (verdict, rejection, error) = match &self.verdict {
             Verdict::Accepted => ("accepted", Json::Null, Json::Null),
             Verdict::Rejected(rejection) => ("rejected", rejection.to_json(), Json::Null),
-            Verdict::Invalid(InputError { log, line, message, help }) => {
-                ("invalid", Json::Null, json!({"log": log, "line": line, "message": message, "help": help}))
-            }
+            Verdict::Invalid(InputError {
+                log,
+                line,
+                message,
+                help,
+            }) => (
+                "invalid",
+                Json::Null,
+                json!({"log": log, "line": line, "message": message, "help": help}),
+            ),
         };
         json!({
             "log": self.log,
@@ -129,9 +153,14 @@ impl LogReport {
 impl Rejection {
     fn to_json(&self) -> Json {
         let accepted = self.accepted.iter();
-        let accepted = accepted.map(|AcceptedLine { log, line, text, changes }| {
-            json!({"log": log, "line": line, "text": text, "changes": changes})
-        });
+        let accepted = accepted.map(
+            |AcceptedLine {
+                 log,
+                 line,
+                 text,
+                 changes,
+             }| { json!({"log": log, "line": line, "text": text, "changes": changes}) },
+        );
         json!({
             "log": self.log,
             "line": self.line,
@@ -154,15 +183,37 @@ impl Rejection {
     /// number of accepted lines, and of changes for each of them.
     pub fn explain(&self, most: usize) -> String {
         let mut text = String::new();
-        let shown = self.accepted.iter().skip(self.accepted.len().saturating_sub(most));
-        for AcceptedLine { log, line, text: accepted, changes } in shown {
+        let shown = self
+            .accepted
+            .iter()
+            .skip(self.accepted.len().saturating_sub(most));
+        for AcceptedLine {
+            log,
+            line,
+            text: accepted,
+            changes,
+        } in shown
+        {
             text.push_str(&format!("  {log}:{line}: {}\n", shorten(accepted)));
-            changes.iter().take(most).for_each(|change| text.push_str(&format!("      {}\n", shorten(change))));
+            changes
+                .iter()
+                .take(most)
+                .for_each(|change| text.push_str(&format!("      {}\n", shorten(change))));
         }
-        text.push_str(&format!("> {}:{}: {}\n", self.log, self.line, shorten(&self.text)));
-        shorten(&self.reason).lines().for_each(|line| text.push_str(&format!("  {line}\n")));
+        text.push_str(&format!(
+            "> {}:{}: {}\n",
+            self.log,
+            self.line,
+            shorten(&self.text)
+        ));
+        shorten(&self.reason)
+            .lines()
+            .for_each(|line| text.push_str(&format!("  {line}\n")));
         if !self.possible.is_empty() {
-            text.push_str(&format!("  the spec allows here: {}\n", shorten(&self.possible.join(", "))));
+            text.push_str(&format!(
+                "  the spec allows here: {}\n",
+                shorten(&self.possible.join(", "))
+            ));
         }
         text + &format!("help: {}\n", self.help)
     }

@@ -49,24 +49,47 @@ pub(crate) struct LogReader<'r, 'i> {
 }
 
 impl<'r, 'i> LogReader<'r, 'i> {
-    pub fn new(lines: Lines<'r>, interpreter: &'i Interpreter, is_merged: bool) -> LogReader<'r, 'i> {
+    pub fn new(
+        lines: Lines<'r>,
+        interpreter: &'i Interpreter,
+        is_merged: bool,
+    ) -> LogReader<'r, 'i> {
         let file = lines.log.rsplit(['/', '\\']).next().unwrap_or_default();
         let stem = Json::from(file.split('.').next().unwrap_or_default());
-        let node = interpreter.values.node_name(&stem).filter(|node| interpreter.values.is_constant(node));
-        LogReader { lines, interpreter, node, is_merged, count: LineCount::default() }
+        let node = interpreter
+            .values
+            .node_name(&stem)
+            .filter(|node| interpreter.values.is_constant(node));
+        LogReader {
+            lines,
+            interpreter,
+            node,
+            is_merged,
+            count: LineCount::default(),
+        }
     }
 
     /// Returns the meaning of the next line: `None` at the end, `Some(None)` if the line is to be ignored.
     fn read(&mut self) -> Result<Option<Option<Record>>, InputError> {
-        let Some(line) = self.lines.next()? else { return Ok(None) };
+        let Some(line) = self.lines.next()? else {
+            return Ok(None);
+        };
         let format = &self.interpreter.format;
-        if format.ignore_lines.iter().any(|pattern| pattern.is_match(line.text)) {
+        if format
+            .ignore_lines
+            .iter()
+            .any(|pattern| pattern.is_match(line.text))
+        {
             return Ok(Some(None));
         }
         let parsed = format.syntax.parse(line, &format.event);
         let entry = parsed.and_then(|fields| {
-            let Some(fields) = fields else { return Ok(None) };
-            let Some(entry) = self.interpreter.entry(&fields, self.node.as_deref())? else { return Ok(None) };
+            let Some(fields) = fields else {
+                return Ok(None);
+            };
+            let Some(entry) = self.interpreter.entry(&fields, self.node.as_deref())? else {
+                return Ok(None);
+            };
             let (mut time, mut sent, mut received) = (None, Vec::new(), Vec::new());
             if self.is_merged {
                 time = find(&fields, &format.time).map(parse_time).transpose()?;
@@ -74,12 +97,22 @@ impl<'r, 'i> LogReader<'r, 'i> {
                 received = messages(find(&fields, &format.received));
             }
             let text = line.text.to_owned();
-            Ok(Some(Record { log: Rc::from(""), line: 0, text, entry, time, sent, received }))
+            Ok(Some(Record {
+                log: Rc::from(""),
+                line: 0,
+                text,
+                entry,
+                time,
+                sent,
+                received,
+            }))
         });
         match entry {
-            Ok(Some(record)) => {
-                Ok(Some(Some(Record { log: self.lines.log.clone(), line: self.lines.number, ..record })))
-            }
+            Ok(Some(record)) => Ok(Some(Some(Record {
+                log: self.lines.log.clone(),
+                line: self.lines.number,
+                ..record
+            }))),
             Ok(None) => Ok(Some(None)),
             Err(problem) => Err(self.lines.error(problem)),
         }
@@ -88,16 +121,26 @@ impl<'r, 'i> LogReader<'r, 'i> {
     /// Reports a log without events.
     fn check_end(&self) -> Result<(), InputError> {
         let (message, help) = match self.count {
-            LineCount { events: 0, ignored: 0 } => {
-                ("the log is empty", "check that the system writes its events to this log")
-            }
-            LineCount { events: 0, .. } => {
-                ("all lines are ignored", "check the patterns and the ignored names in the description of the log")
-            }
+            LineCount {
+                events: 0,
+                ignored: 0,
+            } => (
+                "the log is empty",
+                "check that the system writes its events to this log",
+            ),
+            LineCount { events: 0, .. } => (
+                "all lines are ignored",
+                "check the patterns and the ignored names in the description of the log",
+            ),
             _ => return Ok(()),
         };
         let log = self.lines.log.to_string();
-        Err(InputError { log, line: None, message: message.to_owned(), help: help.to_owned() })
+        Err(InputError {
+            log,
+            line: None,
+            message: message.to_owned(),
+            help: help.to_owned(),
+        })
     }
 }
 
@@ -134,7 +177,10 @@ impl<'r, 'i> ByTime<'r, 'i> {
     ///
     /// Fails if the first line of a log is wrong.
     pub fn new(logs: Vec<LogReader<'r, 'i>>) -> Result<ByTime<'r, 'i>, InputError> {
-        let mut merged = ByTime { heads: vec![None; logs.len()], logs };
+        let mut merged = ByTime {
+            heads: vec![None; logs.len()],
+            logs,
+        };
         for position in 0..merged.logs.len() {
             merged.advance(position)?;
         }
@@ -143,7 +189,8 @@ impl<'r, 'i> ByTime<'r, 'i> {
 
     /// Replaces the next event of a log, and returns the old one.
     fn advance(&mut self, position: usize) -> Result<Option<Record>, InputError> {
-        let (Some(log), Some(head)) = (self.logs.get_mut(position), self.heads.get_mut(position)) else {
+        let (Some(log), Some(head)) = (self.logs.get_mut(position), self.heads.get_mut(position))
+        else {
             return Ok(None);
         };
         let next = log.next()?;
@@ -159,7 +206,11 @@ impl<'r, 'i> ByTime<'r, 'i> {
 
 impl Source for ByTime<'_, '_> {
     fn next(&mut self) -> Result<Option<Record>, InputError> {
-        let times = self.heads.iter().enumerate().filter_map(|(position, head)| Some((head.as_ref()?.time, position)));
+        let times = self
+            .heads
+            .iter()
+            .enumerate()
+            .filter_map(|(position, head)| Some((head.as_ref()?.time, position)));
         match times.min() {
             Some((_, position)) => self.advance(position),
             None => Ok(None),
@@ -192,9 +243,13 @@ fn parse_time(value: &Json) -> Result<i128, Problem> {
     let time = match value {
         Json::Number(number) => match number.as_i64() {
             Some(number) => Some(i128::from(number) * PARTS),
-            None => number.as_f64().map(|number| (number * PARTS as f64) as i128),
+            None => number
+                .as_f64()
+                .map(|number| (number * PARTS as f64) as i128),
         },
-        Json::String(text) => parse_date(text).or_else(|| Some((text.parse::<f64>().ok()? * PARTS as f64) as i128)),
+        Json::String(text) => {
+            parse_date(text).or_else(|| Some((text.parse::<f64>().ok()? * PARTS as f64) as i128))
+        }
         _ => None,
     };
     time.ok_or_else(|| {
@@ -210,11 +265,22 @@ fn parse_date(text: &str) -> Option<i128> {
     let (hour, minute, second) = (number(11..13)?, number(14..16)?, number(17..19)?);
     let rest = text.get(19..)?;
     let digits = rest.strip_prefix(['.', ',']).unwrap_or_default();
-    let digits = digits.get(..digits.find(|c: char| !c.is_ascii_digit()).unwrap_or(digits.len()))?;
+    let digits = digits.get(
+        ..digits
+            .find(|c: char| !c.is_ascii_digit())
+            .unwrap_or(digits.len()),
+    )?;
     let fraction = format!("{digits:0<9}").get(..9)?.parse::<i128>().ok()?;
     // The offset to UTC, as in +02:00 or +0200.
-    let zone = rest.find(['+', '-']).and_then(|at| rest.get(at..)).unwrap_or_default();
-    let offset = match (zone.get(..1), zone.get(1..3), zone.get(zone.len().saturating_sub(2)..)) {
+    let zone = rest
+        .find(['+', '-'])
+        .and_then(|at| rest.get(at..))
+        .unwrap_or_default();
+    let offset = match (
+        zone.get(..1),
+        zone.get(1..3),
+        zone.get(zone.len().saturating_sub(2)..),
+    ) {
         (Some(sign), Some(hours), Some(minutes)) => {
             let seconds = hours.parse::<i64>().ok()? * 3600 + minutes.parse::<i64>().ok()? * 60;
             if sign == "-" { -seconds } else { seconds }
@@ -228,7 +294,11 @@ fn parse_date(text: &str) -> Option<i128> {
 /// Returns the number of days since 1 March of the year 0 (Gregorian calendar).
 fn days(year: i64, month: i64, day: i64) -> i64 {
     // The year starts in March, so that the leap day is the last day.
-    let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
+    let (year, month) = if month > 2 {
+        (year, month - 3)
+    } else {
+        (year - 1, month + 9)
+    };
     year * 365 + year / 4 - year / 100 + year / 400 + (month * 153 + 2) / 5 + day - 1
 }
 
@@ -247,9 +317,18 @@ mod tests {
             "2024-03-01T00:00:00.10001Z",
             "2024-03-01T00:00:00-0030",
         ];
-        let parsed: Vec<i128> = times.iter().map(|time| parse_time(&Json::from(*time)).unwrap()).collect();
-        assert!(parsed.is_sorted() && parsed.windows(2).all(|pair| pair[0] < pair[1]), "{parsed:?}");
-        assert_eq!(parse_time(&Json::from(3)).unwrap(), parse_time(&Json::from("3.0")).unwrap());
+        let parsed: Vec<i128> = times
+            .iter()
+            .map(|time| parse_time(&Json::from(*time)).unwrap())
+            .collect();
+        assert!(
+            parsed.is_sorted() && parsed.windows(2).all(|pair| pair[0] < pair[1]),
+            "{parsed:?}"
+        );
+        assert_eq!(
+            parse_time(&Json::from(3)).unwrap(),
+            parse_time(&Json::from("3.0")).unwrap()
+        );
         assert!(parse_time(&Json::from("noon")).is_err());
     }
 }

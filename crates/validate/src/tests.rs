@@ -24,7 +24,8 @@ tenfold == [c \in Client |-> grants[c] * 10]
 Few == \A c \in Client : grants[c] < 3
 ";
 
-const LOCK_CONFIG: &str = "CONSTANTS Client = {c1, c2} None = None INIT Init NEXT Next INVARIANT Few";
+const LOCK_CONFIG: &str =
+    "CONSTANTS Client = {c1, c2} None = None INIT Init NEXT Next INVARIANT Few";
 
 const ACCEPTED: &str = r#"{"event": "Wait", "client": "c2", "state": {"waiting": ["c2"], "holder": null}}
 {"event": "Acquire", "client": "c1", "holder": "c1", "node": "c1", "grants": 1, "state": {"tenfold": 10}}
@@ -34,12 +35,19 @@ const ACCEPTED: &str = r#"{"event": "Wait", "client": "c2", "state": {"waiting":
 
 fn spec(body: &str, config: &str) -> Spec {
     let module = format!("---- MODULE Spec ----\n{body}\n====\n");
-    let files = vec![("Spec.tla".to_owned(), module), ("Spec.cfg".to_owned(), config.to_owned())];
-    Spec::load(&Memory::new(files), "Spec.tla", "Spec.cfg").unwrap_or_else(|error| panic!("{}", error.render()))
+    let files = vec![
+        ("Spec.tla".to_owned(), module),
+        ("Spec.cfg".to_owned(), config.to_owned()),
+    ];
+    Spec::load(&Memory::new(files), "Spec.tla", "Spec.cfg")
+        .unwrap_or_else(|error| panic!("{}", error.render()))
 }
 
 fn log<'l>(name: &str, text: &'l [u8]) -> Log<'l> {
-    Log { name: name.to_owned(), text: Box::new(text) }
+    Log {
+        name: name.to_owned(),
+        text: Box::new(text),
+    }
 }
 
 /// Checks one log of the lock server.
@@ -62,66 +70,158 @@ fn a_log_that_the_spec_allows_is_accepted_with_its_coverage() {
     assert_eq!(report.verdict, Verdict::Accepted, "{report:?}");
     assert_eq!(report.summary(), "accepted (4 events)");
     let counts = |counts: &std::collections::BTreeMap<String, u64>| format!("{counts:?}");
-    assert_eq!(counts(&report.actions), r#"{"Acquire": 2, "Release": 1, "Wait": 1}"#);
-    assert_eq!(counts(&report.compared), r#"{"grants": 2, "holder": 3, "tenfold": 1, "waiting": 2}"#);
+    assert_eq!(
+        counts(&report.actions),
+        r#"{"Acquire": 2, "Release": 1, "Wait": 1}"#
+    );
+    assert_eq!(
+        counts(&report.compared),
+        r#"{"grants": 2, "holder": 3, "tenfold": 1, "waiting": 2}"#
+    );
     let format = LogFormat::default();
     let validator = Validator::new(spec(LOCK, LOCK_CONFIG), &format, Settings::default()).unwrap();
     assert!(validator.missing_actions([&report]).is_empty());
-    assert_eq!(validator.missing_actions([]), ["Wait", "Acquire", "Release"]);
+    assert_eq!(
+        validator.missing_actions([]),
+        ["Wait", "Acquire", "Release"]
+    );
 }
 
 #[test]
 fn a_removed_line_is_found_at_the_next_line() {
-    let text = ACCEPTED.replace("{\"event\": \"Release\", \"client\": \"c1\", \"time\": 3, \"holder\": null}\n", "");
+    let text = ACCEPTED.replace(
+        "{\"event\": \"Release\", \"client\": \"c1\", \"time\": 3, \"holder\": null}\n",
+        "",
+    );
     let rejection = rejection(lock(text.as_bytes(), "", Settings::default()));
     assert_eq!((rejection.log.as_str(), rejection.line), ("a.log", 3));
     assert_eq!(rejection.cause, "conformance: Acquire needs holder = None");
-    assert!(rejection.reason.contains("holder = c1"), "{}", rejection.reason);
+    assert!(
+        rejection.reason.contains("holder = c1"),
+        "{}",
+        rejection.reason
+    );
     assert_eq!(rejection.possible, ["Release", "Wait"]);
     assert_eq!(rejection.accepted.len(), 2);
-    assert!(rejection.to_string().contains("> a.log:3: {\"event\": \"Acquire\", \"client\": \"c2\""), "{rejection}");
+    assert!(
+        rejection
+            .to_string()
+            .contains("> a.log:3: {\"event\": \"Acquire\", \"client\": \"c2\""),
+        "{rejection}"
+    );
     // The spec can take the missing step itself.
-    let unlogged = Settings { unlogged: 1, ..Settings::default() };
-    assert_eq!(lock(text.as_bytes(), "", unlogged).verdict, Verdict::Accepted);
+    let unlogged = Settings {
+        unlogged: 1,
+        ..Settings::default()
+    };
+    assert_eq!(
+        lock(text.as_bytes(), "", unlogged).verdict,
+        Verdict::Accepted
+    );
 }
 
 #[test]
 fn a_changed_value_is_shown_next_to_the_value_of_the_spec() {
     for (old, new, difference) in [
-        ("\"grants\": 1,", "\"grants\": 2,", "grants[c1]: the spec has 1, the log has 2"),
-        ("\"c2\": 1}", "\"c2\": 7}", "grants[c2]: the spec has 1, the log has 7"),
-        ("[\"c2\"]", "[\"c1\", \"c2\"]", "waiting: only the log has: c1"),
-        ("3, \"holder\": null", "3, \"holder\": \"c2\"", "holder: the spec has None, the log has c2"),
+        (
+            "\"grants\": 1,",
+            "\"grants\": 2,",
+            "grants[c1]: the spec has 1, the log has 2",
+        ),
+        (
+            "\"c2\": 1}",
+            "\"c2\": 7}",
+            "grants[c2]: the spec has 1, the log has 7",
+        ),
+        (
+            "[\"c2\"]",
+            "[\"c1\", \"c2\"]",
+            "waiting: only the log has: c1",
+        ),
+        (
+            "3, \"holder\": null",
+            "3, \"holder\": \"c2\"",
+            "holder: the spec has None, the log has c2",
+        ),
     ] {
-        let rejection = rejection(lock(ACCEPTED.replacen(old, new, 1).as_bytes(), "", Settings::default()));
-        assert!(rejection.reason.contains(difference), "{}", rejection.reason);
+        let rejection = rejection(lock(
+            ACCEPTED.replacen(old, new, 1).as_bytes(),
+            "",
+            Settings::default(),
+        ));
+        assert!(
+            rejection.reason.contains(difference),
+            "{}",
+            rejection.reason
+        );
     }
 }
 
 #[test]
 fn a_violated_invariant_rejects_the_log() {
-    let text = "{\"event\":\"Acquire\",\"client\":\"c1\"}\n{\"event\":\"Release\",\"client\":\"c1\"}\n".repeat(3);
+    let text =
+        "{\"event\":\"Acquire\",\"client\":\"c1\"}\n{\"event\":\"Release\",\"client\":\"c1\"}\n"
+            .repeat(3);
     let rejection = rejection(lock(text.as_bytes(), "", Settings::default()));
-    assert_eq!((rejection.line, rejection.cause.as_str()), (5, "invariant: Few"));
+    assert_eq!(
+        (rejection.line, rejection.cause.as_str()),
+        (5, "invariant: Few")
+    );
 }
 
 #[test]
 fn malformed_logs_are_reported_with_their_line_and_advice() {
     let cases: [(&[u8], &str, &str); 14] = [
-        (b"", "a.log: the log is empty", "check that the system writes"),
-        (b"\n\n", "a.log: the log is empty", "check that the system writes"),
+        (
+            b"",
+            "a.log: the log is empty",
+            "check that the system writes",
+        ),
+        (
+            b"\n\n",
+            "a.log: the log is empty",
+            "check that the system writes",
+        ),
         (
             b"{\"event\":\"Wait\",\"client\":\"c1\"}\n{\"event\":\"Wa",
             "a.log:2: the line ends in the middle",
             "delete the line",
         ),
-        (b"{\n  \"event\": 1\n}\n", "a.log:1: the line ends in the middle", "jq -c . FILE"),
-        (b"[{\"event\":\"Wait\"}]\n", "a.log:1: expected a JSON object, found an array", "jq -c '.[]'"),
-        (b"listening on 80\n", "a.log:1: expected a JSON object, found other text", "ignore_lines"),
-        (b"{\"event\":\"Wait\" 3}\n", "a.log:1: invalid JSON at column 17", "ignore_lines"),
-        (b"{\"event\":\"\xe9\"}\n", "a.log:1: byte 11 of this line is not valid UTF-8", "iconv"),
-        (b"\xff\xfe{\0", "a.log:1: the file is not UTF-8 but probably UTF-16", "iconv"),
-        (b"{\"msg\":\"Wait\"}\n", "a.log:1: the line has no field `event`; its fields are msg", "event = \"FIELD\""),
+        (
+            b"{\n  \"event\": 1\n}\n",
+            "a.log:1: the line ends in the middle",
+            "jq -c . FILE",
+        ),
+        (
+            b"[{\"event\":\"Wait\"}]\n",
+            "a.log:1: expected a JSON object, found an array",
+            "jq -c '.[]'",
+        ),
+        (
+            b"listening on 80\n",
+            "a.log:1: expected a JSON object, found other text",
+            "ignore_lines",
+        ),
+        (
+            b"{\"event\":\"Wait\" 3}\n",
+            "a.log:1: invalid JSON at column 17",
+            "ignore_lines",
+        ),
+        (
+            b"{\"event\":\"\xe9\"}\n",
+            "a.log:1: byte 11 of this line is not valid UTF-8",
+            "iconv",
+        ),
+        (
+            b"\xff\xfe{\0",
+            "a.log:1: the file is not UTF-8 but probably UTF-16",
+            "iconv",
+        ),
+        (
+            b"{\"msg\":\"Wait\"}\n",
+            "a.log:1: the line has no field `event`; its fields are msg",
+            "event = \"FIELD\"",
+        ),
         (
             b"{\"event\":\"Aquire\"}\n",
             "a.log:1: the spec has no action `Aquire`; a similar action is `Acquire`",
@@ -137,12 +237,21 @@ fn malformed_logs_are_reported_with_their_line_and_advice() {
             "a.log:1: the field `client` is 1.5, expected an integer",
             "log an integer",
         ),
-        (b"{\"event\":[1]}\n", "a.log:1: the field `event` is [1]", "event = \"FIELD\""),
+        (
+            b"{\"event\":[1]}\n",
+            "a.log:1: the field `event` is [1]",
+            "event = \"FIELD\"",
+        ),
     ];
     for (text, message, help) in cases {
-        let Verdict::Invalid(error) = lock(text, "", Settings::default()).verdict else { panic!("{message}") };
+        let Verdict::Invalid(error) = lock(text, "", Settings::default()).verdict else {
+            panic!("{message}")
+        };
         let error = error.to_string();
-        assert!(error.starts_with(message) && error.contains("\nhelp: ") && error.contains(help), "{error}");
+        assert!(
+            error.starts_with(message) && error.contains("\nhelp: ") && error.contains(help),
+            "{error}"
+        );
     }
 }
 
@@ -161,18 +270,27 @@ fn a_description_adapts_the_names_of_a_log() {
         types = { id = "node", clients = "set" }
     "#;
     // The elements of `clients` are numbers, but the spec has names.
-    let text = text.replace("clients=[1]", "clients=[\"1\"]").replace("all=[1]", "all=[\"1\"]");
+    let text = text
+        .replace("clients=[1]", "clients=[\"1\"]")
+        .replace("all=[1]", "all=[\"1\"]");
     let report = lock(text.as_bytes(), format, Settings::default());
     assert_eq!(report.verdict, Verdict::Accepted, "{report:?}");
-    assert_eq!(report.summary(), "accepted (2 events, 2 other lines ignored)");
+    assert_eq!(
+        report.summary(),
+        "accepted (2 events, 2 other lines ignored)"
+    );
 }
 
 #[test]
 fn text_is_read_with_patterns() {
     let text = "12:00 c1 got the lock\n12:01 debug\n12:02 c1 is done\n";
-    let format = "[patterns]\nAcquire = '(?<client>c\\d) got the lock'\nRelease = '(?<client>c\\d) is done'";
+    let format =
+        "[patterns]\nAcquire = '(?<client>c\\d) got the lock'\nRelease = '(?<client>c\\d) is done'";
     let report = lock(text.as_bytes(), format, Settings::default());
-    assert_eq!(report.summary(), "accepted (2 events, 1 other lines ignored)");
+    assert_eq!(
+        report.summary(),
+        "accepted (2 events, 1 other lines ignored)"
+    );
 }
 
 /// Logs of several nodes.
@@ -204,7 +322,10 @@ mod several_nodes {
         let spec = spec(TOKEN, "CONSTANT Node = {n1, n2} INIT Init NEXT Next");
         let mut validator = Validator::new(spec, &format, Settings::default()).unwrap();
         // The names of the files are the names of the nodes.
-        let logs = vec![log("logs/n2.log", second.as_bytes()), log("logs/n1.log", first.as_bytes())];
+        let logs = vec![
+            log("logs/n2.log", second.as_bytes()),
+            log("logs/n1.log", first.as_bytes()),
+        ];
         validator.check(logs, Some(order), &mut |_| ())
     }
 
@@ -220,8 +341,14 @@ mod several_nodes {
     #[test]
     fn a_wrong_clock_matters_only_to_the_order_of_time() {
         let second = SECOND.replace("\"time\": 2", "\"time\": 0");
-        assert_eq!(rejection(check(FIRST, &second, Order::Time)).log, "logs/n2.log");
-        assert_eq!(check(FIRST, &second, Order::Causal).verdict, Verdict::Accepted);
+        assert_eq!(
+            rejection(check(FIRST, &second, Order::Time)).log,
+            "logs/n2.log"
+        );
+        assert_eq!(
+            check(FIRST, &second, Order::Causal).verdict,
+            Verdict::Accepted
+        );
     }
 
     #[test]
@@ -238,8 +365,13 @@ mod several_nodes {
     #[test]
     fn merging_by_time_needs_a_time() {
         let second = SECOND.replace("time", "clock");
-        let Verdict::Invalid(error) = check(FIRST, &second, Order::Time).verdict else { panic!() };
-        assert_eq!(error.to_string().lines().next(), Some("logs/n2.log:1: the line has no field `time`"));
+        let Verdict::Invalid(error) = check(FIRST, &second, Order::Time).verdict else {
+            panic!()
+        };
+        assert_eq!(
+            error.to_string().lines().next(),
+            Some("logs/n2.log:1: the line has no field `time`")
+        );
     }
 }
 
@@ -247,9 +379,20 @@ mod several_nodes {
 fn memory_does_not_grow_with_the_log() {
     let body = "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nAdd(id) == x' = x + 1\nNext == Add(1)";
     let format = LogFormat::default();
-    let mut validator = Validator::new(spec(body, "INIT Init NEXT Next"), &format, Settings::default()).unwrap();
-    let text: String = (1..=30_000).map(|x| format!("{{\"event\":\"Add\",\"id\":\"r{x}\",\"x\":{x}}}\n")).collect();
+    let mut validator = Validator::new(
+        spec(body, "INIT Init NEXT Next"),
+        &format,
+        Settings::default(),
+    )
+    .unwrap();
+    let text: String = (1..=30_000)
+        .map(|x| format!("{{\"event\":\"Add\",\"id\":\"r{x}\",\"x\":{x}}}\n"))
+        .collect();
     let report = validator.check(vec![log("a.log", text.as_bytes())], None, &mut |_| ());
     assert_eq!(report.verdict, Verdict::Accepted);
-    assert!(validator.model.memory() < 20 << 20, "{} bytes", validator.model.memory());
+    assert!(
+        validator.model.memory() < 20 << 20,
+        "{} bytes",
+        validator.model.memory()
+    );
 }

@@ -7,9 +7,11 @@ use std::fs::{self, File};
 use std::io::BufReader;
 use std::path::Path;
 
-use modelfuzz_engine::oracle;
 use modelfuzz_adapter::trace::Event;
-use modelfuzz_tla::checker::{LastState, LineCounter, TraceVerdict, Verdict as Stopped, check_trace};
+use modelfuzz_engine::oracle;
+use modelfuzz_tla::checker::{
+    LastState, LineCounter, TraceVerdict, Verdict as Stopped, check_trace,
+};
 use modelfuzz_tla::source::FileId;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{FailedCondition, Spec, State, state_changes};
@@ -30,8 +32,17 @@ pub fn check_log(spec: &Spec, log: &Path, print: &dyn Fn(&str)) -> LogReport {
     let lines: Vec<LogLine<'_>> = log_lines(&text).collect();
     let mut report = LogReport::new(name.clone());
     report.events = lines.len() as u64;
-    report.actions = result.actions.into_iter().filter(|(action, _)| action != "Init").collect();
-    let trace = Trace { spec, log: &name, lines: &lines, entries: &entries };
+    report.actions = result
+        .actions
+        .into_iter()
+        .filter(|(action, _)| action != "Init")
+        .collect();
+    let trace = Trace {
+        spec,
+        log: &name,
+        lines: &lines,
+        entries: &entries,
+    };
     report.verdict = match &result.verdict {
         TraceVerdict::Accepted => Verdict::Accepted,
         TraceVerdict::Incomplete { furthest, .. } => trace.incomplete(furthest),
@@ -65,7 +76,10 @@ struct LogLine<'l> {
 }
 
 fn log_lines(text: &str) -> impl Iterator<Item = LogLine<'_>> {
-    let numbered = text.lines().zip(1..).map(|(text, number)| LogLine { number, text });
+    let numbered = text
+        .lines()
+        .zip(1..)
+        .map(|(text, number)| LogLine { number, text });
     numbered.filter(|line| !line.text.trim().is_empty())
 }
 
@@ -81,7 +95,10 @@ impl Entries {
     /// spec uses, as in `Len(Log)`.
     fn find(spec: &Spec) -> Entries {
         let sources = (0..).map_while(|id| spec.sources().file(FileId(id)));
-        let texts: Vec<&str> = sources.filter(|file| !file.is_standard()).map(|file| file.text.as_str()).collect();
+        let texts: Vec<&str> = sources
+            .filter(|file| !file.is_standard())
+            .map(|file| file.text.as_str())
+            .collect();
         let sequence = |name: &str| match spec.constant(name) {
             Some(Value::Seq(entries)) if !entries.is_empty() => Some(entries.as_slice().to_vec()),
             _ => None,
@@ -90,17 +107,30 @@ impl Entries {
             let applied = format!("[{name}]");
             let mut names = texts.iter().flat_map(|text| names_before(text, &applied));
             if let Some(values) = names.find_map(sequence) {
-                return Entries { values, variable: Some(variable) };
+                return Entries {
+                    values,
+                    variable: Some(variable),
+                };
             }
         }
         // A trace spec may first read a longer log and then select its entries.
         let measured: Vec<&str> = texts.iter().flat_map(|text| names_in_len(text)).collect();
-        let values = measured.into_iter().rev().find_map(sequence).unwrap_or_default();
-        Entries { values, variable: None }
+        let values = measured
+            .into_iter()
+            .rev()
+            .find_map(sequence)
+            .unwrap_or_default();
+        Entries {
+            values,
+            variable: None,
+        }
     }
 
     fn counter(&self) -> Option<LineCounter> {
-        self.variable.map(|variable| LineCounter { variable, lines: self.values.len() })
+        self.variable.map(|variable| LineCounter {
+            variable,
+            lines: self.values.len(),
+        })
     }
 }
 
@@ -115,19 +145,42 @@ struct Trace<'t> {
 impl Trace<'_> {
     fn invalid(&self, message: &str, help: &str) -> Verdict {
         let (log, message, help) = (self.log.to_owned(), message.to_owned(), help.to_owned());
-        Verdict::Invalid(InputError { log, line: None, message, help })
+        Verdict::Invalid(InputError {
+            log,
+            line: None,
+            message,
+            help,
+        })
     }
 
     /// Describes a log of which only the first part is explained.
     fn incomplete(&self, furthest: &[LastState]) -> Verdict {
         let Some(last) = furthest.first() else {
-            return self.invalid("no state satisfies the initial predicate", "correct the trace spec");
+            return self.invalid(
+                "no state satisfies the initial predicate",
+                "correct the trace spec",
+            );
         };
-        let conditions: Vec<FailedCondition> = furthest.iter().filter_map(|last| last.condition.clone()).collect();
-        let mut failure = oracle::forbidden(&Event::new("the trace spec"), &conditions, self.spec.sources());
+        let conditions: Vec<FailedCondition> = furthest
+            .iter()
+            .filter_map(|last| last.condition.clone())
+            .collect();
+        let mut failure = oracle::forbidden(
+            &Event::new("the trace spec"),
+            &conditions,
+            self.spec.sources(),
+        );
         if conditions.is_empty() && !self.spec.action_constraints().is_empty() {
-            let names: Vec<&str> = self.spec.action_constraints().iter().map(|(name, _)| &**name).collect();
-            failure.reason = format!("no step of the spec satisfies the action constraint {}", names.join(", "));
+            let names: Vec<&str> = self
+                .spec
+                .action_constraints()
+                .iter()
+                .map(|(name, _)| &**name)
+                .collect();
+            failure.reason = format!(
+                "no step of the spec satisfies the action constraint {}",
+                names.join(", ")
+            );
             failure.class.detail = failure.reason.clone();
         }
         self.reject(&last.path, last.level, failure.class.detail, failure.reason)
@@ -140,8 +193,12 @@ impl Trace<'_> {
             Stopped::Property { name, path } => (format!("the property {name} is false"), path),
             Stopped::Error { error, .. } => {
                 if self.lines.is_empty() {
-                    let empty =
-                        || self.invalid("the log is empty", "check that the system writes its log to this file");
+                    let empty = || {
+                        self.invalid(
+                            "the log is empty",
+                            "check that the system writes its log to this file",
+                        )
+                    };
                     return first_problem(self.log).map_or_else(empty, Verdict::Invalid);
                 }
                 let message = error.to_diagnostic().render(self.spec.sources());
@@ -149,14 +206,27 @@ impl Trace<'_> {
                 return self.invalid(message, "correct the trace spec, or the value in the log");
             }
             Stopped::Assumption { index } => {
-                let assumption = self.spec.assumptions().get(*index).map(|(_, id)| self.spec.expression_place(*id).0);
+                let assumption = self
+                    .spec
+                    .assumptions()
+                    .get(*index)
+                    .map(|(_, id)| self.spec.expression_place(*id).0);
                 let text = assumption.map_or("", |span| self.spec.sources().text(span));
-                return self
-                    .invalid(&format!("this assumption is false: {text}"), "correct the trace spec, or the log");
+                return self.invalid(
+                    &format!("this assumption is false: {text}"),
+                    "correct the trace spec, or the log",
+                );
             }
-            _ => return self.invalid("the search ended early", "please report this bug together with the spec"),
+            _ => {
+                return self.invalid(
+                    "the search ended early",
+                    "please report this bug together with the spec",
+                );
+            }
         };
-        let last = path.get(path.len().saturating_sub(CONTEXT + 1)..).unwrap_or_default();
+        let last = path
+            .get(path.len().saturating_sub(CONTEXT + 1)..)
+            .unwrap_or_default();
         self.reject(last, path.len(), what.clone(), what)
     }
 
@@ -164,7 +234,10 @@ impl Trace<'_> {
     fn reject(&self, path: &[State], level: usize, cause: String, reason: String) -> Verdict {
         let variables = self.spec.variables();
         let entry = |state: &State, level: usize| {
-            let counted = self.entries.counter().and_then(|counter| counter.next_line(state));
+            let counted = self
+                .entries
+                .counter()
+                .and_then(|counter| counter.next_line(state));
             self.find(counted.unwrap_or(level as i64))
         };
         let first_level = level.saturating_sub(path.len().saturating_sub(1));
@@ -180,8 +253,14 @@ impl Trace<'_> {
             })
         });
         let accepted = accepted.collect();
-        let (line, text) = path.last().map(|state| entry(state, level)).unwrap_or_default();
-        let state = path.last().into_iter().flat_map(|state| variables.iter().zip(state.values()));
+        let (line, text) = path
+            .last()
+            .map(|state| entry(state, level))
+            .unwrap_or_default();
+        let state = path
+            .last()
+            .into_iter()
+            .flat_map(|state| variables.iter().zip(state.values()));
         Verdict::Rejected(Box::new(Rejection {
             log: self.log.to_owned(),
             line,
@@ -202,9 +281,15 @@ impl Trace<'_> {
         let index = usize::try_from(number.saturating_sub(1)).unwrap_or_default();
         let Some(entry) = entries.get(index) else {
             let line = self.lines.get(index).or(self.lines.last());
-            return line.map_or((0, String::new()), |line| (line.number, line.text.to_owned()));
+            return line.map_or((0, String::new()), |line| {
+                (line.number, line.text.to_owned())
+            });
         };
-        let before = entries.iter().take(index).filter(|other| *other == entry).count();
+        let before = entries
+            .iter()
+            .take(index)
+            .filter(|other| *other == entry)
+            .count();
         let matches = |line: &&LogLine<'_>| match self.spec.json(line.text) {
             Ok(Value::Record(record)) if record.values().contains(entry) => true,
             Ok(value) => value == *entry,
@@ -220,12 +305,16 @@ impl Trace<'_> {
 /// Returns the names directly before each occurrence of a text, such as `Log` for `[l]` in `Log[l]`.
 fn names_before<'t>(text: &'t str, after: &'t str) -> impl Iterator<Item = &'t str> {
     let is_name = |c: char| c.is_alphanumeric() || c == '_';
-    text.match_indices(after).filter_map(move |(at, _)| text.get(..at)?.rsplit(|c| !is_name(c)).next())
+    text.match_indices(after)
+        .filter_map(move |(at, _)| text.get(..at)?.rsplit(|c| !is_name(c)).next())
 }
 
 /// Returns the names in `Len(NAME)`.
 fn names_in_len(text: &str) -> impl Iterator<Item = &str> {
-    text.split("Len(").skip(1).filter_map(|rest| rest.split_once(')')).map(|(name, _)| name.trim())
+    text.split("Len(")
+        .skip(1)
+        .filter_map(|rest| rest.split_once(')'))
+        .map(|(name, _)| name.trim())
 }
 
 #[cfg(test)]
@@ -248,13 +337,22 @@ Explained == <>(l > Len(Log))
 ===="#;
 
     fn check(test: &str, log: &str) -> LogReport {
-        let folder = std::env::temp_dir().join(format!("modelfuzz-trace-{test}-{}", std::process::id()));
+        let folder =
+            std::env::temp_dir().join(format!("modelfuzz-trace-{test}-{}", std::process::id()));
         fs::create_dir_all(&folder).unwrap();
         let path = folder.join("log.ndjson");
         fs::write(&path, log).unwrap();
-        let files = [("Trace.tla", MODULE), ("Trace.cfg", "INIT Init NEXT Add PROPERTY Explained")];
-        let loader = Memory::new(files.map(|(name, text)| (name.to_owned(), text.to_owned())).to_vec());
-        let inputs = Inputs::new(vec![folder.clone()]).with_variable("JSON", path.to_str().unwrap());
+        let files = [
+            ("Trace.tla", MODULE),
+            ("Trace.cfg", "INIT Init NEXT Add PROPERTY Explained"),
+        ];
+        let loader = Memory::new(
+            files
+                .map(|(name, text)| (name.to_owned(), text.to_owned()))
+                .to_vec(),
+        );
+        let inputs =
+            Inputs::new(vec![folder.clone()]).with_variable("JSON", path.to_str().unwrap());
         let spec = Spec::load_with_inputs(&loader, "Trace.tla", "Trace.cfg", inputs).unwrap();
         let report = check_log(&spec, &path, &|_| {});
         fs::remove_dir_all(folder).unwrap();
@@ -264,14 +362,24 @@ Explained == <>(l > Len(Log))
     #[test]
     fn the_first_line_that_no_behaviour_explains_is_reported() {
         let step = |count: u8| format!("{{\"kind\": \"step\", \"count\": {count}}}\n");
-        let start = "{\"kind\": \"start\"}\n\n".to_owned() + &step(1) + &step(2) + &step(0) + &step(1);
+        let start =
+            "{\"kind\": \"start\"}\n\n".to_owned() + &step(1) + &step(2) + &step(0) + &step(1);
         assert_eq!(check("accepted", &start).verdict, Verdict::Accepted);
-        let Verdict::Rejected(rejection) = check("rejected", &(start + &step(0) + &step(1))).verdict else {
+        let Verdict::Rejected(rejection) =
+            check("rejected", &(start + &step(0) + &step(1))).verdict
+        else {
             panic!("the log is accepted");
         };
-        assert_eq!((rejection.line, rejection.text.as_str()), (7, step(0).trim()));
+        assert_eq!(
+            (rejection.line, rejection.text.as_str()),
+            (7, step(0).trim())
+        );
         assert_eq!(rejection.accepted.last().unwrap().line, 6);
-        assert!(rejection.reason.contains("Log[l].count"), "{}", rejection.reason);
+        assert!(
+            rejection.reason.contains("Log[l].count"),
+            "{}",
+            rejection.reason
+        );
     }
 
     #[test]

@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::BufRead;
 use std::rc::Rc;
 
+use modelfuzz_adapter::Options;
 use modelfuzz_engine::model::{Model, Violations};
 use modelfuzz_engine::oracle::{self, Failure};
-use modelfuzz_adapter::Options;
 use modelfuzz_tla::value::{Symbol, Value};
-use modelfuzz_tla::{Comparison, EvalError, Evaluator, LoadError, Spec, State, shorten, state_changes};
+use modelfuzz_tla::{
+    Comparison, EvalError, Evaluator, LoadError, Spec, State, shorten, state_changes,
+};
 
 use crate::causal;
 use crate::entry::{Interpreter, Observable, Observed};
@@ -40,7 +42,10 @@ pub struct Settings {
 
 impl Default for Settings {
     fn default() -> Settings {
-        Settings { unlogged: 0, max_matching_states: 10_000 }
+        Settings {
+            unlogged: 0,
+            max_matching_states: 10_000,
+        }
     }
 }
 
@@ -68,17 +73,30 @@ impl Validator {
     /// # Errors
     ///
     /// Fails if the initial states of the spec cannot be computed.
-    pub fn new(mut spec: Spec, format: &LogFormat, settings: Settings) -> Result<Validator, LoadError> {
+    pub fn new(
+        mut spec: Spec,
+        format: &LogFormat,
+        settings: Settings,
+    ) -> Result<Validator, LoadError> {
         let interpreter = Interpreter::new(&mut spec, Rc::new(format.clone()));
         let actions = modelfuzz_tla::checker::next_actions(&spec);
         let variables = spec.variables().to_vec();
-        let options = Options { frontier: settings.max_matching_states, ..Options::default() };
+        let options = Options {
+            frontier: settings.max_matching_states,
+            ..Options::default()
+        };
         let mut model = Model::from_spec(spec, &[], &options)?;
         model.set_violations(Violations::Skip);
         if settings.unlogged > 0 {
             model.allow_unreported_steps(settings.unlogged);
         }
-        Ok(Validator { model, interpreter, settings, variables, actions })
+        Ok(Validator {
+            model,
+            interpreter,
+            settings,
+            variables,
+            actions,
+        })
     }
 
     /// Returns the spec.
@@ -87,9 +105,15 @@ impl Validator {
     }
 
     /// Returns the actions of the next-state relation that no event of these reports was a step of.
-    pub fn missing_actions<'r>(&self, reports: impl IntoIterator<Item = &'r LogReport>) -> Vec<String> {
+    pub fn missing_actions<'r>(
+        &self,
+        reports: impl IntoIterator<Item = &'r LogReport>,
+    ) -> Vec<String> {
         let mut missing = self.actions.clone();
-        let seen: BTreeSet<&String> = reports.into_iter().flat_map(|report| report.actions.keys()).collect();
+        let seen: BTreeSet<&String> = reports
+            .into_iter()
+            .flat_map(|report| report.actions.keys())
+            .collect();
         for name in seen {
             let used = self.model.spec().uses(name);
             missing.retain(|action| action != name && !used.contains(action.as_str()));
@@ -101,21 +125,45 @@ impl Validator {
     ///
     /// The function reads the text line by line and returns at the first line that is rejected. It calls `progress` with
     /// the number of events so far after each line.
-    pub fn check(&mut self, logs: Vec<Log<'_>>, order: Option<Order>, progress: &mut dyn FnMut(u64)) -> LogReport {
-        let name = logs.iter().map(|log| log.name.as_str()).collect::<Vec<_>>().join(", ");
+    pub fn check(
+        &mut self,
+        logs: Vec<Log<'_>>,
+        order: Option<Order>,
+        progress: &mut dyn FnMut(u64),
+    ) -> LogReport {
+        let name = logs
+            .iter()
+            .map(|log| log.name.as_str())
+            .collect::<Vec<_>>()
+            .join(", ");
         let mut report = LogReport::new(name);
-        let Validator { model, interpreter, settings, variables, .. } = self;
+        let Validator {
+            model,
+            interpreter,
+            settings,
+            variables,
+            ..
+        } = self;
         let interpreter = &*interpreter;
-        let mut follower = Follower { model, interpreter, settings, variables, recent: VecDeque::new() };
+        let mut follower = Follower {
+            model,
+            interpreter,
+            settings,
+            variables,
+            recent: VecDeque::new(),
+        };
         let merged = order.is_some() && logs.len() > 1;
-        let mut readers =
-            logs.into_iter().map(|log| LogReader::new(Lines::new(&log.name, log.text), interpreter, merged));
+        let mut readers = logs
+            .into_iter()
+            .map(|log| LogReader::new(Lines::new(&log.name, log.text), interpreter, merged));
         let verdict = match order {
             Some(Order::Time) if merged => match ByTime::new(readers.collect()) {
                 Ok(mut source) => follower.follow(&mut source, &mut report, progress),
                 Err(error) => Verdict::Invalid(error),
             },
-            Some(Order::Causal) if merged => causal::check(&mut follower, readers.collect(), &mut report, progress),
+            Some(Order::Causal) if merged => {
+                causal::check(&mut follower, readers.collect(), &mut report, progress)
+            }
             _ => match readers.next() {
                 Some(mut source) => follower.follow(&mut source, &mut report, progress),
                 None => Verdict::Accepted,
@@ -152,13 +200,21 @@ pub(crate) struct Refusal {
 
 impl Refusal {
     pub fn new(failure: Failure) -> Refusal {
-        Refusal { failure: Box::new(failure), notes: Vec::new() }
+        Refusal {
+            failure: Box::new(failure),
+            notes: Vec::new(),
+        }
     }
 }
 
 impl Follower<'_> {
     /// Follows a log to its end, or to the first line that is rejected.
-    fn follow(&mut self, source: &mut dyn Source, report: &mut LogReport, progress: &mut dyn FnMut(u64)) -> Verdict {
+    fn follow(
+        &mut self,
+        source: &mut dyn Source,
+        report: &mut LogReport,
+        progress: &mut dyn FnMut(u64),
+    ) -> Verdict {
         if let Err(failure) = self.model.begin(&mut ()) {
             return Verdict::Invalid(spec_error(&report.log, None, &failure));
         }
@@ -189,21 +245,29 @@ impl Follower<'_> {
     pub fn step(&mut self, record: &Record) -> Result<(), Refusal> {
         let entry = &record.entry;
         let mut closest: Option<Vec<Comparison>> = None;
-        let Follower { model, interpreter, .. } = self;
+        let Follower {
+            model, interpreter, ..
+        } = self;
         let mut matches = |spec: &Spec, evaluator: &mut Evaluator, state: &State| {
             let compared = entry.state.iter().filter_map(|(index, logged)| {
                 let Observable { name, value, .. } = interpreter.observable(*index)?;
                 let value = match value {
                     Observed::Variable(index) => state.get(*index)?.clone(),
-                    Observed::Operator(id) => {
-                        evaluator.eval(spec, *id, state).unwrap_or_else(|error| undefined(&error))
-                    }
+                    Observed::Operator(id) => evaluator
+                        .eval(spec, *id, state)
+                        .unwrap_or_else(|error| undefined(&error)),
                 };
-                interpreter.values.compare(name, &value, logged, entry.node.as_deref())
+                interpreter
+                    .values
+                    .compare(name, &value, logged, entry.node.as_deref())
             });
             let differences: Vec<Comparison> = compared.collect();
             let is_equal = differences.is_empty();
-            if !is_equal && closest.as_ref().is_none_or(|closest| differences.len() < closest.len()) {
+            if !is_equal
+                && closest
+                    .as_ref()
+                    .is_none_or(|closest| differences.len() < closest.len())
+            {
                 closest = Some(differences);
             }
             is_equal
@@ -212,7 +276,10 @@ impl Follower<'_> {
         let taken = taken.map_err(|failure| {
             // Other failures do not depend on the logged state.
             let differences = closest.iter().flatten().flat_map(Comparison::differences);
-            Refusal { failure: Box::new(failure), notes: differences.map(|line| format!("\n    {line}")).collect() }
+            Refusal {
+                failure: Box::new(failure),
+                notes: differences.map(|line| format!("\n    {line}")).collect(),
+            }
         });
         taken?;
         model.trim().map_err(Refusal::new)
@@ -225,7 +292,11 @@ impl Follower<'_> {
             self.recent.pop_front();
         }
         if let (Some(before), Some(after)) = (before, self.current_state()) {
-            self.recent.push_back(Step { record, before, after });
+            self.recent.push_back(Step {
+                record,
+                before,
+                after,
+            });
         }
     }
 
@@ -233,7 +304,10 @@ impl Follower<'_> {
     pub fn count(&self, record: &Record, report: &mut LogReport) {
         count(&mut report.actions, &record.entry.event.name);
         for (variable, _) in &record.entry.state {
-            self.interpreter.observable(*variable).iter().for_each(|found| count(&mut report.compared, &found.name));
+            self.interpreter
+                .observable(*variable)
+                .iter()
+                .for_each(|found| count(&mut report.compared, &found.name));
         }
     }
 
@@ -245,13 +319,21 @@ impl Follower<'_> {
             return Verdict::Invalid(spec_error(&record.log, Some(record.line), &failure));
         }
         let reason = failure.reason.trim_end().to_owned() + &notes.concat();
-        let state = before.iter().flat_map(|state| self.variables.iter().zip(state.values()));
-        let accepted = self.recent.iter().map(|Step { record, before, after }| AcceptedLine {
-            log: record.log.to_string(),
-            line: record.line,
-            text: record.text.clone(),
-            changes: state_changes(self.variables, before, after),
-        });
+        let state = before
+            .iter()
+            .flat_map(|state| self.variables.iter().zip(state.values()));
+        let accepted = self.recent.iter().map(
+            |Step {
+                 record,
+                 before,
+                 after,
+             }| AcceptedLine {
+                log: record.log.to_string(),
+                line: record.line,
+                text: record.text.clone(),
+                changes: state_changes(self.variables, before, after),
+            },
+        );
         Verdict::Rejected(Box::new(Rejection {
             log: record.log.to_string(),
             line: record.line,
@@ -259,7 +341,9 @@ impl Follower<'_> {
             event: failure.event,
             cause: failure.class.to_string(),
             reason,
-            state: state.map(|(name, value)| (name.to_string(), value.brief(10_000).to_string())).collect(),
+            state: state
+                .map(|(name, value)| (name.to_string(), value.brief(10_000).to_string()))
+                .collect(),
             possible: self.model.enabled().into_iter().collect(),
             accepted: accepted.collect(),
             help: unlogged_help(self.settings.unlogged),
@@ -275,9 +359,13 @@ fn undefined(error: &EvalError) -> Value {
 /// Returns advice for logs of correct systems.
 fn unlogged_help(allowed: usize) -> String {
     match allowed {
-        0 => "if the system takes steps that it does not log, allow them with --unlogged=1".to_owned(),
+        0 => "if the system takes steps that it does not log, allow them with --unlogged=1"
+            .to_owned(),
         1 => "the check allowed 1 step without a line; --unlogged=2 allows more".to_owned(),
-        steps => format!("the check allowed {steps} steps without a line; --unlogged={} allows more", steps + 1),
+        steps => format!(
+            "the check allowed {steps} steps without a line; --unlogged={} allows more",
+            steps + 1
+        ),
     }
 }
 
@@ -294,7 +382,16 @@ pub(crate) fn spec_error(log: &str, line: Option<u64>, failure: &Failure) -> Inp
         true => "log more values of the state, or use a smaller number for --unlogged",
         false => "correct the spec or its configuration, or the value in the log",
     };
-    let event = if line.is_some() { format!("{}: ", shorten(&failure.event)) } else { String::new() };
+    let event = if line.is_some() {
+        format!("{}: ", shorten(&failure.event))
+    } else {
+        String::new()
+    };
     let message = event + failure.reason.trim_end();
-    InputError { log: log.to_owned(), line, message, help: help.to_owned() }
+    InputError {
+        log: log.to_owned(),
+        line,
+        message,
+        help: help.to_owned(),
+    }
 }

@@ -18,7 +18,9 @@ use crate::format::{FieldType, LogFormat};
 use crate::lines::Problem;
 
 /// Names of constants that `null` can mean.
-const NULLS: [&str; 9] = ["Nil", "None", "Null", "NIL", "NONE", "NULL", "nil", "none", "null"];
+const NULLS: [&str; 9] = [
+    "Nil", "None", "Null", "NIL", "NONE", "NULL", "nil", "none", "null",
+];
 
 /// Converts values of a log.
 #[derive(Debug)]
@@ -34,17 +36,28 @@ impl Values {
     pub fn new(spec: &Spec, format: Rc<LogFormat>) -> Values {
         let mut names = Vec::new();
         for assignment in &spec.config().assignments {
-            if assignment.args.is_empty() && !matches!(assignment.value.kind, ConstantKind::Set(_)) {
+            if assignment.args.is_empty() && !matches!(assignment.value.kind, ConstantKind::Set(_))
+            {
                 names.push(assignment.name.name.to_string());
             }
             add_model_values(&assignment.value, &mut names);
         }
-        let constants: Map<String, Tla> =
-            names.into_iter().filter_map(|name| spec.constant(&name).map(|value| (name, value))).collect();
+        let constants: Map<String, Tla> = names
+            .into_iter()
+            .filter_map(|name| spec.constant(&name).map(|value| (name, value)))
+            .collect();
         let null = format.values.get("null").cloned();
-        let null =
-            null.or_else(|| NULLS.iter().find(|name| constants.contains_key(**name)).map(|name| (*name).to_owned()));
-        Values { format, constants, null }
+        let null = null.or_else(|| {
+            NULLS
+                .iter()
+                .find(|name| constants.contains_key(**name))
+                .map(|name| (*name).to_owned())
+        });
+        Values {
+            format,
+            constants,
+            null,
+        }
     }
 
     /// Returns whether the configuration has a constant or model value of this name.
@@ -55,7 +68,11 @@ impl Values {
     /// Returns the name in the spec for a string of the log.
     fn renamed<'t>(&'t self, text: &'t str) -> &'t str {
         let format = &self.format;
-        format.values.get(text).or_else(|| format.nodes.get(text)).map_or(text, String::as_str)
+        format
+            .values
+            .get(text)
+            .or_else(|| format.nodes.get(text))
+            .map_or(text, String::as_str)
     }
 
     /// Returns the name of a node in the spec, or `None` if the value is not a name or a number.
@@ -82,7 +99,12 @@ impl Values {
         self.convert(field, value, self.format.types.get(field).copied())
     }
 
-    fn convert(&self, field: &str, value: &Json, wanted: Option<FieldType>) -> Result<Value, Problem> {
+    fn convert(
+        &self,
+        field: &str,
+        value: &Json,
+        wanted: Option<FieldType>,
+    ) -> Result<Value, Problem> {
         Ok(match value {
             Json::Null => match &self.null {
                 Some(name) => Value::Constant(name.clone().into()),
@@ -93,23 +115,36 @@ impl Values {
             },
             Json::Bool(bool) => Value::Bool(*bool),
             Json::Number(number) => match (wanted, number.as_i64()) {
-                (Some(FieldType::Text | FieldType::Node), _) => self.text(&number.to_string(), wanted)?,
+                (Some(FieldType::Text | FieldType::Node), _) => {
+                    self.text(&number.to_string(), wanted)?
+                }
                 (_, Some(number)) => Value::Int(number),
                 (_, None) => {
                     let help = "TLA+ has integers only: log an integer, or set the type of the field to \"text\"";
-                    return Err((format!("the field `{field}` is {number}, expected an integer"), help.to_owned()));
+                    return Err((
+                        format!("the field `{field}` is {number}, expected an integer"),
+                        help.to_owned(),
+                    ));
                 }
             },
             Json::String(text) => self.text(text, wanted)?,
             Json::Array(items) => {
                 let inner = wanted.filter(|wanted| *wanted != FieldType::Set);
-                let items = items.iter().map(|item| self.convert(field, item, inner)).collect::<Result<_, _>>()?;
-                if wanted == Some(FieldType::Set) { Value::Set(items) } else { Value::Seq(items) }
+                let items = items
+                    .iter()
+                    .map(|item| self.convert(field, item, inner))
+                    .collect::<Result<_, _>>()?;
+                if wanted == Some(FieldType::Set) {
+                    Value::Set(items)
+                } else {
+                    Value::Seq(items)
+                }
             }
             Json::Object(fields) => {
                 let pair = |(name, value): (&String, &Json)| {
                     let renamed = self.format.fields.get(name).unwrap_or(name);
-                    self.argument(name, value).map(|value| (renamed.clone().into(), value))
+                    self.argument(name, value)
+                        .map(|value| (renamed.clone().into(), value))
                 };
                 Value::Record(fields.iter().map(pair).collect::<Result<_, _>>()?)
             }
@@ -133,38 +168,75 @@ impl Values {
     /// Compares a variable of the spec with its value in the log. Returns `None` if they are equal.
     ///
     /// If the variable is a function of nodes, a log usually has the value of one node. `node` is its name in the spec.
-    pub fn compare(&self, variable: &str, value: &Tla, logged: &Json, node: Option<&str>) -> Option<Comparison> {
-        let own = node.filter(|_| !self.is_whole(value, logged)).and_then(|node| entry(value, node));
+    pub fn compare(
+        &self,
+        variable: &str,
+        value: &Tla,
+        logged: &Json,
+        node: Option<&str>,
+    ) -> Option<Comparison> {
+        let own = node
+            .filter(|_| !self.is_whole(value, logged))
+            .and_then(|node| entry(value, node));
         let (key, expected) = own.map_or((None, value), |(key, value)| (Some(key), value));
         let seen = self.like(logged, Some(expected));
         if seen == *expected {
             return None;
         }
         let place = key.map_or_else(|| variable.to_owned(), |key| format!("{variable}[{key}]"));
-        Some(Comparison { place, first: ("the spec has", expected.clone()), second: ("the log has", seen) })
+        Some(Comparison {
+            place,
+            first: ("the spec has", expected.clone()),
+            second: ("the log has", seen),
+        })
     }
 
     /// Returns whether a logged object has the same keys as a function.
     fn is_whole(&self, function: &Tla, logged: &Json) -> bool {
-        let (Json::Object(fields), Some(domain)) = (logged, function.domain()) else { return false };
+        let (Json::Object(fields), Some(domain)) = (logged, function.domain()) else {
+            return false;
+        };
         fields.len() == domain.len()
-            && fields.keys().all(|key| domain.iter().any(|known| tla_text(known).as_deref() == Some(self.renamed(key))))
+            && fields.keys().all(|key| {
+                domain
+                    .iter()
+                    .any(|known| tla_text(known).as_deref() == Some(self.renamed(key)))
+            })
     }
 
     /// Converts a value to the types of a similar value of the spec.
     fn like(&self, value: &Json, model: Option<&Tla>) -> Tla {
         match value {
             Json::Array(items) => match model {
-                Some(Tla::Set(set)) => Tla::set(items.iter().map(|item| self.like(item, set.iter().next())).collect()),
-                Some(Tla::Lazy(_)) => Tla::set(items.iter().map(|item| self.like(item, None)).collect()),
+                Some(Tla::Set(set)) => Tla::set(
+                    items
+                        .iter()
+                        .map(|item| self.like(item, set.iter().next()))
+                        .collect(),
+                ),
+                Some(Tla::Lazy(_)) => {
+                    Tla::set(items.iter().map(|item| self.like(item, None)).collect())
+                }
                 _ => {
-                    let model = |at: usize| model.and_then(|seq| seq.range()).and_then(|range| range.get(at));
-                    Tla::seq(items.iter().enumerate().map(|(at, item)| self.like(item, model(at))).collect())
+                    let model = |at: usize| {
+                        model
+                            .and_then(|seq| seq.range())
+                            .and_then(|range| range.get(at))
+                    };
+                    Tla::seq(
+                        items
+                            .iter()
+                            .enumerate()
+                            .map(|(at, item)| self.like(item, model(at)))
+                            .collect(),
+                    )
                 }
             },
             Json::Object(fields) if fields.is_empty() => Tla::seq(Vec::new()),
             Json::Object(fields) => match model {
-                Some(function @ (Tla::Function(_) | Tla::Seq(_))) => self.function(fields, function),
+                Some(function @ (Tla::Function(_) | Tla::Seq(_))) => {
+                    self.function(fields, function)
+                }
                 _ => {
                     let field = |(name, value): (&String, &Json)| {
                         let symbol = Symbol::new(self.format.fields.get(name).unwrap_or(name));
@@ -188,11 +260,18 @@ impl Values {
         for (name, value) in fields {
             let name = self.renamed(name);
             let known = entry(model, name);
-            let key = known.as_ref().map_or_else(|| self.name(name), |(key, _)| key.clone());
+            let key = known
+                .as_ref()
+                .map_or_else(|| self.name(name), |(key, _)| key.clone());
             pairs.push((key, self.like(value, known.map(|(_, value)| value))));
         }
         let domain = Set::new(pairs.iter().map(|(key, _)| key.clone()).collect());
-        let value = |key| pairs.iter().find(|(other, _)| other == key).map(|(_, value)| value.clone());
+        let value = |key| {
+            pairs
+                .iter()
+                .find(|(other, _)| other == key)
+                .map(|(_, value)| value.clone())
+        };
         let values: Vec<Tla> = domain.iter().filter_map(value).collect();
         Tla::function(domain, values)
     }
@@ -205,7 +284,9 @@ impl Values {
             Json::Bool(bool) => return Tla::Bool(*bool),
             other => Cow::Owned(other.to_string()),
         };
-        if let Some(model) = model.filter(|model| tla_text(model).is_some_and(|known| known == text)) {
+        if let Some(model) =
+            model.filter(|model| tla_text(model).is_some_and(|known| known == text))
+        {
             return model.clone();
         }
         match value.as_i64() {
@@ -216,14 +297,19 @@ impl Values {
 
     /// Returns the constant of this name, or a string.
     fn name(&self, text: &str) -> Tla {
-        self.constants.get(text).cloned().unwrap_or_else(|| Tla::string(text))
+        self.constants
+            .get(text)
+            .cloned()
+            .unwrap_or_else(|| Tla::string(text))
     }
 }
 
 fn add_model_values(constant: &Constant, names: &mut Vec<String>) {
     match &constant.kind {
         ConstantKind::ModelValue(name) => names.push(name.to_string()),
-        ConstantKind::Set(elements) => elements.iter().for_each(|element| add_model_values(element, names)),
+        ConstantKind::Set(elements) => elements
+            .iter()
+            .for_each(|element| add_model_values(element, names)),
         ConstantKind::Number(_) | ConstantKind::String(_) | ConstantKind::Bool(_) => {}
     }
 }

@@ -8,8 +8,15 @@ use modelfuzz_tla::{Limits, Spec};
 /// state.
 pub(crate) fn explore(spec: &str, config: &str) -> bool {
     // The name of the file must be the name of the module.
-    let name = spec.split("MODULE").nth(1).and_then(|rest| rest.split_whitespace().next()).unwrap_or("M");
-    let files = vec![(format!("{name}.tla"), spec.to_owned()), ("M.cfg".to_owned(), config.to_owned())];
+    let name = spec
+        .split("MODULE")
+        .nth(1)
+        .and_then(|rest| rest.split_whitespace().next())
+        .unwrap_or("M");
+    let files = vec![
+        (format!("{name}.tla"), spec.to_owned()),
+        ("M.cfg".to_owned(), config.to_owned()),
+    ];
     let spec = match Spec::load(&Memory::new(files), &format!("{name}.tla"), "M.cfg") {
         Ok(spec) => spec,
         Err(error) => {
@@ -17,8 +24,16 @@ pub(crate) fn explore(spec: &str, config: &str) -> bool {
             return false;
         }
     };
-    let evaluation = Limits { steps: 20_000, ..Limits::default() };
-    let limits = CheckLimits { states: 50, depth: 6, evaluation, ..CheckLimits::default() };
+    let evaluation = Limits {
+        steps: 20_000,
+        ..Limits::default()
+    };
+    let limits = CheckLimits {
+        states: 50,
+        depth: 6,
+        evaluation,
+        ..CheckLimits::default()
+    };
     let found = check(&spec, limits);
     if let modelfuzz_tla::checker::Verdict::Error { error, .. } = &found.verdict {
         let _ = error.to_diagnostic().render(spec.sources());

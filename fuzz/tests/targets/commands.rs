@@ -14,15 +14,27 @@ fn bytes(schedule: &str) -> Vec<u8> {
 fn errors_name_the_argument() {
     let folder = Folder::new("commands-errors");
     for (arguments, message) in [
-        ("--nodes=5", "canary has no configuration for 5 nodes: expected 3"),
+        (
+            "--nodes=5",
+            "canary has no configuration for 5 nodes: expected 3",
+        ),
         ("--nodez=3", "unexpected argument '--nodez' found"),
-        ("--inject=segfalt", "no such bug; a bug with a similar name exists: 'segfault'"),
+        (
+            "--inject=segfalt",
+            "no such bug; a bug with a similar name exists: 'segfault'",
+        ),
         ("--choices", "a value is required for '--choices <N>'"),
-        ("repaly file", "no such file, folder or command: repaly; a command with a similar name exists: 'replay'"),
+        (
+            "repaly file",
+            "no such file, folder or command: repaly; a command with a similar name exists: 'replay'",
+        ),
         ("replay", "<FILE>"),
         ("replay nowhere", "could not read nowhere"),
         ("coverage --no-model", "'--no-model' cannot be used here"),
-        ("coverage --format=pdf", "invalid value 'pdf' for '--format <FORMAT>'"),
+        (
+            "coverage --format=pdf",
+            "invalid value 'pdf' for '--format <FORMAT>'",
+        ),
     ] {
         let output = folder.canary(arguments, USAGE);
         assert!(output.stderr.starts_with("error: "), "{output:#?}");
@@ -32,7 +44,11 @@ fn errors_name_the_argument() {
 
 /// Returns the lines of `check-target` that start with a word.
 fn lines<'a>(output: &'a Output, word: &str) -> Vec<&'a str> {
-    output.stdout.lines().filter(|line| line.starts_with(word)).collect()
+    output
+        .stdout
+        .lines()
+        .filter(|line| line.starts_with(word))
+        .collect()
 }
 
 #[test]
@@ -58,7 +74,12 @@ fn check_target_finds_all_kinds_of_nondeterminism() {
     ] {
         let folder = Folder::new(&format!("check-target-{bug}"));
         let output = folder.canary(&format!("check-target --inject={bug}"), DIFFERS);
-        assert!(lines(&output, "PROBLEM").iter().any(|line| line.contains(check)), "{output:#?}");
+        assert!(
+            lines(&output, "PROBLEM")
+                .iter()
+                .any(|line| line.contains(check)),
+            "{output:#?}"
+        );
         output.prints("event ");
         output.prints("second execution: ");
         output.prints("spec state ");
@@ -68,9 +89,15 @@ fn check_target_finds_all_kinds_of_nondeterminism() {
 #[test]
 fn check_target_finds_a_restart_that_loses_writes() {
     let folder = Folder::new("check-target-restart");
-    let output = folder.micro_raft("check-target --inject=term_not_persisted --runs=100", FAILURE);
+    let output = folder.micro_raft(
+        "check-target --inject=term_not_persisted --runs=100",
+        FAILURE,
+    );
     let problems = lines(&output, "PROBLEM");
-    assert!(problems.len() == 1 && problems[0].contains("restart"), "{output:#?}");
+    assert!(
+        problems.len() == 1 && problems[0].contains("restart"),
+        "{output:#?}"
+    );
     output.prints("crashes, keeps its writes and restarts, and then:");
     output.prints("Restarted");
 }
@@ -87,9 +114,17 @@ fn coverage_starts_with_what_was_not_reached() {
     output.prints("- actions never taken: Copy, Crash, Restart\n");
     output.prints("- never true together with the other conditions of Restart: Canary.tla:");
     output.prints("| Add | 5 |");
-    let json: Value = serde_json::from_str(&folder.canary("coverage corpus --format=json", SUCCESS).stdout).unwrap();
+    let json: Value = serde_json::from_str(
+        &folder
+            .canary("coverage corpus --format=json", SUCCESS)
+            .stdout,
+    )
+    .unwrap();
     // One of the four states occurs in only one schedule.
-    assert_eq!((&json["states"]["distinct"], &json["states"]["once"]), (&4.into(), &1.into()));
+    assert_eq!(
+        (&json["states"]["distinct"], &json["states"]["once"]),
+        (&4.into(), &1.into())
+    );
     assert_eq!(json["states"]["expected_new"], 0.5);
     assert_eq!(json["transitions"]["distinct"], 3);
 }
@@ -107,20 +142,34 @@ fn random_schedules_cover_all_actions() {
     ] {
         output.prints(line);
     }
-    folder.micro_raft("coverage --runs=500", SUCCESS).prints("actions never taken: none");
+    folder
+        .micro_raft("coverage --runs=500", SUCCESS)
+        .prints("actions never taken: none");
 }
 
 #[test]
 fn coverage_shows_the_log_of_a_fuzz_run() {
     let folder = Folder::new("coverage-log");
     folder.create("corpus");
-    let output = folder.canary("-runs=3000 -seed=1 -verbosity=0 --log=log.ndjson corpus", SUCCESS);
+    let output = folder.canary(
+        "-runs=3000 -seed=1 -verbosity=0 --log=log.ndjson corpus",
+        SUCCESS,
+    );
     output.reports(" new states per thousand executions");
-    folder.canary("coverage corpus --log=log.ndjson --format=html --out=report.html", SUCCESS);
+    folder.canary(
+        "coverage corpus --log=log.ndjson --format=html --out=report.html",
+        SUCCESS,
+    );
     let page = folder.text("report.html");
-    assert!(page.contains("Coverage during the logged run") && page.matches("class=\"curve").count() == 8, "{page}");
+    assert!(
+        page.contains("Coverage during the logged run")
+            && page.matches("class=\"curve").count() == 8,
+        "{page}"
+    );
     assert!(page.contains("actions never taken: none"), "{page}");
-    folder.canary("coverage corpus --log=log.ndjson", SUCCESS).prints(" executions of the logged run found ");
+    folder
+        .canary("coverage corpus --log=log.ndjson", SUCCESS)
+        .prints(" executions of the logged run found ");
 }
 
 #[test]
@@ -129,21 +178,39 @@ fn a_text_file_replays_with_the_recorded_options() {
     let (_, file) = folder.find("forbidden");
     let text = folder.text(&format!("{file}.txt"));
     let head = "# modelfuzz schedule, format 1\n# target canary\n# nodes 3\n# options --inject=forbidden\n# spec 1:";
-    assert!(text.contains(head) && text.contains("\n#> Copy(i = "), "{text}");
+    assert!(
+        text.contains(head) && text.contains("\n#> Copy(i = "),
+        "{text}"
+    );
     let output = folder.canary(&format!("replay {file}.txt"), FAILURE);
-    assert!(!output.stdout.contains("differs from the recorded one"), "{output:#?}");
-    assert!(output.failure().starts_with("conformance: Copy"), "{output:#?}");
-    let choices = |file: &str| folder.canary(&format!("replay --format=schedule {file}"), SUCCESS).stdout;
+    assert!(
+        !output.stdout.contains("differs from the recorded one"),
+        "{output:#?}"
+    );
+    assert!(
+        output.failure().starts_with("conformance: Copy"),
+        "{output:#?}"
+    );
+    let choices = |file: &str| {
+        folder
+            .canary(&format!("replay --format=schedule {file}"), SUCCESS)
+            .stdout
+    };
     assert_eq!(choices(&format!("{file}.txt")), choices(&file));
     for file in [&format!("{file}.txt"), &file] {
-        folder.micro_raft(&format!("replay {file}"), USAGE).reports("was recorded for the target canary");
+        folder
+            .micro_raft(&format!("replay {file}"), USAGE)
+            .reports("was recorded for the target canary");
     }
 }
 
 #[test]
 fn replay_shows_where_an_execution_differs_from_the_recorded_one() {
     let folder = Folder::new("replay-change");
-    folder.micro_raft("random --inject=vote_twice --runs=20000 --max-failures=1 --out=found", FAILURE);
+    folder.micro_raft(
+        "random --inject=vote_twice --runs=20000 --max-failures=1 --out=found",
+        FAILURE,
+    );
     let file = format!("{}.txt", folder.schedule("found", ""));
     folder.micro_raft(&format!("replay {file}"), FAILURE);
     let text = folder.text(&file);
@@ -174,7 +241,10 @@ fn a_trace_spec_needs_no_init_in_the_configuration() {
     folder.write("file", bytes("write n1\ncrash n1 lose\n"));
     folder.canary("replay file --format=tla --out=trace", SUCCESS);
     let module = folder.text("trace/ExplainedTrace.tla");
-    assert!(module.contains("TraceInit == (Init) /\\ traceStep = 0"), "{module}");
+    assert!(
+        module.contains("TraceInit == (Init) /\\ traceStep = 0"),
+        "{module}"
+    );
 }
 
 #[test]
@@ -182,11 +252,19 @@ fn all_commands_reject_invalid_text_files_and_leave_them_unchanged() {
     let folder = Folder::new("commands-invalid-file");
     let newer = "# modelfuzz schedule, format 2\n# target canary\nwrite n1 1\n";
     folder.write("newer", newer);
-    for command in ["replay newer", "minimize newer", "coverage newer", "replay newer --format=html"] {
-        let message = "newer is not a schedule: unsupported format '2': this version reads format 1";
+    for command in [
+        "replay newer",
+        "minimize newer",
+        "coverage newer",
+        "replay newer --format=html",
+    ] {
+        let message =
+            "newer is not a schedule: unsupported format '2': this version reads format 1";
         folder.canary(command, USAGE).reports(message);
     }
     assert_eq!(folder.text("newer"), newer);
     folder.write("wrong", "# modelfuzz schedule, format 1\nwrite x\n");
-    folder.canary("replay wrong", USAGE).reports("wrong is not a schedule: line 2, column 7");
+    folder
+        .canary("replay wrong", USAGE)
+        .reports("wrong is not a schedule: line 2, column 7");
 }

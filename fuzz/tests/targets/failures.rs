@@ -28,7 +28,11 @@ fn find_and_replay(bug: &str, class: &str, reason: &str) {
     }
     let output = folder.canary(&format!("replay {file} --inject={bug}"), FAILURE);
     assert!(output.failure().starts_with(class), "{output:#?}");
-    let choice = |text: &str| text.lines().find(|line| line.contains("at choice")).map(str::to_owned);
+    let choice = |text: &str| {
+        text.lines()
+            .find(|line| line.contains("at choice"))
+            .map(str::to_owned)
+    };
     assert_eq!(choice(&output.stdout), choice(&report));
 }
 
@@ -39,17 +43,29 @@ fn violation() {
 
 #[test]
 fn panic() {
-    find_and_replay("panic", "crash: panic at injected_bugs.rs:", "an injected panic");
+    find_and_replay(
+        "panic",
+        "crash: panic at injected_bugs.rs:",
+        "an injected panic",
+    );
 }
 
 #[test]
 fn panic_that_the_system_catches() {
-    find_and_replay("caught-panic", "crash: panic at injected_bugs.rs:", "an injected panic");
+    find_and_replay(
+        "caught-panic",
+        "crash: panic at injected_bugs.rs:",
+        "an injected panic",
+    );
 }
 
 #[test]
 fn panic_in_another_thread() {
-    find_and_replay("thread-panic", "crash: panic at injected_bugs.rs:", "an injected panic");
+    find_and_replay(
+        "thread-panic",
+        "crash: panic at injected_bugs.rs:",
+        "an injected panic",
+    );
 }
 
 #[test]
@@ -79,8 +95,7 @@ fn exit() {
 
 /// A schedule that triggers the injected bugs, because it writes five times to the first register while the last node
 /// is down. Six choices are enough.
-const SCHEDULE: &str =
-    "write n1\nwrite n2\ncrash n3 lose\nwrite n1\nrestart n1\nwrite n1\nwrite n2\nwrite n1\nwrite n1\nwrite n2\n";
+const SCHEDULE: &str = "write n1\nwrite n2\ncrash n3 lose\nwrite n1\nrestart n1\nwrite n1\nwrite n2\nwrite n1\nwrite n1\nwrite n2\n";
 
 /// The injected bugs that crash or hang, and the classes of the failures.
 const BUGS: [(&str, &str); 6] = [
@@ -96,7 +111,10 @@ const BUGS: [(&str, &str); 6] = [
 fn failing_schedule(test: &str, bug: &str) -> (Folder, String) {
     let folder = Folder::new(&format!("{test}-{bug}"));
     folder.create("found");
-    folder.write("found/file", SCHEDULE.parse::<Schedule>().unwrap().to_bytes());
+    folder.write(
+        "found/file",
+        SCHEDULE.parse::<Schedule>().unwrap().to_bytes(),
+    );
     // An execution may take a second if other tests run at the same time.
     let timeout = if bug == "hang" { 2 } else { 30 };
     (folder, format!("--inject={bug} --timeout={timeout}"))
@@ -106,11 +124,17 @@ fn failing_schedule(test: &str, bug: &str) -> (Folder, String) {
 fn inputs_that_crash_or_hang_can_be_minimised() {
     for (bug, class) in BUGS {
         let (folder, options) = failing_schedule("minimize", bug);
-        let output = folder.canary(&format!("minimize found/file --out=small {options}"), SUCCESS);
+        let output = folder.canary(
+            &format!("minimize found/file --out=small {options}"),
+            SUCCESS,
+        );
         assert!(output.failure().starts_with(class), "{output:#?}");
         output.prints("from 10 to 6 choices");
         let text = folder.text("small.txt");
-        assert!(text.contains(&format!("# options --inject={bug}\n")), "{text}");
+        assert!(
+            text.contains(&format!("# options --inject={bug}\n")),
+            "{text}"
+        );
         assert!(text.contains(class), "{text}");
     }
 }
@@ -129,6 +153,8 @@ fn triage_groups_inputs_that_crash_or_hang() {
         output.prints("1 causes; 2 files do not fail");
         assert_eq!(folder.files("out").len(), 2, "{:?}", folder.files("out"));
         // The text files of schedules are not counted.
-        folder.canary(&format!("triage out --seconds=0 {options}"), FAILURE).prints("1 files, such as out/");
+        folder
+            .canary(&format!("triage out --seconds=0 {options}"), FAILURE)
+            .prints("1 files, such as out/");
     }
 }

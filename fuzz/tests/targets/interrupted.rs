@@ -11,7 +11,9 @@ use std::time::Duration;
 use modelfuzz_commands::log;
 use modelfuzz_libfuzzer::{RECORDER_FOLDER, RecorderFile, input_name};
 
-use crate::runner::{CRASH, Folder, INTERRUPTED, OUT_OF_MEMORY, Output, SUCCESS, TIMEOUT, USAGE, binary};
+use crate::runner::{
+    CRASH, Folder, INTERRUPTED, OUT_OF_MEMORY, Output, SUCCESS, TIMEOUT, USAGE, binary,
+};
 
 /// Arguments of all runs: the corpus, a folder for failures, and a seed.
 const BASE: &str = "corpus -artifact_prefix=found/ -seed=1";
@@ -27,7 +29,10 @@ impl Corpus {
         let folder = Folder::new(&format!("interrupted-{test}"));
         folder.canary("random --seeds=corpus --runs=20", SUCCESS);
         folder.create("found");
-        let mut corpus = Corpus { folder, before: BTreeMap::new() };
+        let mut corpus = Corpus {
+            folder,
+            before: BTreeMap::new(),
+        };
         corpus.before = corpus.files();
         assert_eq!(corpus.before.len(), 20);
         corpus
@@ -35,7 +40,11 @@ impl Corpus {
 
     fn files(&self) -> BTreeMap<String, Vec<u8>> {
         let path = self.folder.0.join("corpus");
-        self.folder.files("corpus").into_iter().map(|name| (name.clone(), fs::read(path.join(name)).unwrap())).collect()
+        self.folder
+            .files("corpus")
+            .into_iter()
+            .map(|name| (name.clone(), fs::read(path.join(name)).unwrap()))
+            .collect()
     }
 
     /// Checks that the first files have not changed and that all new files are complete. Returns the number of new files.
@@ -43,7 +52,11 @@ impl Corpus {
     fn check(&self) -> usize {
         let mut files = self.files();
         for (name, bytes) in &self.before {
-            assert_eq!(files.remove(name).as_ref(), Some(bytes), "{name} has changed");
+            assert_eq!(
+                files.remove(name).as_ref(),
+                Some(bytes),
+                "{name} has changed"
+            );
         }
         for (name, bytes) in &files {
             // libFuzzer names a file after the hash of its contents.
@@ -57,7 +70,10 @@ impl Corpus {
     fn check_found(&self, prefixes: &[&str]) {
         let found = self.folder.schedules("found");
         let matches = |(name, prefix): (&String, &&str)| name.starts_with(prefix);
-        assert!(found.len() == prefixes.len() && found.iter().zip(prefixes).all(matches), "{found:?}");
+        assert!(
+            found.len() == prefixes.len() && found.iter().zip(prefixes).all(matches),
+            "{found:?}"
+        );
         self.check();
     }
 
@@ -83,7 +99,13 @@ impl Corpus {
     /// Starts a process that prints to the file `printed`.
     fn spawn(&self, command: &mut Command) -> Process {
         let printed = fs::File::create(self.folder.0.join("printed")).unwrap();
-        Process(command.stdout(Stdio::null()).stderr(printed).spawn().unwrap())
+        Process(
+            command
+                .stdout(Stdio::null())
+                .stderr(printed)
+                .spawn()
+                .unwrap(),
+        )
     }
 
     /// Starts the canary with a bug that makes it hang. Waits until it hangs and returns the current input.
@@ -91,8 +113,15 @@ impl Corpus {
         let child = self.start("--inject=hang -timeout=1000");
         let (mut last, mut equal) = (None, 0);
         wait_until(|| {
-            let now = self.recorder_files().pop().and_then(|bytes| RecorderFile::parse(&bytes)?.input);
-            equal = if now.is_some() && now == last { equal + 1 } else { 0 };
+            let now = self
+                .recorder_files()
+                .pop()
+                .and_then(|bytes| RecorderFile::parse(&bytes)?.input);
+            equal = if now.is_some() && now == last {
+                equal + 1
+            } else {
+                0
+            };
             last = now;
             equal == 10
         });
@@ -101,14 +130,25 @@ impl Corpus {
 
     /// Returns the contents of the files in which processes record their current inputs.
     fn recorder_files(&self) -> Vec<Vec<u8>> {
-        let entries = fs::read_dir(self.folder.0.join("found").join(RECORDER_FOLDER)).into_iter().flatten().flatten();
-        entries.filter_map(|entry| fs::read(entry.path()).ok()).collect()
+        let entries = fs::read_dir(self.folder.0.join("found").join(RECORDER_FOLDER))
+            .into_iter()
+            .flatten()
+            .flatten();
+        entries
+            .filter_map(|entry| fs::read(entry.path()).ok())
+            .collect()
     }
 
     /// Runs a shell script with the canary as `$0`.
     fn shell(&self, program: &str, options: &[&str], script: &str) -> Output {
         let mut command = Command::new(program);
-        Output::of(command.args(options).arg(script).arg(binary("canary")).current_dir(&self.folder.0))
+        Output::of(
+            command
+                .args(options)
+                .arg(script)
+                .arg(binary("canary"))
+                .current_dir(&self.folder.0),
+        )
     }
 
     /// Runs a shell script that has a file system of 256 KiB in the folder `mounted`. Returns `None` if the user may not
@@ -161,7 +201,9 @@ fn wait_until(mut condition: impl FnMut() -> bool) {
 }
 
 fn send(signal: &str, process: u32) {
-    let status = Command::new("kill").args([&format!("-{signal}"), &process.to_string()]).status();
+    let status = Command::new("kill")
+        .args([&format!("-{signal}"), &process.to_string()])
+        .status();
     assert!(status.unwrap().success());
 }
 
@@ -180,11 +222,20 @@ fn the_next_run_keeps_the_input_of_a_killed_process() {
     assert_eq!(corpus.recorder_files().len(), 1);
     let output = corpus.run("-runs=100", SUCCESS);
     let kept = format!("found/killed-{}", input_name(&input));
-    output.reports(&format!("an earlier process was killed during an execution; the input may be the cause: {kept}\n"));
-    output.reports(&format!("  replay: modelfuzz replay canary {kept} --inject=hang\n"));
-    output.reports(&format!("  minimise: modelfuzz minimize canary {kept} --inject=hang\n"));
+    output.reports(&format!(
+        "an earlier process was killed during an execution; the input may be the cause: {kept}\n"
+    ));
+    output.reports(&format!(
+        "  replay: modelfuzz replay canary {kept} --inject=hang\n"
+    ));
+    output.reports(&format!(
+        "  minimise: modelfuzz minimize canary {kept} --inject=hang\n"
+    ));
     assert_eq!(fs::read(corpus.folder.0.join(&kept)).unwrap(), input);
-    let output = corpus.folder.canary(&format!("minimize {kept}.txt --out=small --timeout=1 --seconds=10"), SUCCESS);
+    let output = corpus.folder.canary(
+        &format!("minimize {kept}.txt --out=small --timeout=1 --seconds=10"),
+        SUCCESS,
+    );
     output.prints("no end within the time for one execution");
     let output = corpus.run("-runs=100", SUCCESS);
     assert!(!output.stderr.contains("process was killed"), "{output:#?}");
@@ -206,11 +257,20 @@ fn a_run_leaves_no_recorded_input() {
 /// Checks that a run ended between two executions, with statistics and a complete log.
 fn check_stopped(corpus: &Corpus) {
     let printed = corpus.folder.text("printed");
-    assert!(printed.contains("modelfuzz: stopping after this execution"), "{printed}");
-    let statistics = printed.lines().rfind(|line| line.contains(" executions, ")).unwrap();
+    assert!(
+        printed.contains("modelfuzz: stopping after this execution"),
+        "{printed}"
+    );
+    let statistics = printed
+        .lines()
+        .rfind(|line| line.contains(" executions, "))
+        .unwrap();
     let (samples, end) = log::read(&corpus.folder.0.join("log")).unwrap();
     let executions = samples.last().unwrap().executions;
-    assert!(statistics.contains(&format!("modelfuzz: {executions} executions, ")), "{executions}: {printed}");
+    assert!(
+        statistics.contains(&format!("modelfuzz: {executions} executions, ")),
+        "{executions}: {printed}"
+    );
     assert!(!end.actions.is_empty(), "the log has no end");
     assert!(corpus.recorder_files().is_empty());
     corpus.check_found(&[]);
@@ -220,13 +280,22 @@ fn check_stopped(corpus: &Corpus) {
 #[test]
 fn signals_end_a_run_after_the_current_execution() {
     // libFuzzer does not handle SIGHUP, so the signal ends the process.
-    for (signal, expected) in [("INT", Ok(INTERRUPTED)), ("TERM", Ok(INTERRUPTED)), ("HUP", Err(Some(1)))] {
+    for (signal, expected) in [
+        ("INT", Ok(INTERRUPTED)),
+        ("TERM", Ok(INTERRUPTED)),
+        ("HUP", Err(Some(1))),
+    ] {
         let corpus = Corpus::new(&format!("signal-{signal}"));
         let mut child = corpus.start("--log=log");
         wait_until(|| corpus.folder.files("corpus").len() > 40);
         send(signal, child.0.id());
         let status = child.wait();
-        assert_eq!(status.code().ok_or(status.signal()), expected, "{signal}: {}", corpus.folder.text("printed"));
+        assert_eq!(
+            status.code().ok_or(status.signal()),
+            expected,
+            "{signal}: {}",
+            corpus.folder.text("printed")
+        );
         check_stopped(&corpus);
     }
 }
@@ -236,7 +305,12 @@ fn a_signal_during_an_endless_execution_keeps_the_input() {
     let corpus = Corpus::new("signal-hang");
     let (mut child, _) = corpus.start_and_hang();
     send("INT", child.0.id());
-    assert_eq!(child.wait().code(), Some(INTERRUPTED), "{}", corpus.folder.text("printed"));
+    assert_eq!(
+        child.wait().code(),
+        Some(INTERRUPTED),
+        "{}",
+        corpus.folder.text("printed")
+    );
     corpus.run("-runs=1", SUCCESS).reports("process was killed");
     corpus.check_found(&["killed-"]);
 }
@@ -245,9 +319,13 @@ fn a_signal_during_an_endless_execution_keeps_the_input() {
 fn a_job_ends_with_its_parent_process() {
     for signal in ["TERM", "KILL"] {
         let corpus = Corpus::new(&format!("job-{signal}"));
-        let script = format!("MODELFUZZ_PARENT=$$ \"$0\" {BASE} --log=log & echo $! >process; wait");
+        let script =
+            format!("MODELFUZZ_PARENT=$$ \"$0\" {BASE} --log=log & echo $! >process; wait");
         let mut shell = Command::new("sh");
-        shell.args(["-c", &script]).arg(binary("canary")).current_dir(&corpus.folder.0);
+        shell
+            .args(["-c", &script])
+            .arg(binary("canary"))
+            .current_dir(&corpus.folder.0);
         let mut parent = corpus.spawn(&mut shell);
         wait_until(|| corpus.folder.files("corpus").len() > 40);
         let job: u32 = corpus.folder.text("process").trim().parse().unwrap();
@@ -264,14 +342,21 @@ fn a_job_ends_with_its_parent_process() {
 #[test]
 fn a_job_does_not_start_without_its_parent_process() {
     let corpus = Corpus::new("job-orphan");
-    let output = Output::of(corpus.folder.command("canary", "corpus -runs=10").env("MODELFUZZ_PARENT", "1"));
+    let output = Output::of(
+        corpus
+            .folder
+            .command("canary", "corpus -runs=10")
+            .env("MODELFUZZ_PARENT", "1"),
+    );
     output.with_code(4).reports("the parent process has ended");
 }
 
 #[test]
 fn an_execution_that_takes_too_long() {
     let corpus = Corpus::new("timeout");
-    corpus.run("--inject=hang -timeout=1 -runs=500000", TIMEOUT).reports("libFuzzer: timeout");
+    corpus
+        .run("--inject=hang -timeout=1 -runs=500000", TIMEOUT)
+        .reports("libFuzzer: timeout");
     corpus.check_found(&["timeout-"]);
 }
 
@@ -284,7 +369,9 @@ fn a_timeout_that_libfuzzer_cannot_report() {
         corpus.check();
         if !output.stderr.contains("libFuzzer: timeout") {
             output.reports("libFuzzer could not write the input to a file");
-            corpus.run("-runs=100", SUCCESS).reports("the input may be the cause: found/killed-");
+            corpus
+                .run("-runs=100", SUCCESS)
+                .reports("the input may be the cause: found/killed-");
             return;
         }
     }
@@ -294,7 +381,12 @@ fn a_timeout_that_libfuzzer_cannot_report() {
 #[test]
 fn an_execution_that_needs_too_much_memory() {
     let corpus = Corpus::new("memory");
-    corpus.run("--inject=memory -rss_limit_mb=300 -runs=500000", OUT_OF_MEMORY).reports("libFuzzer: out-of-memory");
+    corpus
+        .run(
+            "--inject=memory -rss_limit_mb=300 -runs=500000",
+            OUT_OF_MEMORY,
+        )
+        .reports("libFuzzer: out-of-memory");
     corpus.check_found(&["oom-"]);
 }
 
@@ -302,13 +394,18 @@ fn an_execution_that_needs_too_much_memory() {
 fn two_runs_share_a_corpus() {
     let corpus = Corpus::new("two");
     let start = |arguments: &str| {
-        let mut command = corpus.folder.command("canary", &format!("{BASE} {arguments}"));
+        let mut command = corpus
+            .folder
+            .command("canary", &format!("{BASE} {arguments}"));
         command.stderr(Stdio::piped()).spawn().unwrap()
     };
     for run in [2, 3].map(|seed| start(&format!("-runs=15000 -reload=1 -seed={seed}"))) {
         let output = run.wait_with_output().unwrap();
         let stderr = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success() && !stderr.contains("process was killed"), "{stderr}");
+        assert!(
+            output.status.success() && !stderr.contains("process was killed"),
+            "{stderr}"
+        );
     }
     corpus.check_found(&[]);
     assert!(corpus.check() > 0);
@@ -316,7 +413,10 @@ fn two_runs_share_a_corpus() {
         assert_eq!(run.wait_with_output().unwrap().status.code(), Some(CRASH));
     }
     let found = corpus.folder.schedules("found");
-    assert!((1..=2).contains(&found.len()) && found.iter().all(|name| name.starts_with("crash-")), "{found:?}");
+    assert!(
+        (1..=2).contains(&found.len()) && found.iter().all(|name| name.starts_with("crash-")),
+        "{found:?}"
+    );
     corpus.check();
 }
 
@@ -328,27 +428,52 @@ fn a_disk_that_becomes_full() {
         "$0" corpus -artifact_prefix=found/ -seed=1 -runs=20000 --log=log
         cd ..; cp mounted/log log
         cp -r mounted/corpus after; ls -A mounted/found > left"#;
-    let Some(output) = corpus.shell_with_file_system(script) else { return };
+    let Some(output) = corpus.shell_with_file_system(script) else {
+        return;
+    };
     let output = output.with_code(SUCCESS);
     output.reports("could not write to the folder corpus: No space left");
-    let errors = ["could not write to the folder found", "could not write to the log"];
-    assert!(errors.iter().any(|error| output.stderr.contains(error)), "{output:#?}");
+    let errors = [
+        "could not write to the folder found",
+        "could not write to the log",
+    ];
+    assert!(
+        errors.iter().any(|error| output.stderr.contains(error)),
+        "{output:#?}"
+    );
     for (name, bytes) in &corpus.before {
-        assert_eq!(fs::read(corpus.folder.0.join("after").join(name)).ok().as_ref(), Some(bytes), "{name}");
+        assert_eq!(
+            fs::read(corpus.folder.0.join("after").join(name))
+                .ok()
+                .as_ref(),
+            Some(bytes),
+            "{name}"
+        );
     }
     assert_eq!(corpus.folder.text("left"), "", "a recorded input is left");
-    assert!(!log::read(&corpus.folder.0.join("log")).unwrap().0.is_empty());
+    assert!(
+        !log::read(&corpus.folder.0.join("log"))
+            .unwrap()
+            .0
+            .is_empty()
+    );
 }
 
 #[test]
 fn a_disk_that_is_full_at_the_start() {
     let corpus = Corpus::new("full");
-    corpus.run("-runs=10 --log=/dev/full", USAGE).reports("could not write to the log /dev/full: No space left");
+    corpus
+        .run("-runs=10 --log=/dev/full", USAGE)
+        .reports("could not write to the log /dev/full: No space left");
     let script = r#"
         cp -r corpus found mounted; cd mounted; cat /dev/zero > filling 2>/dev/null || true
         exec "$0" corpus -artifact_prefix=found/ -runs=10"#;
-    let Some(output) = corpus.shell_with_file_system(script) else { return };
-    output.with_code(USAGE).reports("could not write to the folder corpus");
+    let Some(output) = corpus.shell_with_file_system(script) else {
+        return;
+    };
+    output
+        .with_code(USAGE)
+        .reports("could not write to the folder corpus");
 }
 
 #[test]
@@ -356,10 +481,22 @@ fn a_log_that_reaches_the_limit_for_files() {
     let corpus = Corpus::new("file-size");
     let script = format!("ulimit -f 4; exec \"$0\" {BASE} -runs=20000 --log=log");
     let output = corpus.shell("sh", &["-c"], &script).with_code(SUCCESS);
-    assert_eq!(output.stderr.matches("could not write to the log: File too large").count(), 1, "{output:#?}");
+    assert_eq!(
+        output
+            .stderr
+            .matches("could not write to the log: File too large")
+            .count(),
+        1,
+        "{output:#?}"
+    );
     corpus.check_found(&[]);
     assert!(corpus.check() > 0);
-    assert!(!log::read(&corpus.folder.0.join("log")).unwrap().0.is_empty());
+    assert!(
+        !log::read(&corpus.folder.0.join("log"))
+            .unwrap()
+            .0
+            .is_empty()
+    );
 }
 
 /// The test needs a read-only file system, because root may write to all folders.
@@ -372,10 +509,14 @@ fn a_read_only_corpus_can_be_run_but_not_fuzzed() {
         "$0" mounted/corpus -artifact_prefix=found/ -runs=100 2>first-error && exit 7
         "$0" corpus -artifact_prefix=mounted/found/ -runs=100 2>second-error && exit 6
         cat first-error second-error >&2"#;
-    let Some(output) = corpus.shell_with_file_system(script) else { return };
+    let Some(output) = corpus.shell_with_file_system(script) else {
+        return;
+    };
     let output = output.with_code(SUCCESS);
     for folder in ["mounted/corpus", "mounted/found"] {
-        output.reports(&format!("error: could not write to the folder {folder}: Read-only file system"));
+        output.reports(&format!(
+            "error: could not write to the folder {folder}: Read-only file system"
+        ));
     }
     corpus.check();
 }
@@ -384,7 +525,9 @@ fn a_read_only_corpus_can_be_run_but_not_fuzzed() {
 fn a_file_in_place_of_the_folder_for_failures() {
     let corpus = Corpus::new("no-folder");
     corpus.folder.write("file", "text");
-    let output = corpus.folder.canary("corpus -artifact_prefix=file/ -runs=10", USAGE);
+    let output = corpus
+        .folder
+        .canary("corpus -artifact_prefix=file/ -runs=10", USAGE);
     output.reports("error: could not write to the folder file: Not a directory");
     assert_eq!(corpus.folder.text("file"), "text");
     corpus.check();

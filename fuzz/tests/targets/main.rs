@@ -2,7 +2,12 @@
 //!
 //! All files are one program, so that cargo links it once and runs the tests in parallel.
 
-#![allow(clippy::unwrap_used, clippy::panic, clippy::disallowed_methods, reason = "a test panics when it fails")]
+#![allow(
+    clippy::unwrap_used,
+    clippy::panic,
+    clippy::disallowed_methods,
+    reason = "a test panics when it fails"
+)]
 
 mod commands;
 mod failures;

@@ -39,8 +39,12 @@ impl Folder {
     /// Creates a command that runs a target in this folder. Spaces separate the arguments.
     pub fn command(&self, target: &str, arguments: &str) -> Command {
         let mut command = Command::new(binary(target));
-        command.args(arguments.split_whitespace()).current_dir(&self.0);
-        command.env_remove("MODELFUZZ_OPTIONS").env("RUST_BACKTRACE", "0");
+        command
+            .args(arguments.split_whitespace())
+            .current_dir(&self.0);
+        command
+            .env_remove("MODELFUZZ_OPTIONS")
+            .env("RUST_BACKTRACE", "0");
         command
     }
 
@@ -65,8 +69,15 @@ impl Folder {
     /// Fuzzes `canary` until an injected bug is found. Returns the output and the name of the file with the input.
     #[track_caller]
     pub fn find(&self, bug: &str) -> (Output, String) {
-        let (prefix, code) = if bug == "hang" { ("timeout-", TIMEOUT) } else { ("crash-", CRASH) };
-        let output = self.canary(&format!("--inject={bug} -runs=500000 -timeout=1 -verbosity=0 -seed=1"), code);
+        let (prefix, code) = if bug == "hang" {
+            ("timeout-", TIMEOUT)
+        } else {
+            ("crash-", CRASH)
+        };
+        let output = self.canary(
+            &format!("--inject={bug} -runs=500000 -timeout=1 -verbosity=0 -seed=1"),
+            code,
+        );
         (output, self.schedule(".", prefix))
     }
 
@@ -93,23 +104,39 @@ impl Folder {
     /// Returns the names of the files in a folder, in order.
     pub fn files(&self, folder: &str) -> Vec<String> {
         let entries = fs::read_dir(self.0.join(folder)).unwrap();
-        let mut names: Vec<String> = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+        let mut names: Vec<String> = entries
+            .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+            .collect();
         names.sort();
         names
     }
 
     /// Returns the names of the files in a folder without the text files of schedules.
     pub fn schedules(&self, folder: &str) -> Vec<String> {
-        self.files(folder).into_iter().filter(|name| !name.ends_with(".txt")).collect()
+        self.files(folder)
+            .into_iter()
+            .filter(|name| !name.ends_with(".txt"))
+            .collect()
     }
 
     /// Returns the path of the only schedule in a folder whose name has this prefix.
     #[track_caller]
     pub fn schedule(&self, folder: &str, prefix: &str) -> String {
         let names = self.schedules(folder);
-        let found: Vec<&String> = names.iter().filter(|name| name.starts_with(prefix)).collect();
-        assert_eq!(found.len(), 1, "expected one file {prefix}* in {folder}, which contains {names:?}");
-        if folder == "." { found[0].clone() } else { format!("{folder}/{}", found[0]) }
+        let found: Vec<&String> = names
+            .iter()
+            .filter(|name| name.starts_with(prefix))
+            .collect();
+        assert_eq!(
+            found.len(),
+            1,
+            "expected one file {prefix}* in {folder}, which contains {names:?}"
+        );
+        if folder == "." {
+            found[0].clone()
+        } else {
+            format!("{folder}/{}", found[0])
+        }
     }
 }
 
@@ -126,7 +153,11 @@ impl Output {
     pub fn of(command: &mut Command) -> Output {
         let output = command.output().unwrap();
         let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
-        Output { code: output.status.code(), stdout: text(output.stdout), stderr: text(output.stderr) }
+        Output {
+            code: output.status.code(),
+            stdout: text(output.stdout),
+            stderr: text(output.stderr),
+        }
     }
 
     /// Checks the exit code.
@@ -139,31 +170,53 @@ impl Output {
     /// Checks that standard output contains a text.
     #[track_caller]
     pub fn prints(&self, text: &str) {
-        assert!(self.stdout.contains(text), "standard output lacks {text:?}: {self:#?}");
+        assert!(
+            self.stdout.contains(text),
+            "standard output lacks {text:?}: {self:#?}"
+        );
     }
 
     /// Checks that standard error contains a text.
     #[track_caller]
     pub fn reports(&self, text: &str) {
-        assert!(self.stderr.contains(text), "standard error lacks {text:?}: {self:#?}");
+        assert!(
+            self.stderr.contains(text),
+            "standard error lacks {text:?}: {self:#?}"
+        );
     }
 
     /// Returns the class of the first failure that was printed or reported. The class is empty if there is no failure.
     pub fn failure(&self) -> &str {
         let mut lines = self.stdout.lines().chain(self.stderr.lines());
-        lines.find_map(|line| line.strip_prefix("failure: ")).unwrap_or_default()
+        lines
+            .find_map(|line| line.strip_prefix("failure: "))
+            .unwrap_or_default()
     }
 
     /// Returns the last statistics of a fuzz run.
     #[track_caller]
     pub fn statistics(&self) -> Statistics {
-        let line = self.stderr.lines().rfind(|line| line.starts_with("modelfuzz: ") && line.contains(" executions, "));
+        let line = self
+            .stderr
+            .lines()
+            .rfind(|line| line.starts_with("modelfuzz: ") && line.contains(" executions, "));
         let line = line.unwrap_or_else(|| panic!("no statistics: {self:#?}"));
-        let numbers = line.split([' ', ',']).filter_map(|word| word.parse().ok()).collect::<Vec<usize>>();
-        let pair =
-            |word: &str| word.split_once('/').and_then(|(one, other)| Some((one.parse().ok()?, other.parse().ok()?)));
+        let numbers = line
+            .split([' ', ','])
+            .filter_map(|word| word.parse().ok())
+            .collect::<Vec<usize>>();
+        let pair = |word: &str| {
+            word.split_once('/')
+                .and_then(|(one, other)| Some((one.parse().ok()?, other.parse().ok()?)))
+        };
         let counters = line.split([' ', ',']).filter_map(pair).collect();
-        Statistics { executions: numbers[0], states: numbers[1], steps: numbers[2], counters, line: line.to_owned() }
+        Statistics {
+            executions: numbers[0],
+            states: numbers[1],
+            steps: numbers[2],
+            counters,
+            line: line.to_owned(),
+        }
     }
 }
 

@@ -23,22 +23,46 @@ const CONFIG: &str = "CONSTANTS n1 = n1 n2 = n2 n3 = n3\nINIT Init\nNEXT Next\n"
 /// Compiles a library into `libsystem.so` in a folder.
 fn compile(folder: &Folder, source: &str, macros: &[String]) {
     let mut command = Command::new("cc");
-    command.args(["-shared", "-fPIC", "-O1", "-Wall", "-Wextra", "-Werror", "-o", "libsystem.so", "-I"]);
-    command.arg(repository("sdk/c")).arg(repository(source)).args(macros).current_dir(&folder.0);
+    command.args([
+        "-shared",
+        "-fPIC",
+        "-O1",
+        "-Wall",
+        "-Wextra",
+        "-Werror",
+        "-o",
+        "libsystem.so",
+        "-I",
+    ]);
+    command
+        .arg(repository("sdk/c"))
+        .arg(repository(source))
+        .args(macros)
+        .current_dir(&folder.0);
     Output::of(&mut command).with_code(0);
 }
 
 /// Runs a command on a library with a bug.
 #[track_caller]
 fn run(bug: &str, arguments: &str, code: i32) -> (Folder, Output) {
-    let folder = Folder::new(&format!("library-{bug}-{}", arguments.split(' ').next().unwrap()));
-    let mut macros: Vec<String> =
-        BUGS.split(' ').enumerate().map(|(index, name)| format!("-D{name}={index}")).collect();
+    let folder = Folder::new(&format!(
+        "library-{bug}-{}",
+        arguments.split(' ').next().unwrap()
+    ));
+    let mut macros: Vec<String> = BUGS
+        .split(' ')
+        .enumerate()
+        .map(|(index, name)| format!("-D{name}={index}"))
+        .collect();
     macros.push(format!("-DBUG={bug}"));
     compile(&folder, "fuzz/tests/targets/shared_library.c", &macros);
     folder.write("Any.tla", SPEC);
     folder.write("Any.cfg", CONFIG);
-    let output = folder.run("shared_library", &format!("{arguments} --library=libsystem.so --spec=Any.tla"), code);
+    let output = folder.run(
+        "shared_library",
+        &format!("{arguments} --library=libsystem.so --spec=Any.tla"),
+        code,
+    );
     (folder, output)
 }
 
@@ -47,7 +71,11 @@ fn a_correct_library_passes_and_its_injected_bug_is_found() {
     let folder = Folder::new("library-register");
     compile(&folder, "targets/c_register/register.c", &[]);
     for file in ["Register.tla", "Nodes3.cfg"] {
-        std::fs::copy(repository("targets/c_register").join(file), folder.0.join(file)).unwrap();
+        std::fs::copy(
+            repository("targets/c_register").join(file),
+            folder.0.join(file),
+        )
+        .unwrap();
     }
     let run = |arguments: &str, code: i32| {
         let options = "--library=libsystem.so --spec=Register.tla --config=Nodes3.cfg";
@@ -68,9 +96,15 @@ fn a_correct_library_passes_and_its_injected_bug_is_found() {
 #[test]
 fn libraries_that_cannot_be_used_are_rejected() {
     for (bug, message) in [
-        ("VERSION", "the library uses version 2 of sdk/c/modelfuzz.h, but this program uses version 1"),
+        (
+            "VERSION",
+            "the library uses version 2 of sdk/c/modelfuzz.h, but this program uses version 1",
+        ),
         ("NO_SCHEMA", "mf_schema returned NULL"),
-        ("SCHEMA", "invalid line 2 of mf_schema `evnt Read`: expected `event NAME FIELD ...`"),
+        (
+            "SCHEMA",
+            "invalid line 2 of mf_schema `evnt Read`: expected `event NAME FIELD ...`",
+        ),
         ("CREATE", "out of licences"),
     ] {
         run(bug, "random --runs=50", USAGE).1.reports(message);
@@ -86,11 +120,22 @@ fn errors_name_the_option() {
         ("", "missing option `--library=FILE`"),
         ("--library=none.so", "--library=none.so: ./none.so: "),
         ("--library=text.so", "--library=text.so: ./text.so: "),
-        ("--library=libsystem.so --spec=none.tla", "none.tla: No such file"),
-        ("--library=libsystem.so --unused=ticks", "invalid value `ticks` for `--unused`: expected some of deliver, "),
-        ("--library=libsystem.so --options=bug", "invalid option `bug` in `--options`: expected key=value"),
+        (
+            "--library=libsystem.so --spec=none.tla",
+            "none.tla: No such file",
+        ),
+        (
+            "--library=libsystem.so --unused=ticks",
+            "invalid value `ticks` for `--unused`: expected some of deliver, ",
+        ),
+        (
+            "--library=libsystem.so --options=bug",
+            "invalid option `bug` in `--options`: expected key=value",
+        ),
     ] {
-        folder.run("shared_library", &format!("random {options}"), USAGE).reports(message);
+        folder
+            .run("shared_library", &format!("random {options}"), USAGE)
+            .reports(message);
     }
 }
 
@@ -101,34 +146,68 @@ fn bugs_of_a_library_are_failures() {
         ("APPLY", "check: assertion failed".to_owned()),
         ("CHECK", "check: a < b".to_owned()),
         ("JUNK", format!("{invalid}unknown record kind 99")),
-        ("CUT", format!("{invalid}a record has 7 words, but only 0 are left")),
-        ("NAME", format!("{invalid}unknown name 5: the schema has 2 lines, starting at 0")),
-        ("OTHER_NODE", format!("{invalid}a step of n1 has a record about n2")),
-        ("DEEP", format!("{invalid}a value is nested more than 64 levels deep, in field v of Write")),
-        ("TO_NOBODY", format!("{invalid}n1 sends a message to n10: expected another node from n1 to n3")),
-        ("TO_ITSELF", format!("{invalid}n1 sends a message to n1: expected another node from n1 to n3")),
-        ("NULL_WORDS", format!("{invalid}4 words at an invalid address")),
+        (
+            "CUT",
+            format!("{invalid}a record has 7 words, but only 0 are left"),
+        ),
+        (
+            "NAME",
+            format!("{invalid}unknown name 5: the schema has 2 lines, starting at 0"),
+        ),
+        (
+            "OTHER_NODE",
+            format!("{invalid}a step of n1 has a record about n2"),
+        ),
+        (
+            "DEEP",
+            format!("{invalid}a value is nested more than 64 levels deep, in field v of Write"),
+        ),
+        (
+            "TO_NOBODY",
+            format!("{invalid}n1 sends a message to n10: expected another node from n1 to n3"),
+        ),
+        (
+            "TO_ITSELF",
+            format!("{invalid}n1 sends a message to n1: expected another node from n1 to n3"),
+        ),
+        (
+            "NULL_WORDS",
+            format!("{invalid}4 words at an invalid address"),
+        ),
     ] {
-        assert_eq!(run(bug, "random --runs=50 --max-failures=1", FAILURE).1.failure(), class);
+        assert_eq!(
+            run(bug, "random --runs=50 --max-failures=1", FAILURE)
+                .1
+                .failure(),
+            class
+        );
     }
     run("NONE", "random --runs=50", SUCCESS);
 }
 
 #[test]
 fn fuzzing_keeps_inputs_that_crash_or_hang() {
-    for (bug, prefix, code) in
-        [("ABORT", "crash-", CRASH), ("SEGFAULT", "crash-", CRASH), ("LOOP", "timeout-", TIMEOUT)]
-    {
+    for (bug, prefix, code) in [
+        ("ABORT", "crash-", CRASH),
+        ("SEGFAULT", "crash-", CRASH),
+        ("LOOP", "timeout-", TIMEOUT),
+    ] {
         let (folder, _) = run(bug, "-runs=100000 -seed=1 -verbosity=0 -timeout=1", code);
         let file = folder.schedule(".", prefix);
-        folder.run("shared_library", &format!("-timeout=1 --library=libsystem.so --spec=Any.tla {file}"), code);
+        folder.run(
+            "shared_library",
+            &format!("-timeout=1 --library=libsystem.so --spec=Any.tla {file}"),
+            code,
+        );
     }
 }
 
 #[test]
 fn commands_report_that_the_system_ended_the_process() {
     for command in ["random --runs=20", "check-target --runs=20"] {
-        run("EXIT", command, FAILURE).1.reports("the system ended the process");
+        run("EXIT", command, FAILURE)
+            .1
+            .reports("the system ended the process");
         let (_, output) = run("ABORT", command, FAILURE);
         output.reports("SIGABRT");
         output.reports("the system ended the process");
@@ -137,17 +216,31 @@ fn commands_report_that_the_system_ended_the_process() {
 
 #[test]
 fn minimize_keeps_the_message_of_the_library() {
-    let (folder, _) = run("CHECK", "random --runs=50 --max-failures=1 --out=found", FAILURE);
+    let (folder, _) = run(
+        "CHECK",
+        "random --runs=50 --max-failures=1 --out=found",
+        FAILURE,
+    );
     let file = folder.schedule("found", "");
     let options = "--library=libsystem.so --spec=Any.tla --out=small";
-    let output = folder.run("shared_library", &format!("minimize {file} {options}"), SUCCESS);
+    let output = folder.run(
+        "shared_library",
+        &format!("minimize {file} {options}"),
+        SUCCESS,
+    );
     assert_eq!(output.failure(), "check: a < b");
-    assert!(folder.text("small.txt").contains("check: a < b"), "{}", folder.text("small.txt"));
+    assert!(
+        folder.text("small.txt").contains("check: a < b"),
+        "{}",
+        folder.text("small.txt")
+    );
 }
 
 #[test]
 fn check_target_reports_failures_and_changed_digests() {
     let (_, output) = run("CHECK", "check-target --runs=5", FAILURE);
     output.prints("FAILURE executions: 5 of 5 schedules ended in a failure\n        for example, check: a < b\n");
-    run("DIGEST", "check-target --runs=5", DIFFERS).1.prints("hash of the system 1\n");
+    run("DIGEST", "check-target --runs=5", DIFFERS)
+        .1
+        .prints("hash of the system 1\n");
 }

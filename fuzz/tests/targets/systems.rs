@@ -3,7 +3,10 @@
 //!
 //! Each test needs the feature of its system.
 
-#![cfg_attr(not(feature = "all"), allow(dead_code, unused_imports, reason = "some tests are left out"))]
+#![cfg_attr(
+    not(feature = "all"),
+    allow(dead_code, unused_imports, reason = "some tests are left out")
+)]
 
 use std::fs;
 
@@ -13,7 +16,8 @@ use modelfuzz_adapter::schedule::Schedule;
 use crate::runner::{CRASH, FAILURE, Folder, Output, SUCCESS, USAGE, repository};
 
 /// Options for all checks that do not need the spec.
-const WITHOUT_SPEC: &str = "--no-model --oracles=agreement,quorum,commit,leader,durability,linearizability,progress";
+const WITHOUT_SPEC: &str =
+    "--no-model --oracles=agreement,quorum,commit,leader,durability,linearizability,progress";
 
 /// Checks that no oracle rejects an execution, that the target is deterministic, and that its corpus is up to date.
 /// `options` ignore known bugs.
@@ -21,11 +25,33 @@ fn check(target: &str, options: &str) {
     check_corpus(target);
     let folder = Folder::new(&format!("system-{target}"));
     folder.run(target, &format!("random --runs=500 {options}"), SUCCESS);
-    folder.run(target, &format!("random --runs=100 --nodes=4 --choices=120 {options}"), SUCCESS);
-    folder.run(target, &format!("random --runs=100 --nodes=5 --choices=120 {options}"), SUCCESS);
-    folder.run(target, &format!("random --runs=20 --compare-evaluators {options}"), SUCCESS);
-    folder.run(target, &format!("check-target --runs=30 {options}"), SUCCESS);
-    let statistics = folder.run(target, &format!("-runs=1000 -seed=1 --choices=60 {options}"), SUCCESS).statistics();
+    folder.run(
+        target,
+        &format!("random --runs=100 --nodes=4 --choices=120 {options}"),
+        SUCCESS,
+    );
+    folder.run(
+        target,
+        &format!("random --runs=100 --nodes=5 --choices=120 {options}"),
+        SUCCESS,
+    );
+    folder.run(
+        target,
+        &format!("random --runs=20 --compare-evaluators {options}"),
+        SUCCESS,
+    );
+    folder.run(
+        target,
+        &format!("check-target --runs=30 {options}"),
+        SUCCESS,
+    );
+    let statistics = folder
+        .run(
+            target,
+            &format!("-runs=1000 -seed=1 --choices=60 {options}"),
+            SUCCESS,
+        )
+        .statistics();
     // The view of the small register has few states.
     let expected = if target == "c_register" { 200 } else { 500 };
     assert!(statistics.states > expected, "{statistics:?}");
@@ -34,11 +60,21 @@ fn check(target: &str, options: &str) {
 /// Checks that `random --seeds` writes the corpus that is in the repository. This works without the system.
 fn check_corpus(target: &str) {
     let folder = Folder::new(&format!("system-{target}-files"));
-    folder.run(target, "random --seeds=seeds --runs=100 --choices=60", SUCCESS);
+    folder.run(
+        target,
+        "random --seeds=seeds --runs=100 --choices=60",
+        SUCCESS,
+    );
     let corpus = repository("corpus").join(target);
-    assert_eq!(folder.files("seeds"), folder.files(corpus.to_str().unwrap()));
+    assert_eq!(
+        folder.files("seeds"),
+        folder.files(corpus.to_str().unwrap())
+    );
     for name in folder.files("seeds") {
-        assert_eq!(fs::read(folder.0.join("seeds").join(&name)).unwrap(), fs::read(corpus.join(&name)).unwrap());
+        assert_eq!(
+            fs::read(folder.0.join("seeds").join(&name)).unwrap(),
+            fs::read(corpus.join(&name)).unwrap()
+        );
     }
 }
 
@@ -47,11 +83,20 @@ fn oracle(target: &str, bug: &str, options: &str) -> String {
     let folder = Folder::new(&format!("system-{target}-{bug}"));
     let arguments = format!("random --max-failures=1 --out={bug} --inject={bug} {options}");
     let output = Output::of(&mut folder.command(target, &arguments));
-    output.failure().split(':').next().unwrap_or_default().to_owned()
+    output
+        .failure()
+        .split(':')
+        .next()
+        .unwrap_or_default()
+        .to_owned()
 }
 
 /// Checks which oracle finds each injected bug.
-fn check_injected_bugs(target: &dyn Target, options: &str, expected: impl Fn(&str) -> &'static str) {
+fn check_injected_bugs(
+    target: &dyn Target,
+    options: &str,
+    expected: impl Fn(&str) -> &'static str,
+) {
     for (bug, _) in target.injected_bugs() {
         let options = format!("--oracles=conformance,progress --choices=240 {options}");
         assert_eq!(oracle(target.name(), bug, &options), expected(bug), "{bug}");
@@ -65,9 +110,16 @@ fn two_phase_commit() {
     let target = two_phase_commit_target::TwoPhaseCommit;
     check_injected_bugs(&target, "--runs=20000", |_| "conformance");
     for (bug, _) in target.injected_bugs() {
-        let oracle = oracle("two_phase_commit", bug, &format!("--runs=20000 {WITHOUT_SPEC}"));
+        let oracle = oracle(
+            "two_phase_commit",
+            bug,
+            &format!("--runs=20000 {WITHOUT_SPEC}"),
+        );
         assert!(!oracle.is_empty(), "{bug}");
-        assert!(*bug != "inquiry_not_answered" || oracle == "progress", "{oracle}");
+        assert!(
+            *bug != "inquiry_not_answered" || oracle == "progress",
+            "{oracle}"
+        );
     }
 }
 
@@ -82,7 +134,11 @@ fn micro_raft() {
     check("micro_raft", "--oracles=all");
     Folder::new("system-micro_raft-long").micro_raft("random --runs=1000 --oracles=all", SUCCESS);
     for bug in ["read_without_quorum", "read_before_commit"] {
-        assert_eq!(oracle("micro_raft", bug, &format!("--runs=4000 {WITHOUT_SPEC}")), "linearizability", "{bug}");
+        assert_eq!(
+            oracle("micro_raft", bug, &format!("--runs=4000 {WITHOUT_SPEC}")),
+            "linearizability",
+            "{bug}"
+        );
     }
 }
 
@@ -116,14 +172,24 @@ fn micro_raft_bugs_are_found_and_minimised() {
 fn minimize_is_at_least_as_good_as_libfuzzer() {
     for bug in ["applied_twice", "commit_old_term"] {
         let folder = Folder::new(&format!("system-micro_raft-minimise-{bug}"));
-        folder.micro_raft(&format!("random --runs=20000 --max-failures=1 --out=found --inject={bug}"), FAILURE);
+        folder.micro_raft(
+            &format!("random --runs=20000 --max-failures=1 --out=found --inject={bug}"),
+            FAILURE,
+        );
         let file = folder.schedule("found", "");
-        folder.micro_raft(&format!("minimize {file} --inject={bug} --out=ours"), SUCCESS);
+        folder.micro_raft(
+            &format!("minimize {file} --inject={bug} --out=ours"),
+            SUCCESS,
+        );
         // `cargo fuzz tmin` uses the same flags.
         let flags = "-minimize_crash=1 -runs=255 -exact_artifact_path=theirs -seed=1";
         Output::of(&mut folder.command("micro_raft", &format!("{flags} --inject={bug} {file}")));
         let theirs = fs::metadata(folder.0.join("theirs")).map_or(u64::MAX, |file| file.len());
-        assert!(folder.size("ours") <= theirs, "{bug}: {} bytes, libFuzzer {theirs}", folder.size("ours"));
+        assert!(
+            folder.size("ours") <= theirs,
+            "{bug}: {} bytes, libFuzzer {theirs}",
+            folder.size("ours")
+        );
     }
 }
 
@@ -131,10 +197,21 @@ fn minimize_is_at_least_as_good_as_libfuzzer() {
 #[test]
 fn omnipaxos() {
     check("omnipaxos", "--oracles=all");
-    check_injected_bugs(&omnipaxos_target::OmniPaxos, "--runs=3000", |_| "conformance");
-    let oracle = oracle("omnipaxos", "last_entry_not_persisted", &format!("--runs=3000 {WITHOUT_SPEC}"));
+    check_injected_bugs(
+        &omnipaxos_target::OmniPaxos,
+        "--runs=3000",
+        |_| "conformance",
+    );
+    let oracle = oracle(
+        "omnipaxos",
+        "last_entry_not_persisted",
+        &format!("--runs=3000 {WITHOUT_SPEC}"),
+    );
     // With debug assertions, the crate detects some of these bugs itself.
-    assert!(["agreement", "durability", "quorum", "crash"].contains(&oracle.as_str()), "{oracle}");
+    assert!(
+        ["agreement", "durability", "quorum", "crash"].contains(&oracle.as_str()),
+        "{oracle}"
+    );
 }
 
 #[cfg(feature = "openraft")]
@@ -142,11 +219,19 @@ fn omnipaxos() {
 fn openraft() {
     let ignored = "--ignore-bug=late_entries";
     check("openraft", &format!("--oracles=all {ignored}"));
-    check_injected_bugs(&openraft_target::OpenRaft, &format!("--runs=3000 {ignored}"), |bug| match bug {
-        "apply_panics" => "crash",
-        _ => "conformance",
-    });
-    let output = Folder::new("system-openraft-known").run("openraft", "random --runs=1 --first=291", FAILURE);
+    check_injected_bugs(
+        &openraft_target::OpenRaft,
+        &format!("--runs=3000 {ignored}"),
+        |bug| match bug {
+            "apply_panics" => "crash",
+            _ => "conformance",
+        },
+    );
+    let output = Folder::new("system-openraft-known").run(
+        "openraft",
+        "random --runs=1 --first=291",
+        FAILURE,
+    );
     output.prints("SendLate needs");
 }
 
@@ -158,8 +243,19 @@ const RAFT_RS_BUGS: &str = "--ignore-bug=next_index_not_above_match";
 fn raft_rs() {
     check("raft_rs", &format!("--oracles=all {RAFT_RS_BUGS}"));
     for (bug, nodes) in [("ack_before_sync", 3), ("double_vote", 4)] {
-        let oracle = oracle("raft_rs", bug, &format!("--runs=60000 --nodes={nodes} {WITHOUT_SPEC}"));
-        let oracles = ["agreement", "quorum", "commit", "leader", "durability", "linearizability"];
+        let oracle = oracle(
+            "raft_rs",
+            bug,
+            &format!("--runs=60000 --nodes={nodes} {WITHOUT_SPEC}"),
+        );
+        let oracles = [
+            "agreement",
+            "quorum",
+            "commit",
+            "leader",
+            "durability",
+            "linearizability",
+        ];
         assert!(oracles.contains(&oracle.as_str()), "{bug}: {oracle}");
     }
 }
@@ -169,15 +265,24 @@ fn raft_rs() {
 #[test]
 fn raft_rs_bugs_are_found_by_fuzzing() {
     for (bug, nodes, class) in [
-        ("double_vote", 4, "conformance: BecomeLeader needs Cardinality"),
+        (
+            "double_vote",
+            4,
+            "conformance: BecomeLeader needs Cardinality",
+        ),
         ("ack_before_sync", 3, "conformance: Handle"),
     ] {
         let folder = Folder::new(&format!("system-raft_rs-fuzzing-{bug}"));
         let options = format!("--inject={bug} --nodes={nodes} {RAFT_RS_BUGS}");
-        let output = folder.run("raft_rs", &format!("-runs=300000 -seed=1 -verbosity=0 {options}"), CRASH);
+        let output = folder.run(
+            "raft_rs",
+            &format!("-runs=300000 -seed=1 -verbosity=0 {options}"),
+            CRASH,
+        );
         assert!(output.failure().starts_with(class), "{output:#?}");
         let file = folder.schedule(".", "crash-");
-        let replay = |file: &str| folder.run("raft_rs", &format!("replay {file} {options}"), FAILURE);
+        let replay =
+            |file: &str| folder.run("raft_rs", &format!("replay {file} {options}"), FAILURE);
         assert_eq!(replay(&file).failure(), output.failure());
         let flags = "-minimize_crash=1 -runs=1000 -seed=1 -exact_artifact_path=small";
         Output::of(&mut folder.command("raft_rs", &format!("{flags} {options} {file}")));
@@ -187,7 +292,11 @@ fn raft_rs_bugs_are_found_by_fuzzing() {
     let folder = Folder::new("system-raft_rs-known");
     let output = folder.run("raft_rs", "-runs=300000 -seed=1 -verbosity=0", CRASH);
     assert!(output.failure().contains("next > match"), "{output:#?}");
-    folder.run("raft_rs", &format!("replay {} {RAFT_RS_BUGS}", folder.schedule(".", "crash-")), SUCCESS);
+    folder.run(
+        "raft_rs",
+        &format!("replay {} {RAFT_RS_BUGS}", folder.schedule(".", "crash-")),
+        SUCCESS,
+    );
 }
 
 #[cfg(feature = "etcd_raft")]
@@ -204,17 +313,24 @@ fn etcd_raft() {
 #[test]
 fn redis_raft() {
     if redis_raft_target::IS_BUILT {
-        check("redis_raft", "--oracles=all --ignore-bug=commit_past_request,next_index_not_above_match");
+        check(
+            "redis_raft",
+            "--oracles=all --ignore-bug=commit_past_request,next_index_not_above_match",
+        );
     } else {
         modelfuzz_testkit::skip_optional("set REDIS_RAFT_DIR to test redis_raft");
-        check_missing("redis_raft", "set the environment variable REDIS_RAFT_DIR to a folder that contains its raft.h");
+        check_missing(
+            "redis_raft",
+            "set the environment variable REDIS_RAFT_DIR to a folder that contains its raft.h",
+        );
     }
 }
 
 /// Checks the target of a system that is not in the build.
 fn check_missing(target: &str, message: &str) {
     check_corpus(target);
-    let output = Folder::new(&format!("system-{target}-missing")).run(target, "random --runs=1", USAGE);
+    let output =
+        Folder::new(&format!("system-{target}-missing")).run(target, "random --runs=1", USAGE);
     output.reports(message);
 }
 
@@ -225,14 +341,24 @@ fn c_raft() {
         return check_missing("c_raft", "this build does not contain C-Raft");
     }
     let patched = "--patch-bug=success_echoes_last_index";
-    let ignored = "--ignore-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success";
+    let ignored =
+        "--ignore-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success";
     check("c_raft", &format!("{patched} {ignored}"));
     for (arguments, failure) in [
-        (format!("-runs=5000 -seed=1 {ignored}"), "reply.mindex <= Vouched(m)"),
-        (format!("-runs=20000 -seed=1 {patched}"), "log[i][c].term = currentTerm[i]"),
+        (
+            format!("-runs=5000 -seed=1 {ignored}"),
+            "reply.mindex <= Vouched(m)",
+        ),
+        (
+            format!("-runs=20000 -seed=1 {patched}"),
+            "log[i][c].term = currentTerm[i]",
+        ),
         // Figure 8 of the Raft paper: a leader commits an entry of an earlier term, and the entry is lost. Other seeds
         // find the invariant CommittedIsDurable first.
-        (format!("-runs=20000 -seed=2 -reload=0 {patched} {ignored}"), "invariant: LeaderCompleteness"),
+        (
+            format!("-runs=20000 -seed=2 -reload=0 {patched} {ignored}"),
+            "invariant: LeaderCompleteness",
+        ),
     ] {
         let output = Folder::new("system-c_raft-known").run("c_raft", &arguments, CRASH);
         assert!(output.failure().contains(failure), "{output:#?}");

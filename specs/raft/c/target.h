@@ -1,6 +1,6 @@
-/* target.h: code that the targets for Raft libraries in C share. It contains messages and disks in the form of the
- * spec, and writes the events of RaftEvents.tla and the modules that extend it. The adapter of each library converts
- * its messages, entries and writes to the types below. */
+/* target.h: code that the targets for Raft libraries in C share. It contains messages and disks in
+ * the form of the spec, and writes the events of RaftEvents.tla and the modules that extend it. The
+ * adapter of each library converts its messages, entries and writes to the types below. */
 #ifndef RAFT_TARGET_H
 #define RAFT_TARGET_H
 
@@ -8,24 +8,26 @@
 
 enum { RT_NODES_MAX = 16, RT_NONE = -1 };
 
-/* ---- Logs and disks ---------------------------------------------------------------------------------------------- */
+/* ---- Logs and disks
+ * ---------------------------------------------------------------------------------------------- */
 
 /* An entry of a log. The value is 0 if the entry comes from no client. */
 typedef struct rt_entry {
-  uint64_t term, value;
+    uint64_t term, value;
 } rt_entry;
 
 /* The entries, starting at index 1. */
 typedef struct rt_log {
-  rt_entry *at;
-  uint32_t last, capacity;
+    rt_entry *at;
+    uint32_t last, capacity;
 } rt_log;
 
-/* The disk of a node. The term and the vote are durable immediately, and the log after the next sync. */
+/* The disk of a node. The term and the vote are durable immediately, and the log after the next
+ * sync. */
 typedef struct rt_disk {
-  uint64_t term;
-  int vote; /* a node or RT_NONE */
-  rt_log log, safe;
+    uint64_t term;
+    int vote; /* a node or RT_NONE */
+    rt_log log, safe;
 } rt_disk;
 
 void rt_log_append(rt_log *log, rt_entry entry);
@@ -36,58 +38,64 @@ uint64_t rt_disk_digest(const rt_disk *disk, uint64_t hash);
 void rt_disk_wipe(rt_disk *disk); /* does not free the memory */
 void rt_disk_free(rt_disk *disk);
 
-/* ---- Messages ---------------------------------------------------------------------------------------------------- */
+/* ---- Messages
+ * ----------------------------------------------------------------------------------------------------
+ */
 
 enum rt_kind { RT_VOTE_REQUEST, RT_VOTE_RESPONSE, RT_APPEND_REQUEST, RT_APPEND_RESPONSE };
 
 typedef struct rt_message {
-  uint8_t kind, from, to;
-  uint8_t empty;   /* a reply that waits for the disk; its content is known after the sync */
-  uint8_t yes;     /* responses: whether the vote is granted or the entries are stored */
-  uint64_t term;
-  uint64_t index;  /* the candidate's last entry, the entry before `entries`, or the index that matches or was refused */
-  uint64_t before; /* requests: the term of this entry */
-  uint64_t hint;   /* refusals of RT_APPEND_REQUEST: the index to try next */
-  uint64_t commit; /* RT_APPEND_REQUEST */
-  uint64_t tag;    /* other data of the library, which the spec does not use */
-  uint32_t first, count; /* RT_APPEND_REQUEST: the position of its entries in the store */
+    uint8_t kind, from, to;
+    uint8_t empty; /* a reply that waits for the disk; its content is known after the sync */
+    uint8_t yes;   /* responses: whether the vote is granted or the entries are stored */
+    uint64_t term;
+    uint64_t index;  /* the candidate's last entry, the entry before `entries`, or the index that
+                        matches or was refused */
+    uint64_t before; /* requests: the term of this entry */
+    uint64_t hint;   /* refusals of RT_APPEND_REQUEST: the index to try next */
+    uint64_t commit; /* RT_APPEND_REQUEST */
+    uint64_t tag;    /* other data of the library, which the spec does not use */
+    uint32_t first, count; /* RT_APPEND_REQUEST: the position of its entries in the store */
 } rt_message;
 
 /* All messages of an execution, by number. modelfuzz receives only the number. */
 typedef struct rt_store {
-  rt_message *at;
-  uint32_t count, capacity;
-  rt_log entries;
+    rt_message *at;
+    uint32_t count, capacity;
+    rt_log entries;
 } rt_store;
 
-/* ---- Clusters ---------------------------------------------------------------------------------------------------- */
+/* ---- Clusters
+ * ----------------------------------------------------------------------------------------------------
+ */
 
 enum rt_role { RT_FOLLOWER, RT_CANDIDATE, RT_LEADER };
 
 /* The part of a node's state that is compared before and after a step. */
 typedef struct rt_standing {
-  uint64_t term, commit, last, last_term;
-  int vote, role;
+    uint64_t term, commit, last, last_term;
+    int vote, role;
 } rt_standing;
 
 /* The common part of a cluster. It must be the first field of the adapter's mf_system. */
 typedef struct rt_cluster {
-  uint32_t nodes;
-  rt_store store;
-  mf_words out, returned;
-  /* The effects of the current step. */
-  mf_words sent;    /* numbers of messages */
-  mf_words applied; /* terms and values of entries, alternating */
-  mf_words done;    /* confirmed writes */
-  uint64_t applied_from;
-  int wrote;  /* whether there are unsynced writes */
-  int synced; /* whether the library has synced the disk itself */
+    uint32_t nodes;
+    rt_store store;
+    mf_words out, returned;
+    /* The effects of the current step. */
+    mf_words sent;    /* numbers of messages */
+    mf_words applied; /* terms and values of entries, alternating */
+    mf_words done;    /* confirmed writes */
+    uint64_t applied_from;
+    int wrote;  /* whether there are unsynced writes */
+    int synced; /* whether the library has synced the disk itself */
 } rt_cluster;
 
 void rt_reset(rt_cluster *cluster);
 void rt_free(rt_cluster *cluster);
 
-/* Creates a message of the current step and returns its number. Pointers to messages are valid until the next call. */
+/* Creates a message of the current step and returns its number. Pointers to messages are valid
+ * until the next call. */
 uint32_t rt_send(rt_cluster *cluster, rt_message message);
 void rt_entry_of(rt_cluster *cluster, rt_entry entry); /* adds an entry to the latest message */
 rt_message *rt_message_of(rt_cluster *cluster, const void *bytes);
@@ -97,27 +105,34 @@ void rt_apply(rt_cluster *cluster, uint64_t index, rt_entry entry);
 /* Sends the messages of the step. Empty replies wait for the disk. */
 void rt_post(rt_cluster *cluster, uint8_t node);
 
-/* ---- Events ------------------------------------------------------------------------------------------------------ */
+/* ---- Events
+ * ------------------------------------------------------------------------------------------------------
+ */
 
 extern const char rt_schema[];
 
 void rt_put_message(const rt_cluster *cluster, mf_words *out, const rt_message *message);
 
-const uint64_t *rt_describe(rt_cluster *cluster, const void *bytes, size_t *words); /* mf_describe */
+const uint64_t *rt_describe(rt_cluster *cluster, const void *bytes,
+                            size_t *words); /* mf_describe */
 
 /* Each function writes one event. */
 void rt_ignored(rt_cluster *cluster, const rt_message *response);
 void rt_timeout(rt_cluster *cluster, uint8_t node);
-int rt_request(rt_cluster *cluster, const rt_message *request, const rt_standing *after); /* returns the kind of the reply */
-void rt_response(rt_cluster *cluster, const rt_message *response, const rt_standing *before, uint64_t next);
+int rt_request(rt_cluster *cluster, const rt_message *request,
+               const rt_standing *after); /* returns the kind of the reply */
+void rt_response(rt_cluster *cluster, const rt_message *response, const rt_standing *before,
+                 uint64_t next);
 void rt_client_request(rt_cluster *cluster, uint8_t node, uint64_t value, const rt_standing *after);
-void rt_synced(rt_cluster *cluster, uint8_t node, const rt_standing *now, uint64_t commit, const rt_message *reply);
+void rt_synced(rt_cluster *cluster, uint8_t node, const rt_standing *now, uint64_t commit,
+               const rt_message *reply);
 void rt_started(rt_cluster *cluster, uint8_t node, const rt_log *log);
 void rt_restarted(rt_cluster *cluster, uint8_t node, const rt_standing *now, const rt_log *log);
 
-/* Writes the remaining events of a step: new roles, commits, sent messages and applied entries. `explained` is the
- * kind of the messages that an earlier event contains, or RT_NONE. `appends` says whether a new leader appends an
- * entry. */
-void rt_rest(rt_cluster *cluster, uint8_t node, const rt_standing *before, const rt_standing *after, int explained, int appends);
+/* Writes the remaining events of a step: new roles, commits, sent messages and applied entries.
+ * `explained` is the kind of the messages that an earlier event contains, or RT_NONE. `appends`
+ * says whether a new leader appends an entry. */
+void rt_rest(rt_cluster *cluster, uint8_t node, const rt_standing *before, const rt_standing *after,
+             int explained, int appends);
 
 #endif

@@ -11,7 +11,10 @@ const OPTION: &str = "ignore-bug";
 pub const NOTHING: &str = "nothing";
 
 /// One line of help for [`Target::option_help`](modelfuzz_adapter::Target::option_help).
-pub const HELP: (&str, &str) = (OPTION, "known bugs to ignore, separated by commas, or `nothing`");
+pub const HELP: (&str, &str) = (
+    OPTION,
+    "known bugs to ignore, separated by commas, or `nothing`",
+);
 
 /// Returns the option with its default, for [`Options::extra`].
 pub fn defaults() -> BTreeMap<String, String> {
@@ -24,12 +27,22 @@ pub fn defaults() -> BTreeMap<String, String> {
 /// # Errors
 ///
 /// Returns a message for the user if the option names an unknown bug.
-pub fn configure(config: &str, options: &Options, known: &[(&str, &str)]) -> Result<String, String> {
+pub fn configure(
+    config: &str,
+    options: &Options,
+    known: &[(&str, &str)],
+) -> Result<String, String> {
     let value = options.extra.get(OPTION).map_or(NOTHING, String::as_str);
     let names = value.split(',').filter(|name| *name != NOTHING);
-    let elements = names.map(|name| element(name, known)).collect::<Result<Vec<_>, String>>();
-    let elements = elements.map_err(|message| format!("invalid value `{value}` for `--{OPTION}`: {message}"))?;
-    Ok(config.replace("KnownBugs = {}", &format!("KnownBugs = {{{}}}", elements.join(", "))))
+    let elements = names
+        .map(|name| element(name, known))
+        .collect::<Result<Vec<_>, String>>();
+    let elements = elements
+        .map_err(|message| format!("invalid value `{value}` for `--{OPTION}`: {message}"))?;
+    Ok(config.replace(
+        "KnownBugs = {}",
+        &format!("KnownBugs = {{{}}}", elements.join(", ")),
+    ))
 }
 
 /// Returns a bug as an element of the set in the spec.
@@ -47,14 +60,24 @@ mod tests {
 
     fn ignoring(value: &str) -> Result<String, String> {
         let extra = BTreeMap::from([(OPTION.to_owned(), value.to_owned())]);
-        let options = Options { extra, ..Options::default() };
-        configure("KnownBugs = {}", &options, &[("one_thing", "OneThing"), ("another", "Another")])
+        let options = Options {
+            extra,
+            ..Options::default()
+        };
+        configure(
+            "KnownBugs = {}",
+            &options,
+            &[("one_thing", "OneThing"), ("another", "Another")],
+        )
     }
 
     #[test]
     fn ignored_bugs_are_added_to_the_configuration() {
         assert_eq!(ignoring("nothing"), Ok("KnownBugs = {}".to_owned()));
-        assert_eq!(ignoring("another,one_thing"), Ok(r#"KnownBugs = {"Another", "OneThing"}"#.to_owned()));
+        assert_eq!(
+            ignoring("another,one_thing"),
+            Ok(r#"KnownBugs = {"Another", "OneThing"}"#.to_owned())
+        );
         let message = ignoring("another,other").unwrap_err();
         assert_eq!(
             message,

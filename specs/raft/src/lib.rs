@@ -10,4 +10,6 @@ mod parts;
 
 pub use modules::{EVENTS, PAPER, PRE_VOTE, RAFT, RETRIED_READS, SHARED, WITH_PARTS};
 pub use observe::observe;
-pub use parts::{COMPACT_EVERY, Part, Parts, Transition, changed_member, retried, transferee, wanted_members};
+pub use parts::{
+    COMPACT_EVERY, Part, Parts, Transition, changed_member, retried, transferee, wanted_members,
+};

@@ -3,12 +3,19 @@
 /// Expands to the name and the text of a file in the folder of this crate.
 macro_rules! module {
     ($name:literal) => {
-        (concat!($name, ".tla"), include_str!(concat!("../", $name, ".tla")))
+        (
+            concat!($name, ".tla"),
+            include_str!(concat!("../", $name, ".tla")),
+        )
     };
 }
 
 /// The module `RaftSafety` and the modules that it extends. They do not depend on how servers use their disks.
-pub const SHARED: [(&str, &str); 3] = [module!("RaftLogs"), module!("RaftServers"), module!("RaftSafety")];
+pub const SHARED: [(&str, &str); 3] = [
+    module!("RaftLogs"),
+    module!("RaftServers"),
+    module!("RaftSafety"),
+];
 
 /// The module `Raft` and the modules that it extends: the protocol with disks that write asynchronously.
 pub const RAFT: [(&str, &str); 8] = [

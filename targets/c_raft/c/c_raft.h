@@ -8,52 +8,56 @@
 
 /* A callback of the library. */
 typedef struct waiting {
-  void *request;
-  union {
-    raft_io_send_cb sent;
-    raft_io_append_cb appended;
-  } done;
+    void *request;
+    union {
+        raft_io_send_cb sent;
+        raft_io_append_cb appended;
+    } done;
 } waiting;
 
 enum { WAITING_MAX = 64 };
 
 /* A server and its machine. */
 typedef struct node {
-  struct mf_system *system;
-  uint8_t id; /* starts at 0; the library's numbers start at 1 */
-  int up;
-  struct raft raft;
-  struct raft_io io;
-  struct raft_fsm fsm;
-  raft_io_tick_cb tick;
-  raft_io_recv_cb receive;
-  raft_time now; /* its clock, in milliseconds */
-  rt_disk disk;
-  waiting sends[WAITING_MAX];   /* callbacks to call at the end of the step */
-  waiting appends[WAITING_MAX]; /* callbacks to call after the disk is synced */
-  unsigned sending, appending;
-  int64_t held;     /* the number of the reply that the library sends then, or -1 */
-  int64_t reply;    /* the same after the sync */
-  uint64_t vouched; /* the last entry that the reply to the current request may cover */
+    struct mf_system *system;
+    uint8_t id; /* starts at 0; the library's numbers start at 1 */
+    int up;
+    struct raft raft;
+    struct raft_io io;
+    struct raft_fsm fsm;
+    raft_io_tick_cb tick;
+    raft_io_recv_cb receive;
+    raft_time now; /* its clock, in milliseconds */
+    rt_disk disk;
+    waiting sends[WAITING_MAX];   /* callbacks to call at the end of the step */
+    waiting appends[WAITING_MAX]; /* callbacks to call after the disk is synced */
+    unsigned sending, appending;
+    int64_t held;     /* the number of the reply that the library sends then, or -1 */
+    int64_t reply;    /* the same after the sync */
+    uint64_t vouched; /* the last entry that the reply to the current request may cover */
 } node;
 
 struct mf_system {
-  rt_cluster cluster;
-  node node[RT_NODES_MAX];
-  char address[RT_NODES_MAX][sizeof "4294967295"];
-  struct raft_buffer configuration; /* the first entry of every log, encoded by the library */
-  int patched;                       /* whether the adapter corrects replies (--patch-bug) */
+    rt_cluster cluster;
+    node node[RT_NODES_MAX];
+    char address[RT_NODES_MAX][sizeof "4294967295"];
+    struct raft_buffer configuration; /* the first entry of every log, encoded by the library */
+    int patched;                      /* whether the adapter corrects replies (--patch-bug) */
 };
 
-static inline node *of_io(struct raft_io *io) { return (node *)io->impl; }
-static inline int leads(const node *n) { return n->up && n->raft.state == RAFT_LEADER; }
+static inline node *of_io(struct raft_io *io) {
+    return (node *)io->impl;
+}
+static inline int leads(const node *n) {
+    return n->up && n->raft.state == RAFT_LEADER;
+}
 
-void io_init(node *n);               /* io.c: the disk, network and clock of a server */
+void io_init(node *n); /* io.c: the disk, network and clock of a server */
 struct raft_entry *io_entries(node *n, const rt_entry *entries, uint64_t first, uint32_t count);
 void io_finish_sends(node *n, int status);
 void io_finish_appends(node *n, int status);
 
-int node_start(node *n, int again);  /* node.c: the steps of a server */
+int node_start(node *n, int again); /* node.c: the steps of a server */
 void node_stop(node *n);
 void node_receive(node *n, const rt_message *message);
 void node_time_out(node *n);

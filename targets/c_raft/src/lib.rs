@@ -16,8 +16,11 @@ pub struct CRaft;
 pub const IS_BUILT: bool = cfg!(libraft);
 
 /// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] =
-    [(3, include_str!("../Nodes3.cfg")), (4, include_str!("../Nodes4.cfg")), (5, include_str!("../Nodes5.cfg"))];
+const CONFIGURATIONS: [(u8, &str); 3] = [
+    (3, include_str!("../Nodes3.cfg")),
+    (4, include_str!("../Nodes4.cfg")),
+    (5, include_str!("../Nodes5.cfg")),
+];
 
 /// The module that describes how C-Raft differs from Raft.tla.
 const MAPPING: (&str, &str) = ("CRaft.tla", include_str!("../CRaft.tla"));
@@ -41,20 +44,30 @@ impl Target for CRaft {
     fn defaults(&self) -> Options {
         let mut extra = known_bugs::defaults();
         extra.insert("patch-bug".to_owned(), NOTHING.to_owned());
-        Options { extra, ..Options::default() }
+        Options {
+            extra,
+            ..Options::default()
+        }
     }
 
     fn option_help(&self) -> &'static [(&'static str, &'static str)] {
         &[
             known_bugs::HELP,
-            ("patch-bug", "the known bug that the adapter corrects: success_echoes_last_index or `nothing`"),
+            (
+                "patch-bug",
+                "the known bug that the adapter corrects: success_echoes_last_index or `nothing`",
+            ),
         ]
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let config = known_bugs::configure(configuration(options.nodes)?, options, &KNOWN_BUGS)?;
-        Ok(SpecFiles::new(RAFT.into_iter().chain([EVENTS, PAPER, MAPPING]), MAPPING.0, (&file, &config)))
+        Ok(SpecFiles::new(
+            RAFT.into_iter().chain([EVENTS, PAPER, MAPPING]),
+            MAPPING.0,
+            (&file, &config),
+        ))
     }
 
     /// In the spec, messages can be lost or duplicated at any time. Ignored messages change nothing, and all servers
@@ -73,11 +86,19 @@ impl Target for CRaft {
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
         configuration(options.nodes)?;
-        let bug = options.extra.get("patch-bug").map_or(NOTHING, String::as_str);
+        let bug = options
+            .extra
+            .get("patch-bug")
+            .map_or(NOTHING, String::as_str);
         match bug {
             NOTHING => system(options.nodes, Vec::new()),
-            PATCHED => system(options.nodes, vec![("patch-bug".to_owned(), PATCHED.to_owned())]),
-            _ => Err(format!("invalid value `{bug}` for `--patch-bug`: expected {NOTHING} or {PATCHED}")),
+            PATCHED => system(
+                options.nodes,
+                vec![("patch-bug".to_owned(), PATCHED.to_owned())],
+            ),
+            _ => Err(format!(
+                "invalid value `{bug}` for `--patch-bug`: expected {NOTHING} or {PATCHED}"
+            )),
         }
     }
 }
@@ -86,12 +107,22 @@ impl Target for CRaft {
 fn system(nodes: u8, options: Vec<(String, String)>) -> Result<Box<dyn System>, String> {
     use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
     let library = modelfuzz_adapter::linked_library!().map_err(|error| error.to_string())?;
-    Ok(Box::new(Foreign::new(nodes, Settings { library, seed: 0, options })?))
+    Ok(Box::new(Foreign::new(
+        nodes,
+        Settings {
+            library,
+            seed: 0,
+            options,
+        },
+    )?))
 }
 
 #[cfg(not(libraft))]
 fn system(_: u8, _: Vec<(String, String)>) -> Result<Box<dyn System>, String> {
-    Err("this build does not contain C-Raft: install libraft-dev (Debian) and build again".to_owned())
+    Err(
+        "this build does not contain C-Raft: install libraft-dev (Debian) and build again"
+            .to_owned(),
+    )
 }
 
 fn configuration(nodes: u8) -> Result<&'static str, String> {

@@ -7,7 +7,11 @@ use modelfuzz_testkit::{failure, is_built, options, recorded_schedule};
 
 /// Returns the class of the failure in a recorded schedule.
 fn class(file: &str, changes: &[&str]) -> Option<String> {
-    failure(&CRaft, &recorded_schedule(&CRaft, file), &options(&CRaft, changes))
+    failure(
+        &CRaft,
+        &recorded_schedule(&CRaft, file),
+        &options(&CRaft, changes),
+    )
 }
 
 /// Checks the failure in a recorded schedule, and the failure if the bug with the name of the file is ignored.
@@ -15,22 +19,34 @@ fn class(file: &str, changes: &[&str]) -> Option<String> {
 fn check(file: &str, expected: &str, if_ignored: Option<&str>) {
     if is_built(IS_BUILT, "C-Raft") {
         assert_eq!(class(file, &[]).as_deref(), Some(expected));
-        assert_eq!(class(file, &[&format!("ignore-bug={file}")]).as_deref(), if_ignored);
+        assert_eq!(
+            class(file, &[&format!("ignore-bug={file}")]).as_deref(),
+            if_ignored
+        );
     }
 }
 
 /// If the spec accepts the reply, an entry is committed without a quorum.
 #[test]
 fn success_echoes_last_index() {
-    let class = "conformance: ReceiveAppendRequest needs (reply.msuccess => reply.mindex <= Vouched(m))";
-    check("success_echoes_last_index", class, Some("invariant: CommittedIsDurable"));
+    let class =
+        "conformance: ReceiveAppendRequest needs (reply.msuccess => reply.mindex <= Vouched(m))";
+    check(
+        "success_echoes_last_index",
+        class,
+        Some("invariant: CommittedIsDurable"),
+    );
 }
 
 /// Figure 8 of the Raft paper. If the spec accepts the step, a leader is elected that lacks a committed entry.
 #[test]
 fn old_term_committed() {
     let class = "conformance: AdvanceCommit needs log[i][c].term = currentTerm[i]";
-    check("old_term_committed", class, Some("invariant: LeaderCompleteness"));
+    check(
+        "old_term_committed",
+        class,
+        Some("invariant: LeaderCompleteness"),
+    );
 }
 
 #[test]
@@ -46,7 +62,10 @@ fn refusal_reads_as_success() {
     let old_term = "conformance: AdvanceCommit needs log[i][c].term = currentTerm[i]";
     check("refusal_reads_as_success", refusal, Some(old_term));
     if is_built(IS_BUILT, "C-Raft") {
-        let both = class("refusal_reads_as_success", &["ignore-bug=refusal_reads_as_success,old_term_committed"]);
+        let both = class(
+            "refusal_reads_as_success",
+            &["ignore-bug=refusal_reads_as_success,old_term_committed"],
+        );
         assert_eq!(both.as_deref(), Some("invariant: CommittedIsDurable"));
     }
 }
@@ -60,12 +79,28 @@ fn servers_apply_different_entries() {
     let different = Some("agreement: two nodes apply different entries at an index");
     let cases = [
         ("success_echoes_last_index", "nothing", different),
-        ("success_echoes_last_index", "success_echoes_last_index", None),
-        ("refusal_reads_as_success", "success_echoes_last_index", different),
+        (
+            "success_echoes_last_index",
+            "success_echoes_last_index",
+            None,
+        ),
+        (
+            "refusal_reads_as_success",
+            "success_echoes_last_index",
+            different,
+        ),
         ("old_term_committed", "success_echoes_last_index", different),
     ];
     for (file, patched, expected) in cases {
-        let changes = ["model=off", "oracles=agreement", &format!("patch-bug={patched}")];
-        assert_eq!(class(file, &changes).as_deref(), expected, "{file} with --patch-bug={patched}");
+        let changes = [
+            "model=off",
+            "oracles=agreement",
+            &format!("patch-bug={patched}"),
+        ];
+        assert_eq!(
+            class(file, &changes).as_deref(),
+            expected,
+            "{file} with --patch-bug={patched}"
+        );
     }
 }

@@ -18,9 +18,18 @@ impl Target for CRegister {
 
     fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
         &[
-            ("store_before_sync", "the primary sends a value before it is durable"),
-            ("ack_before_sync", "a backup confirms a value before it is durable"),
-            ("stale_ack_counted", "the primary counts the confirmation of an older value"),
+            (
+                "store_before_sync",
+                "the primary sends a value before it is durable",
+            ),
+            (
+                "ack_before_sync",
+                "a backup confirms a value before it is durable",
+            ),
+            (
+                "stale_ack_counted",
+                "the primary counts the confirmation of an older value",
+            ),
         ]
     }
 
@@ -29,7 +38,11 @@ impl Target for CRegister {
             3 => include_str!("../Nodes3.cfg"),
             4 => include_str!("../Nodes4.cfg"),
             5 => include_str!("../Nodes5.cfg"),
-            nodes => return Err(format!("c_register has no configuration for {nodes} nodes: expected one of 3, 4, 5")),
+            nodes => {
+                return Err(format!(
+                    "c_register has no configuration for {nodes} nodes: expected one of 3, 4, 5"
+                ));
+            }
         };
         let file = format!("Nodes{}.cfg", options.nodes);
         let module = ("Register.tla", include_str!("../Register.tla"));
@@ -51,8 +64,15 @@ impl Target for CRegister {
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
         let library = linked_library!().map_err(|error| error.to_string())?;
-        let bug = options.injected_bug.iter().map(|bug| ("bug".to_owned(), bug.clone()));
-        let settings = Settings { library, seed: 0, options: bug.collect() };
+        let bug = options
+            .injected_bug
+            .iter()
+            .map(|bug| ("bug".to_owned(), bug.clone()));
+        let settings = Settings {
+            library,
+            seed: 0,
+            options: bug.collect(),
+        };
         Ok(Box::new(Foreign::new(options.nodes, settings)?))
     }
 }

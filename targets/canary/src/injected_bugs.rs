@@ -1,6 +1,10 @@
 //! The injected bugs: one for each kind of failure.
 
-#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "the injected bugs need them")]
+#![expect(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "the injected bugs need them"
+)]
 
 use std::collections::HashMap;
 use std::hint;
@@ -11,19 +15,34 @@ use modelfuzz_adapter::schedule::Rng;
 
 /// The names of the bugs and their descriptions.
 pub const NAMES: &[(&str, &str)] = &[
-    ("forbidden", "a crashed register is copied from, which the spec forbids"),
+    (
+        "forbidden",
+        "a crashed register is copied from, which the spec forbids",
+    ),
     ("panic", "the system panics"),
     ("caught-panic", "the system panics and catches it"),
     ("thread-panic", "a thread that the system started panics"),
-    ("thread-segfault", "a thread that the system started writes to an invalid address"),
+    (
+        "thread-segfault",
+        "a thread that the system started writes to an invalid address",
+    ),
     ("segfault", "the system writes to an invalid address"),
     ("stack-overflow", "the system recurses endlessly"),
     ("hang", "the system loops endlessly"),
-    ("allocations", "the system allocates and frees memory endlessly"),
-    ("memory", "the system allocates half a gigabyte of memory and then loops endlessly"),
+    (
+        "allocations",
+        "the system allocates and frees memory endlessly",
+    ),
+    (
+        "memory",
+        "the system allocates half a gigabyte of memory and then loops endlessly",
+    ),
     ("exit", "the system ends the process"),
     ("nondeterminism", "every second execution is different"),
-    ("random-map", "the order of a randomly seeded hash map selects a register"),
+    (
+        "random-map",
+        "the order of a randomly seeded hash map selects a register",
+    ),
     ("clock", "the time of day selects a register"),
     ("address", "the address of an allocation selects a register"),
 ];
@@ -133,7 +152,9 @@ pub fn by_map(registers: u8, _: u64) -> u8 {
 }
 
 pub fn by_clock(registers: u8, _: u64) -> u8 {
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    let now = SystemTime::now()
+        .duration_since(SystemTime::UNIX_EPOCH)
+        .unwrap_or_default();
     one_of(registers, now.as_nanos() as u64)
 }
 

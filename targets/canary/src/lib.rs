@@ -23,7 +23,11 @@ impl Target for Canary {
     }
 
     fn defaults(&self) -> Options {
-        Options { nodes: NODES, frontier: 64, ..Options::default() }
+        Options {
+            nodes: NODES,
+            frontier: 64,
+            ..Options::default()
+        }
     }
 
     fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
@@ -32,7 +36,11 @@ impl Target for Canary {
 
     fn spec(&self, _: &Options) -> Result<SpecFiles, String> {
         let module = ("Canary.tla", include_str!("../spec/Canary.tla"));
-        Ok(SpecFiles::new([module], module.0, ("Canary.cfg", include_str!("../spec/Canary.cfg"))))
+        Ok(SpecFiles::new(
+            [module],
+            module.0,
+            ("Canary.cfg", include_str!("../spec/Canary.cfg")),
+        ))
     }
 
     /// The registers have no network and no clocks, and clients do not read them.
@@ -51,9 +59,16 @@ impl Target for Canary {
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
         if options.nodes != NODES {
-            return Err(format!("canary has no configuration for {} nodes: expected {NODES}", options.nodes));
+            return Err(format!(
+                "canary has no configuration for {} nodes: expected {NODES}",
+                options.nodes
+            ));
         }
-        let bug = options.injected_bug.as_deref().map(Bug::from_name).transpose()?;
+        let bug = options
+            .injected_bug
+            .as_deref()
+            .map(Bug::from_name)
+            .transpose()?;
         Ok(Box::new(system::Registers::new(bug)))
     }
 }

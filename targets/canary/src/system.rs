@@ -19,7 +19,13 @@ pub struct Registers {
 
 impl Registers {
     pub fn new(bug: Option<Bug>) -> Registers {
-        Registers { value: [0; NODES as usize], up: [true; NODES as usize], bug, resets: 0, picks: 0 }
+        Registers {
+            value: [0; NODES as usize],
+            up: [true; NODES as usize],
+            bug,
+            resets: 0,
+            picks: 0,
+        }
     }
 
     fn add(&mut self, node: NodeId) -> Option<Event> {
@@ -80,7 +86,10 @@ impl System for Registers {
     }
 
     fn reset(&mut self, trace: &mut Trace) {
-        *self = Registers { resets: self.resets + 1, ..Registers::new(self.bug) };
+        *self = Registers {
+            resets: self.resets + 1,
+            ..Registers::new(self.bug)
+        };
         if matches!(self.bug, Some(Bug::Nondeterminism)) && self.resets.is_multiple_of(2) {
             trace.extend(self.add(NodeId(0)));
         }
@@ -89,12 +98,16 @@ impl System for Registers {
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
         let event = match choice {
             Choice::Write { node, .. } => self.add(named(node)),
-            Choice::Deliver { link, .. } => self.copy(named(NodeRef(link.0 >> 4)), named(NodeRef(link.0 & 15))),
+            Choice::Deliver { link, .. } => {
+                self.copy(named(NodeRef(link.0 >> 4)), named(NodeRef(link.0 & 15)))
+            }
             Choice::Crash { node, .. } => self.crash(named(node)),
             Choice::Restart { node } => self.restart(named(node)),
             _ => None,
         };
-        let Some(event) = event else { return Applied::Skipped };
+        let Some(event) = event else {
+            return Applied::Skipped;
+        };
         trace.push(event);
         self.strike();
         Applied::Done(resolved(choice))
@@ -109,17 +122,30 @@ fn named(node: NodeRef) -> NodeId {
 fn resolved(choice: Choice) -> Choice {
     let exact = |node| NodeRef::to(named(node));
     match choice {
-        Choice::Write { node, .. } => Choice::Write { node: exact(node), count: 1 },
+        Choice::Write { node, .. } => Choice::Write {
+            node: exact(node),
+            count: 1,
+        },
         Choice::Deliver { link, .. } => {
             let (from, to) = (named(NodeRef(link.0 >> 4)), named(NodeRef(link.0 & 15)));
-            Choice::Deliver { link: LinkRef::between(from, to), count: 1 }
+            Choice::Deliver {
+                link: LinkRef::between(from, to),
+                count: 1,
+            }
         }
-        Choice::Crash { node, unsynced } => Choice::Crash { node: exact(node), unsynced },
+        Choice::Crash { node, unsynced } => Choice::Crash {
+            node: exact(node),
+            unsynced,
+        },
         Choice::Restart { node } => Choice::Restart { node: exact(node) },
         other => other,
     }
 }
 
 fn event(name: &'static str, fields: &[(&'static str, NodeId)]) -> Event {
-    fields.iter().fold(Event::new(name), |event, (field, node)| event.with(*field, Value::Node(*node)))
+    fields
+        .iter()
+        .fold(Event::new(name), |event, (field, node)| {
+            event.with(*field, Value::Node(*node))
+        })
 }

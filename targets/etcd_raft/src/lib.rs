@@ -17,8 +17,11 @@ pub const IS_BUILT: bool = cfg!(go);
 pub const CONTEXTS_NAME_READS: bool = cfg!(contexts_name_reads);
 
 /// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] =
-    [(3, include_str!("../Nodes3.cfg")), (4, include_str!("../Nodes4.cfg")), (5, include_str!("../Nodes5.cfg"))];
+const CONFIGURATIONS: [(u8, &str); 3] = [
+    (3, include_str!("../Nodes3.cfg")),
+    (4, include_str!("../Nodes4.cfg")),
+    (5, include_str!("../Nodes5.cfg")),
+];
 
 /// The module that describes how etcd's messages differ from those in Raft.tla.
 const MAPPING: (&str, &str) = ("EtcdRaft.tla", include_str!("../EtcdRaft.tla"));
@@ -32,7 +35,10 @@ impl Target for EtcdRaft {
     }
 
     fn defaults(&self) -> Options {
-        Options { extra: Parts::defaults().collect(), ..Options::default() }
+        Options {
+            extra: Parts::defaults().collect(),
+            ..Options::default()
+        }
     }
 
     fn option_help(&self) -> &'static [(&'static str, &'static str)] {
@@ -43,9 +49,17 @@ impl Target for EtcdRaft {
         let file = format!("Nodes{}.cfg", options.nodes);
         let config = configuration(options)?;
         let parts = Parts::from_options(options)?.modules();
-        let root = if parts.is_empty() { MAPPING } else { WITH_PARTS };
+        let root = if parts.is_empty() {
+            MAPPING
+        } else {
+            WITH_PARTS
+        };
         let with_parts = (!parts.is_empty()).then_some(WITH_PARTS);
-        let modules = RAFT.into_iter().chain([EVENTS, PAPER, MAPPING]).chain(parts.iter().copied()).chain(with_parts);
+        let modules = RAFT
+            .into_iter()
+            .chain([EVENTS, PAPER, MAPPING])
+            .chain(parts.iter().copied())
+            .chain(with_parts);
         Ok(SpecFiles::new(modules, root.0, (&file, &config)))
     }
 
@@ -68,19 +82,30 @@ impl Target for EtcdRaft {
 fn system(options: &Options) -> Result<Box<dyn System>, String> {
     use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
     let library = modelfuzz_adapter::linked_library!().map_err(|error| error.to_string())?;
-    let settings = Settings { library, seed: 0, options: Parts::from_options(options)?.library_options() };
+    let settings = Settings {
+        library,
+        seed: 0,
+        options: Parts::from_options(options)?.library_options(),
+    };
     Ok(Box::new(Foreign::new(options.nodes, settings)?))
 }
 
 #[cfg(not(go))]
 fn system(_: &Options) -> Result<Box<dyn System>, String> {
-    Err(format!("this build does not contain etcd_raft: {}", env!("ETCD_RAFT_LEFT_OUT")))
+    Err(format!(
+        "this build does not contain etcd_raft: {}",
+        env!("ETCD_RAFT_LEFT_OUT")
+    ))
 }
 
 fn configuration(options: &Options) -> Result<String, String> {
     let config = target::configuration("etcd_raft", options.nodes, &CONFIGURATIONS)?;
     // Since release 3.7, heartbeats contain the number of reads in the current term, so a repeated read is a new read in
     // the spec. Before 3.7, heartbeats contained the context, which is the same for a repeated read.
-    let retried_reads = if CONTEXTS_NAME_READS { RETRIED_READS } else { "INVARIANTS\n  ReadsAreFresh\n" };
+    let retried_reads = if CONTEXTS_NAME_READS {
+        RETRIED_READS
+    } else {
+        "INVARIANTS\n  ReadsAreFresh\n"
+    };
     Ok(Parts::from_options(options)?.configure(config, retried_reads))
 }

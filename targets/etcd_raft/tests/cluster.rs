@@ -6,14 +6,22 @@ use modelfuzz_testkit::{check_determinism, failure, is_built, options};
 
 const GO: &str = "Go 1.26 or newer";
 
-const OPTIONAL_PARTS: [&str; 4] = ["retry-reads=on", "pre-vote=on", "transfer=on", "snapshots=on"];
+const OPTIONAL_PARTS: [&str; 4] = [
+    "retry-reads=on",
+    "pre-vote=on",
+    "transfer=on",
+    "snapshots=on",
+];
 
 #[test]
 fn the_system_is_deterministic() {
     if is_built(IS_BUILT, GO) {
         check_determinism(&EtcdRaft, &EtcdRaft.defaults());
         for membership in ["membership=on", "membership=joint"] {
-            check_determinism(&EtcdRaft, &options(&EtcdRaft, &[&OPTIONAL_PARTS[..], &[membership]].concat()));
+            check_determinism(
+                &EtcdRaft,
+                &options(&EtcdRaft, &[&OPTIONAL_PARTS[..], &[membership]].concat()),
+            );
         }
     }
 }
@@ -22,8 +30,17 @@ fn the_system_is_deterministic() {
 #[test]
 fn an_old_heartbeat_response_confirms_a_read_only_in_old_releases() {
     if is_built(IS_BUILT, GO) {
-        let schedule = include_str!("../../../benches/known_bugs/schedules/B4.txt").parse().unwrap();
-        let class = failure(&EtcdRaft, &schedule, &options(&EtcdRaft, &["retry-reads=on", "oracles=all"]));
-        assert_eq!(class.as_deref(), CONTEXTS_NAME_READS.then_some("invariant: ReadsAreFresh"));
+        let schedule = include_str!("../../../benches/known_bugs/schedules/B4.txt")
+            .parse()
+            .unwrap();
+        let class = failure(
+            &EtcdRaft,
+            &schedule,
+            &options(&EtcdRaft, &["retry-reads=on", "oracles=all"]),
+        );
+        assert_eq!(
+            class.as_deref(),
+            CONTEXTS_NAME_READS.then_some("invariant: ReadsAreFresh")
+        );
     }
 }

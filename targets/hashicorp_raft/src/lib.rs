@@ -16,8 +16,11 @@ pub struct HashicorpRaft;
 pub const IS_BUILT: bool = cfg!(go);
 
 /// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] =
-    [(3, include_str!("../Nodes3.cfg")), (4, include_str!("../Nodes4.cfg")), (5, include_str!("../Nodes5.cfg"))];
+const CONFIGURATIONS: [(u8, &str); 3] = [
+    (3, include_str!("../Nodes3.cfg")),
+    (4, include_str!("../Nodes4.cfg")),
+    (5, include_str!("../Nodes5.cfg")),
+];
 
 /// The known bugs that `--ignore-bug` may name, and their names in the spec.
 const KNOWN_BUGS: [(&str, &str); 5] = [
@@ -29,7 +32,10 @@ const KNOWN_BUGS: [(&str, &str); 5] = [
 ];
 
 /// The option that replaces the included node program, and its help.
-const PROGRAM: (&str, &str) = ("program", "file with another node program, for example with a changed library");
+const PROGRAM: (&str, &str) = (
+    "program",
+    "file with another node program, for example with a changed library",
+);
 
 /// The optional parts of raft. Each is an option that is `on` or `off`, and adds text to the configuration of the spec.
 const PARTS: [(&str, &str, &str); 4] = [
@@ -38,8 +44,16 @@ const PARTS: [(&str, &str, &str); 4] = [
         "let nodes ask for pre-votes before an election: on or off",
         "CONSTANT MayStartElection <- HasPreVotes\n",
     ),
-    ("transfer", "let clients ask for a transfer of the leadership: on or off", ""),
-    ("snapshots", "compact logs and send snapshots: on or off", ""),
+    (
+        "transfer",
+        "let clients ask for a transfer of the leadership: on or off",
+        "",
+    ),
+    (
+        "snapshots",
+        "compact logs and send snapshots: on or off",
+        "",
+    ),
     (
         "membership",
         "change the members one by one: on or off",
@@ -60,9 +74,16 @@ impl Target for HashicorpRaft {
 
     fn defaults(&self) -> Options {
         let mut extra = known_bugs::defaults();
-        extra.extend(PARTS.iter().map(|(name, _, _)| ((*name).to_owned(), "off".to_owned())));
+        extra.extend(
+            PARTS
+                .iter()
+                .map(|(name, _, _)| ((*name).to_owned(), "off".to_owned())),
+        );
         extra.insert(PROGRAM.0.to_owned(), String::new());
-        Options { extra, ..Options::default() }
+        Options {
+            extra,
+            ..Options::default()
+        }
     }
 
     fn option_help(&self) -> &'static [(&'static str, &'static str)] {
@@ -80,7 +101,11 @@ impl Target for HashicorpRaft {
     fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let config = configuration(options)?;
-        Ok(SpecFiles::new(RAFT.into_iter().chain([EVENTS, STEPS]), STEPS.0, (&file, &config)))
+        Ok(SpecFiles::new(
+            RAFT.into_iter().chain([EVENTS, STEPS]),
+            STEPS.0,
+            (&file, &config),
+        ))
     }
 
     /// In the spec, messages can be lost at any time. All nodes start with the same log.
@@ -110,18 +135,27 @@ fn system(options: &Options) -> Result<Box<dyn System>, String> {
     let cache = Path::new(env!("OUT_DIR"));
     let program = match options.extra.get(PROGRAM.0).filter(|file| !file.is_empty()) {
         Some(file) => {
-            let program = std::fs::read(file).map_err(|error| format!("could not read {file}: {error}"))?;
-            modelfuzz_go::Program::load(&program, cache).map_err(|error| format!("{file}: {error}"))?
+            let program =
+                std::fs::read(file).map_err(|error| format!("could not read {file}: {error}"))?;
+            modelfuzz_go::Program::load(&program, cache)
+                .map_err(|error| format!("{file}: {error}"))?
         }
         None => modelfuzz_go::Program::load(included, cache)?,
     };
-    let options_of_node: Vec<_> = options.extra.iter().map(|(name, value)| (name.clone(), value.clone())).collect();
+    let options_of_node: Vec<_> = options
+        .extra
+        .iter()
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .collect();
     modelfuzz_go::cluster(&program, options.nodes, &options_of_node)
 }
 
 #[cfg(not(go))]
 fn system(_: &Options) -> Result<Box<dyn System>, String> {
-    Err(format!("this build does not contain hashicorp_raft: {}", env!("LEFT_OUT")))
+    Err(format!(
+        "this build does not contain hashicorp_raft: {}",
+        env!("LEFT_OUT")
+    ))
 }
 
 fn configuration(options: &Options) -> Result<String, String> {
@@ -131,11 +165,22 @@ fn configuration(options: &Options) -> Result<String, String> {
         match options.extra.get(name).map_or("off", String::as_str) {
             "off" => {}
             "on" => config.push_str(addition),
-            value => return Err(format!("invalid value `{value}` for `--{name}`: expected on or off")),
+            value => {
+                return Err(format!(
+                    "invalid value `{value}` for `--{name}`: expected on or off"
+                ));
+            }
         }
     }
-    let changes_members = options.extra.get("membership").is_some_and(|value| value == "on");
-    Ok(if changes_members { config.replace(STORED, "") } else { config })
+    let changes_members = options
+        .extra
+        .get("membership")
+        .is_some_and(|value| value == "on");
+    Ok(if changes_members {
+        config.replace(STORED, "")
+    } else {
+        config
+    })
 }
 
 /// Translates events that only this target has, and leaves the others to the Raft targets.
@@ -144,21 +189,48 @@ fn observe(event: &Event, seen: &mut Vec<Observation>) {
     let node = of.node("i");
     match event.name.as_ref() {
         "AppendNoOp" => {
-            let entry = Entry { term: of.number("term"), value: 0 };
-            seen.push(Observation::Stored { node, index: of.number("index"), entry });
+            let entry = Entry {
+                term: of.number("term"),
+                value: 0,
+            };
+            seen.push(Observation::Stored {
+                node,
+                index: of.number("index"),
+                entry,
+            });
         }
         "StoreEntries" => {
             let (message, first) = (of.record("m"), of.number("first"));
-            let entries = message.items("mentries").iter().zip(message.number("mprevLogIndex") + 1..);
-            seen.extend(entries.filter(|(_, index)| *index >= first).map(|(entry, index)| {
-                let of = Fields::from_record(entry);
-                Observation::Stored { node, index, entry: Entry { term: of.number("term"), value: of.number("value") } }
-            }));
+            let entries = message
+                .items("mentries")
+                .iter()
+                .zip(message.number("mprevLogIndex") + 1..);
+            seen.extend(
+                entries
+                    .filter(|(_, index)| *index >= first)
+                    .map(|(entry, index)| {
+                        let of = Fields::from_record(entry);
+                        Observation::Stored {
+                            node,
+                            index,
+                            entry: Entry {
+                                term: of.number("term"),
+                                value: of.number("value"),
+                            },
+                        }
+                    }),
+            );
         }
         "StoreSnapshot" => {
-            seen.push(Observation::Installed { node, index: of.record("m").number("mlastIndex") });
+            seen.push(Observation::Installed {
+                node,
+                index: of.record("m").number("mlastIndex"),
+            });
         }
-        "DeleteEntries" => seen.push(Observation::Ends { node, last: of.number("from").saturating_sub(1) }),
+        "DeleteEntries" => seen.push(Observation::Ends {
+            node,
+            last: of.number("from").saturating_sub(1),
+        }),
         _ => {
             raft_spec::observe(event, seen);
             declared(event, seen);

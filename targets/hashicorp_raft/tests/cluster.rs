@@ -31,21 +31,67 @@ fn known_bugs_are_found() {
         return;
     }
     let class = |file: &str, changes: &[&str]| {
-        failure(&HashicorpRaft, &recorded_schedule(&HashicorpRaft, file), &options(&HashicorpRaft, changes))
+        failure(
+            &HashicorpRaft,
+            &recorded_schedule(&HashicorpRaft, file),
+            &options(&HashicorpRaft, changes),
+        )
     };
-    assert_eq!(class("torn_vote.txt", &[]).as_deref(), Some("conformance: Restarted needs votedFor[i] = vote"));
+    assert_eq!(
+        class("torn_vote.txt", &[]).as_deref(),
+        Some("conformance: Restarted needs votedFor[i] = vote")
+    );
     assert_eq!(class("torn_vote.txt", &["ignore-bug=torn_vote"]), None);
-    let conflict = "conformance: HandleSnapshotRequest needs reply.msuccess => last = Len(log[m.mdest])";
-    assert_eq!(class("snapshot_conflict.txt", &["snapshots=on", "ignore-bug=torn_vote"]).as_deref(), Some(conflict));
-    assert_eq!(class("snapshot_conflict.txt", &["snapshots=on", "ignore-bug=torn_vote,snapshot_conflict"]), None);
+    let conflict =
+        "conformance: HandleSnapshotRequest needs reply.msuccess => last = Len(log[m.mdest])";
+    assert_eq!(
+        class(
+            "snapshot_conflict.txt",
+            &["snapshots=on", "ignore-bug=torn_vote"]
+        )
+        .as_deref(),
+        Some(conflict)
+    );
+    assert_eq!(
+        class(
+            "snapshot_conflict.txt",
+            &["snapshots=on", "ignore-bug=torn_vote,snapshot_conflict"]
+        ),
+        None
+    );
     let older = "conformance: StoreSnapshot needs m.mlastIndex >= commitIndex[i]";
-    assert_eq!(class("older_snapshot.txt", &["snapshots=on"]).as_deref(), Some(older));
-    assert_eq!(class("older_snapshot.txt", &["snapshots=on", "ignore-bug=older_snapshot"]), None);
-    let stale = class("stale_read.txt", &["pre-vote=on", "ignore-bug=torn_vote"]).unwrap_or_default();
+    assert_eq!(
+        class("older_snapshot.txt", &["snapshots=on"]).as_deref(),
+        Some(older)
+    );
+    assert_eq!(
+        class(
+            "older_snapshot.txt",
+            &["snapshots=on", "ignore-bug=older_snapshot"]
+        ),
+        None
+    );
+    let stale =
+        class("stale_read.txt", &["pre-vote=on", "ignore-bug=torn_vote"]).unwrap_or_default();
     assert!(stale.starts_with("conformance: ReadDone needs"), "{stale}");
-    assert_eq!(class("stale_read.txt", &["pre-vote=on", "ignore-bug=torn_vote,stale_read"]), None);
+    assert_eq!(
+        class(
+            "stale_read.txt",
+            &["pre-vote=on", "ignore-bug=torn_vote,stale_read"]
+        ),
+        None
+    );
     let parts = ["pre-vote=on", "transfer=on", "membership=on"];
     let earlier = class("earlier_members.txt", &parts).unwrap_or_default();
-    assert!(earlier.starts_with("conformance: StoreTerm needs"), "{earlier}");
-    assert_eq!(class("earlier_members.txt", &[&parts[..], &["ignore-bug=earlier_members"]].concat()), None);
+    assert!(
+        earlier.starts_with("conformance: StoreTerm needs"),
+        "{earlier}"
+    );
+    assert_eq!(
+        class(
+            "earlier_members.txt",
+            &[&parts[..], &["ignore-bug=earlier_members"]].concat()
+        ),
+        None
+    );
 }

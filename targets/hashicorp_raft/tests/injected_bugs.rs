@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use hashicorp_raft_target::{HashicorpRaft, IS_BUILT};
+use modelfuzz_adapter::cluster::Applied;
+use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::minimise::{FailedRun, Runner, minimise};
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_adapter::cluster::Applied;
-use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_testkit::{is_built, options};
 
 /// A change of the library, and the event that the spec rejects.
@@ -78,30 +78,63 @@ const FAILURES: usize = 10;
 
 fn go(arguments: &[&str]) -> Command {
     let mut go = modelfuzz_testkit::go();
-    go.args(arguments).current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("go"));
+    go.args(arguments)
+        .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("go"));
     go
 }
 
 /// Builds the node program with a copy of the library that has a bug.
 fn build(bug: &Bug, folder: &Path) -> PathBuf {
-    let found = go(&["list", "-m", "-f", "{{.Dir}}", "github.com/hashicorp/raft"]).output().unwrap();
-    let (original, copy) = (String::from_utf8(found.stdout).unwrap(), folder.join(bug.name));
+    let found = go(&["list", "-m", "-f", "{{.Dir}}", "github.com/hashicorp/raft"])
+        .output()
+        .unwrap();
+    let (original, copy) = (
+        String::from_utf8(found.stdout).unwrap(),
+        folder.join(bug.name),
+    );
     drop(fs::remove_dir_all(&copy));
     let mut copies = Command::new("cp");
-    copies.args(["-r", "--no-preserve=mode", original.trim()]).arg(&copy);
+    copies
+        .args(["-r", "--no-preserve=mode", original.trim()])
+        .arg(&copy);
     assert!(copies.status().unwrap().success());
     let source = fs::read_to_string(copy.join(bug.file)).unwrap();
-    assert_eq!(source.matches(bug.old).count(), 1, "{} does not fit this version", bug.name);
+    assert_eq!(
+        source.matches(bug.old).count(),
+        1,
+        "{} does not fit this version",
+        bug.name
+    );
     fs::write(copy.join(bug.file), source.replace(bug.old, bug.new)).unwrap();
 
     let module = Path::new(env!("CARGO_MANIFEST_DIR")).join("go/go.mod");
     let file = folder.join(format!("{}.mod", bug.name));
-    let replaced = format!("\nreplace github.com/hashicorp/raft => {}\n", copy.display());
+    let replaced = format!(
+        "\nreplace github.com/hashicorp/raft => {}\n",
+        copy.display()
+    );
     fs::write(&file, fs::read_to_string(&module).unwrap() + &replaced).unwrap();
     fs::copy(module.with_extension("sum"), file.with_extension("sum")).unwrap();
-    let (file, program) = (format!("-modfile={}", file.display()), folder.join(format!("{}.wasm", bug.name)));
-    let mut go = go(&["build", "-buildmode=c-shared", "-ldflags=-checklinkname=0", &file, "-o"]);
-    assert!(go.arg(&program).arg(".").env("GOOS", "wasip1").env("GOARCH", "wasm").status().unwrap().success());
+    let (file, program) = (
+        format!("-modfile={}", file.display()),
+        folder.join(format!("{}.wasm", bug.name)),
+    );
+    let mut go = go(&[
+        "build",
+        "-buildmode=c-shared",
+        "-ldflags=-checklinkname=0",
+        &file,
+        "-o",
+    ]);
+    assert!(
+        go.arg(&program)
+            .arg(".")
+            .env("GOOS", "wasip1")
+            .env("GOARCH", "wasm")
+            .status()
+            .unwrap()
+            .success()
+    );
     program
 }
 
@@ -125,7 +158,10 @@ impl Runner for Runs {
     fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, Infallible> {
         let mut done = Done::default();
         let failure = self.0.run(schedule, &mut done).err();
-        Ok(failure.map(|failure| FailedRun { class: failure.class, done: done.0 }))
+        Ok(failure.map(|failure| FailedRun {
+            class: failure.class,
+            done: done.0,
+        }))
     }
 }
 
@@ -141,7 +177,9 @@ fn injected_bugs_are_found() {
         let program = format!("program={}", build(bug, folder).display());
         let ignored = "ignore-bug=torn_vote,snapshot_conflict";
         let options = options(&HashicorpRaft, &[ignored, bug.option, &program]);
-        let mut runs = Runs(Execution::new(&HashicorpRaft, &options).unwrap_or_else(|error| panic!("{error}")));
+        let mut runs = Runs(
+            Execution::new(&HashicorpRaft, &options).unwrap_or_else(|error| panic!("{error}")),
+        );
         let schedule = |seed| Random::with_macros(10).schedule(&mut Rng::new(seed), 120);
         // The minimiser ends at different schedules, so it starts from several executions.
         let mut smallest = usize::MAX;
@@ -155,7 +193,10 @@ fn injected_bugs_are_found() {
             let Ok(minimised) = minimise(&mut runs, &schedule(seed), 20_000);
             let minimised = minimised.unwrap();
             let choices = minimised.schedule.0.len();
-            println!("{}: execution {seed}, {choices} choices: {}", bug.name, minimised.class);
+            println!(
+                "{}: execution {seed}, {choices} choices: {}",
+                bug.name, minimised.class
+            );
             smallest = smallest.min(choices);
             if smallest <= CHOICES || failures == FAILURES {
                 break;
@@ -163,5 +204,8 @@ fn injected_bugs_are_found() {
         }
         results.push((bug.name, smallest));
     }
-    assert!(results.iter().all(|(_, choices)| *choices <= CHOICES), "{results:?}");
+    assert!(
+        results.iter().all(|(_, choices)| *choices <= CHOICES),
+        "{results:?}"
+    );
 }

@@ -22,7 +22,9 @@ impl MicroRaft {
         self.save_state(cx);
         let (last, last_term) = (self.log.last(), self.log.last_term());
         let others = members.iter().filter(|node| *node != self.id);
-        let requests: Vec<Message> = others.map(|to| self.message(to, Body::VoteRequest { last, last_term })).collect();
+        let requests: Vec<Message> = others
+            .map(|to| self.message(to, Body::VoteRequest { last, last_term }))
+            .collect();
         cx.emit(report::timeout(self.id, &requests));
         for request in requests {
             cx.send(request.to, request);
@@ -44,11 +46,14 @@ impl MicroRaft {
     }
 
     fn may_vote(&self, message: &Message) -> bool {
-        let Body::VoteRequest { last, last_term } = message.body else { return false };
+        let Body::VoteRequest { last, last_term } = message.body else {
+            return false;
+        };
         let free = self.vote.is_none_or(|vote| vote == message.from) || self.has(Bug::VoteTwice);
         let mine = (self.log.last_term(), self.log.last());
-        let up_to_date =
-            (last_term, last) >= mine || self.has(Bug::VoteIgnoresLog) || self.has(Bug::VoteByLength) && last >= mine.1;
+        let up_to_date = (last_term, last) >= mine
+            || self.has(Bug::VoteIgnoresLog)
+            || self.has(Bug::VoteByLength) && last >= mine.1;
         free && up_to_date
     }
 
@@ -80,7 +85,11 @@ impl MicroRaft {
         if !self.has(Bug::MatchesKept) {
             self.matched.fill(0);
         }
-        self.log.push(Entry { term: self.term, request: 0, members: Nodes::default() });
+        self.log.push(Entry {
+            term: self.term,
+            request: 0,
+            members: Nodes::default(),
+        });
         self.save_log(cx);
         cx.emit(report::elected(self));
         self.replicate_to_all(cx);

@@ -8,19 +8,43 @@ use crate::report;
 
 impl MicroRaft {
     pub(crate) fn handle_append_request(&mut self, message: &Message, cx: &mut Cx<'_>) {
-        let Body::AppendRequest { prev, prev_term, ref entries, commit, read } = message.body else { return };
+        let Body::AppendRequest {
+            prev,
+            prev_term,
+            ref entries,
+            commit,
+            read,
+        } = message.body
+        else {
+            return;
+        };
         let accepted = self.accept_leader(message, cx) || self.has(Bug::StaleAppend);
         let attaches = accepted && self.attaches(prev, prev_term);
         let end = prev + entries.len() as u64;
         let reply = if attaches {
             self.merge(prev, entries, cx);
             self.learn_commit(commit, end);
-            Body::AppendResponse { success: true, index: end, hint: 0, read }
+            Body::AppendResponse {
+                success: true,
+                index: end,
+                hint: 0,
+                read,
+            }
         } else if accepted {
             let hint = prev.saturating_sub(1).min(self.log.last());
-            Body::AppendResponse { success: false, index: prev, hint, read }
+            Body::AppendResponse {
+                success: false,
+                index: prev,
+                hint,
+                read,
+            }
         } else {
-            Body::AppendResponse { success: false, index: prev, hint: 0, read: 0 }
+            Body::AppendResponse {
+                success: false,
+                index: prev,
+                hint: 0,
+                read: 0,
+            }
         };
         let reply = self.reply(message, reply, cx);
         cx.emit(report::received_entries(self, message, &reply));
@@ -51,10 +75,21 @@ impl MicroRaft {
         if self.has(Bug::MatchingTruncated) && !entries.is_empty() {
             self.log.truncate_after(prev);
         }
-        let compacted = if self.has(Bug::CompactedMerged) { 0 } else { self.log.snapshot.last };
+        let compacted = if self.has(Bug::CompactedMerged) {
+            0
+        } else {
+            self.log.snapshot.last
+        };
         let mut changed = false;
-        for (entry, index) in entries.iter().zip(prev + 1..).filter(|(_, index)| *index > compacted) {
-            let trusted = self.has(Bug::BatchTrusted) && index > prev + 1 && !changed && index <= self.log.last();
+        for (entry, index) in entries
+            .iter()
+            .zip(prev + 1..)
+            .filter(|(_, index)| *index > compacted)
+        {
+            let trusted = self.has(Bug::BatchTrusted)
+                && index > prev + 1
+                && !changed
+                && index <= self.log.last();
             changed |= !trusted && self.place(*entry, index);
         }
         match changed || old != (self.log.last(), self.log.last_term()) {
@@ -89,8 +124,16 @@ impl MicroRaft {
 
     /// Updates the commit index from the leader's. Both logs match up to `end`.
     fn learn_commit(&mut self, commit: u64, end: u64) {
-        let known = if self.has(Bug::CommitPastLog) { commit } else { commit.min(end) };
-        self.commit = if self.has(Bug::CommitGoesBack) { known } else { known.max(self.commit) };
+        let known = if self.has(Bug::CommitPastLog) {
+            commit
+        } else {
+            commit.min(end)
+        };
+        self.commit = if self.has(Bug::CommitGoesBack) {
+            known
+        } else {
+            known.max(self.commit)
+        };
     }
 }
 
@@ -101,7 +144,9 @@ impl MicroRaft {
     /// Applies committed entries. A request that was applied before has no effect.
     pub(crate) fn apply(&mut self, cx: &mut Cx<'_>) {
         let first = self.applied + 1;
-        let entries: Vec<Entry> = (first..=self.commit).map_while(|index| self.log.entry(index).copied()).collect();
+        let entries: Vec<Entry> = (first..=self.commit)
+            .map_while(|index| self.log.entry(index).copied())
+            .collect();
         if entries.is_empty() {
             return;
         }
@@ -112,7 +157,12 @@ impl MicroRaft {
             }
         }
         self.applied += entries.len() as u64;
-        cx.emit(report::applied(self.id, first, &entries, self.machine.get(old..).unwrap_or_default()));
+        cx.emit(report::applied(
+            self.id,
+            first,
+            &entries,
+            self.machine.get(old..).unwrap_or_default(),
+        ));
         self.compact_if_long(cx);
     }
 
@@ -126,25 +176,54 @@ impl MicroRaft {
             return;
         }
         let last = self.applied;
-        let last_term = self.log.term_at(last).filter(|_| !self.has(Bug::SnapshotLosesTerm)).unwrap_or(0);
-        let members = if self.has(Bug::EarlyMembers) { self.log.members() } else { self.log.members_at(last) };
-        self.log.compact(Snapshot { last, last_term, applied: self.machine.clone(), members });
+        let last_term = self
+            .log
+            .term_at(last)
+            .filter(|_| !self.has(Bug::SnapshotLosesTerm))
+            .unwrap_or(0);
+        let members = if self.has(Bug::EarlyMembers) {
+            self.log.members()
+        } else {
+            self.log.members_at(last)
+        };
+        self.log.compact(Snapshot {
+            last,
+            last_term,
+            applied: self.machine.clone(),
+            members,
+        });
         self.save_log(cx);
         cx.emit(report::compacted(self));
     }
 
     pub(crate) fn handle_snapshot_request(&mut self, message: &Message, cx: &mut Cx<'_>) {
-        let Body::SnapshotRequest { ref snapshot, read } = message.body else { return };
+        let Body::SnapshotRequest { ref snapshot, read } = message.body else {
+            return;
+        };
         let accepted = self.accept_leader(message, cx);
         if accepted && (snapshot.last > self.commit || self.has(Bug::OldSnapshotInstalled)) {
             self.install(snapshot, cx);
         }
         let reply = match accepted {
             true => {
-                let index = if self.has(Bug::SnapshotVouchesLog) { self.log.last() } else { snapshot.last };
-                Body::AppendResponse { success: true, index, hint: 0, read }
+                let index = if self.has(Bug::SnapshotVouchesLog) {
+                    self.log.last()
+                } else {
+                    snapshot.last
+                };
+                Body::AppendResponse {
+                    success: true,
+                    index,
+                    hint: 0,
+                    read,
+                }
             }
-            false => Body::AppendResponse { success: false, index: snapshot.last, hint: 0, read: 0 },
+            false => Body::AppendResponse {
+                success: false,
+                index: snapshot.last,
+                hint: 0,
+                read: 0,
+            },
         };
         let reply = self.reply(message, reply, cx);
         cx.emit(report::received_snapshot(self, message, &reply));
@@ -165,7 +244,8 @@ impl MicroRaft {
             self.forgotten = self.machine.len();
         }
         let term = self.log.term_at(snapshot.last);
-        match term == Some(snapshot.last_term) || term.is_some() && self.has(Bug::SnapshotKeepsTail) {
+        match term == Some(snapshot.last_term) || term.is_some() && self.has(Bug::SnapshotKeepsTail)
+        {
             true => self.log.compact(snapshot),
             false => self.log.install(snapshot),
         }

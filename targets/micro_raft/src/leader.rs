@@ -30,18 +30,35 @@ impl MicroRaft {
     pub(crate) fn propose(&mut self, request: u64, cx: &mut Cx<'_>) {
         match is_change(request) {
             true => self.propose_change(request, cx),
-            false => self.append(Entry { term: self.term, request, members: Nodes::default() }, cx),
+            false => self.append(
+                Entry {
+                    term: self.term,
+                    request,
+                    members: Nodes::default(),
+                },
+                cx,
+            ),
         }
     }
 
     /// Adds or removes a node; each node gets its turn. The leader refuses a change that would not be safe.
     fn propose_change(&mut self, request: u64, cx: &mut Cx<'_>) {
         let turn = (request / CHANGE_EVERY) % u64::from(self.nodes.max(1));
-        let members = self.log.members().toggled(NodeId(u8::try_from(turn).unwrap_or(0)));
+        let members = self
+            .log
+            .members()
+            .toggled(NodeId(u8::try_from(turn).unwrap_or(0)));
         let settled = self.log.changed_at() <= self.commit || self.has(Bug::TwoChanges);
         let knows = self.has_committed() || self.has(Bug::ChangeBeforeCommit);
         if settled && knows && !members.is_empty() {
-            self.append(Entry { term: self.term, request, members }, cx);
+            self.append(
+                Entry {
+                    term: self.term,
+                    request,
+                    members,
+                },
+                cx,
+            );
         }
     }
 
@@ -78,13 +95,25 @@ impl MicroRaft {
 
     fn next_message(&self, to: NodeId) -> Message {
         let read = self.reads.back().map_or(0, |read| read.id);
-        let prev = self.next.get(to.index()).map_or(0, |next| next.saturating_sub(1));
+        let prev = self
+            .next
+            .get(to.index())
+            .map_or(0, |next| next.saturating_sub(1));
         let body = match self.log.term_at(prev) {
             Some(prev_term) if prev >= self.log.snapshot.last => {
                 let entries = self.log.after(prev, BATCH);
-                Body::AppendRequest { prev, prev_term, entries, commit: self.commit, read }
+                Body::AppendRequest {
+                    prev,
+                    prev_term,
+                    entries,
+                    commit: self.commit,
+                    read,
+                }
             }
-            _ => Body::SnapshotRequest { snapshot: self.log.snapshot.clone(), read },
+            _ => Body::SnapshotRequest {
+                snapshot: self.log.snapshot.clone(),
+                read,
+            },
         };
         self.message(to, body)
     }
@@ -98,13 +127,24 @@ impl MicroRaft {
         if earlier || self.role != Role::Leader {
             return cx.emit(report::ignored(message));
         }
-        let Body::AppendResponse { success, index, hint, read } = message.body else { return };
+        let Body::AppendResponse {
+            success,
+            index,
+            hint,
+            read,
+        } = message.body
+        else {
+            return;
+        };
         self.learn(message.from, success, index, hint);
         self.confirm_reads(message.from, read);
         cx.emit(report::handled("HandleAppendResponse", message));
         self.advance(cx);
         self.finish_reads(cx);
-        let behind = self.next.get(message.from.index()).is_some_and(|next| *next <= self.log.last());
+        let behind = self
+            .next
+            .get(message.from.index())
+            .is_some_and(|next| *next <= self.log.last());
         if self.role == Role::Leader && (behind || !success) {
             self.send(vec![self.next_message(message.from)], cx);
         }
@@ -114,15 +154,25 @@ impl MicroRaft {
     fn learn(&mut self, node: NodeId, success: bool, index: u64, hint: u64) {
         let asserted = self.has(Bug::RejectionAsserted);
         let last = self.log.last();
-        let index = if success && self.has(Bug::ReplyCountsForAll) { last } else { index };
-        let (Some(next), Some(matched)) = (self.next.get_mut(node.index()), self.matched.get_mut(node.index())) else {
+        let index = if success && self.has(Bug::ReplyCountsForAll) {
+            last
+        } else {
+            index
+        };
+        let (Some(next), Some(matched)) = (
+            self.next.get_mut(node.index()),
+            self.matched.get_mut(node.index()),
+        ) else {
             return;
         };
         if success {
             *matched = index.max(*matched);
             *next = *matched + 1;
         } else {
-            assert!(!asserted || index > *matched, "the rejected entry matches, as an earlier response said");
+            assert!(
+                !asserted || index > *matched,
+                "the rejected entry matches, as an earlier response said"
+            );
             *next = (hint + 1).clamp(*matched + 1, last.max(*matched) + 1);
         }
     }
@@ -130,7 +180,9 @@ impl MicroRaft {
     /// Commits and applies the entries that a quorum stores. If this removes the node from the cluster, it stops being
     /// the leader.
     pub(crate) fn advance(&mut self, cx: &mut Cx<'_>) {
-        let found = (self.commit + 1..=self.log.last()).rev().find(|index| self.may_commit(*index));
+        let found = (self.commit + 1..=self.log.last())
+            .rev()
+            .find(|index| self.may_commit(*index));
         let Some(index) = found else { return };
         self.commit = index;
         cx.emit(report::committed(self, index));
@@ -143,12 +195,25 @@ impl MicroRaft {
     }
 
     fn may_commit(&self, index: u64) -> bool {
-        let of_this_term = self.log.term_at(index) == Some(self.term) || self.has(Bug::CommitOldTerm);
-        let has =
-            |node: &NodeId| *node == self.id || self.matched.get(node.index()).is_some_and(|known| *known >= index);
+        let of_this_term =
+            self.log.term_at(index) == Some(self.term) || self.has(Bug::CommitOldTerm);
+        let has = |node: &NodeId| {
+            *node == self.id
+                || self
+                    .matched
+                    .get(node.index())
+                    .is_some_and(|known| *known >= index)
+        };
         let leavers = self.has(Bug::LeaverCounts);
-        let counted = if leavers { Nodes::first(self.nodes) } else { self.log.members() };
-        let nodes = counted.iter().filter(has).fold(Nodes::default(), Nodes::with);
+        let counted = if leavers {
+            Nodes::first(self.nodes)
+        } else {
+            self.log.members()
+        };
+        let nodes = counted
+            .iter()
+            .filter(has)
+            .fold(Nodes::default(), Nodes::with);
         of_this_term && self.is_quorum(nodes)
     }
 
@@ -175,7 +240,10 @@ pub struct Read {
 
 impl MicroRaft {
     pub(crate) fn start_read(&mut self, id: u64, cx: &mut Cx<'_>) {
-        self.reads.push_back(Read { id, acks: Nodes::one(self.id) });
+        self.reads.push_back(Read {
+            id,
+            acks: Nodes::one(self.id),
+        });
         cx.emit(report::read(self.id, id));
         if !self.has(Bug::ReadWithoutQuorum) {
             self.replicate_to_all(cx);
@@ -187,15 +255,26 @@ impl MicroRaft {
     /// this read and all earlier ones.
     pub(crate) fn confirm_reads(&mut self, node: NodeId, newest: u64) {
         let all = self.has(Bug::StaleReadReply);
-        for read in self.reads.iter_mut().filter(|read| read.id <= newest || all) {
+        for read in self
+            .reads
+            .iter_mut()
+            .filter(|read| read.id <= newest || all)
+        {
             read.acks = read.acks.with(node);
         }
     }
 
     /// Answers the reads for which a quorum confirmed the leader, oldest first.
     pub(crate) fn finish_reads(&mut self, cx: &mut Cx<'_>) {
-        let enough = |node: &MicroRaft, read: &Read| node.is_quorum(read.acks) || node.has(Bug::ReadWithoutQuorum);
-        while let Some(read) = self.reads.front().copied().filter(|read| enough(self, read)) {
+        let enough = |node: &MicroRaft, read: &Read| {
+            node.is_quorum(read.acks) || node.has(Bug::ReadWithoutQuorum)
+        };
+        while let Some(read) = self
+            .reads
+            .front()
+            .copied()
+            .filter(|read| enough(self, read))
+        {
             self.reads.pop_front();
             cx.emit(report::read_done(self, read.id));
         }

@@ -25,14 +25,26 @@ use node::{MicroRaft as Node, Settings};
 pub struct MicroRaft;
 
 /// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] =
-    [(3, include_str!("../Nodes3.cfg")), (4, include_str!("../Nodes4.cfg")), (5, include_str!("../Nodes5.cfg"))];
+const CONFIGURATIONS: [(u8, &str); 3] = [
+    (3, include_str!("../Nodes3.cfg")),
+    (4, include_str!("../Nodes4.cfg")),
+    (5, include_str!("../Nodes5.cfg")),
+];
 
 /// The modules of the spec, except those that all Raft targets share.
 const MODULES: [(&str, &str); 4] = [
-    ("MicroRaftMembers.tla", include_str!("../MicroRaftMembers.tla")),
-    ("MicroRaftElections.tla", include_str!("../MicroRaftElections.tla")),
-    ("MicroRaftReplication.tla", include_str!("../MicroRaftReplication.tla")),
+    (
+        "MicroRaftMembers.tla",
+        include_str!("../MicroRaftMembers.tla"),
+    ),
+    (
+        "MicroRaftElections.tla",
+        include_str!("../MicroRaftElections.tla"),
+    ),
+    (
+        "MicroRaftReplication.tla",
+        include_str!("../MicroRaftReplication.tla"),
+    ),
     ("MicroRaft.tla", include_str!("../MicroRaft.tla")),
 ];
 
@@ -48,7 +60,11 @@ impl Target for MicroRaft {
     fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let modules = raft_spec::SHARED.into_iter().chain(MODULES);
-        Ok(SpecFiles::new(modules, "MicroRaft.tla", (&file, configuration(options.nodes)?)))
+        Ok(SpecFiles::new(
+            modules,
+            "MicroRaft.tla",
+            (&file, configuration(options.nodes)?),
+        ))
     }
 
     /// In the spec, messages can be lost or duplicated at any time. A request of a client takes effect only when a
@@ -68,8 +84,15 @@ impl Target for MicroRaft {
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
         configuration(options.nodes)?;
-        let bug = options.injected_bug.as_deref().map(Bug::from_name).transpose()?;
-        Ok(Box::new(Cluster::<Node>::new(options.nodes, Settings { bug })?))
+        let bug = options
+            .injected_bug
+            .as_deref()
+            .map(Bug::from_name)
+            .transpose()?;
+        Ok(Box::new(Cluster::<Node>::new(
+            options.nodes,
+            Settings { bug },
+        )?))
     }
 }
 

@@ -47,7 +47,9 @@ impl Log {
 
     /// Returns the term of the last entry, or 0 for an empty log.
     pub fn last_term(&self) -> u64 {
-        self.entries.last().map_or(self.snapshot.last_term, |entry| entry.term)
+        self.entries
+            .last()
+            .map_or(self.snapshot.last_term, |entry| entry.term)
     }
 
     /// Returns an entry. The result is `None` if the entry is compacted or does not exist.
@@ -66,8 +68,14 @@ impl Log {
 
     /// Returns at most `most` entries after an index, which must not be compacted.
     pub fn after(&self, index: u64, most: usize) -> Vec<Entry> {
-        let skipped = usize::try_from(index.saturating_sub(self.snapshot.last)).unwrap_or(usize::MAX);
-        self.entries.iter().skip(skipped).take(most).copied().collect()
+        let skipped =
+            usize::try_from(index.saturating_sub(self.snapshot.last)).unwrap_or(usize::MAX);
+        self.entries
+            .iter()
+            .skip(skipped)
+            .take(most)
+            .copied()
+            .collect()
     }
 
     pub fn push(&mut self, entry: Entry) {
@@ -75,7 +83,9 @@ impl Log {
     }
 
     pub fn replace(&mut self, index: u64, entry: Entry) {
-        let place = index.checked_sub(self.snapshot.last + 1).and_then(|place| usize::try_from(place).ok());
+        let place = index
+            .checked_sub(self.snapshot.last + 1)
+            .and_then(|place| usize::try_from(place).ok());
         if let Some(old) = place.and_then(|place| self.entries.get_mut(place)) {
             *old = entry;
         }
@@ -88,7 +98,8 @@ impl Log {
 
     /// Returns the members according to the latest change, even if it is not committed.
     pub fn members(&self) -> Nodes {
-        self.change().map_or(self.snapshot.members, |(_, members)| members)
+        self.change()
+            .map_or(self.snapshot.members, |(_, members)| members)
     }
 
     /// Returns the index of the latest change of members, or 0 if there is none or it is compacted.
@@ -104,13 +115,19 @@ impl Log {
     }
 
     fn change(&self) -> Option<(u64, Nodes)> {
-        let found = self.entries.iter().enumerate().rev().find(|(_, entry)| !entry.members.is_empty());
+        let found = self
+            .entries
+            .iter()
+            .enumerate()
+            .rev()
+            .find(|(_, entry)| !entry.members.is_empty());
         found.map(|(place, entry)| (self.snapshot.last + 1 + place as u64, entry.members))
     }
 
     /// Replaces the entries up to the last entry of a snapshot by the snapshot.
     pub fn compact(&mut self, snapshot: Snapshot) {
-        let skipped = usize::try_from(snapshot.last.saturating_sub(self.snapshot.last)).unwrap_or(usize::MAX);
+        let skipped =
+            usize::try_from(snapshot.last.saturating_sub(self.snapshot.last)).unwrap_or(usize::MAX);
         self.entries.drain(..skipped.min(self.entries.len()));
         self.snapshot = snapshot;
     }
@@ -184,7 +201,11 @@ mod tests {
     use modelfuzz_adapter::node::NodeId;
 
     fn entry(term: u64, request: u64) -> Entry {
-        Entry { term, request, members: Nodes::default() }
+        Entry {
+            term,
+            request,
+            members: Nodes::default(),
+        }
     }
 
     fn log() -> Log {
@@ -199,8 +220,16 @@ mod tests {
     #[test]
     fn a_compacted_log_keeps_its_indices() {
         let mut log = log();
-        log.compact(Snapshot { last: 3, last_term: 2, applied: vec![1], members: Nodes::first(3) });
-        assert_eq!((log.last(), log.last_term(), log.term_at(3), log.term_at(2)), (4, 2, Some(2), None));
+        log.compact(Snapshot {
+            last: 3,
+            last_term: 2,
+            applied: vec![1],
+            members: Nodes::first(3),
+        });
+        assert_eq!(
+            (log.last(), log.last_term(), log.term_at(3), log.term_at(2)),
+            (4, 2, Some(2), None)
+        );
         assert_eq!(log.after(3, 9), [entry(2, 2)]);
         log.truncate_after(3);
         assert_eq!((log.last(), log.last_term()), (3, 2));
@@ -210,7 +239,10 @@ mod tests {
     fn the_latest_change_determines_the_members() {
         let mut log = log();
         assert_eq!((log.members(), log.changed_at()), (Nodes::first(3), 0));
-        log.push(Entry { members: Nodes::first(3).toggled(NodeId(2)), ..entry(2, 5) });
+        log.push(Entry {
+            members: Nodes::first(3).toggled(NodeId(2)),
+            ..entry(2, 5)
+        });
         assert_eq!((log.members(), log.changed_at()), (Nodes::first(2), 5));
         assert_eq!(log.members_at(4), Nodes::first(3));
         log.truncate_after(4);

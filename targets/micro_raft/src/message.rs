@@ -22,10 +22,21 @@ pub enum Body {
     VoteResponse { granted: bool },
     /// A leader sends the entries after `prev`, its commit index and the number of its latest read (0 if there is
     /// none).
-    AppendRequest { prev: u64, prev_term: u64, entries: Vec<Entry>, commit: u64, read: u64 },
+    AppendRequest {
+        prev: u64,
+        prev_term: u64,
+        entries: Vec<Entry>,
+        commit: u64,
+        read: u64,
+    },
     /// The answer to an append or snapshot request. `index` is the last matching index or, after a failure, the index
     /// that did not match. `hint` is the index to try next.
-    AppendResponse { success: bool, index: u64, hint: u64, read: u64 },
+    AppendResponse {
+        success: bool,
+        index: u64,
+        hint: u64,
+        read: u64,
+    },
     /// A leader sends its snapshot to a node that needs compacted entries.
     SnapshotRequest { snapshot: Snapshot, read: u64 },
     /// A node forwards a client's request to the leader. The spec has no such messages.
@@ -36,11 +47,24 @@ pub enum Body {
 pub fn describe(message: &Message) -> Value {
     match &message.body {
         Body::VoteRequest { last, last_term } => {
-            let fields = [("mlastLogIndex", Value::uint(*last)), ("mlastLogTerm", Value::uint(*last_term))];
+            let fields = [
+                ("mlastLogIndex", Value::uint(*last)),
+                ("mlastLogTerm", Value::uint(*last_term)),
+            ];
             record("VoteRequest", message, fields)
         }
-        Body::VoteResponse { granted } => record("VoteResponse", message, [("mgranted", Value::Bool(*granted))]),
-        Body::AppendRequest { prev, prev_term, entries, commit, read } => {
+        Body::VoteResponse { granted } => record(
+            "VoteResponse",
+            message,
+            [("mgranted", Value::Bool(*granted))],
+        ),
+        Body::AppendRequest {
+            prev,
+            prev_term,
+            entries,
+            commit,
+            read,
+        } => {
             let fields = [
                 ("mprevLogIndex", Value::uint(*prev)),
                 ("mprevLogTerm", Value::uint(*prev_term)),
@@ -50,7 +74,12 @@ pub fn describe(message: &Message) -> Value {
             ];
             record("AppendRequest", message, fields)
         }
-        Body::AppendResponse { success, index, hint, read } => {
+        Body::AppendResponse {
+            success,
+            index,
+            hint,
+            read,
+        } => {
             let fields = [
                 ("msuccess", Value::Bool(*success)),
                 ("mindex", Value::uint(*index)),
@@ -69,7 +98,9 @@ pub fn describe(message: &Message) -> Value {
             ];
             record("SnapshotRequest", message, fields)
         }
-        Body::Forward { request } => record("Forward", message, [("mrequest", Value::uint(*request))]),
+        Body::Forward { request } => {
+            record("Forward", message, [("mrequest", Value::uint(*request))])
+        }
     }
 }
 
@@ -88,7 +119,11 @@ pub fn entry(entry: &Entry) -> Value {
 }
 
 /// Creates a record with the fields that all messages have and some more.
-fn record<const N: usize>(name: &'static str, message: &Message, more: [(&'static str, Value); N]) -> Value {
+fn record<const N: usize>(
+    name: &'static str,
+    message: &Message,
+    more: [(&'static str, Value); N],
+) -> Value {
     let common = [
         ("mtype", Value::str(name)),
         ("mterm", Value::uint(message.term)),
@@ -96,6 +131,11 @@ fn record<const N: usize>(name: &'static str, message: &Message, more: [(&'stati
         ("mdest", Value::Node(message.to)),
     ];
     let mut fields = Vec::with_capacity(N + common.len());
-    fields.extend(common.into_iter().chain(more).map(|(name, value)| (Text::Borrowed(name), value)));
+    fields.extend(
+        common
+            .into_iter()
+            .chain(more)
+            .map(|(name, value)| (Text::Borrowed(name), value)),
+    );
     Value::Record(fields)
 }

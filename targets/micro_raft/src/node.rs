@@ -92,7 +92,11 @@ impl Node for MicroRaft {
     type Options = Settings;
 
     fn start(id: NodeId, nodes: u8, settings: &Settings, boot: Boot, cx: &mut Cx<'_>) -> MicroRaft {
-        let Contents { term, vote, mut log } = cx.disk.contents().clone();
+        let Contents {
+            term,
+            vote,
+            mut log,
+        } = cx.disk.contents().clone();
         if log.snapshot.members.is_empty() {
             log.snapshot.members = Nodes::first(nodes);
         }
@@ -108,7 +112,11 @@ impl Node for MicroRaft {
             leader: None,
             commit,
             applied: commit,
-            forgotten: if settings.bug == Some(Bug::DuplicatesForgotten) { machine.len() } else { 0 },
+            forgotten: if settings.bug == Some(Bug::DuplicatesForgotten) {
+                machine.len()
+            } else {
+                0
+            },
             machine,
             votes: Nodes::default(),
             next: vec![0; usize::from(nodes)],
@@ -178,7 +186,12 @@ impl MicroRaft {
 
     /// Creates a message with the node's current term.
     pub(crate) fn message(&self, to: NodeId, body: Body) -> Message {
-        Message { from: self.id, to, term: self.term, body }
+        Message {
+            from: self.id,
+            to,
+            term: self.term,
+            body,
+        }
     }
 
     /// Answers a message and returns the answer.
@@ -192,7 +205,11 @@ impl MicroRaft {
     pub(crate) fn is_quorum(&self, nodes: Nodes) -> bool {
         let members = self.log.members();
         let leavers = self.has(Bug::LeaverCounts) && self.role == Role::Leader;
-        let given = if leavers { nodes.count() * 2 } else { nodes.common(members) * 2 };
+        let given = if leavers {
+            nodes.count() * 2
+        } else {
+            nodes.common(members) * 2
+        };
         let all = members.count();
         given > all || self.has(Bug::EvenQuorum) && given == all
     }

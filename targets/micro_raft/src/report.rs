@@ -43,17 +43,23 @@ pub fn received_entries(node: &MicroRaft, message: &Message, reply: &Message) ->
 /// A node handled a snapshot request. The event contains the new log, commit index and state machine.
 pub fn received_snapshot(node: &MicroRaft, message: &Message, reply: &Message) -> Event {
     let event = standing(answered("HandleSnapshotRequest", message, reply), node);
-    event.with("applied", message::numbers(&node.machine)).with("members", node.log.members().value())
+    event
+        .with("applied", message::numbers(&node.machine))
+        .with("members", node.log.members().value())
 }
 
 fn standing(event: Event, node: &MicroRaft) -> Event {
-    let event = event.with("last", Value::uint(node.log.last())).with("lastTerm", Value::uint(node.log.last_term()));
+    let event = event
+        .with("last", Value::uint(node.log.last()))
+        .with("lastTerm", Value::uint(node.log.last_term()));
     event.with("commit", Value::uint(node.commit))
 }
 
 /// A candidate won an election.
 pub fn elected(node: &MicroRaft) -> Event {
-    of("BecomeLeader", node.id).with("term", Value::uint(node.term)).with("last", Value::uint(node.log.last()))
+    of("BecomeLeader", node.id)
+        .with("term", Value::uint(node.term))
+        .with("last", Value::uint(node.log.last()))
 }
 
 /// A leader stopped because it is no longer a member.
@@ -68,10 +74,20 @@ pub fn asked(node: NodeId, request: u64) -> Event {
 
 /// A leader appended a client's request.
 pub fn appended(node: &MicroRaft, entry: &Entry) -> Event {
-    let name = if entry.is_write() { "ClientRequest" } else { "ChangeMembers" };
+    let name = if entry.is_write() {
+        "ClientRequest"
+    } else {
+        "ChangeMembers"
+    };
     let event = of(name, node.id).with("v", Value::uint(entry.request));
-    let event = if entry.is_write() { event } else { event.with("members", entry.members.value()) };
-    event.with("index", Value::uint(node.log.last())).with("term", Value::uint(entry.term))
+    let event = if entry.is_write() {
+        event
+    } else {
+        event.with("members", entry.members.value())
+    };
+    event
+        .with("index", Value::uint(node.log.last()))
+        .with("term", Value::uint(entry.term))
 }
 
 /// A leader confirmed a write.
@@ -86,13 +102,17 @@ pub fn sent(node: NodeId, messages: &[Message]) -> Event {
 
 /// A leader committed the entries up to an index.
 pub fn committed(node: &MicroRaft, index: u64) -> Event {
-    of("AdvanceCommit", node.id).with("c", Value::uint(index)).with("members", node.log.members().value())
+    of("AdvanceCommit", node.id)
+        .with("c", Value::uint(index))
+        .with("members", node.log.members().value())
 }
 
 /// A node applied entries. `effects` are the requests that changed the state machine.
 pub fn applied(node: NodeId, first: u64, entries: &[Entry], effects: &[u64]) -> Event {
     let entries = Value::Seq(entries.iter().map(message::entry).collect());
-    let event = of("Apply", node).with("first", Value::uint(first)).with("entries", entries);
+    let event = of("Apply", node)
+        .with("first", Value::uint(first))
+        .with("entries", entries);
     event.with("effects", message::numbers(effects))
 }
 
@@ -110,13 +130,19 @@ pub fn read(node: NodeId, read: u64) -> Event {
 
 /// A leader answered a read with the contents of the state machine.
 pub fn read_done(node: &MicroRaft, read: u64) -> Event {
-    of("ReadDone", node.id).with("r", Value::uint(read)).with("result", message::numbers(&node.machine))
+    of("ReadDone", node.id)
+        .with("r", Value::uint(read))
+        .with("result", message::numbers(&node.machine))
 }
 
 /// A node restarted from its disk.
 pub fn restarted(node: &MicroRaft) -> Event {
     let vote = node.vote.map_or(Value::constant("Nil"), Value::Node);
-    let event = of("Restarted", node.id).with("term", Value::uint(node.term)).with("vote", vote);
+    let event = of("Restarted", node.id)
+        .with("term", Value::uint(node.term))
+        .with("vote", vote);
     let event = event.with("base_", Value::uint(node.log.snapshot.last));
-    event.with("last", Value::uint(node.log.last())).with("lastTerm", Value::uint(node.log.last_term()))
+    event
+        .with("last", Value::uint(node.log.last()))
+        .with("lastTerm", Value::uint(node.log.last_term()))
 }

@@ -23,7 +23,11 @@ const OPTIONS: [(&str, &str, &str); 2] = [
         "always",
         "when servers sync their files: always, or after an interval, which is the default of nats-server",
     ),
-    ("log", "off", "report the log of the servers as events: on or off"),
+    (
+        "log",
+        "off",
+        "report the log of the servers as events: on or off",
+    ),
 ];
 
 impl Target for NatsServer {
@@ -32,19 +36,31 @@ impl Target for NatsServer {
     }
 
     fn defaults(&self) -> Options {
-        let extra = OPTIONS.iter().map(|(name, value, _)| ((*name).to_owned(), (*value).to_owned())).collect();
+        let extra = OPTIONS
+            .iter()
+            .map(|(name, value, _)| ((*name).to_owned(), (*value).to_owned()))
+            .collect();
         // An execution takes longer than with a library.
-        Options { choices: 120, extra, ..Options::default() }
+        Options {
+            choices: 120,
+            extra,
+            ..Options::default()
+        }
     }
 
     fn option_help(&self) -> &'static [(&'static str, &'static str)] {
-        const HELP: [(&str, &str); 2] = [(OPTIONS[0].0, OPTIONS[0].2), (OPTIONS[1].0, OPTIONS[1].2)];
+        const HELP: [(&str, &str); 2] =
+            [(OPTIONS[0].0, OPTIONS[0].2), (OPTIONS[1].0, OPTIONS[1].2)];
         &HELP
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
         let config = configuration("nats_server", options.nodes, &CONFIGURATIONS)?;
-        Ok(SpecFiles::new([("Stream.tla", include_str!("../Stream.tla"))], "Stream.tla", ("Nodes3.cfg", config)))
+        Ok(SpecFiles::new(
+            [("Stream.tla", include_str!("../Stream.tla"))],
+            "Stream.tla",
+            ("Nodes3.cfg", config),
+        ))
     }
 
     fn ignored_events(&self) -> &'static [&'static str] {
@@ -66,7 +82,9 @@ impl Target for NatsServer {
             let value = options.extra.get(name).map_or(values[0], String::as_str);
             if !values.contains(&value) {
                 let [one, other] = values;
-                return Err(format!("invalid value `{value}` for `--{name}`: expected {one} or {other}"));
+                return Err(format!(
+                    "invalid value `{value}` for `--{name}`: expected {one} or {other}"
+                ));
             }
         }
         system(options)
@@ -77,13 +95,20 @@ impl Target for NatsServer {
 fn system(options: &Options) -> Result<Box<dyn System>, String> {
     let program: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm"));
     let program = modelfuzz_go::Program::load(program, std::path::Path::new(env!("OUT_DIR")))?;
-    let options_of_node: Vec<_> = options.extra.iter().map(|(name, value)| (name.clone(), value.clone())).collect();
+    let options_of_node: Vec<_> = options
+        .extra
+        .iter()
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .collect();
     modelfuzz_go::cluster(&program, options.nodes, &options_of_node)
 }
 
 #[cfg(not(go))]
 fn system(_: &Options) -> Result<Box<dyn System>, String> {
-    Err(format!("this build does not contain nats_server: {}", env!("LEFT_OUT")))
+    Err(format!(
+        "this build does not contain nats_server: {}",
+        env!("LEFT_OUT")
+    ))
 }
 
 /// Translates events into observations.
@@ -91,11 +116,23 @@ fn observe(event: &Event, seen: &mut Vec<Observation>) {
     let of = Fields(&event.fields);
     let node = of.node("i");
     match event.name.as_ref() {
-        "Publish" => seen.push(Observation::WriteAsked { value: of.number("v") }),
-        "Confirm" => seen.push(Observation::WriteDone { value: of.number("v") }),
+        "Publish" => seen.push(Observation::WriteAsked {
+            value: of.number("v"),
+        }),
+        "Confirm" => seen.push(Observation::WriteDone {
+            value: of.number("v"),
+        }),
         "Store" => {
-            let messages = of.items("messages").iter().map(Value::to_uint).zip(of.number("first")..);
-            let stored = |(value, index)| Observation::Stored { node, index, entry: Entry { term: 0, value } };
+            let messages = of
+                .items("messages")
+                .iter()
+                .map(Value::to_uint)
+                .zip(of.number("first")..);
+            let stored = |(value, index)| Observation::Stored {
+                node,
+                index,
+                entry: Entry { term: 0, value },
+            };
             seen.extend(messages.map(stored));
         }
         "Recover" => seen.push(Observation::Restarted { node }),

@@ -23,8 +23,20 @@ fn the_system_is_deterministic() {
 fn servers_lose_data_that_they_did_not_sync() {
     if is_built(IS_BUILT, GO) {
         let schedule = recorded_schedule(&NatsServer, "lost_write.txt");
-        let class = failure(&NatsServer, &schedule, &options(&NatsServer, &["sync=interval"])).unwrap_or_default();
+        let class = failure(
+            &NatsServer,
+            &schedule,
+            &options(&NatsServer, &["sync=interval"]),
+        )
+        .unwrap_or_default();
         assert!(class.starts_with("conformance: Store needs"), "{class}");
-        assert_eq!(failure(&NatsServer, &schedule, &options(&NatsServer, &["sync=always"])), None);
+        assert_eq!(
+            failure(
+                &NatsServer,
+                &schedule,
+                &options(&NatsServer, &["sync=always"])
+            ),
+            None
+        );
     }
 }

@@ -22,14 +22,23 @@ use node::{Server, Settings};
 pub struct OmniPaxos;
 
 /// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] =
-    [(3, include_str!("../Nodes3.cfg")), (4, include_str!("../Nodes4.cfg")), (5, include_str!("../Nodes5.cfg"))];
+const CONFIGURATIONS: [(u8, &str); 3] = [
+    (3, include_str!("../Nodes3.cfg")),
+    (4, include_str!("../Nodes4.cfg")),
+    (5, include_str!("../Nodes5.cfg")),
+];
 
 const MODULES: [(&str, &str); 6] = [
     ("OmniPaxosLinks.tla", include_str!("../OmniPaxosLinks.tla")),
-    ("SequencePaxosMessages.tla", include_str!("../SequencePaxosMessages.tla")),
+    (
+        "SequencePaxosMessages.tla",
+        include_str!("../SequencePaxosMessages.tla"),
+    ),
     ("SequencePaxos.tla", include_str!("../SequencePaxos.tla")),
-    ("BallotLeaderElection.tla", include_str!("../BallotLeaderElection.tla")),
+    (
+        "BallotLeaderElection.tla",
+        include_str!("../BallotLeaderElection.tla"),
+    ),
     ("OmniPaxosSteps.tla", include_str!("../OmniPaxosSteps.tla")),
     ("OmniPaxos.tla", include_str!("../OmniPaxos.tla")),
 ];
@@ -45,7 +54,11 @@ impl Target for OmniPaxos {
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
         let file = format!("Nodes{}.cfg", options.nodes);
-        Ok(SpecFiles::new(MODULES, "OmniPaxos.tla", (&file, configuration(options.nodes)?)))
+        Ok(SpecFiles::new(
+            MODULES,
+            "OmniPaxos.tla",
+            (&file, configuration(options.nodes)?),
+        ))
     }
 
     /// These events are only for the oracles that need no spec.
@@ -65,8 +78,15 @@ impl Target for OmniPaxos {
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
         configuration(options.nodes)?;
-        let bug = options.injected_bug.as_deref().map(Bug::from_name).transpose()?;
-        Ok(Box::new(Cluster::<Server>::new(options.nodes, Settings { bug })?))
+        let bug = options
+            .injected_bug
+            .as_deref()
+            .map(Bug::from_name)
+            .transpose()?;
+        Ok(Box::new(Cluster::<Server>::new(
+            options.nodes,
+            Settings { bug },
+        )?))
     }
 }
 

@@ -56,7 +56,12 @@ fn sequence(number: SequenceNumber) -> Term {
 type Field = (&'static str, Term);
 
 fn record(fields: impl IntoIterator<Item = Field>) -> Term {
-    Term::Record(fields.into_iter().map(|(name, value)| (Text::Borrowed(name), value)).collect())
+    Term::Record(
+        fields
+            .into_iter()
+            .map(|(name, value)| (Text::Borrowed(name), value))
+            .collect(),
+    )
 }
 
 /// Returns a message as the spec represents it.
@@ -101,24 +106,45 @@ pub fn receiver(wire: &Wire) -> NodeId {
 }
 
 /// Creates a record with the fields that all messages have and some more.
-fn headed<const N: usize>(name: &'static str, about: Field, from: NodeId, to: NodeId, more: [Field; N]) -> Term {
-    let head = [("mtype", Term::str(name)), about, ("msource", Term::Node(from)), ("mdest", Term::Node(to))];
+fn headed<const N: usize>(
+    name: &'static str,
+    about: Field,
+    from: NodeId,
+    to: NodeId,
+    more: [Field; N],
+) -> Term {
+    let head = [
+        ("mtype", Term::str(name)),
+        about,
+        ("msource", Term::Node(from)),
+        ("mdest", Term::Node(to)),
+    ];
     record(head.into_iter().chain(more))
 }
 
 fn describe_heartbeat(message: &BLEMessage) -> Term {
     let (from, to) = (node(message.from), node(message.to));
     match &message.msg {
-        HeartbeatMsg::Request(request) => {
-            headed("HeartbeatRequest", ("mround", Term::uint(u64::from(request.round))), from, to, [])
-        }
+        HeartbeatMsg::Request(request) => headed(
+            "HeartbeatRequest",
+            ("mround", Term::uint(u64::from(request.round))),
+            from,
+            to,
+            [],
+        ),
         HeartbeatMsg::Reply(reply) => {
             let more = [
                 ("mballot", ballot(reply.ballot)),
                 ("mleader", ballot(reply.leader)),
                 ("mhappy", Term::Bool(reply.happy)),
             ];
-            headed("HeartbeatReply", ("mround", Term::uint(u64::from(reply.round))), from, to, more)
+            headed(
+                "HeartbeatReply",
+                ("mround", Term::uint(u64::from(reply.round))),
+                from,
+                to,
+                more,
+            )
         }
     }
 }
@@ -129,13 +155,27 @@ fn describe_paxos(message: &PaxosMessage<Value>) -> Term {
     match &message.msg {
         PaxosMsg::PrepareReq(request) => headed("PrepareReq", about(request.n), from, to, []),
         PaxosMsg::Prepare(prepare) => {
-            let known = known(prepare.n_accepted, prepare.decided_idx, prepare.accepted_idx);
+            let known = known(
+                prepare.n_accepted,
+                prepare.decided_idx,
+                prepare.accepted_idx,
+            );
             headed("Prepare", about(prepare.n), from, to, known)
         }
         PaxosMsg::Promise(promise) => {
-            let [accepted, decided, length] = known(promise.n_accepted, promise.decided_idx, promise.accepted_idx);
+            let [accepted, decided, length] = known(
+                promise.n_accepted,
+                promise.decided_idx,
+                promise.accepted_idx,
+            );
             let missing = Term::Seq(promise.log_sync.iter().map(sync).collect());
-            headed("Promise", about(promise.n), from, to, [accepted, decided, length, ("msync", missing)])
+            headed(
+                "Promise",
+                about(promise.n),
+                from,
+                to,
+                [accepted, decided, length, ("msync", missing)],
+            )
         }
         PaxosMsg::AcceptSync(accept) => {
             let more = [
@@ -154,27 +194,49 @@ fn describe_paxos(message: &PaxosMessage<Value>) -> Term {
             ];
             headed("AcceptDecide", about(accept.n), from, to, more)
         }
-        PaxosMsg::Accepted(accepted) => {
-            headed("Accepted", about(accepted.n), from, to, [("mlength", index(accepted.accepted_idx))])
-        }
+        PaxosMsg::Accepted(accepted) => headed(
+            "Accepted",
+            about(accepted.n),
+            from,
+            to,
+            [("mlength", index(accepted.accepted_idx))],
+        ),
         PaxosMsg::NotAccepted(refusal) => headed("NotAccepted", about(refusal.n), from, to, []),
         PaxosMsg::Decide(decide) => {
-            let more = [("mseq", sequence(decide.seq_num)), ("mdecided", index(decide.decided_idx))];
+            let more = [
+                ("mseq", sequence(decide.seq_num)),
+                ("mdecided", index(decide.decided_idx)),
+            ];
             headed("Decide", about(decide.n), from, to, more)
         }
-        PaxosMsg::ProposalForward(entries) => headed("ProposalForward", ("mentries", values(entries)), from, to, []),
+        PaxosMsg::ProposalForward(entries) => headed(
+            "ProposalForward",
+            ("mentries", values(entries)),
+            from,
+            to,
+            [],
+        ),
         PaxosMsg::Compaction(_) => headed("Compaction", ("mballot", Term::uint(0)), from, to, []),
         PaxosMsg::AcceptStopSign(stop) => headed("AcceptStopSign", about(stop.n), from, to, []),
-        PaxosMsg::ForwardStopSign(_) => headed("ForwardStopSign", ("mballot", Term::uint(0)), from, to, []),
+        PaxosMsg::ForwardStopSign(_) => {
+            headed("ForwardStopSign", ("mballot", Term::uint(0)), from, to, [])
+        }
     }
 }
 
 /// Returns the fields of a Prepare or Promise message that describe the sender's log.
 fn known(accepted: Ballot, decided: usize, length: usize) -> [Field; 3] {
-    [("maccepted", ballot(accepted)), ("mdecided", index(decided)), ("mlength", index(length))]
+    [
+        ("maccepted", ballot(accepted)),
+        ("mdecided", index(decided)),
+        ("mlength", index(length)),
+    ]
 }
 
 /// Returns the log entries in a Promise message.
 fn sync(sync: &LogSync<Value>) -> Term {
-    record([("at", index(sync.sync_idx)), ("suffix", values(&sync.suffix))])
+    record([
+        ("at", index(sync.sync_idx)),
+        ("suffix", values(&sync.suffix)),
+    ])
 }

@@ -47,20 +47,39 @@ impl Node for Server {
     /// The paper assumes sessions that deliver messages in order.
     const ORDERED_LINKS: bool = true;
 
-    fn start(id: NodeId, nodes: u8, settings: &Settings, boot: Boot, cx: &mut Context<'_, Server>) -> Server {
+    fn start(
+        id: NodeId,
+        nodes: u8,
+        settings: &Settings,
+        boot: Boot,
+        cx: &mut Context<'_, Server>,
+    ) -> Server {
         let storage = Memory::load(cx.disk.contents().clone());
-        let built = configuration(nodes).build_for_server(server_configuration(id), storage.clone());
+        let built =
+            configuration(nodes).build_for_server(server_configuration(id), storage.clone());
         if let Err(error) = &built {
             cx.emit(report::refused(id, error));
         }
         let server = built.ok();
-        let mut node = Server { id, nodes, settings: *settings, storage, server, applied: 0, asked: Vec::new() };
+        let mut node = Server {
+            id,
+            nodes,
+            settings: *settings,
+            storage,
+            server,
+            applied: 0,
+            asked: Vec::new(),
+        };
         match boot {
             Boot::First => node.settle(report::started(id), &[], cx),
             Boot::Again => {
                 let others = (0..nodes).map(NodeId).filter(|other| *other != id);
                 let hello: Vec<Wire> = others.map(|to| Wire::Hello { from: id, to }).collect();
-                node.settle(Event::new("Restarted").with("i", Term::Node(id)), &hello, cx);
+                node.settle(
+                    Event::new("Restarted").with("i", Term::Node(id)),
+                    &hello,
+                    cx,
+                );
             }
         }
         node
@@ -86,7 +105,10 @@ impl Node for Server {
 
     /// The node accepts no writes until it knows a leader.
     fn accepts_write(&self) -> bool {
-        self.storage.contents().promise.is_some_and(|promise| promise.pid != 0)
+        self.storage
+            .contents()
+            .promise
+            .is_some_and(|promise| promise.pid != 0)
     }
 
     fn write(&mut self, value: u64, cx: &mut Context<'_, Server>) {
@@ -139,7 +161,9 @@ impl Server {
 
     fn apply(&mut self, cx: &mut Context<'_, Server>) {
         let Some(server) = &self.server else { return };
-        let Some(decided) = server.read_decided_suffix(self.applied) else { return };
+        let Some(decided) = server.read_decided_suffix(self.applied) else {
+            return;
+        };
         let values = report::decided(&decided);
         cx.emit(report::applied(self.id, self.applied + 1, &values));
         self.applied += values.len();
@@ -156,7 +180,11 @@ impl Server {
 
 fn configuration(nodes: u8) -> ClusterConfig {
     let nodes = (0..nodes).map(|node| message::pid(NodeId(node))).collect();
-    ClusterConfig { configuration_id: 1, nodes, flexible_quorum: None }
+    ClusterConfig {
+        configuration_id: 1,
+        nodes,
+        flexible_quorum: None,
+    }
 }
 
 fn server_configuration(id: NodeId) -> ServerConfig {

@@ -10,15 +10,27 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
             let (node, after) = (of.node("i"), of.number("after"));
             seen.push(Observation::Ends { node, last: after });
             let entries = of.items("entries").iter().zip(after + 1..);
-            seen.extend(entries.map(|(value, index)| Observation::Stored { node, index, entry: entry(value) }));
+            seen.extend(entries.map(|(value, index)| Observation::Stored {
+                node,
+                index,
+                entry: entry(value),
+            }));
         }
         "Apply" => {
             let (node, first) = (of.node("i"), of.number("first"));
             let entries = of.items("entries").iter().zip(first..);
-            seen.extend(entries.map(|(value, index)| Observation::Applied { node, index, entry: entry(value) }));
+            seen.extend(entries.map(|(value, index)| Observation::Applied {
+                node,
+                index,
+                entry: entry(value),
+            }));
         }
-        "Asked" => seen.push(Observation::WriteAsked { value: of.number("v") }),
-        "Acknowledge" => seen.push(Observation::WriteDone { value: of.number("v") }),
+        "Asked" => seen.push(Observation::WriteAsked {
+            value: of.number("v"),
+        }),
+        "Acknowledge" => seen.push(Observation::WriteDone {
+            value: of.number("v"),
+        }),
         "Restarted" => restarted(&of, seen),
         "HandlePromise" => {
             leads(&of, seen);
@@ -33,20 +45,29 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
 }
 
 fn entry(value: &Value) -> Entry {
-    Entry { term: 0, value: value.to_uint() }
+    Entry {
+        term: 0,
+        value: value.to_uint(),
+    }
 }
 
 /// Observes the number of entries that a server knows to be decided after it handled a message.
 fn observe_decided(of: &Fields<'_>, seen: &mut Vec<Observation>) {
     if of.get("decided").is_some() && of.get("m").is_some() {
-        seen.push(Observation::Committed { node: of.record("m").node("mdest"), index: of.number("decided") });
+        seen.push(Observation::Committed {
+            node: of.record("m").node("mdest"),
+            index: of.number("decided"),
+        });
     }
 }
 
 fn restarted(of: &Fields<'_>, seen: &mut Vec<Observation>) {
     let node = of.node("i");
     seen.push(Observation::Restarted { node });
-    seen.push(Observation::Ends { node, last: of.number("length") });
+    seen.push(Observation::Ends {
+        node,
+        last: of.number("length"),
+    });
 }
 
 /// Returns the messages that an event reports as sent.
@@ -55,7 +76,10 @@ fn sent<'a>(of: &Fields<'a>) -> impl Iterator<Item = Fields<'a>> {
         Value::Set(items) | Value::Seq(items) => items.iter(),
         _ => [].iter(),
     };
-    of.items("sent").iter().flat_map(items).map(Fields::from_record)
+    of.items("sent")
+        .iter()
+        .flat_map(items)
+        .map(Fields::from_record)
 }
 
 fn has_type(message: &Fields<'_>, name: &'static str) -> bool {
@@ -65,7 +89,10 @@ fn has_type(message: &Fields<'_>, name: &'static str) -> bool {
 /// A server that sends AcceptSync messages to followers is the leader of its ballot.
 fn leads(of: &Fields<'_>, seen: &mut Vec<Observation>) {
     if sent(of).any(|message| has_type(&message, "AcceptSync")) {
-        seen.push(Observation::Leader { node: of.record("m").node("mdest"), term: of.number("promise") });
+        seen.push(Observation::Leader {
+            node: of.record("m").node("mdest"),
+            term: of.number("promise"),
+        });
     }
 }
 
@@ -73,9 +100,20 @@ fn leads(of: &Fields<'_>, seen: &mut Vec<Observation>) {
 /// this.
 fn decides(of: &Fields<'_>, seen: &mut Vec<Observation>) {
     let (message, index) = (of.record("m"), of.number("decided"));
-    if index > 0 && index == message.number("mlength") && of.number("promise") == message.number("mballot") {
-        let voters = of.items("voters").iter().filter_map(Value::to_node).collect();
-        seen.push(Observation::Decided { node: message.node("mdest"), index, voters });
+    if index > 0
+        && index == message.number("mlength")
+        && of.number("promise") == message.number("mballot")
+    {
+        let voters = of
+            .items("voters")
+            .iter()
+            .filter_map(Value::to_node)
+            .collect();
+        seen.push(Observation::Decided {
+            node: message.node("mdest"),
+            index,
+            voters,
+        });
     }
 }
 
@@ -89,16 +127,27 @@ mod tests {
         let number = |name: &'static str, value| (name.into(), Value::uint(value));
         let dest = ("mdest".into(), Value::Node(NodeId(0)));
         let message = Value::Record(vec![number("mballot", 17), number("mlength", 2), dest]);
-        let event = Event::new("HandleAccepted").with("m", message).with("voters", Value::Set(Vec::new()));
+        let event = Event::new("HandleAccepted")
+            .with("m", message)
+            .with("voters", Value::Set(Vec::new()));
         let event = event.with("sent", Value::Seq(Vec::new()));
         let mut seen = Vec::new();
-        observe(&event.with("promise", Value::uint(17)).with("decided", Value::uint(decided)), &mut seen);
+        observe(
+            &event
+                .with("promise", Value::uint(17))
+                .with("decided", Value::uint(decided)),
+            &mut seen,
+        );
         seen
     }
 
     #[test]
     fn a_leader_decides_entries_that_a_majority_accepts() {
-        let decided = Observation::Decided { node: NodeId(0), index: 2, voters: Vec::new() };
+        let decided = Observation::Decided {
+            node: NodeId(0),
+            index: 2,
+            voters: Vec::new(),
+        };
         assert!(accepted(2).contains(&decided));
         assert!(!accepted(1).contains(&decided));
     }

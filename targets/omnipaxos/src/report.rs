@@ -28,7 +28,10 @@ pub fn handled(wire: &Wire, nodes: u8) -> Event {
     let name = handler(message::name(wire));
     let event = Event::new(name).with("m", message::describe(wire));
     match name {
-        "HandleAccepted" => event.with("voters", Term::Set((0..nodes).map(|node| Term::Node(NodeId(node))).collect())),
+        "HandleAccepted" => event.with(
+            "voters",
+            Term::Set((0..nodes).map(|node| Term::Node(NodeId(node))).collect()),
+        ),
         _ => event,
     }
 }
@@ -64,8 +67,12 @@ pub fn finished(event: Event, sent: &[Wire], contents: &Contents) -> Event {
         return event;
     }
     let ballot = |ballot: Option<_>| ballot.map_or(Term::uint(0), message::ballot);
-    let event = event.with("promise", ballot(contents.promise)).with("accepted", ballot(contents.accepted));
-    event.with("decided", message::index(contents.decided)).with("length", message::index(contents.log.len()))
+    let event = event
+        .with("promise", ballot(contents.promise))
+        .with("accepted", ballot(contents.accepted));
+    event
+        .with("decided", message::index(contents.decided))
+        .with("length", message::index(contents.log.len()))
 }
 
 /// Groups the sent messages into sets, in the order in which they were sent. A set has one type of message and at most
@@ -74,8 +81,12 @@ fn batches(sent: &[Wire]) -> Term {
     let mut batches: Vec<Vec<&Wire>> = Vec::new();
     for wire in sent {
         let joins = |batch: &&mut Vec<&Wire>| {
-            let same = batch.iter().all(|other| message::name(other) == message::name(wire));
-            same && batch.iter().all(|other| message::receiver(other) != message::receiver(wire))
+            let same = batch
+                .iter()
+                .all(|other| message::name(other) == message::name(wire));
+            same && batch
+                .iter()
+                .all(|other| message::receiver(other) != message::receiver(wire))
         };
         match batches.last_mut().filter(joins) {
             Some(batch) => batch.push(wire),
@@ -88,7 +99,9 @@ fn batches(sent: &[Wire]) -> Term {
 
 /// A server replaced the entries after the first `from` entries of its log.
 pub fn wrote(node: NodeId, from: usize, entries: &[Value]) -> Event {
-    of("Wrote", node).with("after", message::index(from)).with("entries", message::values(entries))
+    of("Wrote", node)
+        .with("after", message::index(from))
+        .with("entries", message::values(entries))
 }
 
 /// Returns the values of decided entries. All entries are values, because the logs are never compacted or reconfigured.
@@ -102,7 +115,9 @@ pub fn decided(entries: &[LogEntry<Value>]) -> Vec<Value> {
 
 /// A server applied decided entries.
 pub fn applied(node: NodeId, first: usize, values: &[Value]) -> Event {
-    of("Apply", node).with("first", message::index(first)).with("entries", message::values(values))
+    of("Apply", node)
+        .with("first", message::index(first))
+        .with("entries", message::values(values))
 }
 
 /// A client sent a write to a server.

@@ -72,7 +72,10 @@ pub struct Memory(Rc<RefCell<Shared>>);
 impl Memory {
     /// Creates a storage from the contents of a disk.
     pub fn load(contents: Contents) -> Memory {
-        Memory(Rc::new(RefCell::new(Shared { contents, writes: Vec::new() })))
+        Memory(Rc::new(RefCell::new(Shared {
+            contents,
+            writes: Vec::new(),
+        })))
     }
 
     pub fn contents(&self) -> Ref<'_, Contents> {
@@ -166,7 +169,12 @@ impl Storage<Value> for Memory {
     }
 
     fn get_entries(&self, from: usize, to: usize) -> StorageResult<Vec<Value>> {
-        Ok(self.contents().log.get(from..to).unwrap_or_default().to_vec())
+        Ok(self
+            .contents()
+            .log
+            .get(from..to)
+            .unwrap_or_default()
+            .to_vec())
     }
 
     fn get_log_len(&self) -> StorageResult<usize> {

@@ -3,7 +3,10 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use openraft::storage::RaftStateMachine;
-use openraft::{EntryPayload, LogId, OptionalSend, RaftSnapshotBuilder, Snapshot, SnapshotMeta, StoredMembership};
+use openraft::{
+    EntryPayload, LogId, OptionalSend, RaftSnapshotBuilder, Snapshot, SnapshotMeta,
+    StoredMembership,
+};
 
 use crate::storage::unused;
 use crate::types::{Entry, StorageError, Types, record};
@@ -18,7 +21,10 @@ impl Applied {
     }
 
     fn push(&self, entry: Entry) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push(entry);
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .push(entry);
     }
 }
 
@@ -34,14 +40,21 @@ pub struct StateMachine {
 impl StateMachine {
     /// Creates a state machine. `panics` injects a panic when it applies a client's value.
     pub fn new(applied: Applied, panics: bool) -> StateMachine {
-        StateMachine { applied, last: None, membership: StoredMembership::default(), panics }
+        StateMachine {
+            applied,
+            last: None,
+            membership: StoredMembership::default(),
+            panics,
+        }
     }
 }
 
 impl RaftStateMachine<Types> for StateMachine {
     type SnapshotBuilder = NoSnapshots;
 
-    async fn applied_state(&mut self) -> Result<(Option<LogId<u64>>, StoredMembership<u64, ()>), StorageError> {
+    async fn applied_state(
+        &mut self,
+    ) -> Result<(Option<LogId<u64>>, StoredMembership<u64, ()>), StorageError> {
         Ok((self.last, self.membership.clone()))
     }
 
@@ -55,7 +68,10 @@ impl RaftStateMachine<Types> for StateMachine {
             if let EntryPayload::Membership(members) = &entry.payload {
                 self.membership = StoredMembership::new(self.last, members.clone());
             }
-            assert!(!self.panics || record(&entry).value == 0, "injected bug: the state machine panics");
+            assert!(
+                !self.panics || record(&entry).value == 0,
+                "injected bug: the state machine panics"
+            );
             self.applied.push(entry);
         };
         Ok(entries.into_iter().map(apply).collect())
@@ -69,7 +85,11 @@ impl RaftStateMachine<Types> for StateMachine {
         Err(unused("a snapshot"))
     }
 
-    async fn install_snapshot(&mut self, _: &SnapshotMeta<u64, ()>, _: Box<()>) -> Result<(), StorageError> {
+    async fn install_snapshot(
+        &mut self,
+        _: &SnapshotMeta<u64, ()>,
+        _: Box<()>,
+    ) -> Result<(), StorageError> {
         Err(unused("a snapshot"))
     }
 

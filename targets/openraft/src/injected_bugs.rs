@@ -17,7 +17,10 @@ modelfuzz_adapter::injected_bugs! {
 pub fn surviving(write: Write, bug: Option<Bug>) -> Option<Write> {
     match (write, bug) {
         (Write::Vote(_), Some(Bug::Vote)) => None,
-        (Write::Vote(vote), Some(Bug::Victory)) => Some(Write::Vote(Vote { committed: false, ..vote })),
+        (Write::Vote(vote), Some(Bug::Victory)) => Some(Write::Vote(Vote {
+            committed: false,
+            ..vote
+        })),
         (Write::Log(after, mut records), Some(Bug::LastEntry)) => {
             records.pop();
             Some(Write::Log(after, records))

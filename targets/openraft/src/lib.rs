@@ -28,8 +28,11 @@ use node::{Server, Settings};
 pub struct OpenRaft;
 
 /// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] =
-    [(3, include_str!("../Nodes3.cfg")), (4, include_str!("../Nodes4.cfg")), (5, include_str!("../Nodes5.cfg"))];
+const CONFIGURATIONS: [(u8, &str); 3] = [
+    (3, include_str!("../Nodes3.cfg")),
+    (4, include_str!("../Nodes4.cfg")),
+    (5, include_str!("../Nodes5.cfg")),
+];
 
 /// The known bugs that `--ignore-bug` may name, and their names in the spec.
 const KNOWN_BUGS: [(&str, &str); 1] = [("late_entries", "LateEntries")];
@@ -43,7 +46,10 @@ impl Target for OpenRaft {
     }
 
     fn defaults(&self) -> Options {
-        Options { extra: known_bugs::defaults(), ..Options::default() }
+        Options {
+            extra: known_bugs::defaults(),
+            ..Options::default()
+        }
     }
 
     fn option_help(&self) -> &'static [(&'static str, &'static str)] {
@@ -56,7 +62,11 @@ impl Target for OpenRaft {
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
         let file = format!("Nodes{}.cfg", options.nodes);
-        Ok(SpecFiles::new(RAFT.into_iter().chain([EVENTS, ROOT]), ROOT.0, (&file, &configuration(options)?)))
+        Ok(SpecFiles::new(
+            RAFT.into_iter().chain([EVENTS, ROOT]),
+            ROOT.0,
+            (&file, &configuration(options)?),
+        ))
     }
 
     /// In the spec, messages can be lost or duplicated at any time. Ignored messages change nothing.
@@ -74,8 +84,16 @@ impl Target for OpenRaft {
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
         configuration(options)?;
-        let bug = options.injected_bug.as_deref().map(Bug::from_name).transpose()?;
-        let settings = Settings { bug, config: server::configuration()?, calls: Default::default() };
+        let bug = options
+            .injected_bug
+            .as_deref()
+            .map(Bug::from_name)
+            .transpose()?;
+        let settings = Settings {
+            bug,
+            config: server::configuration()?,
+            calls: Default::default(),
+        };
         Ok(Box::new(Cluster::<Server>::new(options.nodes, settings)?))
     }
 }

@@ -24,7 +24,12 @@ impl Idle {
     /// Called by the runtime when it has nothing to do.
     fn arrived(&self) {
         self.is.store(true, Ordering::Relaxed);
-        if let Some(waker) = self.waker.lock().unwrap_or_else(PoisonError::into_inner).take() {
+        if let Some(waker) = self
+            .waker
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take()
+        {
             waker.wake();
         }
     }
@@ -59,9 +64,15 @@ impl Machine {
         let idle = Arc::new(Idle::default());
         let hook = Arc::clone(&idle);
         let mut builder = Builder::new_current_thread();
-        builder.enable_time().start_paused(true).on_thread_park(move || hook.arrived());
+        builder
+            .enable_time()
+            .start_paused(true)
+            .on_thread_park(move || hook.arrived());
         prepare(&mut builder);
-        Ok(Machine { runtime: builder.build()?, idle })
+        Ok(Machine {
+            runtime: builder.build()?,
+            idle,
+        })
     }
 
     /// Runs `work` and all tasks until they wait for something from outside. Returns `None` if `work` waits, too.
@@ -78,7 +89,11 @@ impl Machine {
                 done = Some(value);
                 rounds = 0;
             }
-            if rounds >= IDLE_ROUNDS { Poll::Ready(()) } else { Poll::Pending }
+            if rounds >= IDLE_ROUNDS {
+                Poll::Ready(())
+            } else {
+                Poll::Pending
+            }
         }));
         // The runtime owns this object, and the waker owns the runtime. Without this call, neither would be freed.
         self.idle.forget_waker();
@@ -120,7 +135,10 @@ mod tests {
         let first = later(&machine, 5);
         let (sender, receiver) = tokio::sync::oneshot::channel();
         let waits = async { sender.send(first.await.is_ok()) };
-        let second = machine.run(async { Some(tokio::spawn(waits)) }).flatten().unwrap();
+        let second = machine
+            .run(async { Some(tokio::spawn(waits)) })
+            .flatten()
+            .unwrap();
         machine.pass(Duration::from_millis(6));
         assert!(second.is_finished());
         assert_eq!(machine.run(receiver), Some(Ok(true)));

@@ -38,11 +38,22 @@ pub struct Asked {
 impl Asked {
     pub fn of(request: &Request) -> Asked {
         match request {
-            Request::Vote(request) => Asked { term: request.vote.leader_id.term, previous: 0, last: 0 },
+            Request::Vote(request) => Asked {
+                term: request.vote.leader_id.term,
+                previous: 0,
+                last: 0,
+            },
             Request::Append(request) => {
                 let previous = index(request.prev_log_id);
-                let last = request.entries.last().map_or(previous, |entry| entry.log_id.index);
-                Asked { term: request.vote.leader_id.term, previous, last }
+                let last = request
+                    .entries
+                    .last()
+                    .map_or(previous, |entry| entry.log_id.index);
+                Asked {
+                    term: request.vote.leader_id.term,
+                    previous,
+                    last,
+                }
             }
         }
     }
@@ -55,14 +66,19 @@ pub fn node(number: u64) -> NodeId {
 
 /// Returns the node that received a vote.
 pub fn candidate(vote: Vote) -> Value {
-    vote.leader_id.voted_for.map_or(Value::constant("Nil"), |number| Value::Node(node(number)))
+    vote.leader_id
+        .voted_for
+        .map_or(Value::constant("Nil"), |number| Value::Node(node(number)))
 }
 
 /// Returns log entries as the spec represents them.
 pub fn entries(records: impl Iterator<Item = Record>) -> Value {
     let entry = |of: Record| {
         let (term, value) = (Value::uint(of.term), Value::uint(of.value));
-        Value::Record(vec![(Text::Borrowed("term"), term), (Text::Borrowed("value"), value)])
+        Value::Record(vec![
+            (Text::Borrowed("term"), term),
+            (Text::Borrowed("value"), value),
+        ])
     };
     Value::Seq(records.map(entry).collect())
 }
@@ -72,7 +88,10 @@ pub fn describe(wire: &Wire) -> Value {
     match &wire.content {
         Content::Request(Request::Vote(request)) => {
             let last = request.last_log_id;
-            let more = [("mlastLogIndex", Value::uint(index(last))), ("mlastLogTerm", Value::uint(term(last)))];
+            let more = [
+                ("mlastLogIndex", Value::uint(index(last))),
+                ("mlastLogTerm", Value::uint(term(last))),
+            ];
             headed("VoteRequest", request.vote.leader_id.term, wire, more)
         }
         Content::Request(Request::Append(request)) => append_request(request, wire),
@@ -87,7 +106,10 @@ pub fn describe(wire: &Wire) -> Value {
 
 fn append_request(request: &AppendRequest, wire: &Wire) -> Value {
     // All logs have the same entry 0, the initial members.
-    let sent = request.entries.iter().filter(|entry| entry.log_id.index > 0);
+    let sent = request
+        .entries
+        .iter()
+        .filter(|entry| entry.log_id.index > 0);
     let more = [
         ("mprevLogIndex", Value::uint(index(request.prev_log_id))),
         ("mprevLogTerm", Value::uint(term(request.prev_log_id))),
@@ -104,7 +126,13 @@ fn append_response(asked: Asked, answer: Appended, wire: &Wire) -> Value {
         Appended::HigherVote(vote) => (false, 0, Some(vote)),
     };
     let [of, vote, won] = known(later);
-    let more = [("msuccess", Value::Bool(success)), ("mindex", Value::uint(index)), of, vote, won];
+    let more = [
+        ("msuccess", Value::Bool(success)),
+        ("mindex", Value::uint(index)),
+        of,
+        vote,
+        won,
+    ];
     headed("AppendResponse", asked.term, wire, more)
 }
 
@@ -113,7 +141,11 @@ type Field = (&'static str, Value);
 /// Returns the fields for the vote in a response.
 fn known(vote: Option<Vote>) -> [Field; 3] {
     let vote = vote.unwrap_or_default();
-    [("mvoteTerm", Value::uint(vote.leader_id.term)), ("mvote", candidate(vote)), ("mwon", Value::Bool(vote.committed))]
+    [
+        ("mvoteTerm", Value::uint(vote.leader_id.term)),
+        ("mvote", candidate(vote)),
+        ("mwon", Value::Bool(vote.committed)),
+    ]
 }
 
 /// Creates a record with the fields that all messages have and some more.
@@ -124,5 +156,10 @@ fn headed<const N: usize>(name: &'static str, term: u64, wire: &Wire, more: [Fie
         ("msource", Value::Node(wire.from)),
         ("mdest", Value::Node(wire.to)),
     ];
-    Value::Record(head.into_iter().chain(more).map(|(name, value)| (Text::Borrowed(name), value)).collect())
+    Value::Record(
+        head.into_iter()
+            .chain(more)
+            .map(|(name, value)| (Text::Borrowed(name), value))
+            .collect(),
+    )
 }

@@ -4,13 +4,17 @@
 use std::future::Future;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use openraft::error::{Fatal, NetworkError, RPCError, RaftError, ReplicationClosed, StreamingError};
+use openraft::error::{
+    Fatal, NetworkError, RPCError, RaftError, ReplicationClosed, StreamingError,
+};
 use openraft::network::{RPCOption, RaftNetwork, RaftNetworkFactory};
 use openraft::raft::SnapshotResponse;
 use openraft::{OptionalSend, Snapshot};
 use tokio::sync::oneshot;
 
-use crate::types::{AppendRequest, AppendResponse, StorageError, Types, Vote, VoteRequest, VoteResponse};
+use crate::types::{
+    AppendRequest, AppendResponse, StorageError, Types, Vote, VoteRequest, VoteResponse,
+};
 
 /// A request to another server.
 #[derive(Clone, Debug)]
@@ -90,7 +94,10 @@ impl RaftNetworkFactory<Types> for Calls {
     type Network = Line;
 
     async fn new_client(&mut self, to: u64, _: &()) -> Line {
-        Line { to, calls: self.clone() }
+        Line {
+            to,
+            calls: self.clone(),
+        }
     }
 }
 
@@ -107,8 +114,14 @@ impl Line {
     /// Sends a request and waits for the answer. The crate stops waiting after its own timeout.
     async fn call(&self, request: Request) -> Result<Answer, CommandError> {
         let (waiting, answer) = oneshot::channel();
-        self.calls.lock().push(Call { to: self.to, request, waiting });
-        answer.await.map_err(|closed| RPCError::Network(NetworkError::new(&closed)))
+        self.calls.lock().push(Call {
+            to: self.to,
+            request,
+            waiting,
+        });
+        answer
+            .await
+            .map_err(|closed| RPCError::Network(NetworkError::new(&closed)))
     }
 }
 
@@ -119,14 +132,22 @@ fn mistaken() -> CommandError {
 }
 
 impl RaftNetwork<Types> for Line {
-    async fn append_entries(&mut self, request: AppendRequest, _: RPCOption) -> Result<AppendResponse, CommandError> {
+    async fn append_entries(
+        &mut self,
+        request: AppendRequest,
+        _: RPCOption,
+    ) -> Result<AppendResponse, CommandError> {
         match self.call(Request::Append(request)).await? {
             Answer::Append(answer) => Ok(answer.response()),
             Answer::Vote(_) => Err(mistaken()),
         }
     }
 
-    async fn vote(&mut self, request: VoteRequest, _: RPCOption) -> Result<VoteResponse, CommandError> {
+    async fn vote(
+        &mut self,
+        request: VoteRequest,
+        _: RPCOption,
+    ) -> Result<VoteResponse, CommandError> {
         match self.call(Request::Vote(request)).await? {
             Answer::Vote(answer) => Ok(answer),
             Answer::Append(_) => Err(mistaken()),

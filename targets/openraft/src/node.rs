@@ -64,7 +64,13 @@ impl Node for Server {
 
     const HAS_TICKS: bool = true;
 
-    fn start(id: NodeId, nodes: u8, settings: &Settings, boot: Boot, cx: &mut Context<'_, Server>) -> Server {
+    fn start(
+        id: NodeId,
+        nodes: u8,
+        settings: &Settings,
+        boot: Boot,
+        cx: &mut Context<'_, Server>,
+    ) -> Server {
         let contents = cx.disk.contents().clone();
         let mut node = Server {
             id,
@@ -83,7 +89,11 @@ impl Node for Server {
         };
         let vote = contents.vote.unwrap_or_default();
         let leads = vote.committed && vote.leader_id.voted_for == Some(u64::from(id.0));
-        let role = if leads { ServerState::Leader } else { ServerState::Follower };
+        let role = if leads {
+            ServerState::Leader
+        } else {
+            ServerState::Follower
+        };
         let before = Standing::of(&contents, role);
         node.launch(&settings.config, cx);
         match boot {
@@ -108,7 +118,10 @@ impl Node for Server {
                 self.settle(Cause::Message(message), before, reply, cx);
             }
             Content::Response(_, answer) => {
-                let heard = self.waiting.remove(&message.call).is_some_and(|waiting| waiting.send(answer).is_ok());
+                let heard = self
+                    .waiting
+                    .remove(&message.call)
+                    .is_some_and(|waiting| waiting.send(answer).is_ok());
                 self.run(async {});
                 let cause = if heard { Cause::Message } else { Cause::Late };
                 self.settle(cause(message), before, None, cx);
@@ -119,7 +132,12 @@ impl Node for Server {
     /// Advances the clock until the timeout. Then a leader sends heartbeats, and any other server starts an election.
     fn timeout(&mut self, cx: &mut Context<'_, Server>) {
         let before = self.standing();
-        if let Some(Process { raft: Some(raft), machine, .. }) = &self.process {
+        if let Some(Process {
+            raft: Some(raft),
+            machine,
+            ..
+        }) = &self.process
+        {
             let trigger = raft.trigger();
             if before.role == ServerState::Leader {
                 machine.pass(HEARTBEAT_TIMEOUT);
@@ -147,7 +165,11 @@ impl Node for Server {
 
     fn write(&mut self, value: u64, cx: &mut Context<'_, Server>) {
         let before = self.standing();
-        if let Some(Process { raft: Some(raft), machine, .. }) = &self.process
+        if let Some(Process {
+            raft: Some(raft),
+            machine,
+            ..
+        }) = &self.process
             && let Some(Ok(receiver)) = machine.run(raft.client_write_ff(Asks(value)))
         {
             self.writes.push((value, receiver));
@@ -174,23 +196,33 @@ impl Node for Server {
 impl Server {
     /// Starts the server.
     fn launch(&mut self, config: &Arc<Config>, cx: &mut Context<'_, Server>) {
-        let state_machine = StateMachine::new(self.applied.clone(), self.bug == Some(Bug::ApplyPanics));
-        let parts = Parts { storage: self.storage.clone(), calls: self.calls.clone(), state_machine };
+        let state_machine =
+            StateMachine::new(self.applied.clone(), self.bug == Some(Bug::ApplyPanics));
+        let parts = Parts {
+            storage: self.storage.clone(),
+            calls: self.calls.clone(),
+            state_machine,
+        };
         match Process::start(u64::from(self.id.0), config, parts) {
             Ok((process, refused)) => {
                 self.process = Some(process);
-                refused.iter().for_each(|error| cx.emit(report::refused(self.id, error)));
+                refused
+                    .iter()
+                    .for_each(|error| cx.emit(report::refused(self.id, error)));
             }
             Err(error) => self.wrong = Some(error),
         }
     }
 
     fn role(&self) -> ServerState {
-        self.process.as_ref().map_or(ServerState::Shutdown, Process::role)
+        self.process
+            .as_ref()
+            .map_or(ServerState::Shutdown, Process::role)
     }
 
     fn standing(&self) -> Standing {
-        self.storage.see(|contents| Standing::of(contents, self.role()))
+        self.storage
+            .see(|contents| Standing::of(contents, self.role()))
     }
 
     fn run<T>(&self, work: impl Future<Output = T>) -> Option<T> {
@@ -210,25 +242,52 @@ impl Server {
     }
 
     /// Processes the results of an action and reports the events.
-    fn settle(&mut self, cause: Cause, before: Standing, reply: Option<Wire>, cx: &mut Context<'_, Server>) {
+    fn settle(
+        &mut self,
+        cause: Cause,
+        before: Standing,
+        reply: Option<Wire>,
+        cx: &mut Context<'_, Server>,
+    ) {
         let held = self.persist(cx) && self.bug != Some(Bug::AckBeforeSync);
         let next = match &cause {
-            Cause::Message(wire) => {
-                self.process.as_ref().map_or(0, |process| process.next_index(u64::from(wire.from.0)))
-            }
+            Cause::Message(wire) => self
+                .process
+                .as_ref()
+                .map_or(0, |process| process.next_index(u64::from(wire.from.0))),
             _ => 0,
         };
         let (requests, done) = (self.take_requests(), self.take_done());
-        let outcome = Outcome { reply, requests, held, applied: self.applied.take(), done, next };
-        let report = Report { id: self.id, nodes: self.nodes, before, now: self.standing(), outcome: &outcome };
-        report.at_once(&cause).into_iter().for_each(|event| cx.emit(event));
+        let outcome = Outcome {
+            reply,
+            requests,
+            held,
+            applied: self.applied.take(),
+            done,
+            next,
+        };
+        let report = Report {
+            id: self.id,
+            nodes: self.nodes,
+            before,
+            now: self.standing(),
+            outcome: &outcome,
+        };
+        report
+            .at_once(&cause)
+            .into_iter()
+            .for_each(|event| cx.emit(event));
         let seen_later = report.once_safe();
         match held {
             true => self.later = seen_later,
             false => seen_later.into_iter().for_each(|event| cx.emit(event)),
         }
         for message in outcome.reply.into_iter().chain(outcome.requests) {
-            if held { cx.send_after_sync(message.to, message) } else { cx.send(message.to, message) }
+            if held {
+                cx.send_after_sync(message.to, message)
+            } else {
+                cx.send(message.to, message)
+            }
         }
         self.examine();
     }
@@ -237,8 +296,13 @@ impl Server {
     fn persist(&mut self, cx: &mut Context<'_, Server>) -> bool {
         let writes = self.storage.take_writes();
         // No message promises the commit index.
-        let promises = writes.iter().any(|write| !matches!(write, Write::Committed(_)));
-        writes.into_iter().filter_map(|write| surviving(write, self.bug)).for_each(|write| cx.disk.write(write));
+        let promises = writes
+            .iter()
+            .any(|write| !matches!(write, Write::Committed(_)));
+        writes
+            .into_iter()
+            .filter_map(|write| surviving(write, self.bug))
+            .for_each(|write| cx.disk.write(write));
         self.unsynced |= promises;
         promises
     }
@@ -250,7 +314,12 @@ impl Server {
             self.numbers.set(self.numbers.get() + 1);
             self.waiting.insert(self.numbers.get(), call.waiting);
             let content = Content::Request(call.request);
-            Wire { from: self.id, to: message::node(call.to), call: self.numbers.get(), content }
+            Wire {
+                from: self.id,
+                to: message::node(call.to),
+                call: self.numbers.get(),
+                content,
+            }
         };
         self.calls.take().into_iter().map(number).collect()
     }
@@ -258,22 +327,25 @@ impl Server {
     /// Returns the confirmed writes. Writes that failed are never reported.
     fn take_done(&mut self) -> Vec<u64> {
         let mut done = Vec::new();
-        self.writes.retain_mut(|(value, receiver)| match receiver.try_recv() {
-            Err(oneshot::error::TryRecvError::Empty) => true,
-            Ok(Ok(_)) => {
-                done.push(*value);
-                false
-            }
-            _ => false,
-        });
+        self.writes
+            .retain_mut(|(value, receiver)| match receiver.try_recv() {
+                Err(oneshot::error::TryRecvError::Empty) => true,
+                Ok(Ok(_)) => {
+                    done.push(*value);
+                    false
+                }
+                _ => false,
+            });
         done
     }
 
     /// Checks whether the server has stopped or a task has panicked.
     fn examine(&mut self) {
         let stopped = || self.process.as_ref().and_then(Process::stopped);
-        let error = watched::take_panic().map(|panic| format!("a task of the crate panicked: {panic}"));
-        let error = error.or_else(|| stopped().map(|reason| format!("the server has stopped: {reason}")));
+        let error =
+            watched::take_panic().map(|panic| format!("a task of the crate panicked: {panic}"));
+        let error =
+            error.or_else(|| stopped().map(|reason| format!("the server has stopped: {reason}")));
         if self.wrong.is_none() {
             self.wrong = error;
         }

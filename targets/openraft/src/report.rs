@@ -86,13 +86,27 @@ impl Report<'_> {
         let mut events = Vec::new();
         events.extend(self.cause(cause));
         let leads = self.now.role == ServerState::Leader;
-        if leads && (self.before.role != ServerState::Leader || self.before.term() != self.now.term()) {
+        if leads
+            && (self.before.role != ServerState::Leader || self.before.term() != self.now.term())
+        {
             let (term, last) = (Value::uint(self.now.term()), Value::uint(self.now.last));
-            events.push(self.event("BecomeLeader").with("term", term).with("last", last));
+            events.push(
+                self.event("BecomeLeader")
+                    .with("term", term)
+                    .with("last", last),
+            );
         }
         if leads && self.now.commit > self.before.commit {
-            let voters = Value::Set((0..self.nodes).map(|node| Value::Node(NodeId(node))).collect());
-            events.push(self.event("AdvanceCommit").with("c", Value::uint(self.now.commit)).with("voters", voters));
+            let voters = Value::Set(
+                (0..self.nodes)
+                    .map(|node| Value::Node(NodeId(node)))
+                    .collect(),
+            );
+            events.push(
+                self.event("AdvanceCommit")
+                    .with("c", Value::uint(self.now.commit))
+                    .with("voters", voters),
+            );
         }
         events
     }
@@ -101,16 +115,32 @@ impl Report<'_> {
     pub fn once_safe(&self) -> Vec<Event> {
         let mut events = Vec::new();
         let current = |wire: &&Wire| self.is_current(wire);
-        for (name, sent) in [("Send", self.appends(current)), ("SendLate", self.appends(|wire| !current(wire)))] {
+        for (name, sent) in [
+            ("Send", self.appends(current)),
+            ("SendLate", self.appends(|wire| !current(wire))),
+        ] {
             if !sent.is_empty() {
                 events.push(self.event(name).with("sent", Value::Set(sent)));
             }
         }
-        let applied: Vec<&Entry> = self.outcome.applied.iter().filter(|entry| entry.log_id.index > 0).collect();
+        let applied: Vec<&Entry> = self
+            .outcome
+            .applied
+            .iter()
+            .filter(|entry| entry.log_id.index > 0)
+            .collect();
         if let Some(first) = applied.first() {
             let entries = message::entries(applied.iter().map(|entry| record(entry)));
-            let event = self.event("Apply").with("first", Value::uint(first.log_id.index)).with("entries", entries);
-            let done = self.outcome.done.iter().map(|value| Value::uint(*value)).collect();
+            let event = self
+                .event("Apply")
+                .with("first", Value::uint(first.log_id.index))
+                .with("entries", entries);
+            let done = self
+                .outcome
+                .done
+                .iter()
+                .map(|value| Value::uint(*value))
+                .collect();
             events.push(event.with("done", Value::Seq(done)));
         }
         events
@@ -119,13 +149,21 @@ impl Report<'_> {
     /// Returns whether a request belongs to the current term as leader. A server that is no longer the leader may still
     /// complete earlier work.
     fn is_current(&self, wire: &Wire) -> bool {
-        let Content::Request(Request::Append(request)) = &wire.content else { return false };
+        let Content::Request(Request::Append(request)) = &wire.content else {
+            return false;
+        };
         self.now.role == ServerState::Leader && request.vote == self.now.vote
     }
 
     fn appends(&self, chosen: impl Fn(&&Wire) -> bool) -> Vec<Value> {
         let appends = |wire: &&Wire| matches!(wire.content, Content::Request(Request::Append(_)));
-        self.outcome.requests.iter().filter(appends).filter(chosen).map(message::describe).collect()
+        self.outcome
+            .requests
+            .iter()
+            .filter(appends)
+            .filter(chosen)
+            .map(message::describe)
+            .collect()
     }
 
     fn cause(&self, cause: &Cause) -> Option<Event> {
@@ -134,7 +172,10 @@ impl Report<'_> {
             Cause::Time => self.timeout(),
             Cause::Write(value) => (self.now.last > self.before.last).then(|| {
                 let (index, term) = (Value::uint(self.now.last), Value::uint(self.now.term()));
-                self.event("ClientRequest").with("v", Value::uint(*value)).with("index", index).with("term", term)
+                self.event("ClientRequest")
+                    .with("v", Value::uint(*value))
+                    .with("index", index)
+                    .with("term", term)
             }),
             Cause::Message(wire) => Some(self.arrival(wire)),
             Cause::Late(wire) => Some(Event::new("Ignored").with("m", message::describe(wire))),
@@ -148,12 +189,19 @@ impl Report<'_> {
             false => message::candidate(vote),
         };
         let log: Vec<Record> = contents.log.clone();
-        observed("Restarted", self.id, &self.before, on_disk).with("log", message::entries(log.into_iter()))
+        observed("Restarted", self.id, &self.before, on_disk)
+            .with("log", message::entries(log.into_iter()))
     }
 
     fn timeout(&self) -> Option<Event> {
         let votes = |wire: &&Wire| matches!(wire.content, Content::Request(Request::Vote(_)));
-        let requests: Vec<Value> = self.outcome.requests.iter().filter(votes).map(message::describe).collect();
+        let requests: Vec<Value> = self
+            .outcome
+            .requests
+            .iter()
+            .filter(votes)
+            .map(message::describe)
+            .collect();
         let stood = self.now.term() > self.before.term();
         stood.then(|| self.event("Timeout").with("requests", Value::Set(requests)))
     }
@@ -163,15 +211,25 @@ impl Report<'_> {
             Content::Request(Request::Vote(_)) => ("HandleVoteRequest", true),
             Content::Request(Request::Append(_)) => ("HandleAppendRequest", true),
             Content::Response(_, crate::network::Answer::Vote(_)) => ("HandleVoteResponse", false),
-            Content::Response(_, crate::network::Answer::Append(_)) => ("HandleAppendResponse", false),
+            Content::Response(_, crate::network::Answer::Append(_)) => {
+                ("HandleAppendResponse", false)
+            }
         };
         let event = Event::new(name).with("m", message::describe(wire));
         if !answers {
             return event.with("next", Value::uint(self.outcome.next));
         }
-        let reply = self.outcome.reply.as_ref().map_or(Value::constant("Nil"), message::describe);
-        let event = event.with("reply", reply).with("held", Value::Bool(self.outcome.held));
-        event.with("last", Value::uint(self.now.last)).with("commit", Value::uint(self.now.commit))
+        let reply = self
+            .outcome
+            .reply
+            .as_ref()
+            .map_or(Value::constant("Nil"), message::describe);
+        let event = event
+            .with("reply", reply)
+            .with("held", Value::Bool(self.outcome.held));
+        event
+            .with("last", Value::uint(self.now.last))
+            .with("commit", Value::uint(self.now.commit))
     }
 
     fn event(&self, name: &'static str) -> Event {
@@ -186,7 +244,9 @@ pub fn synced(id: NodeId, standing: &Standing) -> Event {
 
 /// Returns the event for a server that the crate refused to start. The spec has no such action.
 pub fn refused(id: NodeId, error: &str) -> Event {
-    Event::new("StartRefused").with("i", Value::Node(id)).with("error", Value::Str(error.to_owned().into()))
+    Event::new("StartRefused")
+        .with("i", Value::Node(id))
+        .with("error", Value::Str(error.to_owned().into()))
 }
 
 /// Creates an event with the node's term, vote, end of the log and commit index.

@@ -48,35 +48,66 @@ impl Process {
     /// # Errors
     ///
     /// Fails if the runtime cannot be created.
-    pub fn start(id: u64, config: &Arc<Config>, parts: Parts) -> Result<(Process, Option<String>), String> {
-        let machine =
-            Machine::start(|_| {}).map_err(|error| format!("could not create the runtime of node {id}: {error}"))?;
-        let start = Raft::new(id, Arc::clone(config), parts.calls, parts.storage, parts.state_machine);
+    pub fn start(
+        id: u64,
+        config: &Arc<Config>,
+        parts: Parts,
+    ) -> Result<(Process, Option<String>), String> {
+        let machine = Machine::start(|_| {})
+            .map_err(|error| format!("could not create the runtime of node {id}: {error}"))?;
+        let start = Raft::new(
+            id,
+            Arc::clone(config),
+            parts.calls,
+            parts.storage,
+            parts.state_machine,
+        );
         let (raft, refused) = match machine.run(start) {
             Some(Ok(raft)) => (Some(raft), None),
             Some(Err(error)) => (None, Some(error.to_string())),
-            None => (None, Some("it waits for something while it starts".to_owned())),
+            None => (
+                None,
+                Some("it waits for something while it starts".to_owned()),
+            ),
         };
         let metrics = raft.as_ref().map(Raft::metrics);
-        Ok((Process { raft, metrics, machine }, refused))
+        Ok((
+            Process {
+                raft,
+                metrics,
+                machine,
+            },
+            refused,
+        ))
     }
 
     pub fn role(&self) -> ServerState {
-        self.metrics.as_ref().map_or(ServerState::Shutdown, |metrics| metrics.borrow().state)
+        self.metrics
+            .as_ref()
+            .map_or(ServerState::Shutdown, |metrics| metrics.borrow().state)
     }
 
     /// Returns the index from which a leader continues to send entries to another server, or 0 if there is none.
     pub fn next_index(&self, peer: u64) -> u64 {
-        let Some(metrics) = &self.metrics else { return 0 };
+        let Some(metrics) = &self.metrics else {
+            return 0;
+        };
         let metrics = metrics.borrow();
-        let matching = metrics.replication.as_ref().and_then(|replication| replication.get(&peer));
+        let matching = metrics
+            .replication
+            .as_ref()
+            .and_then(|replication| replication.get(&peer));
         matching.map_or(0, |matching| crate::types::index(*matching) + 1)
     }
 
     /// Returns the reason if the server has stopped.
     pub fn stopped(&self) -> Option<String> {
         let metrics = self.metrics.as_ref()?.borrow();
-        metrics.running_state.as_ref().err().map(ToString::to_string)
+        metrics
+            .running_state
+            .as_ref()
+            .err()
+            .map(ToString::to_string)
     }
 }
 
@@ -98,5 +129,8 @@ pub fn configuration() -> Result<Arc<Config>, String> {
         enable_elect: false,
         ..Config::default()
     };
-    config.validate().map(Arc::new).map_err(|error| format!("invalid configuration of openraft: {error}"))
+    config
+        .validate()
+        .map(Arc::new)
+        .map_err(|error| format!("invalid configuration of openraft: {error}"))
 }

@@ -11,7 +11,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use modelfuzz_adapter::cluster::Durable;
 use openraft::storage::{LogFlushed, RaftLogStorage};
 use openraft::{
-    AnyError, CommittedLeaderId, EntryPayload, LogId, LogState, Membership, OptionalSend, RaftLogReader, StorageIOError,
+    AnyError, CommittedLeaderId, EntryPayload, LogId, LogState, Membership, OptionalSend,
+    RaftLogReader, StorageIOError,
 };
 
 use crate::types::{Entry, StorageError, Types, Vote, Write as Value, record};
@@ -52,8 +53,12 @@ impl Contents {
     }
 
     pub fn term(&self, index: u64) -> u64 {
-        let place = index.checked_sub(1).and_then(|place| usize::try_from(place).ok());
-        place.and_then(|place| self.log.get(place)).map_or(0, |record| record.term)
+        let place = index
+            .checked_sub(1)
+            .and_then(|place| usize::try_from(place).ok());
+        place
+            .and_then(|place| self.log.get(place))
+            .map_or(0, |record| record.term)
     }
 
     fn id(&self, index: u64) -> LogId<u64> {
@@ -68,7 +73,8 @@ impl Durable for Contents {
         match write {
             Write::Vote(vote) => self.vote = Some(*vote),
             Write::Log(after, records) => {
-                self.log.truncate(usize::try_from(*after).unwrap_or(usize::MAX));
+                self.log
+                    .truncate(usize::try_from(*after).unwrap_or(usize::MAX));
                 self.log.extend_from_slice(records);
             }
             Write::Committed(index) => self.committed = Some(*index),
@@ -93,7 +99,13 @@ pub struct Storage {
 impl Storage {
     /// Creates a storage from the disk of a server in a cluster of `nodes` nodes.
     pub fn load(contents: Contents, nodes: u8) -> Storage {
-        Storage { shared: Arc::new(Mutex::new(Shared { contents, writes: Vec::new() })), nodes }
+        Storage {
+            shared: Arc::new(Mutex::new(Shared {
+                contents,
+                writes: Vec::new(),
+            })),
+            nodes,
+        }
     }
 
     /// Returns the writes since the last time.
@@ -124,18 +136,28 @@ impl Storage {
                 value => EntryPayload::Normal(Value(value)),
             },
         };
-        Some(Entry { log_id: contents.id(index), payload })
+        Some(Entry {
+            log_id: contents.id(index),
+            payload,
+        })
     }
 }
 
 /// Returns the members: all nodes can vote.
 fn membership(nodes: u8) -> Membership<u64, ()> {
-    Membership::from((0..u64::from(nodes)).map(|node| (node, ())).collect::<BTreeMap<_, _>>())
+    Membership::from(
+        (0..u64::from(nodes))
+            .map(|node| (node, ()))
+            .collect::<BTreeMap<_, _>>(),
+    )
 }
 
 /// Returns the error for functions that the target does not use, such as snapshots.
 pub fn unused(what: &str) -> StorageError {
-    StorageIOError::<u64>::write(AnyError::error(format!("{what} is not supported by this storage"))).into()
+    StorageIOError::<u64>::write(AnyError::error(format!(
+        "{what} is not supported by this storage"
+    )))
+    .into()
 }
 
 impl RaftLogReader<Types> for Storage {
@@ -150,7 +172,9 @@ impl RaftLogReader<Types> for Storage {
         };
         let shared = self.lock();
         let indices = (first..=shared.contents.last()).take_while(|index| range.contains(index));
-        Ok(indices.filter_map(|index| self.entry(&shared.contents, index)).collect())
+        Ok(indices
+            .filter_map(|index| self.entry(&shared.contents, index))
+            .collect())
     }
 }
 
@@ -159,7 +183,10 @@ impl RaftLogStorage<Types> for Storage {
 
     async fn get_log_state(&mut self) -> Result<LogState<Types>, StorageError> {
         let last = self.see(|contents| contents.id(contents.last()));
-        Ok(LogState { last_purged_log_id: None, last_log_id: Some(last) })
+        Ok(LogState {
+            last_purged_log_id: None,
+            last_log_id: Some(last),
+        })
     }
 
     async fn get_log_reader(&mut self) -> Storage {
@@ -187,14 +214,24 @@ impl RaftLogStorage<Types> for Storage {
     }
 
     /// A leader also sends entry 0, but the log already contains it.
-    async fn append<I>(&mut self, entries: I, callback: LogFlushed<Types>) -> Result<(), StorageError>
+    async fn append<I>(
+        &mut self,
+        entries: I,
+        callback: LogFlushed<Types>,
+    ) -> Result<(), StorageError>
     where
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        let entries: Vec<Entry> = entries.into_iter().filter(|entry| entry.log_id.index > 0).collect();
+        let entries: Vec<Entry> = entries
+            .into_iter()
+            .filter(|entry| entry.log_id.index > 0)
+            .collect();
         if let Some(first) = entries.first() {
-            self.write(Write::Log(first.log_id.index - 1, entries.iter().map(record).collect()));
+            self.write(Write::Log(
+                first.log_id.index - 1,
+                entries.iter().map(record).collect(),
+            ));
         }
         callback.log_io_completed(Ok::<(), io::Error>(()));
         Ok(())
@@ -223,11 +260,17 @@ mod tests {
 
     fn filled() -> Contents {
         let mut contents = Contents::default();
-        contents.apply(&Write::Log(0, vec![record(1, 0), record(1, 7), record(2, 0)]));
+        contents.apply(&Write::Log(
+            0,
+            vec![record(1, 0), record(1, 7), record(2, 0)],
+        ));
         contents
     }
 
-    fn entries(storage: &mut Storage, range: impl RangeBounds<u64> + Clone + Debug + Send) -> Vec<Entry> {
+    fn entries(
+        storage: &mut Storage,
+        range: impl RangeBounds<u64> + Clone + Debug + Send,
+    ) -> Vec<Entry> {
         futures::executor::block_on(storage.try_get_log_entries(range)).unwrap()
     }
 
@@ -236,16 +279,29 @@ mod tests {
         let mut contents = filled();
         contents.apply(&Write::Log(1, vec![record(3, 0)]));
         assert_eq!(contents.log, [record(1, 0), record(3, 0)]);
-        assert_eq!((contents.last(), contents.term(2), contents.term(3)), (2, 3, 0));
+        assert_eq!(
+            (contents.last(), contents.term(2), contents.term(3)),
+            (2, 3, 0)
+        );
     }
 
     #[test]
     fn a_log_begins_with_the_membership() {
         let mut storage = Storage::load(filled(), 3);
         let read = entries(&mut storage, ..);
-        assert_eq!(read.iter().map(|entry| entry.log_id.index).collect::<Vec<_>>(), [0, 1, 2, 3]);
-        assert!(matches!(&read[0].payload, EntryPayload::Membership(members) if members.voter_ids().count() == 3));
-        assert_eq!(read[1..].iter().map(super::record).collect::<Vec<_>>(), filled().log);
+        assert_eq!(
+            read.iter()
+                .map(|entry| entry.log_id.index)
+                .collect::<Vec<_>>(),
+            [0, 1, 2, 3]
+        );
+        assert!(
+            matches!(&read[0].payload, EntryPayload::Membership(members) if members.voter_ids().count() == 3)
+        );
+        assert_eq!(
+            read[1..].iter().map(super::record).collect::<Vec<_>>(),
+            filled().log
+        );
         assert_eq!(entries(&mut storage, 2..9).len(), 2);
         assert_eq!(entries(&mut storage, 4..).len(), 0);
     }

@@ -47,5 +47,8 @@ pub fn record(entry: &Entry) -> Record {
         EntryPayload::Normal(Write(value)) => *value,
         EntryPayload::Blank | EntryPayload::Membership(_) => 0,
     };
-    Record { term: entry.log_id.leader_id.term, value }
+    Record {
+        term: entry.log_id.leader_id.term,
+        value,
+    }
 }

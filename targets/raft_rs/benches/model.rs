@@ -5,19 +5,22 @@
 //! `invariants` with the invariants and the view, like the fuzzer. Afterwards, the benchmark mutates schedules like the
 //! fuzzer for a minute and prints the memory. An argument selects benchmarks by name.
 
-#![expect(clippy::disallowed_methods, reason = "a benchmark reads its command line and the clock")]
+#![expect(
+    clippy::disallowed_methods,
+    reason = "a benchmark reads its command line and the clock"
+)]
 #![expect(clippy::panic, reason = "a benchmark that cannot go on ends")]
 
 use std::time::{Duration, Instant};
 
 use cpu_time::ThreadTime;
+use modelfuzz_adapter::schedule::{Rng, Schedule};
+use modelfuzz_adapter::trace::Event;
+use modelfuzz_adapter::{Options, SpecFiles, Target};
 use modelfuzz_engine::execution::{Execution, Observer};
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::mutate::Mutator;
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_adapter::schedule::{Rng, Schedule};
-use modelfuzz_adapter::trace::Event;
-use modelfuzz_adapter::{Options, SpecFiles, Target};
 use raft_rs_target::RaftRs;
 
 /// The percentage of macros in random schedules. It is the default of the schedulers on the command line.
@@ -25,7 +28,10 @@ const MACROS: u8 = 10;
 
 fn options() -> Options {
     let mut options = RaftRs.defaults();
-    options.extra.insert("ignore-bug".to_owned(), "next_index_not_above_match".to_owned());
+    options.extra.insert(
+        "ignore-bug".to_owned(),
+        "next_index_not_above_match".to_owned(),
+    );
     options
 }
 
@@ -66,20 +72,32 @@ fn without_invariants(files: SpecFiles) -> SpecFiles {
         }
         !judges
     };
-    let mut shorten = |text: &str| text.lines().filter(&mut keep).collect::<Vec<_>>().join("\n");
+    let mut shorten = |text: &str| {
+        text.lines()
+            .filter(&mut keep)
+            .collect::<Vec<_>>()
+            .join("\n")
+    };
     let config = files.config.clone();
     let files_left = files.files.iter().map(|(name, text)| {
-        let text = if *name == config { shorten(text) } else { text.clone() };
+        let text = if *name == config {
+            shorten(text)
+        } else {
+            text.clone()
+        };
         (name.clone(), text)
     });
-    SpecFiles { files: files_left.collect(), ..files }
+    SpecFiles {
+        files: files_left.collect(),
+        ..files
+    }
 }
 
 /// Checks all events several times and prints the steps per second.
 fn steps(what: &str, files: &SpecFiles, traces: &[Vec<Event>], rounds: usize) {
     let options = options();
-    let mut model =
-        Model::load(files, RaftRs.ignored_events(), &options).unwrap_or_else(|error| panic!("{}", error.render()));
+    let mut model = Model::load(files, RaftRs.ignored_events(), &options)
+        .unwrap_or_else(|error| panic!("{}", error.render()));
     let mut least = Duration::MAX;
     for _ in 0..rounds {
         let events: Vec<Vec<Event>> = traces.to_vec();
@@ -91,19 +109,30 @@ fn steps(what: &str, files: &SpecFiles, traces: &[Vec<Event>], rounds: usize) {
     }
     let count: usize = traces.iter().map(Vec::len).sum();
     let each = least.as_nanos() as f64 / count as f64;
-    println!("{what:<12} {each:>8.0} ns a step {:>12.0} a second; {} fallbacks", 1e9 / each, model.fallbacks());
+    println!(
+        "{what:<12} {each:>8.0} ns a step {:>12.0} a second; {} fallbacks",
+        1e9 / each,
+        model.fallbacks()
+    );
 }
 
-fn check_events(model: &mut Model, trace: Vec<Event>) -> Result<(), modelfuzz_engine::oracle::Failure> {
+fn check_events(
+    model: &mut Model,
+    trace: Vec<Event>,
+) -> Result<(), modelfuzz_engine::oracle::Failure> {
     model.begin(&mut ())?;
-    trace.into_iter().try_for_each(|event| model.step(event, &mut ()))
+    trace
+        .into_iter()
+        .try_for_each(|event| model.step(event, &mut ()))
 }
 
 /// Executes mutations of random schedules.
 fn fuzz(duration: Duration) {
     let options = options();
     let mut execution = Execution::new(&RaftRs, &options).unwrap_or_else(|error| panic!("{error}"));
-    let corpus: Vec<Vec<u8>> = (0..1_000).map(|seed| draw(seed, options.choices).to_bytes()).collect();
+    let corpus: Vec<Vec<u8>> = (0..1_000)
+        .map(|seed| draw(seed, options.choices).to_bytes())
+        .collect();
     let mut mutator = Mutator::new(options.choices);
     let (start, before) = (Instant::now(), resident());
     let mut count = 0;
@@ -114,17 +143,26 @@ fn fuzz(duration: Duration) {
         bytes.resize(2 * options.choices, 0);
         let max = bytes.len();
         let size = mutator.mutate(&mut bytes, base.len(), max, count);
-        let end = execution.run(&Schedule::from_bytes(&bytes[..size], options.choices), &mut ());
+        let end = execution.run(
+            &Schedule::from_bytes(&bytes[..size], options.choices),
+            &mut (),
+        );
         end.unwrap_or_else(|finding| panic!("{finding}"));
     }
-    println!("fuzzed {count} executions in {} s, {} KiB", duration.as_secs(), resident().saturating_sub(before));
+    println!(
+        "fuzzed {count} executions in {} s, {} KiB",
+        duration.as_secs(),
+        resident().saturating_sub(before)
+    );
 }
 
 /// Returns the memory of this process in KiB, or 0 if the operating system does not report it.
 fn resident() -> usize {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
-    line.and_then(|line| line.split_whitespace().next()).and_then(|number| number.parse().ok()).unwrap_or(0)
+    line.and_then(|line| line.split_whitespace().next())
+        .and_then(|number| number.parse().ok())
+        .unwrap_or(0)
 }
 
 fn main() {
@@ -132,10 +170,19 @@ fn main() {
     let quick = std::env::args().any(|arg| arg == "--test");
     let (traces, rounds, time) = if quick { (2, 2, 0) } else { (300, 10, 60) };
     let selected = std::env::args().skip(1).find(|arg| !arg.starts_with("--"));
-    let is_selected = |what: &str| selected.as_deref().is_none_or(|selected| what.contains(selected));
+    let is_selected = |what: &str| {
+        selected
+            .as_deref()
+            .is_none_or(|selected| what.contains(selected))
+    };
     let traces = record(traces);
-    let files = RaftRs.spec(&options()).unwrap_or_else(|error| panic!("{error}"));
-    let runs = [("steps", without_invariants(files.clone())), ("invariants", files)];
+    let files = RaftRs
+        .spec(&options())
+        .unwrap_or_else(|error| panic!("{error}"));
+    let runs = [
+        ("steps", without_invariants(files.clone())),
+        ("invariants", files),
+    ];
     for (what, files) in runs.iter().filter(|(what, _)| is_selected(what)) {
         steps(what, files, &traces, rounds);
     }

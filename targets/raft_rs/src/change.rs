@@ -2,7 +2,9 @@
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Text, Value};
-use raft::eraftpb::{ConfChange, ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, ConfState};
+use raft::eraftpb::{
+    ConfChange, ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, ConfState,
+};
 use raft_spec::Transition;
 
 use crate::message::{node, nodes, raft_id};
@@ -13,12 +15,16 @@ pub struct Few(u8);
 
 impl Few {
     pub fn of(nodes: impl Iterator<Item = NodeId>) -> Few {
-        Few(nodes.fold(0, |bits, node| bits | 1_u8.checked_shl(node.0.into()).unwrap_or(0)))
+        Few(nodes.fold(0, |bits, node| {
+            bits | 1_u8.checked_shl(node.0.into()).unwrap_or(0)
+        }))
     }
 
     /// Iterates over the numbers that the crate uses for these nodes.
     pub fn ids(self) -> impl Iterator<Item = u64> {
-        (0..8).filter(move |index| self.0 >> index & 1 == 1).map(|index| raft_id(NodeId(index)))
+        (0..8)
+            .filter(move |index| self.0 >> index & 1 == 1)
+            .map(|index| raft_id(NodeId(index)))
     }
 
     fn value(self) -> Value {
@@ -48,7 +54,11 @@ pub enum Change {
 
 impl Change {
     /// The change that ends a joint consensus.
-    pub const END: Change = Change::Several { joins: Few(0), leaves: Few(0), transition: Transition::Auto };
+    pub const END: Change = Change::Several {
+        joins: Few(0),
+        leaves: Few(0),
+        transition: Transition::Auto,
+    };
 
     /// Returns whether the change adds a member.
     pub fn adds(self) -> bool {
@@ -62,8 +72,15 @@ impl Change {
     pub fn of_one(self) -> Option<(NodeId, bool)> {
         match self {
             Change::Single { node, adds } => Some((node, adds)),
-            Change::Several { joins, leaves, transition: Transition::Auto } => {
-                let mut ids = joins.ids().map(|id| (node(id), true)).chain(leaves.ids().map(|id| (node(id), false)));
+            Change::Several {
+                joins,
+                leaves,
+                transition: Transition::Auto,
+            } => {
+                let mut ids = joins
+                    .ids()
+                    .map(|id| (node(id), true))
+                    .chain(leaves.ids().map(|id| (node(id), false)));
                 ids.next().filter(|_| ids.next().is_none())
             }
             Change::Several { .. } => None,
@@ -72,7 +89,14 @@ impl Change {
 
     /// Returns whether the leader ends the joint consensus by itself.
     fn auto(self) -> bool {
-        self != Change::END && !matches!(self, Change::Several { transition: Transition::Explicit, .. })
+        self != Change::END
+            && !matches!(
+                self,
+                Change::Several {
+                    transition: Transition::Explicit,
+                    ..
+                }
+            )
     }
 
     /// Returns the added nodes, the removed nodes and [`Change::auto`] as the spec represents them.
@@ -81,7 +105,11 @@ impl Change {
             Change::Single { .. } => (Few(0), Few(0)),
             Change::Several { joins, leaves, .. } => (joins, leaves),
         };
-        [("joins", joins.value()), ("leaves", leaves.value()), ("auto", Value::Bool(self.auto()))]
+        [
+            ("joins", joins.value()),
+            ("leaves", leaves.value()),
+            ("auto", Value::Bool(self.auto())),
+        ]
     }
 
     /// Returns the fields of an entry that describe the change in the spec.
@@ -90,15 +118,20 @@ impl Change {
             Some((node, adds)) => vec![("node", Value::Node(node)), ("adds", Value::Bool(adds))],
             None => Vec::from(self.halves()),
         };
-        fields.into_iter().map(|(name, value)| (Text::Borrowed(name), value)).collect()
+        fields
+            .into_iter()
+            .map(|(name, value)| (Text::Borrowed(name), value))
+            .collect()
     }
 
     /// Returns the change in the older format of the crate, if it has this format.
     pub fn old_form(self) -> Option<ConfChange> {
         match self {
-            Change::Single { node, adds } => {
-                Some(ConfChange { change_type: kind(adds), node_id: raft_id(node), ..ConfChange::default() })
-            }
+            Change::Single { node, adds } => Some(ConfChange {
+                change_type: kind(adds),
+                node_id: raft_id(node),
+                ..ConfChange::default()
+            }),
             Change::Several { .. } => None,
         }
     }
@@ -106,19 +139,37 @@ impl Change {
     /// Returns the change in the current format of the crate.
     pub fn conf_change(self) -> ConfChangeV2 {
         let (joins, leaves, transition) = match self {
-            Change::Single { node, adds: true } => (Few::of([node].into_iter()), Few(0), Transition::Auto),
-            Change::Single { node, adds: false } => (Few(0), Few::of([node].into_iter()), Transition::Auto),
-            Change::Several { joins, leaves, transition } => (joins, leaves, transition),
+            Change::Single { node, adds: true } => {
+                (Few::of([node].into_iter()), Few(0), Transition::Auto)
+            }
+            Change::Single { node, adds: false } => {
+                (Few(0), Few::of([node].into_iter()), Transition::Auto)
+            }
+            Change::Several {
+                joins,
+                leaves,
+                transition,
+            } => (joins, leaves, transition),
         };
         let transition = match transition {
             Transition::Auto => ConfChangeTransition::Auto,
             Transition::Implicit => ConfChangeTransition::Implicit,
             Transition::Explicit => ConfChangeTransition::Explicit,
         };
-        let mut change = ConfChangeV2 { transition, ..ConfChangeV2::default() };
-        let all = joins.ids().map(|id| (id, true)).chain(leaves.ids().map(|id| (id, false)));
+        let mut change = ConfChangeV2 {
+            transition,
+            ..ConfChangeV2::default()
+        };
+        let all = joins
+            .ids()
+            .map(|id| (id, true))
+            .chain(leaves.ids().map(|id| (id, false)));
         for (node_id, adds) in all {
-            change.changes.push(ConfChangeSingle { change_type: kind(adds), node_id, ..ConfChangeSingle::default() });
+            change.changes.push(ConfChangeSingle {
+                change_type: kind(adds),
+                node_id,
+                ..ConfChangeSingle::default()
+            });
         }
         change
     }
@@ -129,7 +180,11 @@ impl Change {
         let change = match self {
             Change::END if value == 0 => return Vec::new(),
             Change::Single { node, adds } => vec![node.0, u8::from(adds)],
-            Change::Several { joins, leaves, transition } => vec![joins.0, leaves.0, number(transition)],
+            Change::Several {
+                joins,
+                leaves,
+                transition,
+            } => vec![joins.0, leaves.0, number(transition)],
         };
         [value.to_le_bytes().as_slice(), &change].concat()
     }
@@ -137,12 +192,21 @@ impl Change {
     /// Decodes the change from the bytes of [`Change::context`].
     pub fn of_context(bytes: Option<&[u8]>) -> Change {
         match bytes {
-            Some(&[node, adds]) => Change::Single { node: NodeId(node), adds: adds != 0 },
+            Some(&[node, adds]) => Change::Single {
+                node: NodeId(node),
+                adds: adds != 0,
+            },
             Some(&[joins, leaves, how]) => {
                 let all = [Transition::Auto, Transition::Implicit, Transition::Explicit];
-                let transition = all.into_iter().find(|transition| number(*transition) == how);
+                let transition = all
+                    .into_iter()
+                    .find(|transition| number(*transition) == how);
                 let transition = transition.unwrap_or(Transition::Auto);
-                Change::Several { joins: Few(joins), leaves: Few(leaves), transition }
+                Change::Several {
+                    joins: Few(joins),
+                    leaves: Few(leaves),
+                    transition,
+                }
             }
             _ => Change::END,
         }
@@ -158,7 +222,11 @@ fn number(transition: Transition) -> u8 {
 }
 
 fn kind(adds: bool) -> ConfChangeType {
-    if adds { ConfChangeType::AddNode } else { ConfChangeType::RemoveNode }
+    if adds {
+        ConfChangeType::AddNode
+    } else {
+        ConfChangeType::RemoveNode
+    }
 }
 
 /// The members. In joint consensus, a quorum needs a majority of the new members and a majority of the old members.
@@ -180,7 +248,11 @@ impl Members {
             ids.sort_unstable();
             ids
         };
-        Members { voters: sorted(&state.voters), outgoing: sorted(&state.voters_outgoing), auto: state.auto_leave }
+        Members {
+            voters: sorted(&state.voters),
+            outgoing: sorted(&state.voters_outgoing),
+            auto: state.auto_leave,
+        }
     }
 
     /// Converts the members to the crate's type.
@@ -202,9 +274,23 @@ impl Members {
         if self.is_joint() {
             return Some(Change::END);
         }
-        let joins = Few::of(wanted.iter().copied().filter(|node| !self.voters.contains(&raft_id(*node))));
-        let leaves = Few::of(self.voters.iter().map(|id| node(*id)).filter(|node| !wanted.contains(node)));
-        (joins != leaves).then_some(Change::Several { joins, leaves, transition })
+        let joins = Few::of(
+            wanted
+                .iter()
+                .copied()
+                .filter(|node| !self.voters.contains(&raft_id(*node))),
+        );
+        let leaves = Few::of(
+            self.voters
+                .iter()
+                .map(|id| node(*id))
+                .filter(|node| !wanted.contains(node)),
+        );
+        (joins != leaves).then_some(Change::Several {
+            joins,
+            leaves,
+            transition,
+        })
     }
 }
 
@@ -214,21 +300,45 @@ mod tests {
 
     #[test]
     fn a_change_is_computed_from_old_and_new_members() {
-        let members = Members { voters: vec![1, 2, 4], ..Members::default() };
-        let change = members.to(&[NodeId(0), NodeId(2)], Transition::Explicit).unwrap();
+        let members = Members {
+            voters: vec![1, 2, 4],
+            ..Members::default()
+        };
+        let change = members
+            .to(&[NodeId(0), NodeId(2)], Transition::Explicit)
+            .unwrap();
         assert_eq!(
             change.halves().map(|(_, value)| value),
-            [nodes([3].into_iter()), nodes([2, 4].into_iter()), Value::Bool(false)]
+            [
+                nodes([3].into_iter()),
+                nodes([2, 4].into_iter()),
+                Value::Bool(false)
+            ]
         );
-        assert_eq!((change.of_one(), change.conf_change().enter_joint()), (None, Some(false)));
-        assert_eq!(members.to(&[NodeId(3), NodeId(0), NodeId(1)], Transition::Auto), None);
-        let one = members.to(&[NodeId(0), NodeId(1)], Transition::Auto).unwrap();
-        assert_eq!((one.of_one(), one.conf_change().enter_joint()), (Some((NodeId(3), false)), None));
+        assert_eq!(
+            (change.of_one(), change.conf_change().enter_joint()),
+            (None, Some(false))
+        );
+        assert_eq!(
+            members.to(&[NodeId(3), NodeId(0), NodeId(1)], Transition::Auto),
+            None
+        );
+        let one = members
+            .to(&[NodeId(0), NodeId(1)], Transition::Auto)
+            .unwrap();
+        assert_eq!(
+            (one.of_one(), one.conf_change().enter_joint()),
+            (Some((NodeId(3), false)), None)
+        );
     }
 
     #[test]
     fn the_next_change_ends_a_joint_consensus() {
-        let joint = Members { voters: vec![1, 2], outgoing: vec![2, 3], auto: true };
+        let joint = Members {
+            voters: vec![1, 2],
+            outgoing: vec![2, 3],
+            auto: true,
+        };
         let end = joint.to(&[NodeId(0)], Transition::Implicit).unwrap();
         assert!(end == Change::END && end.conf_change().leave_joint() && !end.auto());
         assert_eq!(Members::of(&joint.conf_state()), joint);
@@ -236,14 +346,27 @@ mod tests {
 
     #[test]
     fn encoded_changes_can_be_decoded() {
-        let (joins, leaves) = (Few::of([NodeId(4)].into_iter()), Few::of([NodeId(0), NodeId(1)].into_iter()));
+        let (joins, leaves) = (
+            Few::of([NodeId(4)].into_iter()),
+            Few::of([NodeId(0), NodeId(1)].into_iter()),
+        );
         for transition in [Transition::Auto, Transition::Implicit, Transition::Explicit] {
-            let change = Change::Several { joins, leaves, transition };
+            let change = Change::Several {
+                joins,
+                leaves,
+                transition,
+            };
             assert_eq!(Change::of_context(change.context(7).get(8..)), change);
         }
-        let single = Change::Single { node: NodeId(2), adds: true };
+        let single = Change::Single {
+            node: NodeId(2),
+            adds: true,
+        };
         assert_eq!(Change::of_context(single.context(7).get(8..)), single);
-        assert_eq!(Change::of_context(Change::END.context(7).get(8..)), Change::END);
+        assert_eq!(
+            Change::of_context(Change::END.context(7).get(8..)),
+            Change::END
+        );
         assert!(Change::END.context(0).is_empty());
     }
 }

@@ -23,10 +23,21 @@ impl Record {
     /// Converts an entry from the crate's type.
     pub fn of(entry: &Entry) -> Record {
         let is_change = entry.entry_type != EntryType::EntryNormal;
-        let bytes = if is_change { &entry.context } else { &entry.data };
-        let value = bytes.get(..8).and_then(|bytes| bytes.try_into().ok()).map_or(NO_OP, u64::from_le_bytes);
+        let bytes = if is_change {
+            &entry.context
+        } else {
+            &entry.data
+        };
+        let value = bytes
+            .get(..8)
+            .and_then(|bytes| bytes.try_into().ok())
+            .map_or(NO_OP, u64::from_le_bytes);
         let change = is_change.then(|| Change::of_context(bytes.get(8..)));
-        Record { term: entry.term, value, change }
+        Record {
+            term: entry.term,
+            value,
+            change,
+        }
     }
 
     /// Returns whether the entry is a client's write.
@@ -37,7 +48,11 @@ impl Record {
     /// Converts the entry to the crate's type. After an entry is in the log, the crate only needs to know that it is a
     /// change, but not which one.
     pub fn entry(self, index: u64) -> Entry {
-        let mut entry = Entry { term: self.term, index, ..Entry::default() };
+        let mut entry = Entry {
+            term: self.term,
+            index,
+            ..Entry::default()
+        };
         if let Some(change) = self.change {
             entry.entry_type = match change {
                 Change::Single { .. } => EntryType::EntryConfChange,
@@ -68,9 +83,18 @@ impl Base {
     /// Converts a snapshot from the crate's type.
     pub fn of(snapshot: &Snapshot) -> Base {
         let metadata = snapshot.get_metadata();
-        let written = snapshot.data.chunks_exact(8).filter_map(|bytes| bytes.try_into().ok()).map(u64::from_le_bytes);
+        let written = snapshot
+            .data
+            .chunks_exact(8)
+            .filter_map(|bytes| bytes.try_into().ok())
+            .map(u64::from_le_bytes);
         let members = Members::of(metadata.get_conf_state());
-        Base { last: metadata.index, term: metadata.term, written: written.collect(), members }
+        Base {
+            last: metadata.index,
+            term: metadata.term,
+            written: written.collect(),
+            members,
+        }
     }
 
     /// Converts the snapshot to the crate's type.
@@ -79,7 +103,12 @@ impl Base {
         let metadata = snapshot.mut_metadata();
         (metadata.index, metadata.term) = (self.last, self.term);
         *metadata.mut_conf_state() = self.members.conf_state();
-        snapshot.data = self.written.iter().flat_map(|value| value.to_le_bytes()).collect::<Vec<_>>().into();
+        snapshot.data = self
+            .written
+            .iter()
+            .flat_map(|value| value.to_le_bytes())
+            .collect::<Vec<_>>()
+            .into();
         snapshot
     }
 
@@ -93,7 +122,8 @@ impl Base {
         self.members = members.clone();
         for record in records {
             (self.last, self.term) = (self.last + 1, record.term);
-            self.written.extend(record.is_write().then_some(record.value));
+            self.written
+                .extend(record.is_write().then_some(record.value));
         }
     }
 }
@@ -172,47 +202,99 @@ mod tests {
     use super::*;
 
     fn record(term: u64, value: u64) -> Record {
-        Record { term, value, change: None }
+        Record {
+            term,
+            value,
+            change: None,
+        }
     }
 
     fn filled() -> Contents {
         let mut contents = Contents::default();
-        contents.apply(&Write::Entries { first: 1, records: vec![record(1, NO_OP), record(1, 7), record(1, 8)] });
-        contents.apply(&Write::State { term: 2, vote: 3, commit: 2 });
+        contents.apply(&Write::Entries {
+            first: 1,
+            records: vec![record(1, NO_OP), record(1, 7), record(1, 8)],
+        });
+        contents.apply(&Write::State {
+            term: 2,
+            vote: 3,
+            commit: 2,
+        });
         contents
     }
 
     #[test]
     fn new_entries_replace_the_end_of_the_log() {
         let mut contents = filled();
-        contents.apply(&Write::Entries { first: 2, records: vec![record(2, NO_OP)] });
+        contents.apply(&Write::Entries {
+            first: 2,
+            records: vec![record(2, NO_OP)],
+        });
         assert_eq!(contents.log, [record(1, NO_OP), record(2, NO_OP)]);
     }
 
     #[test]
     fn encoded_changes_can_be_decoded() {
-        let change = Change::Single { node: NodeId(2), adds: true };
-        let record = Record { term: 3, value: 8, change: Some(change) };
+        let change = Change::Single {
+            node: NodeId(2),
+            adds: true,
+        };
+        let record = Record {
+            term: 3,
+            value: 8,
+            change: Some(change),
+        };
         assert_eq!(Record::of(&record.entry(5)), record);
         assert!(!record.is_write());
-        let end = Record { term: 3, value: NO_OP, change: Some(Change::END) };
-        assert_eq!((Record::of(&end.entry(5)), Record::of(&end.entry(5)).is_write()), (end, false));
+        let end = Record {
+            term: 3,
+            value: NO_OP,
+            change: Some(Change::END),
+        };
+        assert_eq!(
+            (
+                Record::of(&end.entry(5)),
+                Record::of(&end.entry(5)).is_write()
+            ),
+            (end, false)
+        );
     }
 
     #[test]
     fn a_snapshot_replaces_entries() {
         let mut contents = filled();
-        let members = Members { voters: vec![1, 3], ..Members::default() };
-        contents.apply(&Write::Compact { last: 2, members: members.clone() });
-        assert_eq!(contents.base, Base { last: 2, term: 1, written: vec![7], members });
+        let members = Members {
+            voters: vec![1, 3],
+            ..Members::default()
+        };
+        contents.apply(&Write::Compact {
+            last: 2,
+            members: members.clone(),
+        });
+        assert_eq!(
+            contents.base,
+            Base {
+                last: 2,
+                term: 1,
+                written: vec![7],
+                members
+            }
+        );
         assert_eq!(contents.log, [record(1, 8)]);
-        contents.apply(&Write::Entries { first: 4, records: vec![record(2, 9)] });
+        contents.apply(&Write::Entries {
+            first: 4,
+            records: vec![record(2, 9)],
+        });
         assert_eq!(contents.log, [record(1, 8), record(2, 9)]);
         let other = Base {
             last: 9,
             term: 2,
             written: vec![7, 8, 9],
-            members: Members { voters: vec![1, 2], outgoing: vec![2, 3], auto: true },
+            members: Members {
+                voters: vec![1, 2],
+                outgoing: vec![2, 3],
+                auto: true,
+            },
         };
         contents.apply(&Write::Restore(other.clone()));
         assert_eq!((&contents.base, contents.log.len()), (&other, 0));

@@ -44,7 +44,15 @@ pub fn forge_vote<S: Storage>(node: &mut RawNode<S>) {
         return;
     }
     let voted = node.raft.prs().votes();
-    let silent = node.raft.prs().conf().voters().ids().iter().filter(|id| !voted.contains_key(id)).min();
+    let silent = node
+        .raft
+        .prs()
+        .conf()
+        .voters()
+        .ids()
+        .iter()
+        .filter(|id| !voted.contains_key(id))
+        .min();
     let Some(silent) = silent else { return };
     let forged = Message {
         msg_type: MessageType::MsgRequestVoteResponse,

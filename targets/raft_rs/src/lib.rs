@@ -26,8 +26,11 @@ use node::{RaftNode, Settings};
 pub struct RaftRs;
 
 /// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] =
-    [(3, include_str!("../Nodes3.cfg")), (4, include_str!("../Nodes4.cfg")), (5, include_str!("../Nodes5.cfg"))];
+const CONFIGURATIONS: [(u8, &str); 3] = [
+    (3, include_str!("../Nodes3.cfg")),
+    (4, include_str!("../Nodes4.cfg")),
+    (5, include_str!("../Nodes5.cfg")),
+];
 
 /// The known bugs that `--ignore-bug` may name, and their names in the spec.
 const KNOWN_BUGS: [(&str, &str); 1] = [("next_index_not_above_match", "NextIndexNotAboveMatch")];
@@ -35,7 +38,14 @@ const KNOWN_BUGS: [(&str, &str); 1] = [("next_index_not_above_match", "NextIndex
 /// One line of help for each option that only this target has.
 const OPTION_HELP: [(&str, &str); 6] = {
     let [retry_reads, pre_vote, transfer, snapshots, membership] = Parts::HELP;
-    [known_bugs::HELP, retry_reads, pre_vote, transfer, snapshots, membership]
+    [
+        known_bugs::HELP,
+        retry_reads,
+        pre_vote,
+        transfer,
+        snapshots,
+        membership,
+    ]
 };
 
 impl Target for RaftRs {
@@ -46,7 +56,10 @@ impl Target for RaftRs {
     fn defaults(&self) -> Options {
         let mut extra = known_bugs::defaults();
         extra.extend(Parts::defaults());
-        Options { extra, ..Options::default() }
+        Options {
+            extra,
+            ..Options::default()
+        }
     }
 
     fn option_help(&self) -> &'static [(&'static str, &'static str)] {
@@ -62,7 +75,10 @@ impl Target for RaftRs {
         let file = format!("Nodes{}.cfg", options.nodes);
         let parts = Parts::from_options(options)?.modules();
         let root = if parts.is_empty() { EVENTS } else { WITH_PARTS };
-        let modules = RAFT.into_iter().chain([EVENTS]).chain(parts.iter().copied());
+        let modules = RAFT
+            .into_iter()
+            .chain([EVENTS])
+            .chain(parts.iter().copied());
         Ok(SpecFiles::new(modules, root.0, (&file, &config)))
     }
 
@@ -77,9 +93,16 @@ impl Target for RaftRs {
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
         configuration(options)?;
-        let bug = options.injected_bug.as_deref().map(Bug::from_name).transpose()?;
-        let settings =
-            Settings { parts: Parts::from_options(options)?, bug, logger: Logger::root(Discard, slog::o!()) };
+        let bug = options
+            .injected_bug
+            .as_deref()
+            .map(Bug::from_name)
+            .transpose()?;
+        let settings = Settings {
+            parts: Parts::from_options(options)?,
+            bug,
+            logger: Logger::root(Discard, slog::o!()),
+        };
         Ok(Box::new(Cluster::<RaftNode>::new(options.nodes, settings)?))
     }
 }

@@ -18,7 +18,11 @@ pub fn raft_id(node: NodeId) -> u64 {
 
 /// Returns a node as a value, or `Nil` for the number 0.
 pub fn node_or_nil(raft_id: u64) -> Value {
-    if raft_id == 0 { Value::constant("Nil") } else { Value::Node(node(raft_id)) }
+    if raft_id == 0 {
+        Value::constant("Nil")
+    } else {
+        Value::Node(node(raft_id))
+    }
 }
 
 /// Returns log entries as the spec represents them.
@@ -106,7 +110,12 @@ fn append_response(message: &Message) -> Value {
 }
 
 fn snapshot(message: &Message) -> Value {
-    let Base { last, term, written, members } = Base::of(message.get_snapshot());
+    let Base {
+        last,
+        term,
+        written,
+        members,
+    } = Base::of(message.get_snapshot());
     let (joint, auto) = (members.is_joint(), members.auto);
     let plain = [
         ("mlastIndex", Value::uint(last)),
@@ -118,7 +127,18 @@ fn snapshot(message: &Message) -> Value {
     if joint {
         let [index, term, written, voters] = plain;
         let outgoing = ("moutgoing", nodes(members.outgoing.into_iter()));
-        return record(name, message, [index, term, written, voters, outgoing, ("mauto", Value::Bool(auto))]);
+        return record(
+            name,
+            message,
+            [
+                index,
+                term,
+                written,
+                voters,
+                outgoing,
+                ("mauto", Value::Bool(auto)),
+            ],
+        );
     }
     record(name, message, plain)
 }
@@ -137,7 +157,10 @@ fn heartbeat(message: &Message, name: &'static str) -> Value {
     record(
         Text::Borrowed(name),
         message,
-        [("mcommitIndex", Value::uint(message.commit)), ("mcontext", Value::uint(read_number(&message.context)))],
+        [
+            ("mcommitIndex", Value::uint(message.commit)),
+            ("mcontext", Value::uint(read_number(&message.context))),
+        ],
     )
 }
 
@@ -147,7 +170,11 @@ pub fn read_number(context: &[u8]) -> u64 {
 }
 
 /// Creates a record with the fields that all messages have and some more.
-fn record<const N: usize>(name: Text, message: &Message, more: [(&'static str, Value); N]) -> Value {
+fn record<const N: usize>(
+    name: Text,
+    message: &Message,
+    more: [(&'static str, Value); N],
+) -> Value {
     let common = [
         ("mtype", Value::Str(name)),
         ("mterm", Value::uint(message.term)),
@@ -155,6 +182,11 @@ fn record<const N: usize>(name: Text, message: &Message, more: [(&'static str, V
         ("mdest", Value::Node(node(message.to))),
     ];
     let mut fields = Vec::with_capacity(N + common.len());
-    fields.extend(common.into_iter().chain(more).map(|(name, value)| (Text::Borrowed(name), value)));
+    fields.extend(
+        common
+            .into_iter()
+            .chain(more)
+            .map(|(name, value)| (Text::Borrowed(name), value)),
+    );
     Value::Record(fields)
 }

@@ -71,17 +71,34 @@ impl Node for RaftNode {
 
     const HAS_TICKS: bool = true;
 
-    fn start(id: NodeId, nodes: u8, options: &Settings, boot: Boot, cx: &mut Context<'_, Self>) -> RaftNode {
+    fn start(
+        id: NodeId,
+        nodes: u8,
+        options: &Settings,
+        boot: Boot,
+        cx: &mut Context<'_, Self>,
+    ) -> RaftNode {
         let log = Log::load(cx.disk.contents(), nodes);
         // The entries in the snapshot are already applied.
-        let config = Config { applied: log.base().last, ..config(id, options) };
+        let config = Config {
+            applied: log.base().last,
+            ..config(id, options)
+        };
         let started = RawNode::new(&config, log, &options.logger);
         if let Err(error) = &started {
             cx.emit(report::refusal(id, error));
         }
         let parts = options.parts.clone();
         let (raft, bug) = (started.ok(), options.bug);
-        let mut node = RaftNode { id, raft, unsynced: None, committed: VecDeque::new(), nodes, parts, bug };
+        let mut node = RaftNode {
+            id,
+            raft,
+            unsynced: None,
+            committed: VecDeque::new(),
+            nodes,
+            parts,
+            bug,
+        };
         match boot {
             Boot::First => {}
             Boot::Again => node.act(cx, Cause::Restart, |_| {}),
@@ -126,7 +143,9 @@ impl Node for RaftNode {
     }
 
     fn accepts_write(&self) -> bool {
-        self.raft.as_ref().is_some_and(|raft| raft.raft.state == StateRole::Leader)
+        self.raft
+            .as_ref()
+            .is_some_and(|raft| raft.raft.state == StateRole::Leader)
     }
 
     fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
@@ -138,7 +157,9 @@ impl Node for RaftNode {
         if let Some(member) = member {
             return self.change(value, member, cx);
         }
-        if let Some((wanted, how)) = wanted_members(value, self.nodes).filter(|_| self.parts.has(Part::Joint)) {
+        if let Some((wanted, how)) =
+            wanted_members(value, self.nodes).filter(|_| self.parts.has(Part::Joint))
+        {
             return self.change_jointly(value, &wanted, how, cx);
         }
         self.act(cx, Cause::Write(value), |raft| {
@@ -149,13 +170,27 @@ impl Node for RaftNode {
 
     /// A leader drops reads until it has committed an entry of its term.
     fn accepts_read(&self) -> bool {
-        self.accepts_write() && self.raft.as_ref().is_some_and(|raft| raft.raft.commit_to_current_term())
+        self.accepts_write()
+            && self
+                .raft
+                .as_ref()
+                .is_some_and(|raft| raft.raft.commit_to_current_term())
     }
 
     fn read(&mut self, read: u64, cx: &mut Context<'_, Self>) {
-        let (read, again) = if self.parts.has(Part::RetryReads) { retried(read) } else { (read, false) };
-        let cause = if again { Cause::RetriedRead(read) } else { Cause::Read(read) };
-        self.act(cx, cause, |raft| raft.read_index(read.to_le_bytes().to_vec()));
+        let (read, again) = if self.parts.has(Part::RetryReads) {
+            retried(read)
+        } else {
+            (read, false)
+        };
+        let cause = if again {
+            Cause::RetriedRead(read)
+        } else {
+            Cause::Read(read)
+        };
+        self.act(cx, cause, |raft| {
+            raft.read_index(read.to_le_bytes().to_vec())
+        });
     }
 
     fn synced(&mut self, cx: &mut Context<'_, Self>) {
@@ -201,7 +236,13 @@ impl RaftNode {
     }
 
     /// Asks the leader to change the members by joint consensus, or to end the current joint consensus.
-    fn change_jointly(&mut self, value: u64, wanted: &[NodeId], how: Transition, cx: &mut Context<'_, Self>) {
+    fn change_jointly(
+        &mut self,
+        value: u64,
+        wanted: &[NodeId],
+        how: Transition,
+        cx: &mut Context<'_, Self>,
+    ) {
         let Some(raft) = &self.raft else { return };
         let members = Members::of(&raft.raft.prs().conf().to_conf_state());
         if let Some(change) = members.to(wanted, how) {

@@ -44,7 +44,12 @@ pub struct Arrival {
 
 impl Arrival {
     pub fn of(message: &Message) -> Arrival {
-        Arrival { kind: message.msg_type, from: message.from, term: message.term, described: describe(message) }
+        Arrival {
+            kind: message.msg_type,
+            from: message.from,
+            term: message.term,
+            described: describe(message),
+        }
     }
 }
 
@@ -60,7 +65,12 @@ pub struct Standing {
 impl Standing {
     pub fn of(raft: &Raft<Log>) -> Standing {
         let (log, state) = (&raft.raft_log, raft.state);
-        Standing { term: raft.term, role: state, commit: log.committed, last: log.last_index() }
+        Standing {
+            term: raft.term,
+            role: state,
+            commit: log.committed,
+            last: log.last_index(),
+        }
     }
 }
 
@@ -81,13 +91,19 @@ pub struct Outcome {
 
 impl Outcome {
     pub fn send(&mut self, messages: Vec<Message>, held: bool) {
-        self.messages.extend(messages.into_iter().map(|message| (message, held)));
+        self.messages
+            .extend(messages.into_iter().map(|message| (message, held)));
     }
 
     /// Returns the receivers of the snapshots that were sent after the first `seen` messages, and updates `seen`.
     pub fn snapshots_to(&self, seen: &mut usize) -> Vec<u64> {
-        let new = self.messages.iter().skip(std::mem::replace(seen, self.messages.len()));
-        new.filter(|(message, _)| message.msg_type == MessageType::MsgSnapshot).map(|(message, _)| message.to).collect()
+        let new = self
+            .messages
+            .iter()
+            .skip(std::mem::replace(seen, self.messages.len()));
+        new.filter(|(message, _)| message.msg_type == MessageType::MsgSnapshot)
+            .map(|(message, _)| message.to)
+            .collect()
     }
 }
 
@@ -117,16 +133,35 @@ impl Report<'_> {
         for read in &self.outcome.reads {
             let number = Value::uint(message::read_number(&read.request_ctx));
             let values = ("values", self.values_up_to(read.index));
-            emit(event("ReadDone", [self.node(), ("r", number), ("index", Value::uint(read.index)), values]));
+            emit(event(
+                "ReadDone",
+                [
+                    self.node(),
+                    ("r", number),
+                    ("index", Value::uint(read.index)),
+                    values,
+                ],
+            ));
         }
         if let Some(first) = self.outcome.applied.first() {
             let entries = message::entries(self.outcome.applied.iter().map(Record::of));
             let first = ("first", Value::uint(first.index));
-            emit(event("Apply", [self.node(), first, ("entries", entries), ("done", self.done())]));
+            emit(event(
+                "Apply",
+                [
+                    self.node(),
+                    first,
+                    ("entries", entries),
+                    ("done", self.done()),
+                ],
+            ));
         }
         if self.outcome.compacted {
             let base = self.raft.store().base();
-            let (last, term) = (("last", Value::uint(base.last)), ("lastTerm", Value::uint(base.term)));
+            let (last, term) = (
+                ("last", Value::uint(base.last)),
+                ("lastTerm", Value::uint(base.term)),
+            );
             emit(event("Compact", [self.node(), last, term]));
         }
     }
@@ -144,18 +179,35 @@ impl Report<'_> {
             Cause::Time => return self.timeout(emit),
             Cause::Write(value) => {
                 if self.raft.raft_log.last_index() > self.before.last {
-                    let (index, term) = (Value::uint(self.raft.raft_log.last_index()), Value::uint(self.raft.term));
+                    let (index, term) = (
+                        Value::uint(self.raft.raft_log.last_index()),
+                        Value::uint(self.raft.term),
+                    );
                     emit(event(
                         "ClientRequest",
-                        [self.node(), ("v", Value::uint(value)), ("index", index), ("term", term)],
+                        [
+                            self.node(),
+                            ("v", Value::uint(value)),
+                            ("index", index),
+                            ("term", term),
+                        ],
                     ));
                 }
             }
-            Cause::Read(number) => emit(event("ClientRead", [self.node(), ("r", Value::uint(number))])),
+            Cause::Read(number) => emit(event(
+                "ClientRead",
+                [self.node(), ("r", Value::uint(number))],
+            )),
             Cause::Change(value, change) => self.change(value, change, emit),
             Cause::Applied(index) => emit(self.applied_change(index)),
-            Cause::Transfer(to) => emit(event("TransferLeader", [self.node(), ("j", Value::Node(to))])),
-            Cause::RetriedRead(number) => emit(event("RetryRead", [self.node(), ("r", Value::uint(number))])),
+            Cause::Transfer(to) => emit(event(
+                "TransferLeader",
+                [self.node(), ("j", Value::Node(to))],
+            )),
+            Cause::RetriedRead(number) => emit(event(
+                "RetryRead",
+                [self.node(), ("r", Value::uint(number))],
+            )),
             Cause::Message(arrival) => return self.arrival(arrival, emit),
         }
         None
@@ -165,18 +217,33 @@ impl Report<'_> {
         if self.sends(MessageType::MsgRequestPreVote) {
             return Some(self.asks_for("PreTimeout", MessageType::MsgRequestPreVote, emit));
         }
-        let is_candidate = self.raft.term > self.before.term && self.raft.state != StateRole::Follower;
+        let is_candidate =
+            self.raft.term > self.before.term && self.raft.state != StateRole::Follower;
         is_candidate.then(|| self.asks_for("Timeout", MessageType::MsgRequestVote, emit))
     }
 
     /// Reports that the node asks for votes. Returns the type of the requests.
-    fn asks_for(&self, name: &'static str, kind: MessageType, emit: &mut impl FnMut(Event)) -> MessageType {
-        emit(event(name, [self.node(), ("requests", self.messages(|other| other == kind))]));
+    fn asks_for(
+        &self,
+        name: &'static str,
+        kind: MessageType,
+        emit: &mut impl FnMut(Event),
+    ) -> MessageType {
+        emit(event(
+            name,
+            [
+                self.node(),
+                ("requests", self.messages(|other| other == kind)),
+            ],
+        ));
         kind
     }
 
     fn sends(&self, kind: MessageType) -> bool {
-        self.outcome.messages.iter().any(|(message, _)| message.msg_type == kind)
+        self.outcome
+            .messages
+            .iter()
+            .any(|(message, _)| message.msg_type == kind)
     }
 
     /// Reports that a message arrived, together with the reply. Returns the type of the reply.
@@ -184,15 +251,23 @@ impl Report<'_> {
         let arrived = ("m", arrival.described);
         let earlier = arrival.term < self.before.term;
         let (name, reply) = match arrival.kind {
-            MessageType::MsgRequestPreVote => ("HandlePreVoteRequest", MessageType::MsgRequestPreVoteResponse),
+            MessageType::MsgRequestPreVote => (
+                "HandlePreVoteRequest",
+                MessageType::MsgRequestPreVoteResponse,
+            ),
             MessageType::MsgAppend | MessageType::MsgHeartbeat
                 if earlier && self.sends(MessageType::MsgAppendResponse) =>
             {
                 ("HandleEarlierRequest", MessageType::MsgAppendResponse)
             }
-            MessageType::MsgSnapshot if !earlier => ("HandleSnapshotRequest", MessageType::MsgAppendResponse),
+            MessageType::MsgSnapshot if !earlier => {
+                ("HandleSnapshotRequest", MessageType::MsgAppendResponse)
+            }
             MessageType::MsgTimeoutNow if !earlier => {
-                let requests = ("requests", self.messages(|kind| kind == MessageType::MsgRequestVote));
+                let requests = (
+                    "requests",
+                    self.messages(|kind| kind == MessageType::MsgRequestVote),
+                );
                 emit(event("HandleTimeoutNow", [arrived, requests]));
                 return Some(MessageType::MsgRequestVote);
             }
@@ -200,22 +275,40 @@ impl Report<'_> {
                 emit(event("Ignored", [arrived]));
                 return None;
             }
-            MessageType::MsgRequestVote => ("HandleVoteRequest", MessageType::MsgRequestVoteResponse),
+            MessageType::MsgRequestVote => {
+                ("HandleVoteRequest", MessageType::MsgRequestVoteResponse)
+            }
             MessageType::MsgAppend => ("HandleAppendRequest", MessageType::MsgAppendResponse),
-            MessageType::MsgHeartbeat => ("HandleHeartbeatRequest", MessageType::MsgHeartbeatResponse),
+            MessageType::MsgHeartbeat => {
+                ("HandleHeartbeatRequest", MessageType::MsgHeartbeatResponse)
+            }
             other => {
                 emit(self.response(other, arrival.from, arrived));
                 return None;
             }
         };
-        let sent = self.outcome.messages.iter().find(|(message, _)| message.msg_type == reply);
+        let sent = self
+            .outcome
+            .messages
+            .iter()
+            .find(|(message, _)| message.msg_type == reply);
         let value = sent.map_or(Value::constant("Nil"), |(message, _)| describe(message));
         let held = Value::Bool(sent.is_some_and(|(_, held)| *held));
         let log = &self.raft.raft_log;
-        let (last, commit) = (("last", Value::uint(log.last_index())), ("commit", Value::uint(log.committed)));
-        let event = event(name, [arrived, ("reply", value), ("held", held), last, commit]);
+        let (last, commit) = (
+            ("last", Value::uint(log.last_index())),
+            ("commit", Value::uint(log.committed)),
+        );
+        let event = event(
+            name,
+            [arrived, ("reply", value), ("held", held), last, commit],
+        );
         let is_snapshot = arrival.kind == MessageType::MsgSnapshot;
-        emit(if is_snapshot { event.with("restored", Value::Bool(self.outcome.restored)) } else { event });
+        emit(if is_snapshot {
+            event.with("restored", Value::Bool(self.outcome.restored))
+        } else {
+            event
+        });
         Some(reply)
     }
 
@@ -225,9 +318,10 @@ impl Report<'_> {
             _ if self.raft.prs().get(from).is_none() => event("HandleResponseOfOther", [arrived]),
             MessageType::MsgRequestVoteResponse => event("HandleVoteResponse", [arrived]),
             MessageType::MsgRequestPreVoteResponse => event("HandlePreVoteResponse", [arrived]),
-            MessageType::MsgAppendResponse => {
-                event("HandleAppendResponse", [arrived, ("next", Value::uint(self.next_index(from)))])
-            }
+            MessageType::MsgAppendResponse => event(
+                "HandleAppendResponse",
+                [arrived, ("next", Value::uint(self.next_index(from)))],
+            ),
             MessageType::MsgHeartbeatResponse => event("HandleHeartbeatResponse", [arrived]),
             _ => event("HandleOther", [arrived]),
         }
@@ -236,12 +330,20 @@ impl Report<'_> {
     /// Returns the index from which a leader continues to send entries to a node that answered. If the leader has
     /// already sent entries in this action, this is the index before them.
     fn next_index(&self, peer: u64) -> u64 {
-        let Some(progress) = self.raft.prs().get(peer).filter(|_| self.raft.state == StateRole::Leader) else {
+        let Some(progress) = self
+            .raft
+            .prs()
+            .get(peer)
+            .filter(|_| self.raft.state == StateRole::Leader)
+        else {
             return 0;
         };
         let mut sent = self.outcome.messages.iter().map(|(message, _)| message);
-        let first = sent.find(|message| message.msg_type == MessageType::MsgAppend && message.to == peer);
-        first.map_or(progress.next_idx, |message| progress.next_idx.min(message.index.saturating_add(1)))
+        let first =
+            sent.find(|message| message.msg_type == MessageType::MsgAppend && message.to == peer);
+        first.map_or(progress.next_idx, |message| {
+            progress.next_idx.min(message.index.saturating_add(1))
+        })
     }
 
     /// Reports a new role. Returns the type of the sent messages that this event already contains.
@@ -249,23 +351,35 @@ impl Report<'_> {
         let same_term = self.raft.term == self.before.term;
         match (self.before.role, self.raft.state) {
             (StateRole::Leader, StateRole::Leader) if same_term => {}
-            (StateRole::Leader, StateRole::Follower) if same_term => emit(event("LeaderLeaves", [self.node()])),
+            (StateRole::Leader, StateRole::Follower) if same_term => {
+                emit(event("LeaderLeaves", [self.node()]))
+            }
             (StateRole::PreCandidate, StateRole::Candidate) => {
                 return Some(self.asks_for("WinPreVote", MessageType::MsgRequestVote, emit));
             }
             (_, StateRole::Leader) => {
-                let (term, last) = (Value::uint(self.raft.term), Value::uint(self.raft.raft_log.last_index()));
-                emit(event("BecomeLeader", [self.node(), ("term", term), ("last", last)]));
+                let (term, last) = (
+                    Value::uint(self.raft.term),
+                    Value::uint(self.raft.raft_log.last_index()),
+                );
+                emit(event(
+                    "BecomeLeader",
+                    [self.node(), ("term", term), ("last", last)],
+                ));
             }
             (StateRole::Candidate | StateRole::PreCandidate, StateRole::Follower)
                 if same_term && self.raft.leader_id == 0 && self.learned_of_change() =>
             {
                 emit(event("StepDownForChange", [self.node()]));
             }
-            (StateRole::Candidate, StateRole::Follower) if same_term && self.raft.leader_id == 0 => {
+            (StateRole::Candidate, StateRole::Follower)
+                if same_term && self.raft.leader_id == 0 =>
+            {
                 emit(event("StepDown", [self.node()]));
             }
-            (StateRole::PreCandidate, StateRole::Follower) if same_term && self.raft.leader_id == 0 => {
+            (StateRole::PreCandidate, StateRole::Follower)
+                if same_term && self.raft.leader_id == 0 =>
+            {
                 emit(event("LosePreVote", [self.node()]));
             }
             _ => {}
@@ -275,16 +389,36 @@ impl Report<'_> {
 
     /// Reports the sent messages that no earlier event contains.
     fn sent(&self, explained: Option<MessageType>, emit: &mut impl FnMut(Event)) {
-        for (message, _) in self.outcome.messages.iter().filter(|(sent, _)| sent.msg_type == MessageType::MsgTimeoutNow)
+        for (message, _) in self
+            .outcome
+            .messages
+            .iter()
+            .filter(|(sent, _)| sent.msg_type == MessageType::MsgTimeoutNow)
         {
-            emit(event("SendTimeoutNow", [self.node(), ("j", Value::Node(message::node(message.to)))]));
+            emit(event(
+                "SendTimeoutNow",
+                [self.node(), ("j", Value::Node(message::node(message.to)))],
+            ));
         }
-        for (message, _) in self.outcome.messages.iter().filter(|(sent, _)| sent.msg_type == MessageType::MsgSnapshot) {
-            emit(event("SendSnapshot", [self.node(), ("m", describe(message))]));
+        for (message, _) in self
+            .outcome
+            .messages
+            .iter()
+            .filter(|(sent, _)| sent.msg_type == MessageType::MsgSnapshot)
+        {
+            emit(event(
+                "SendSnapshot",
+                [self.node(), ("m", describe(message))],
+            ));
         }
         let apart = [MessageType::MsgTimeoutNow, MessageType::MsgSnapshot];
         let more = |kind| Some(kind) != explained && !apart.contains(&kind);
-        if self.outcome.messages.iter().any(|(message, _)| more(message.msg_type)) {
+        if self
+            .outcome
+            .messages
+            .iter()
+            .any(|(message, _)| more(message.msg_type))
+        {
             emit(event("Send", [self.node(), ("sent", self.messages(more))]));
         }
     }
@@ -292,14 +426,23 @@ impl Report<'_> {
     fn messages(&self, chosen: impl Fn(MessageType) -> bool) -> Value {
         let messages = self.outcome.messages.iter().map(|(message, _)| message);
         let mut described = Vec::with_capacity(messages.len());
-        described.extend(messages.filter(|message| chosen(message.msg_type)).map(describe));
+        described.extend(
+            messages
+                .filter(|message| chosen(message.msg_type))
+                .map(describe),
+        );
         Value::Set(described)
     }
 
     /// Returns the writes that are confirmed to clients: those that a leader applied.
     fn done(&self) -> Value {
         let leads = self.raft.state == StateRole::Leader;
-        let applied = self.outcome.applied.iter().filter(|_| leads).map(Record::of);
+        let applied = self
+            .outcome
+            .applied
+            .iter()
+            .filter(|_| leads)
+            .map(Record::of);
         message::numbers(applied.filter(Record::is_write).map(|record| record.value))
     }
 
@@ -317,9 +460,20 @@ impl Report<'_> {
     /// Returns the result of a read after the entries up to an index are applied.
     fn values_up_to(&self, index: u64) -> Value {
         let entries = self.raft.raft_log.all_entries();
-        let records = entries.iter().filter(|entry| entry.index <= index).map(Record::of);
+        let records = entries
+            .iter()
+            .filter(|entry| entry.index <= index)
+            .map(Record::of);
         let later = records.filter(Record::is_write).map(|record| record.value);
-        message::numbers(self.raft.store().base().written.iter().copied().chain(later))
+        message::numbers(
+            self.raft
+                .store()
+                .base()
+                .written
+                .iter()
+                .copied()
+                .chain(later),
+        )
     }
 
     pub(crate) fn node(&self) -> (&'static str, Value) {
@@ -342,10 +496,22 @@ impl Report<'_> {
 
 /// Returns the event for a node that the crate refused to start. The spec has no such action, so this is a failure.
 pub fn refusal(id: NodeId, error: &raft::Error) -> Event {
-    event("StartRefused", [("i", Value::Node(id)), ("error", Value::Str(Text::Owned(error.to_string())))])
+    event(
+        "StartRefused",
+        [
+            ("i", Value::Node(id)),
+            ("error", Value::Str(Text::Owned(error.to_string()))),
+        ],
+    )
 }
 
-pub(crate) fn event<const N: usize>(name: &'static str, fields: [(&'static str, Value); N]) -> Event {
+pub(crate) fn event<const N: usize>(
+    name: &'static str,
+    fields: [(&'static str, Value); N],
+) -> Event {
     let fields = Vec::from(fields.map(|(name, value)| (Text::Borrowed(name), value)));
-    Event { fields, ..Event::new(name) }
+    Event {
+        fields,
+        ..Event::new(name)
+    }
 }

@@ -26,14 +26,18 @@ impl Report<'_> {
             None if change == Change::END => event("LeaveJoint", [self.node(), v, index, term]),
             None => {
                 let [joins, leaves, auto] = change.halves();
-                event("EnterJoint", [self.node(), v, joins, leaves, auto, index, term])
+                event(
+                    "EnterJoint",
+                    [self.node(), v, joins, leaves, auto, index, term],
+                )
             }
         });
     }
 
     /// Reports that a leader ends a joint consensus by itself.
     pub(crate) fn left_by_itself(&self, emit: &mut impl FnMut(Event)) {
-        let grew = self.raft.state == StateRole::Leader && self.raft.raft_log.last_index() > self.before.last;
+        let grew = self.raft.state == StateRole::Leader
+            && self.raft.raft_log.last_index() > self.before.last;
         if grew && self.last_change() == Some((0, Change::END)) {
             let [index, term] = self.appended();
             emit(event("LeaveByItself", [self.node(), index, term]));
@@ -48,13 +52,19 @@ impl Report<'_> {
 
     /// Returns the index and the term of the last entry.
     fn appended(&self) -> [(&'static str, Value); 2] {
-        [("index", Value::uint(self.raft.raft_log.last_index())), ("term", Value::uint(self.raft.term))]
+        [
+            ("index", Value::uint(self.raft.raft_log.last_index())),
+            ("term", Value::uint(self.raft.term)),
+        ]
     }
 
     /// Returns the event for applying the change of members at an index.
     pub(crate) fn applied_change(&self, index: u64) -> Event {
         let members = Members::of(&self.raft.prs().conf().to_conf_state());
-        let (k, voters) = (("k", Value::uint(index)), ("members", message::nodes(members.voters.into_iter())));
+        let (k, voters) = (
+            ("k", Value::uint(index)),
+            ("members", message::nodes(members.voters.into_iter())),
+        );
         if self.joint {
             let outgoing = ("outgoing", message::nodes(members.outgoing.into_iter()));
             return event("ApplyChangeOfHalves", [self.node(), k, voters, outgoing]);
@@ -68,7 +78,14 @@ impl Report<'_> {
         let members = Members::of(&self.raft.prs().conf().to_conf_state());
         let joint = members.is_joint();
         let voters = ("voters", message::nodes(members.voters.into_iter()));
-        let advanced = event("AdvanceCommit", [self.node(), ("c", Value::uint(self.raft.raft_log.committed)), voters]);
+        let advanced = event(
+            "AdvanceCommit",
+            [
+                self.node(),
+                ("c", Value::uint(self.raft.raft_log.committed)),
+                voters,
+            ],
+        );
         if joint {
             return advanced.with("outgoing", message::nodes(members.outgoing.into_iter()));
         }
@@ -80,6 +97,9 @@ impl Report<'_> {
         let log = &self.raft.raft_log;
         let new = self.before.commit + 1..=log.committed;
         !new.is_empty()
-            && log.all_entries().iter().any(|entry| new.contains(&entry.index) && Record::of(entry).change.is_some())
+            && log
+                .all_entries()
+                .iter()
+                .any(|entry| new.contains(&entry.index) && Record::of(entry).change.is_some())
     }
 }

@@ -17,15 +17,28 @@ pub struct Log {
 impl Log {
     /// Loads the log from the disk of a node in a cluster of `nodes` nodes.
     pub fn load(contents: &Contents, nodes: u8) -> Log {
-        let hard_state =
-            HardState { term: contents.term, vote: contents.vote, commit: contents.commit, ..HardState::default() };
+        let hard_state = HardState {
+            term: contents.term,
+            vote: contents.vote,
+            commit: contents.commit,
+            ..HardState::default()
+        };
         let mut base = contents.base.clone();
         if base.members.voters.is_empty() {
             base.members.voters = (1..=u64::from(nodes)).collect();
         }
         let members = base.members.conf_state();
-        let entries = contents.log.iter().zip(base.last + 1..).map(|(record, index)| record.entry(index)).collect();
-        Log { state: RaftState::new(hard_state, members), base, entries }
+        let entries = contents
+            .log
+            .iter()
+            .zip(base.last + 1..)
+            .map(|(record, index)| record.entry(index))
+            .collect();
+        Log {
+            state: RaftState::new(hard_state, members),
+            base,
+            entries,
+        }
     }
 
     /// Appends entries and replaces existing ones with the same or a higher index.
@@ -39,7 +52,10 @@ impl Log {
     /// Replaces the entries up to an index by a snapshot. `members` are the members after this entry.
     pub fn compact(&mut self, last: u64, members: &Members) {
         let count = self.base.position(last + 1).min(self.entries.len());
-        self.base.take(self.entries.drain(..count).map(|entry| Record::of(&entry)), members);
+        self.base.take(
+            self.entries.drain(..count).map(|entry| Record::of(&entry)),
+            members,
+        );
     }
 
     /// Replaces the whole log by a snapshot.
@@ -73,8 +89,12 @@ impl Storage for Log {
         if low <= self.base.last {
             return Err(Error::Store(StorageError::Compacted));
         }
-        let range = self.entries.get(self.base.position(low)..self.base.position(high));
-        let mut entries = range.ok_or(Error::Store(StorageError::Unavailable))?.to_vec();
+        let range = self
+            .entries
+            .get(self.base.position(low)..self.base.position(high));
+        let mut entries = range
+            .ok_or(Error::Store(StorageError::Unavailable))?
+            .to_vec();
         limit_size(&mut entries, max_size.into());
         Ok(entries)
     }
@@ -87,7 +107,9 @@ impl Storage for Log {
             return Err(Error::Store(StorageError::Compacted));
         }
         let entry = self.entries.get(self.base.position(index));
-        entry.map(|entry| entry.term).ok_or(Error::Store(StorageError::Unavailable))
+        entry
+            .map(|entry| entry.term)
+            .ok_or(Error::Store(StorageError::Unavailable))
     }
 
     fn first_index(&self) -> Result<u64> {
@@ -115,16 +137,32 @@ mod tests {
     use crate::disk::{NO_OP, Write};
 
     fn filled() -> Contents {
-        let record = |term, value| Record { term, value, change: None };
+        let record = |term, value| Record {
+            term,
+            value,
+            change: None,
+        };
         let mut contents = Contents::default();
-        contents.apply(&Write::Entries { first: 1, records: vec![record(1, NO_OP), record(1, 7), record(1, 8)] });
-        contents.apply(&Write::State { term: 2, vote: 3, commit: 2 });
+        contents.apply(&Write::Entries {
+            first: 1,
+            records: vec![record(1, NO_OP), record(1, 7), record(1, 8)],
+        });
+        contents.apply(&Write::State {
+            term: 2,
+            vote: 3,
+            commit: 2,
+        });
         contents
     }
 
     fn read(log: &Log, low: u64, high: u64, size: Option<u64>) -> Result<Vec<Record>> {
         let entries = log.entries(low, high, size, GetEntriesContext::empty(false))?;
-        assert!(entries.iter().zip(low..).all(|(entry, index)| entry.index == index));
+        assert!(
+            entries
+                .iter()
+                .zip(low..)
+                .all(|(entry, index)| entry.index == index)
+        );
         Ok(entries.iter().map(Record::of).collect())
     }
 
@@ -132,7 +170,14 @@ mod tests {
     fn a_loaded_log_is_equal_to_the_disk() {
         let log = Log::load(&filled(), 3);
         let state = log.initial_state().unwrap();
-        assert_eq!((state.hard_state.term, state.hard_state.vote, state.hard_state.commit), (2, 3, 2));
+        assert_eq!(
+            (
+                state.hard_state.term,
+                state.hard_state.vote,
+                state.hard_state.commit
+            ),
+            (2, 3, 2)
+        );
         assert_eq!(state.conf_state.voters, [1, 2, 3]);
         assert_eq!(read(&log, 1, 4, None).unwrap(), filled().log);
     }
@@ -140,7 +185,10 @@ mod tests {
     #[test]
     fn a_log_has_a_first_and_a_last_index() {
         let log = Log::load(&filled(), 3);
-        assert_eq!((log.first_index().unwrap(), log.last_index().unwrap()), (1, 3));
+        assert_eq!(
+            (log.first_index().unwrap(), log.last_index().unwrap()),
+            (1, 3)
+        );
         assert_eq!((log.term(0).unwrap(), log.term(3).unwrap()), (0, 1));
         assert!(log.term(4).is_err());
         assert!(read(&log, 3, 5, None).is_err());
@@ -150,20 +198,44 @@ mod tests {
     #[test]
     fn a_compacted_log_has_a_snapshot() {
         let mut log = Log::load(&filled(), 3);
-        let members = Members { voters: vec![1, 3], ..Members::default() };
+        let members = Members {
+            voters: vec![1, 3],
+            ..Members::default()
+        };
         log.compact(2, &members);
-        assert_eq!((log.first_index().unwrap(), log.last_index().unwrap()), (3, 3));
+        assert_eq!(
+            (log.first_index().unwrap(), log.last_index().unwrap()),
+            (3, 3)
+        );
         assert_eq!((log.term(2).unwrap(), log.term(1).is_err()), (1, true));
         assert!(read(&log, 2, 4, None).is_err());
         assert_eq!(read(&log, 3, 4, None).unwrap(), filled().log[2..]);
         let snapshot = log.snapshot(0, 1).unwrap();
-        assert_eq!(Base::of(&snapshot), Base { last: 2, term: 1, written: vec![7], members });
-        log.restore(Base { last: 5, term: 2, ..Base::default() });
-        assert_eq!((log.first_index().unwrap(), log.last_index().unwrap()), (6, 5));
+        assert_eq!(
+            Base::of(&snapshot),
+            Base {
+                last: 2,
+                term: 1,
+                written: vec![7],
+                members
+            }
+        );
+        log.restore(Base {
+            last: 5,
+            term: 2,
+            ..Base::default()
+        });
+        assert_eq!(
+            (log.first_index().unwrap(), log.last_index().unwrap()),
+            (6, 5)
+        );
     }
 
     #[test]
     fn reads_have_a_size_limit() {
-        assert_eq!(read(&Log::load(&filled(), 3), 1, 4, Some(0)).unwrap().len(), 1);
+        assert_eq!(
+            read(&Log::load(&filled(), 3), 1, 4, Some(0)).unwrap().len(),
+            1
+        );
     }
 }

@@ -16,7 +16,10 @@ fn class(schedule: &str, changes: &[&str]) -> Option<String> {
 fn next_index_not_above_match() {
     let schedule = recorded_schedule(&RaftRs, "next_index_not_above_match");
     let expected = "conformance: HandleAppendResponse needs next > match";
-    assert_eq!(failure(&RaftRs, &schedule, &options(&RaftRs, &[])).as_deref(), Some(expected));
+    assert_eq!(
+        failure(&RaftRs, &schedule, &options(&RaftRs, &[])).as_deref(),
+        Some(expected)
+    );
     let ignored = options(&RaftRs, &["ignore-bug=next_index_not_above_match"]);
     assert_eq!(failure(&RaftRs, &schedule, &ignored), None);
 }
@@ -25,9 +28,18 @@ fn next_index_not_above_match() {
 #[test]
 fn an_old_heartbeat_response_confirms_a_read() {
     let schedule = include_str!("../../../benches/known_bugs/schedules/B4.txt");
-    assert_eq!(class(schedule, &["retry-reads=on"]).as_deref(), Some("invariant: ReadsAreFresh"));
-    let without_spec = class(schedule, &["retry-reads=on", "model=off", "oracles=linearizability"]);
-    assert_eq!(without_spec.as_deref(), Some("linearizability: a read contradicts earlier results"));
+    assert_eq!(
+        class(schedule, &["retry-reads=on"]).as_deref(),
+        Some("invariant: ReadsAreFresh")
+    );
+    let without_spec = class(
+        schedule,
+        &["retry-reads=on", "model=off", "oracles=linearizability"],
+    );
+    assert_eq!(
+        without_spec.as_deref(),
+        Some("linearizability: a read contradicts earlier results")
+    );
     assert_eq!(class(schedule, &[]), None);
 }
 
@@ -35,7 +47,10 @@ fn an_old_heartbeat_response_confirms_a_read() {
 #[track_caller]
 fn check_injected(bug: &str, option: &str, schedule: &str, expected: &str) {
     assert_eq!(class(schedule, &[option]), None);
-    assert_eq!(class(schedule, &[option, &format!("inject={bug}")]).as_deref(), Some(expected));
+    assert_eq!(
+        class(schedule, &[option, &format!("inject={bug}")]).as_deref(),
+        Some(expected)
+    );
 }
 
 #[test]

@@ -4,7 +4,12 @@ use modelfuzz_adapter::Target;
 use modelfuzz_testkit::{check_cluster_stories, check_determinism, options};
 use raft_rs_target::RaftRs;
 
-const OPTIONAL_PARTS: [&str; 4] = ["retry-reads=on", "pre-vote=on", "transfer=on", "snapshots=on"];
+const OPTIONAL_PARTS: [&str; 4] = [
+    "retry-reads=on",
+    "pre-vote=on",
+    "transfer=on",
+    "snapshots=on",
+];
 
 #[test]
 fn choices_have_the_expected_events() {
@@ -15,6 +20,9 @@ fn choices_have_the_expected_events() {
 fn the_system_is_deterministic() {
     check_determinism(&RaftRs, &RaftRs.defaults());
     for membership in ["membership=on", "membership=joint"] {
-        check_determinism(&RaftRs, &options(&RaftRs, &[&OPTIONAL_PARTS[..], &[membership]].concat()));
+        check_determinism(
+            &RaftRs,
+            &options(&RaftRs, &[&OPTIONAL_PARTS[..], &[membership]].concat()),
+        );
     }
 }

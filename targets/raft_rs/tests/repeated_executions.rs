@@ -2,9 +2,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
+use modelfuzz_adapter::schedule::{Rng, Schedule};
 use modelfuzz_engine::execution::{Execution, Observer, Visit};
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_adapter::schedule::{Rng, Schedule};
 use raft_rs_target::RaftRs;
 
 /// The number of schedules. Half of them start like an earlier one.
@@ -16,13 +16,21 @@ struct Steps(Vec<(String, u64, u64, u64)>);
 
 impl Observer for Steps {
     fn visit(&mut self, visit: Visit<'_>) {
-        self.0.push((visit.action.to_owned(), visit.from, visit.to, visit.after.fingerprint()));
+        self.0.push((
+            visit.action.to_owned(),
+            visit.from,
+            visit.to,
+            visit.after.fingerprint(),
+        ));
     }
 }
 
 fn steps(execution: &mut Execution, schedule: &Schedule) -> (Steps, Option<String>) {
     let mut steps = Steps::default();
-    let end = execution.run(schedule, &mut steps).err().map(|finding| finding.to_string());
+    let end = execution
+        .run(schedule, &mut steps)
+        .err()
+        .map(|finding| finding.to_string());
     (steps, end)
 }
 
@@ -45,7 +53,10 @@ fn earlier_executions_do_not_change_the_steps() {
         let mut fresh = Execution::new(&RaftRs, &options).unwrap();
         let (after_others, end) = steps(&mut used, &schedule);
         let (alone, other) = steps(&mut fresh, &schedule);
-        assert!(after_others.0 == alone.0, "schedule {number} has different steps");
+        assert!(
+            after_others.0 == alone.0,
+            "schedule {number} has different steps"
+        );
         assert_eq!(end, other, "schedule {number} ends differently");
     }
 }

@@ -10,27 +10,28 @@ enum { ENTRIES_MAX = 2 }; /* of a message */
 
 /* A server and its machine. */
 typedef struct node {
-  struct mf_system *system;
-  uint8_t id;           /* starts at 0; the library's numbers start at 1 */
-  raft_server_t *raft;  /* NULL while it is down */
-  raft_time_t now;      /* its clock, in microseconds */
-  rt_disk disk;
-  uint64_t next[RT_NODES_MAX];  /* the next entry to send to each node */
-  uint64_t acked[RT_NODES_MAX]; /* the latest message that each node accepted; the library drops answers to older ones */
-  int shut;             /* the library asked to be shut down */
+    struct mf_system *system;
+    uint8_t id;          /* starts at 0; the library's numbers start at 1 */
+    raft_server_t *raft; /* NULL while it is down */
+    raft_time_t now;     /* its clock, in microseconds */
+    rt_disk disk;
+    uint64_t next[RT_NODES_MAX];  /* the next entry to send to each node */
+    uint64_t acked[RT_NODES_MAX]; /* the latest message that each node accepted; the library drops
+                                     answers to older ones */
+    int shut;                     /* the library asked to be shut down */
 } node;
 
 /* The memory of the library in an execution. */
 typedef struct heap_block heap_block;
 typedef struct heap {
-  heap_block *first, *at;
-  size_t used; /* the size of the block `at` */
+    heap_block *first, *at;
+    size_t used; /* the size of the block `at` */
 } heap;
 
 struct mf_system {
-  rt_cluster cluster;
-  heap heap;
-  node node[RT_NODES_MAX];
+    rt_cluster cluster;
+    heap heap;
+    node node[RT_NODES_MAX];
 };
 
 extern const raft_log_impl_t log_on_disk; /* log.c */

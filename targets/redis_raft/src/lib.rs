@@ -15,15 +15,20 @@ pub struct RedisRaft;
 pub const IS_BUILT: bool = cfg!(redis_raft);
 
 /// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] =
-    [(3, include_str!("../Nodes3.cfg")), (4, include_str!("../Nodes4.cfg")), (5, include_str!("../Nodes5.cfg"))];
+const CONFIGURATIONS: [(u8, &str); 3] = [
+    (3, include_str!("../Nodes3.cfg")),
+    (4, include_str!("../Nodes4.cfg")),
+    (5, include_str!("../Nodes5.cfg")),
+];
 
 /// The module that describes how the library differs from Raft.tla.
 const MAPPING: (&str, &str) = ("RedisRaft.tla", include_str!("../RedisRaft.tla"));
 
 /// The known bugs that `--ignore-bug` may name, and their names in the spec.
-const KNOWN_BUGS: [(&str, &str); 2] =
-    [("commit_past_request", "CommitPastRequest"), ("next_index_not_above_match", "NextIndexNotAboveMatch")];
+const KNOWN_BUGS: [(&str, &str); 2] = [
+    ("commit_past_request", "CommitPastRequest"),
+    ("next_index_not_above_match", "NextIndexNotAboveMatch"),
+];
 
 impl Target for RedisRaft {
     fn name(&self) -> &'static str {
@@ -31,7 +36,10 @@ impl Target for RedisRaft {
     }
 
     fn defaults(&self) -> Options {
-        Options { extra: known_bugs::defaults(), ..Options::default() }
+        Options {
+            extra: known_bugs::defaults(),
+            ..Options::default()
+        }
     }
 
     fn option_help(&self) -> &'static [(&'static str, &'static str)] {
@@ -41,7 +49,11 @@ impl Target for RedisRaft {
     fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let config = known_bugs::configure(configuration(options.nodes)?, options, &KNOWN_BUGS)?;
-        Ok(SpecFiles::new(RAFT.into_iter().chain([EVENTS, PAPER, MAPPING]), MAPPING.0, (&file, &config)))
+        Ok(SpecFiles::new(
+            RAFT.into_iter().chain([EVENTS, PAPER, MAPPING]),
+            MAPPING.0,
+            (&file, &config),
+        ))
     }
 
     /// In the spec, messages can be lost or duplicated at any time. Ignored messages change nothing.
@@ -67,14 +79,22 @@ impl Target for RedisRaft {
 fn system(nodes: u8) -> Result<Box<dyn System>, String> {
     use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
     let library = modelfuzz_adapter::linked_library!().map_err(|error| error.to_string())?;
-    Ok(Box::new(Foreign::new(nodes, Settings { library, seed: 0, options: Vec::new() })?))
+    Ok(Box::new(Foreign::new(
+        nodes,
+        Settings {
+            library,
+            seed: 0,
+            options: Vec::new(),
+        },
+    )?))
 }
 
 #[cfg(not(redis_raft))]
 fn system(_: u8) -> Result<Box<dyn System>, String> {
-    let missing =
-        "this build does not contain RedisRaft's library: set the environment variable REDIS_RAFT_DIR to a folder ";
-    Err(format!("{missing}that contains its raft.h, raft_types.h and libraft.a, and build again"))
+    let missing = "this build does not contain RedisRaft's library: set the environment variable REDIS_RAFT_DIR to a folder ";
+    Err(format!(
+        "{missing}that contains its raft.h, raft_types.h and libraft.a, and build again"
+    ))
 }
 
 fn configuration(nodes: u8) -> Result<&'static str, String> {

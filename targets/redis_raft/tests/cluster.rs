@@ -23,8 +23,13 @@ fn the_system_is_deterministic() {
 #[track_caller]
 fn check(file: &str, expected: &str) {
     if is_built() {
-        let class =
-            |changes: &[&str]| failure(&RedisRaft, &recorded_schedule(&RedisRaft, file), &options(&RedisRaft, changes));
+        let class = |changes: &[&str]| {
+            failure(
+                &RedisRaft,
+                &recorded_schedule(&RedisRaft, file),
+                &options(&RedisRaft, changes),
+            )
+        };
         assert_eq!(class(&[]).as_deref(), Some(expected));
         assert_eq!(class(&[&format!("ignore-bug={file}")]), None);
     }
@@ -40,5 +45,8 @@ fn commit_past_request() {
 
 #[test]
 fn next_index_not_above_match() {
-    check("next_index_not_above_match", "conformance: HandleAppendResponse needs next > match");
+    check(
+        "next_index_not_above_match",
+        "conformance: HandleAppendResponse needs next > match",
+    );
 }

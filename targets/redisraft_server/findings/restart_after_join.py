@@ -22,7 +22,15 @@ def start(folder, number):
     folder = folder / f"n{number}"
     folder.mkdir(parents=True, exist_ok=True)
     port = str(27000 + number)
-    command = [PROGRAMS / "redis-server", "--port", port, "--save", "", "--crash-memcheck-enabled", "no"]
+    command = [
+        PROGRAMS / "redis-server",
+        "--port",
+        port,
+        "--save",
+        "",
+        "--crash-memcheck-enabled",
+        "no",
+    ]
     command += ["--loadmodule", PROGRAMS / "redisraft.so", "--raft.addr", f"127.0.0.1:{port}"]
     with open(folder / "output", "a") as output:
         return subprocess.Popen(command, cwd=folder, stdout=output, stderr=output)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Shows that one sentinel alone can replace a healthy master shortly after a failover. See ../FINDINGS.md.
 
-    findings/stale_reports.py FOLDER
+findings/stale_reports.py FOLDER
 """
 
 import pathlib
@@ -25,7 +25,9 @@ with Cluster(sys.argv[1]) as cluster:
         cluster.call(node, "SENTINEL", "SET", "mymaster", "down-after-milliseconds", "60000")
     before = len(cluster.lines())
     cluster.signal(master, signal.SIGSTOP)
-    wait_until(lambda: any("+odown" in line for _, line in cluster.lines()[before:]), "+odown", seconds=10)
+    wait_until(
+        lambda: any("+odown" in line for _, line in cluster.lines()[before:]), "+odown", seconds=10
+    )
     cluster.signal(master, signal.SIGCONT)
     time.sleep(5)
     for node, line in cluster.lines()[before:]:

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Shows that a sentinel votes twice in an epoch if it could not write its first vote. See ../FINDINGS.md.
 
-    findings/unsaved_votes.py FOLDER
+findings/unsaved_votes.py FOLDER
 """
 
 import pathlib
@@ -16,7 +16,11 @@ with Cluster(sys.argv[1]) as cluster:
     folder = cluster.folder / "n3"
     folder.rename(cluster.folder / "away")
     cluster.kill("n4")
-    votes = lambda: [line.split()[-2:] for node, line in cluster.lines() if node == "n3" and "+vote-for-leader" in line]
+    votes = lambda: [
+        line.split()[-2:]
+        for node, line in cluster.lines()
+        if node == "n3" and "+vote-for-leader" in line
+    ]
     wait_until(votes, "n3 votes")
     first, epoch = votes()[0]
     cluster.kill("n3")
@@ -28,5 +32,7 @@ with Cluster(sys.argv[1]) as cluster:
     port = str(cluster.ports["n4"])
     cluster.call("n3", "SENTINEL", "IS-MASTER-DOWN-BY-ADDR", "127.0.0.1", port, epoch, other)
     for node, line in cluster.lines():
-        if node == "n3" and any(event in line for event in ("Sentinel ID", "WARNING: Sentinel", "+vote")):
+        if node == "n3" and any(
+            event in line for event in ("Sentinel ID", "WARNING: Sentinel", "+vote")
+        ):
             print(node, line)

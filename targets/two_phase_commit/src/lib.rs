@@ -24,8 +24,11 @@ use node::{Settings, TwoPhaseCommit as Node};
 pub struct TwoPhaseCommit;
 
 /// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] =
-    [(3, include_str!("../Nodes3.cfg")), (4, include_str!("../Nodes4.cfg")), (5, include_str!("../Nodes5.cfg"))];
+const CONFIGURATIONS: [(u8, &str); 3] = [
+    (3, include_str!("../Nodes3.cfg")),
+    (4, include_str!("../Nodes4.cfg")),
+    (5, include_str!("../Nodes5.cfg")),
+];
 
 impl Target for TwoPhaseCommit {
     fn name(&self) -> &'static str {
@@ -39,7 +42,11 @@ impl Target for TwoPhaseCommit {
     fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let module = ("TwoPhaseCommit.tla", include_str!("../TwoPhaseCommit.tla"));
-        Ok(SpecFiles::new([module], module.0, (&file, configuration(options.nodes)?)))
+        Ok(SpecFiles::new(
+            [module],
+            module.0,
+            (&file, configuration(options.nodes)?),
+        ))
     }
 
     /// In the spec, messages can be lost or duplicated at any time.
@@ -58,8 +65,15 @@ impl Target for TwoPhaseCommit {
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
         configuration(options.nodes)?;
-        let bug = options.injected_bug.as_deref().map(Bug::from_name).transpose()?;
-        Ok(Box::new(Cluster::<Node>::new(options.nodes, Settings { bug })?))
+        let bug = options
+            .injected_bug
+            .as_deref()
+            .map(Bug::from_name)
+            .transpose()?;
+        Ok(Box::new(Cluster::<Node>::new(
+            options.nodes,
+            Settings { bug },
+        )?))
     }
 }
 

@@ -38,7 +38,13 @@ impl Manager {
     pub fn start(nodes: u8, settings: Settings, boot: Boot, cx: &mut Cx<'_>) -> Manager {
         let resources = (1..nodes).map(NodeId).collect();
         let decisions = cx.disk.contents().decisions.clone();
-        let manager = Manager { settings, resources, ballot: None, decisions, acks: Vec::new() };
+        let manager = Manager {
+            settings,
+            resources,
+            ballot: None,
+            decisions,
+            acks: Vec::new(),
+        };
         if boot == Boot::Again {
             cx.emit(report::manager_restarted(&manager.decisions));
             manager.resend(cx);
@@ -52,16 +58,29 @@ impl Manager {
     }
 
     fn to(&self, to: NodeId, txn: u64, body: Body) -> Message {
-        Message { from: MANAGER, to, txn, body }
+        Message {
+            from: MANAGER,
+            to,
+            txn,
+            body,
+        }
     }
 
     fn to_all(&self, txn: u64, body: Body) -> Vec<Message> {
-        self.resources.iter().map(|to| self.to(*to, txn, body)).collect()
+        self.resources
+            .iter()
+            .map(|to| self.to(*to, txn, body))
+            .collect()
     }
 
     /// Starts a transaction for a client.
     pub fn begin(&mut self, txn: u64, cx: &mut Cx<'_>) {
-        self.ballot = Some(Ballot { txn, votes: Vec::new(), resent: false, aborted: false });
+        self.ballot = Some(Ballot {
+            txn,
+            votes: Vec::new(),
+            resent: false,
+            aborted: false,
+        });
         cx.emit(report::begun(txn));
         send(&self.to_all(txn, Body::Prepare), cx);
     }
@@ -77,8 +96,16 @@ impl Manager {
 
     fn handle_vote(&mut self, message: &Message, yes: bool, cx: &mut Cx<'_>) {
         let any = self.settings.has(Bug::LateVoteCounted);
-        let Some(ballot) = self.ballot.as_mut().filter(|ballot| ballot.txn == message.txn || any) else {
-            let sent = if yes { vec![self.outcome(message)] } else { Vec::new() };
+        let Some(ballot) = self
+            .ballot
+            .as_mut()
+            .filter(|ballot| ballot.txn == message.txn || any)
+        else {
+            let sent = if yes {
+                vec![self.outcome(message)]
+            } else {
+                Vec::new()
+            };
             cx.emit(report::answered("HandleVote", message, &sent));
             return send(&sent, cx);
         };
@@ -93,10 +120,15 @@ impl Manager {
     }
 
     fn all_voted_yes(&self) -> bool {
-        let Some(Ballot { votes, .. }) = &self.ballot else { return false };
+        let Some(Ballot { votes, .. }) = &self.ballot else {
+            return false;
+        };
         let voted = |resource: &&NodeId| votes.contains(&(**resource, true));
         let answered = |resource: &NodeId| votes.iter().any(|(voter, _)| voter == resource);
-        let (yes, all) = (self.resources.iter().filter(voted).count(), self.resources.len());
+        let (yes, all) = (
+            self.resources.iter().filter(voted).count(),
+            self.resources.len(),
+        );
         match self.settings.bug {
             Some(Bug::OneVoteShort) => yes + 1 >= all,
             Some(Bug::DuplicateVoteCounted | Bug::LateVoteCounted) => {
@@ -118,7 +150,11 @@ impl Manager {
             Some(Bug::DecisionNotForced) => cx.disk.write(Record::Decided(txn)),
             _ => force(Record::Decided(txn), cx),
         }
-        cx.emit(report::committed(txn, self.decisions.count, &self.resources));
+        cx.emit(report::committed(
+            txn,
+            self.decisions.count,
+            &self.resources,
+        ));
         send(&self.to_all(txn, Body::Commit), cx);
     }
 
@@ -133,14 +169,23 @@ impl Manager {
 
     /// Answers a resource manager that asks for the outcome of a transaction.
     fn outcome(&self, message: &Message) -> Message {
-        let known = self.decisions.commits.contains(&message.txn) || self.settings.has(Bug::PresumesCommit);
+        let known =
+            self.decisions.commits.contains(&message.txn) || self.settings.has(Bug::PresumesCommit);
         message.reply(if known { Body::Commit } else { Body::Abort })
     }
 
     fn handle_inquiry(&self, message: &Message, cx: &mut Cx<'_>) {
-        let open = self.ballot.as_ref().is_some_and(|ballot| ballot.txn == message.txn);
-        let silent = open && !self.settings.has(Bug::InquiryAborts) || self.settings.has(Bug::InquiryNotAnswered);
-        let sent = if silent { Vec::new() } else { vec![self.outcome(message)] };
+        let open = self
+            .ballot
+            .as_ref()
+            .is_some_and(|ballot| ballot.txn == message.txn);
+        let silent = open && !self.settings.has(Bug::InquiryAborts)
+            || self.settings.has(Bug::InquiryNotAnswered);
+        let sent = if silent {
+            Vec::new()
+        } else {
+            vec![self.outcome(message)]
+        };
         cx.emit(report::answered("HandleInquiry", message, &sent));
         send(&sent, cx);
     }
@@ -167,7 +212,10 @@ impl Manager {
             Some(Bug::DuplicateAckCounted) => {
                 self.acks.iter().filter(|(other, _)| *other == txn).count() >= self.resources.len()
             }
-            _ => self.resources.iter().all(|resource| self.acks.contains(&(txn, *resource))),
+            _ => self
+                .resources
+                .iter()
+                .all(|resource| self.acks.contains(&(txn, *resource))),
         };
         known && all
     }
@@ -190,11 +238,18 @@ impl Manager {
         let mut sent = Vec::new();
         if let Some(ballot) = self.ballot.as_ref().filter(|ballot| !ballot.resent) {
             let missing = |to: &&NodeId| !ballot.votes.contains(&(**to, true));
-            let again = self.resources.iter().filter(missing).map(|to| self.to(*to, ballot.txn, Body::Prepare));
+            let again = self
+                .resources
+                .iter()
+                .filter(missing)
+                .map(|to| self.to(*to, ballot.txn, Body::Prepare));
             sent.extend(again);
         }
         for txn in &self.decisions.commits {
-            let missing = self.resources.iter().filter(|to| !self.acks.contains(&(*txn, **to)));
+            let missing = self
+                .resources
+                .iter()
+                .filter(|to| !self.acks.contains(&(*txn, **to)));
             sent.extend(missing.map(|to| self.to(*to, *txn, Body::Commit)));
         }
         if !sent.is_empty() {

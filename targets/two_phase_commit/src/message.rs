@@ -47,7 +47,12 @@ impl Body {
 impl Message {
     /// Creates the answer to this message.
     pub fn reply(self, body: Body) -> Message {
-        Message { from: self.to, to: self.from, txn: self.txn, body }
+        Message {
+            from: self.to,
+            to: self.from,
+            txn: self.txn,
+            body,
+        }
     }
 }
 

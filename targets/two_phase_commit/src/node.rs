@@ -38,7 +38,13 @@ impl Node for TwoPhaseCommit {
     type Durable = Contents;
     type Options = Settings;
 
-    fn start(id: NodeId, nodes: u8, settings: &Settings, boot: Boot, cx: &mut Cx<'_>) -> TwoPhaseCommit {
+    fn start(
+        id: NodeId,
+        nodes: u8,
+        settings: &Settings,
+        boot: Boot,
+        cx: &mut Cx<'_>,
+    ) -> TwoPhaseCommit {
         match id == MANAGER {
             true => TwoPhaseCommit::Manager(Manager::start(nodes, *settings, boot, cx)),
             false => TwoPhaseCommit::Resource(Resource::start(id, *settings, boot, cx)),

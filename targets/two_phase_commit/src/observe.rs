@@ -11,15 +11,25 @@ use crate::node::MANAGER;
 pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
     let of = Fields(&event.fields);
     match event.name.as_ref() {
-        "Begin" => seen.push(Observation::WriteAsked { value: of.number("t") }),
+        "Begin" => seen.push(Observation::WriteAsked {
+            value: of.number("t"),
+        }),
         "Commit" => decided(&of, seen),
         "HandlePrepare" | "HandleAbort" => waits(of.record("m").node("mdest"), &of, seen),
         "HandleCommit" => {
             let (node, last) = (of.record("m").node("mdest"), of.number("commits"));
             if let Some(txn) = of.items("applied").first() {
                 let entry = entry(txn.to_uint());
-                seen.push(Observation::Applied { node, index: last, entry });
-                seen.push(Observation::Stored { node, index: last, entry });
+                seen.push(Observation::Applied {
+                    node,
+                    index: last,
+                    entry,
+                });
+                seen.push(Observation::Stored {
+                    node,
+                    index: last,
+                    entry,
+                });
             }
             seen.push(Observation::Committed { node, index: last });
         }
@@ -30,22 +40,40 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
         }
         "ManagerRestarted" => {
             seen.push(Observation::Restarted { node: MANAGER });
-            seen.push(Observation::Ends { node: MANAGER, last: of.number("count") });
+            seen.push(Observation::Ends {
+                node: MANAGER,
+                last: of.number("count"),
+            });
         }
         _ => {}
     }
 }
 
 const fn entry(txn: u64) -> Entry {
-    Entry { term: 0, value: txn }
+    Entry {
+        term: 0,
+        value: txn,
+    }
 }
 
 /// The manager committed a transaction and confirms it to the client.
 fn decided(of: &Fields<'_>, seen: &mut Vec<Observation>) {
     let (txn, index) = (of.number("t"), of.number("index"));
-    let voters = of.items("voters").iter().filter_map(Value::to_node).collect();
-    seen.push(Observation::Stored { node: MANAGER, index, entry: entry(txn) });
-    seen.push(Observation::Decided { node: MANAGER, index, voters });
+    let voters = of
+        .items("voters")
+        .iter()
+        .filter_map(Value::to_node)
+        .collect();
+    seen.push(Observation::Stored {
+        node: MANAGER,
+        index,
+        entry: entry(txn),
+    });
+    seen.push(Observation::Decided {
+        node: MANAGER,
+        index,
+        voters,
+    });
     seen.push(Observation::WriteDone { value: txn });
 }
 
@@ -55,7 +83,11 @@ fn waits(node: NodeId, of: &Fields<'_>, seen: &mut Vec<Observation>) {
     if doubt == 0 {
         seen.push(Observation::Ends { node, last });
     } else {
-        seen.push(Observation::Stored { node, index: last + 1, entry: entry(doubt) });
+        seen.push(Observation::Stored {
+            node,
+            index: last + 1,
+            entry: entry(doubt),
+        });
     }
     seen.push(Observation::Committed { node, index: last });
 }

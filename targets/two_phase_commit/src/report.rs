@@ -28,7 +28,10 @@ pub fn answered(name: &'static str, message: &Message, sent: &[Message]) -> Even
 /// Adds the transaction for which a resource manager waits and the number of its committed transactions.
 fn standing(event: Event, resource: &Resource) -> Event {
     let event = event.with("doubt", Value::uint(resource.ledger.doubt.unwrap_or(0)));
-    event.with("commits", Value::uint(resource.ledger.committed.len() as u64))
+    event.with(
+        "commits",
+        Value::uint(resource.ledger.committed.len() as u64),
+    )
 }
 
 /// The manager started a transaction.
@@ -39,7 +42,9 @@ pub fn begun(txn: u64) -> Event {
 /// The manager decided to commit, because `voters` voted for it. `count` is the number of committed transactions.
 pub fn committed(txn: u64, count: u64, voters: &[NodeId]) -> Event {
     let voters = voters.iter().map(|voter| Value::Node(*voter)).collect();
-    about("Commit", txn).with("index", Value::uint(count)).with("voters", Value::Set(voters))
+    about("Commit", txn)
+        .with("index", Value::uint(count))
+        .with("voters", Value::Set(voters))
 }
 
 /// The manager decided to abort.
@@ -63,9 +68,17 @@ pub fn prepared(resource: &Resource, message: &Message, sent: &[Message]) -> Eve
 }
 
 /// A resource manager received the decision to commit. `applied` are the transactions that it committed.
-pub fn learnt_commit(resource: &Resource, message: &Message, sent: &[Message], applied: Option<u64>) -> Event {
+pub fn learnt_commit(
+    resource: &Resource,
+    message: &Message,
+    sent: &[Message],
+    applied: Option<u64>,
+) -> Event {
     let event = standing(answered("HandleCommit", message, sent), resource);
-    event.with("applied", Value::Seq(applied.into_iter().map(Value::uint).collect()))
+    event.with(
+        "applied",
+        Value::Seq(applied.into_iter().map(Value::uint).collect()),
+    )
 }
 
 /// A resource manager received the decision to abort.
@@ -75,7 +88,9 @@ pub fn learnt_abort(resource: &Resource, message: &Message) -> Event {
 
 /// A resource manager asked for the outcome of a transaction.
 pub fn inquired(node: NodeId, sent: &[Message]) -> Event {
-    Event::new("Inquire").with("i", Value::Node(node)).with("sent", set(sent))
+    Event::new("Inquire")
+        .with("i", Value::Node(node))
+        .with("sent", set(sent))
 }
 
 /// A node's disk was synced.
@@ -85,11 +100,20 @@ pub fn synced(node: NodeId) -> Event {
 
 /// The manager restarted from its disk.
 pub fn manager_restarted(decisions: &Decisions) -> Event {
-    let commits = decisions.commits.iter().map(|txn| Value::uint(*txn)).collect();
-    Event::new("ManagerRestarted").with("commits", Value::Set(commits)).with("count", Value::uint(decisions.count))
+    let commits = decisions
+        .commits
+        .iter()
+        .map(|txn| Value::uint(*txn))
+        .collect();
+    Event::new("ManagerRestarted")
+        .with("commits", Value::Set(commits))
+        .with("count", Value::uint(decisions.count))
 }
 
 /// A resource manager restarted from its disk.
 pub fn resource_restarted(resource: &Resource) -> Event {
-    standing(Event::new("ResourceRestarted").with("i", Value::Node(resource.id)), resource)
+    standing(
+        Event::new("ResourceRestarted").with("i", Value::Node(resource.id)),
+        resource,
+    )
 }

@@ -25,9 +25,17 @@ impl Resource {
     /// Starts a resource manager from its disk.
     pub fn start(id: NodeId, settings: Settings, boot: Boot, cx: &mut Cx<'_>) -> Resource {
         let ledger = cx.disk.contents().ledger.clone();
-        let mut resource = Resource { id, settings, ledger };
+        let mut resource = Resource {
+            id,
+            settings,
+            ledger,
+        };
         if boot == Boot::Again {
-            if let Some(txn) = resource.ledger.doubt.filter(|_| settings.has(Bug::RecoversAsAborted)) {
+            if let Some(txn) = resource
+                .ledger
+                .doubt
+                .filter(|_| settings.has(Bug::RecoversAsAborted))
+            {
                 resource.write(Record::Aborted(txn), cx);
             }
             cx.emit(report::resource_restarted(&resource));
@@ -47,9 +55,16 @@ impl Resource {
 
     /// Asks for the outcome of the transaction for which the resource manager waits.
     pub fn timeout(&mut self, cx: &mut Cx<'_>) {
-        let alone = |body| Message { from: MANAGER, to: self.id, txn: self.ledger.doubt.unwrap_or(0), body };
+        let alone = |body| Message {
+            from: MANAGER,
+            to: self.id,
+            txn: self.ledger.doubt.unwrap_or(0),
+            body,
+        };
         match self.settings.bug {
-            Some(Bug::UnilateralAbort) if self.ledger.doubt.is_some() => self.handle_abort(&alone(Body::Abort), cx),
+            Some(Bug::UnilateralAbort) if self.ledger.doubt.is_some() => {
+                self.handle_abort(&alone(Body::Abort), cx)
+            }
             Some(Bug::UnilateralCommit) if self.ledger.doubt.is_some() => {
                 self.handle_commit(&alone(Body::Commit), cx);
             }
@@ -59,7 +74,12 @@ impl Resource {
 
     fn inquire(&self, cx: &mut Cx<'_>) {
         let Some(txn) = self.ledger.doubt else { return };
-        let sent = [Message { from: self.id, to: MANAGER, txn, body: Body::Inquiry }];
+        let sent = [Message {
+            from: self.id,
+            to: MANAGER,
+            txn,
+            body: Body::Inquiry,
+        }];
         cx.emit(report::inquired(self.id, &sent));
         send(&sent, cx);
     }
@@ -77,8 +97,11 @@ impl Resource {
     }
 
     fn handle_prepare(&mut self, message: &Message, cx: &mut Cx<'_>) {
-        let sent: Vec<Message> =
-            self.vote(message.txn, cx).map(|yes| message.reply(Body::Vote { yes })).into_iter().collect();
+        let sent: Vec<Message> = self
+            .vote(message.txn, cx)
+            .map(|yes| message.reply(Body::Vote { yes }))
+            .into_iter()
+            .collect();
         cx.emit(report::prepared(self, message, &sent));
         send(&sent, cx);
     }
@@ -111,9 +134,14 @@ impl Resource {
 
     fn handle_commit(&mut self, message: &Message, cx: &mut Cx<'_>) {
         let any = self.settings.has(Bug::AnyOutcomeTaken);
-        let txn = self.ledger.doubt.filter(|doubt| any || *doubt == message.txn);
+        let txn = self
+            .ledger
+            .doubt
+            .filter(|doubt| any || *doubt == message.txn);
         match txn {
-            Some(txn) if self.settings.has(Bug::CommitNotForced) => self.write(Record::Committed(txn), cx),
+            Some(txn) if self.settings.has(Bug::CommitNotForced) => {
+                self.write(Record::Committed(txn), cx)
+            }
             Some(txn) => self.force(Record::Committed(txn), cx),
             // The transaction cannot be committed without the vote, unless it is already committed.
             None => {}
@@ -125,7 +153,11 @@ impl Resource {
     }
 
     fn handle_abort(&mut self, message: &Message, cx: &mut Cx<'_>) {
-        let Ledger { doubt, committed, aborted } = &mut self.ledger;
+        let Ledger {
+            doubt,
+            committed,
+            aborted,
+        } = &mut self.ledger;
         let txn = match *doubt {
             Some(doubt) if self.settings.has(Bug::AnyOutcomeTaken) => doubt,
             _ => message.txn,

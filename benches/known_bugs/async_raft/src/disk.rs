@@ -43,20 +43,33 @@ impl Record {
             EntryPayload::ConfigChange(_) => Content::Members,
             EntryPayload::Blank | EntryPayload::SnapshotPointer(_) => Content::Blank,
         };
-        Record { term: entry.term, content }
+        Record {
+            term: entry.term,
+            content,
+        }
     }
 
     pub fn entry(self, index: u64, nodes: u8) -> Entry<Write> {
         let payload = match self.content {
             Content::Blank => EntryPayload::Blank,
-            Content::Members => EntryPayload::ConfigChange(EntryConfigChange { membership: members(nodes) }),
+            Content::Members => EntryPayload::ConfigChange(EntryConfigChange {
+                membership: members(nodes),
+            }),
             Content::Value(value) => EntryPayload::Normal(EntryNormal { data: Write(value) }),
         };
-        Entry { term: self.term, index, payload }
+        Entry {
+            term: self.term,
+            index,
+            payload,
+        }
     }
 
     pub fn value(self) -> Option<u64> {
-        if let Content::Value(value) = self.content { Some(value) } else { None }
+        if let Content::Value(value) = self.content {
+            Some(value)
+        } else {
+            None
+        }
     }
 }
 
@@ -67,14 +80,19 @@ thread_local! {
 /// Returns a configuration with all nodes as members. The crate contacts nodes in the order of its hash set, so this
 /// function creates sets until the order is that of the ids.
 pub fn members(nodes: u8) -> MembershipConfig {
-    let fits = |all: &MembershipConfig| all.members.len() == usize::from(nodes) && all.members.iter().is_sorted();
+    let fits = |all: &MembershipConfig| {
+        all.members.len() == usize::from(nodes) && all.members.iter().is_sorted()
+    };
     MEMBERS.with_borrow_mut(|known| {
         loop {
             match known {
                 Some(all) if fits(all) => return all.clone(),
                 _ => {
                     let members = (0..u64::from(nodes)).collect();
-                    *known = Some(MembershipConfig { members, members_after_consensus: None });
+                    *known = Some(MembershipConfig {
+                        members,
+                        members_after_consensus: None,
+                    });
                 }
             }
         }
@@ -91,7 +109,14 @@ pub struct Contents {
 
 impl Default for Contents {
     fn default() -> Contents {
-        Contents { state: HardState { current_term: 0, voted_for: None }, log: Vec::new(), applied: 0 }
+        Contents {
+            state: HardState {
+                current_term: 0,
+                voted_for: None,
+            },
+            log: Vec::new(),
+            applied: 0,
+        }
     }
 }
 

@@ -21,8 +21,10 @@ use node::{Server, Settings};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct AsyncRaft;
 
-const CONFIGURATIONS: [(u8, &str); 2] =
-    [(3, include_str!("../../omnipaxos_early/Nodes3.cfg")), (5, include_str!("../../omnipaxos_early/Nodes5.cfg"))];
+const CONFIGURATIONS: [(u8, &str); 2] = [
+    (3, include_str!("../../omnipaxos_early/Nodes3.cfg")),
+    (5, include_str!("../../omnipaxos_early/Nodes5.cfg")),
+];
 
 impl Target for AsyncRaft {
     fn name(&self) -> &'static str {
@@ -31,13 +33,29 @@ impl Target for AsyncRaft {
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
         let file = format!("Nodes{}.cfg", options.nodes);
-        let module = ("ReplicatedLog.tla", include_str!("../../omnipaxos_early/ReplicatedLog.tla"));
-        Ok(SpecFiles::new([module], module.0, (&file, configuration(options)?)))
+        let module = (
+            "ReplicatedLog.tla",
+            include_str!("../../omnipaxos_early/ReplicatedLog.tla"),
+        );
+        Ok(SpecFiles::new(
+            [module],
+            module.0,
+            (&file, configuration(options)?),
+        ))
     }
 
     /// Only the checks without a spec use these events.
     fn ignored_events(&self) -> &'static [&'static str] {
-        &["Asked", "Acknowledge", "DropMessage", "DuplicateMessage", "Handle", "Pass", "ReadAsked", "ReadDone"]
+        &[
+            "Asked",
+            "Acknowledge",
+            "DropMessage",
+            "DuplicateMessage",
+            "Handle",
+            "Pass",
+            "ReadAsked",
+            "ReadDone",
+        ]
     }
 
     fn unused_choices(&self, _: &Options) -> Vec<Kind> {
@@ -50,7 +68,10 @@ impl Target for AsyncRaft {
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
         configuration(options)?;
-        let settings = Settings { config: server::configuration()?, calls: Default::default() };
+        let settings = Settings {
+            config: server::configuration()?,
+            calls: Default::default(),
+        };
         Ok(Box::new(Cluster::<Server>::new(options.nodes, settings)?))
     }
 }

@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use anyhow::{Result, bail};
 use async_raft::RaftNetwork;
 use async_raft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, ConflictOpt, InstallSnapshotRequest, InstallSnapshotResponse,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, ConflictOpt, InstallSnapshotRequest,
+    InstallSnapshotResponse, VoteRequest, VoteResponse,
 };
 use async_trait::async_trait;
 use tokio::sync::oneshot;
@@ -28,7 +28,12 @@ pub enum Answer {
 
 /// Copies a request. The types of the crate do not implement `Clone`.
 pub fn vote_request(of: &VoteRequest) -> VoteRequest {
-    VoteRequest::new(of.term, of.candidate_id, of.last_log_index, of.last_log_term)
+    VoteRequest::new(
+        of.term,
+        of.candidate_id,
+        of.last_log_index,
+        of.last_log_term,
+    )
 }
 
 pub fn append_request(of: &AppendEntriesRequest<Write>) -> AppendEntriesRequest<Write> {
@@ -43,12 +48,22 @@ pub fn append_request(of: &AppendEntriesRequest<Write>) -> AppendEntriesRequest<
 }
 
 fn vote_response(of: &VoteResponse) -> VoteResponse {
-    VoteResponse { term: of.term, vote_granted: of.vote_granted }
+    VoteResponse {
+        term: of.term,
+        vote_granted: of.vote_granted,
+    }
 }
 
 fn append_response(of: &AppendEntriesResponse) -> AppendEntriesResponse {
-    let conflict = |of: &ConflictOpt| ConflictOpt { term: of.term, index: of.index };
-    AppendEntriesResponse { term: of.term, success: of.success, conflict_opt: of.conflict_opt.as_ref().map(conflict) }
+    let conflict = |of: &ConflictOpt| ConflictOpt {
+        term: of.term,
+        index: of.index,
+    };
+    AppendEntriesResponse {
+        term: of.term,
+        success: of.success,
+        conflict_opt: of.conflict_opt.as_ref().map(conflict),
+    }
 }
 
 #[derive(Debug)]
@@ -74,28 +89,44 @@ impl Calls {
     /// Waits for the answer until the timeout of the crate.
     async fn call(&self, to: u64, request: Request) -> Result<Answer> {
         let (waiting, answer) = oneshot::channel();
-        self.lock().push(Call { to, request, waiting });
+        self.lock().push(Call {
+            to,
+            request,
+            waiting,
+        });
         Ok(answer.await?)
     }
 }
 
 #[async_trait]
 impl RaftNetwork<Write> for Calls {
-    async fn append_entries(&self, to: u64, request: AppendEntriesRequest<Write>) -> Result<AppendEntriesResponse> {
+    async fn append_entries(
+        &self,
+        to: u64,
+        request: AppendEntriesRequest<Write>,
+    ) -> Result<AppendEntriesResponse> {
         match self.call(to, Request::Append(Arc::new(request))).await? {
             Answer::Append(answer) => Ok(append_response(&answer)),
-            Answer::Vote(_) => bail!("the answer is not one to the request: the adapter mixed up calls"),
+            Answer::Vote(_) => {
+                bail!("the answer is not one to the request: the adapter mixed up calls")
+            }
         }
     }
 
-    async fn install_snapshot(&self, _: u64, _: InstallSnapshotRequest) -> Result<InstallSnapshotResponse> {
+    async fn install_snapshot(
+        &self,
+        _: u64,
+        _: InstallSnapshotRequest,
+    ) -> Result<InstallSnapshotResponse> {
         bail!("there are no snapshots")
     }
 
     async fn vote(&self, to: u64, request: VoteRequest) -> Result<VoteResponse> {
         match self.call(to, Request::Vote(Arc::new(request))).await? {
             Answer::Vote(answer) => Ok(vote_response(&answer)),
-            Answer::Append(_) => bail!("the answer is not one to the request: the adapter mixed up calls"),
+            Answer::Append(_) => {
+                bail!("the answer is not one to the request: the adapter mixed up calls")
+            }
         }
     }
 }

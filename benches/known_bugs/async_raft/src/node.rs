@@ -57,10 +57,21 @@ impl Node for Server {
     type Durable = Contents;
     type Options = Settings;
 
-    fn start(id: NodeId, nodes: u8, settings: &Settings, boot: Boot, cx: &mut Context<'_, Server>) -> Server {
+    fn start(
+        id: NodeId,
+        nodes: u8,
+        settings: &Settings,
+        boot: Boot,
+        cx: &mut Context<'_, Server>,
+    ) -> Server {
         let before = cx.disk.contents().clone();
         let (storage, calls) = (Storage::load(before.clone(), nodes), Calls::default());
-        let started = Process::start(u64::from(id.0), &settings.config, calls.clone(), storage.clone());
+        let started = Process::start(
+            u64::from(id.0),
+            &settings.config,
+            calls.clone(),
+            storage.clone(),
+        );
         let (process, wrong) = match started {
             Ok(process) => (Some(process), None),
             Err(error) => (None, Some(error)),
@@ -70,7 +81,18 @@ impl Node for Server {
         }
         let (numbers, waiting) = (Rc::clone(&settings.calls), BTreeMap::new());
         let (writes, reads) = (Vec::new(), Vec::new());
-        let mut node = Server { id, numbers, process, storage, before, calls, waiting, writes, reads, wrong };
+        let mut node = Server {
+            id,
+            numbers,
+            process,
+            storage,
+            before,
+            calls,
+            waiting,
+            writes,
+            reads,
+            wrong,
+        };
         node.settle(cx);
         node
     }
@@ -79,10 +101,19 @@ impl Node for Server {
         cx.emit(report::of("Handle", self.id).with("m", Server::describe(&message)));
         match message.content {
             Content::Request(request) => {
-                let answer = self.process.as_ref().and_then(|process| process.answer(&request));
+                let answer = self
+                    .process
+                    .as_ref()
+                    .and_then(|process| process.answer(&request));
                 self.settle(cx);
                 if let Some(answer) = answer {
-                    cx.send(from, Wire { call: message.call, content: Content::Response(answer) });
+                    cx.send(
+                        from,
+                        Wire {
+                            call: message.call,
+                            content: Content::Response(answer),
+                        },
+                    );
                 }
             }
             Content::Response(answer) => {
@@ -151,19 +182,40 @@ impl Server {
         for value in done(&mut self.writes) {
             cx.emit(report::of("Acknowledge", self.id).with("v", Value::uint(value)));
         }
-        let applied = now.log.iter().take(usize::try_from(now.applied).unwrap_or(usize::MAX));
-        let values = || applied.clone().copied().filter_map(Record::value).map(Value::uint).collect();
+        let applied = now
+            .log
+            .iter()
+            .take(usize::try_from(now.applied).unwrap_or(usize::MAX));
+        let values = || {
+            applied
+                .clone()
+                .copied()
+                .filter_map(Record::value)
+                .map(Value::uint)
+                .collect()
+        };
         for read in done(&mut self.reads) {
             let event = report::of("ReadDone", self.id).with("r", Value::uint(read));
             cx.emit(event.with("values", Value::Seq(values())));
         }
         self.before = now;
         self.waiting.retain(|_, waiting| !waiting.is_closed());
-        for Call { to, request, waiting } in self.calls.take() {
+        for Call {
+            to,
+            request,
+            waiting,
+        } in self.calls.take()
+        {
             self.numbers.set(self.numbers.get() + 1);
             self.waiting.insert(self.numbers.get(), waiting);
             let content = Content::Request(request);
-            cx.send(NodeId(u8::try_from(to).unwrap_or(u8::MAX)), Wire { call: self.numbers.get(), content });
+            cx.send(
+                NodeId(u8::try_from(to).unwrap_or(u8::MAX)),
+                Wire {
+                    call: self.numbers.get(),
+                    content,
+                },
+            );
         }
         if self.wrong.is_none() && self.run(Process::has_stopped) == Some(true) {
             self.wrong = Some("the server has stopped".to_owned());

@@ -41,17 +41,28 @@ impl Process {
     /// # Errors
     ///
     /// Returns an error if its runtime cannot be created.
-    pub fn start(id: u64, config: &Arc<Config>, calls: Calls, storage: Storage) -> Result<Process, String> {
+    pub fn start(
+        id: u64,
+        config: &Arc<Config>,
+        calls: Calls,
+        storage: Storage,
+    ) -> Result<Process, String> {
         // The seed decides which of several tasks tokio runs first.
         let machine = Machine::start(|builder| {
             builder.rng_seed(RngSeed::from_bytes(b"modelfuzz"));
         });
-        let machine = machine.map_err(|error| format!("the runtime of node {id} cannot be built: {error}"))?;
+        let machine = machine
+            .map_err(|error| format!("the runtime of node {id} cannot be built: {error}"))?;
         let config = Arc::clone(config);
-        let raft = machine.run(async move { Raft::new(id, config, Arc::new(calls), Arc::new(storage)) });
+        let raft =
+            machine.run(async move { Raft::new(id, config, Arc::new(calls), Arc::new(storage)) });
         let raft = raft.ok_or_else(|| format!("node {id} waits for something while it starts"))?;
         let metrics = raft.metrics();
-        Ok(Process { raft, metrics, machine })
+        Ok(Process {
+            raft,
+            metrics,
+            machine,
+        })
     }
 
     pub fn leads(&self) -> bool {
@@ -69,7 +80,11 @@ impl Process {
 
     /// Passes enough time for the heartbeats of a leader, or for the election timeout of other servers.
     pub fn pass(&self) {
-        self.machine.pass(if self.leads() { HEARTBEAT_TIMEOUT } else { ELECTION_TIMEOUT });
+        self.machine.pass(if self.leads() {
+            HEARTBEAT_TIMEOUT
+        } else {
+            ELECTION_TIMEOUT
+        });
     }
 
     /// Handles a request. Returns `None` if the server does not answer.
@@ -80,7 +95,9 @@ impl Process {
                 answer.ok().map(|answer| Answer::Vote(Arc::new(answer)))
             }
             Request::Append(request) => {
-                let answer = self.machine.run(self.raft.append_entries(append_request(request)))?;
+                let answer = self
+                    .machine
+                    .run(self.raft.append_entries(append_request(request)))?;
                 answer.ok().map(|answer| Answer::Append(Arc::new(answer)))
             }
         }
@@ -88,7 +105,11 @@ impl Process {
 
     pub fn write(&self, value: u64) -> Reply {
         let raft = self.raft.clone();
-        self.ask(async move { raft.client_write(ClientWriteRequest::new(Write(value))).await.is_ok() })
+        self.ask(async move {
+            raft.client_write(ClientWriteRequest::new(Write(value)))
+                .await
+                .is_ok()
+        })
     }
 
     pub fn read(&self) -> Reply {
@@ -118,5 +139,7 @@ pub fn configuration() -> Result<Arc<Config>, String> {
         .election_timeout_max(ELECTION + 1)
         .max_payload_entries(3)
         .validate();
-    config.map(Arc::new).map_err(|error| format!("async-raft refuses its configuration: {error}"))
+    config
+        .map(Arc::new)
+        .map_err(|error| format!("async-raft refuses its configuration: {error}"))
 }

@@ -33,7 +33,10 @@ impl std::error::Error for Never {}
 
 impl Storage {
     pub fn load(contents: Contents, nodes: u8) -> Storage {
-        Storage { contents: Arc::new(Mutex::new(contents)), nodes }
+        Storage {
+            contents: Arc::new(Mutex::new(contents)),
+            nodes,
+        }
     }
 
     pub fn contents(&self) -> MutexGuard<'_, Contents> {
@@ -81,8 +84,14 @@ impl RaftStorage<Write, Done> for Storage {
 
     async fn get_log_entries(&self, start: u64, stop: u64) -> Result<Vec<Entry<Write>>> {
         let contents = self.contents();
-        let indexed = contents.log.iter().zip(1..).filter(|(_, index)| (start..stop).contains(index));
-        Ok(indexed.map(|(record, index)| record.entry(index, self.nodes)).collect())
+        let indexed = contents
+            .log
+            .iter()
+            .zip(1..)
+            .filter(|(_, index)| (start..stop).contains(index));
+        Ok(indexed
+            .map(|(record, index)| record.entry(index, self.nodes))
+            .collect())
     }
 
     async fn delete_logs_from(&self, start: u64, stop: Option<u64>) -> Result<()> {

@@ -31,18 +31,32 @@ impl Target for OmniPaxosEarly {
 
     fn defaults(&self) -> Options {
         let extra = BTreeMap::from([("ignore-bug".to_owned(), NOTHING.to_owned())]);
-        Options { extra, ..Options::default() }
+        Options {
+            extra,
+            ..Options::default()
+        }
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let module = ("ReplicatedLog.tla", include_str!("../ReplicatedLog.tla"));
-        Ok(SpecFiles::new([module], module.0, (&file, &configuration(options)?)))
+        Ok(SpecFiles::new(
+            [module],
+            module.0,
+            (&file, &configuration(options)?),
+        ))
     }
 
     /// Only the checks without a spec use these events.
     fn ignored_events(&self) -> &'static [&'static str] {
-        &["Asked", "Acknowledge", "DropMessage", "Handle", "Tick", "ClientAppend"]
+        &[
+            "Asked",
+            "Acknowledge",
+            "DropMessage",
+            "Handle",
+            "Tick",
+            "ClientAppend",
+        ]
     }
 
     fn unused_choices(&self, _: &Options) -> Vec<Kind> {
@@ -63,12 +77,24 @@ fn configuration(options: &Options) -> Result<String, String> {
     let config = match options.nodes {
         3 => include_str!("../Nodes3.cfg"),
         5 => include_str!("../Nodes5.cfg"),
-        nodes => return Err(format!("omnipaxos_early has no configuration for {nodes} nodes: give 3 or 5 nodes")),
+        nodes => {
+            return Err(format!(
+                "omnipaxos_early has no configuration for {nodes} nodes: give 3 or 5 nodes"
+            ));
+        }
     };
-    let allowed = match options.extra.get("ignore-bug").map_or(NOTHING, String::as_str) {
+    let allowed = match options
+        .extra
+        .get("ignore-bug")
+        .map_or(NOTHING, String::as_str)
+    {
         NOTHING => "",
         DECIDED_GOES_BACK => "\"DecidedGoesBack\"",
-        other => return Err(format!("invalid value `{other}` for `--ignore-bug`: expected {NOTHING} or {DECIDED_GOES_BACK}")),
+        other => {
+            return Err(format!(
+                "invalid value `{other}` for `--ignore-bug`: expected {NOTHING} or {DECIDED_GOES_BACK}"
+            ));
+        }
     };
     Ok(config.replace("KnownBugs = {}", &format!("KnownBugs = {{{allowed}}}")))
 }

@@ -47,17 +47,28 @@ impl Node for Server {
     fn start(id: NodeId, nodes: u8, (): &(), boot: Boot, cx: &mut Context<'_, Server>) -> Server {
         let before = cx.disk.contents().clone();
         let storage = Memory::load(before.clone());
-        let built = configuration(nodes).build_for_server(server_configuration(id), storage.clone());
+        let built =
+            configuration(nodes).build_for_server(server_configuration(id), storage.clone());
         if let Err(error) = &built {
             cx.emit(report::refused(id, error));
         }
-        let mut node = Server { id, storage, before, server: built.ok(), applied: 0, asked: Vec::new() };
+        let mut node = Server {
+            id,
+            storage,
+            before,
+            server: built.ok(),
+            applied: 0,
+            asked: Vec::new(),
+        };
         match boot {
             Boot::First => node.settle(cx),
             Boot::Again => {
                 cx.emit(report::restarted(id, &node.before));
                 node.settle(cx);
-                (0..nodes).map(NodeId).filter(|other| *other != id).for_each(|other| cx.send(other, Wire::Hello));
+                (0..nodes)
+                    .map(NodeId)
+                    .filter(|other| *other != id)
+                    .for_each(|other| cx.send(other, Wire::Hello));
             }
         }
         node
@@ -84,7 +95,10 @@ impl Node for Server {
 
     /// Clients wait until there is a leader.
     fn accepts_write(&self) -> bool {
-        self.storage.contents().promise.is_some_and(|promise| promise.pid != 0)
+        self.storage
+            .contents()
+            .promise
+            .is_some_and(|promise| promise.pid != 0)
     }
 
     fn write(&mut self, value: u64, cx: &mut Context<'_, Server>) {
@@ -115,7 +129,11 @@ impl Server {
             cx.emit(event);
         }
         self.before = now;
-        let outgoing = self.server.as_mut().map(OmniPaxos::outgoing_messages).unwrap_or_default();
+        let outgoing = self
+            .server
+            .as_mut()
+            .map(OmniPaxos::outgoing_messages)
+            .unwrap_or_default();
         for message in outgoing {
             cx.send(node(message.get_receiver()), Wire::Crate(message));
         }
@@ -123,7 +141,11 @@ impl Server {
     }
 
     fn apply(&mut self, cx: &mut Context<'_, Server>) {
-        let Some(decided) = self.server.as_ref().and_then(|server| server.read_decided_suffix(self.applied)) else {
+        let Some(decided) = self
+            .server
+            .as_ref()
+            .and_then(|server| server.read_decided_suffix(self.applied))
+        else {
             return;
         };
         let values = report::decided(&decided);
@@ -145,7 +167,11 @@ impl Server {
 
 fn configuration(nodes: u8) -> ClusterConfig {
     let nodes = (0..nodes).map(|node| pid(NodeId(node))).collect();
-    ClusterConfig { configuration_id: 1, nodes, flexible_quorum: None }
+    ClusterConfig {
+        configuration_id: 1,
+        nodes,
+        flexible_quorum: None,
+    }
 }
 
 /// As for the newest version, each tick ends a round of heartbeats.

@@ -33,18 +33,29 @@ pub fn refused(node: NodeId, error: &impl Display) -> Event {
 
 pub fn restarted(node: NodeId, contents: &Contents) -> Event {
     let event = of("Restart", node).with("promise", ballot(contents.promise));
-    event.with("length", index(contents.log.len())).with("index", index(contents.decided))
+    event
+        .with("length", index(contents.log.len()))
+        .with("index", index(contents.decided))
 }
 
 /// Reports the changes of the disk, if there are any.
 pub fn step(node: NodeId, before: &Contents, now: &Contents) -> Option<Event> {
-    let same = before.log.iter().zip(&now.log).take_while(|(before, now)| before == now).count();
+    let same = before
+        .log
+        .iter()
+        .zip(&now.log)
+        .take_while(|(before, now)| before == now)
+        .count();
     let changed = same < before.log.len().max(now.log.len());
     let known = (before.promise, before.decided) == (now.promise, now.decided);
     let rest = now.log.get(same..).unwrap_or_default();
     (changed || !known).then(|| {
-        let event = of("Step", node).with("promise", ballot(now.promise)).with("after", index(same));
-        event.with("entries", values(rest)).with("index", index(now.decided))
+        let event = of("Step", node)
+            .with("promise", ballot(now.promise))
+            .with("after", index(same));
+        event
+            .with("entries", values(rest))
+            .with("index", index(now.decided))
     })
 }
 
@@ -58,5 +69,7 @@ pub fn decided(entries: &[LogEntry<Value>]) -> Vec<Value> {
 }
 
 pub fn applied(node: NodeId, first: u64, entries: &[Value]) -> Event {
-    of("Apply", node).with("first", Term::uint(first)).with("entries", values(entries))
+    of("Apply", node)
+        .with("first", Term::uint(first))
+        .with("entries", values(entries))
 }

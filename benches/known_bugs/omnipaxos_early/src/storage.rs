@@ -104,7 +104,12 @@ impl Storage<Value> for Memory {
     }
 
     fn get_entries(&self, from: u64, to: u64) -> StorageResult<Vec<Value>> {
-        Ok(self.contents().log.get(position(from)..position(to)).unwrap_or_default().to_vec())
+        Ok(self
+            .contents()
+            .log
+            .get(position(from)..position(to))
+            .unwrap_or_default()
+            .to_vec())
     }
 
     fn get_log_len(&self) -> StorageResult<u64> {
@@ -112,7 +117,12 @@ impl Storage<Value> for Memory {
     }
 
     fn get_suffix(&self, from: u64) -> StorageResult<Vec<Value>> {
-        Ok(self.contents().log.get(position(from)..).unwrap_or_default().to_vec())
+        Ok(self
+            .contents()
+            .log
+            .get(position(from)..)
+            .unwrap_or_default()
+            .to_vec())
     }
 
     fn get_promise(&self) -> StorageResult<Option<Ballot>> {

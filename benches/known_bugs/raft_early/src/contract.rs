@@ -28,9 +28,16 @@ pub struct Core {
 fn writes(entries: &[Entry], state: Option<&HardState>) -> Vec<Write> {
     let first = entries.first().map(Entry::get_index);
     let records = || entries.iter().map(Record::of).collect();
-    let entries = first.map(|first| Write::Entries { first, records: records() });
+    let entries = first.map(|first| Write::Entries {
+        first,
+        records: records(),
+    });
     let state = state.map(|state| {
-        Write::State(State { term: state.get_term(), vote: state.get_vote(), commit: state.get_commit() })
+        Write::State(State {
+            term: state.get_term(),
+            vote: state.get_vote(),
+            commit: state.get_commit(),
+        })
     });
     entries.into_iter().chain(state).collect()
 }
@@ -55,7 +62,10 @@ impl Core {
 #[cfg(not(feature = "0.6.0"))]
 impl Core {
     pub fn new(config: &Config, log: Log) -> Result<Core, Error> {
-        Ok(Core { raw: RawNode::new(config, log, Vec::new())?, asked: None })
+        Ok(Core {
+            raw: RawNode::new(config, log, Vec::new())?,
+            asked: None,
+        })
     }
 
     /// Returns the next work, if there is any. A leader may send messages while it writes.
@@ -66,10 +76,20 @@ impl Core {
         let mut ready = self.raw.ready();
         let messages = std::mem::take(&mut ready.messages);
         let leads = self.raw.raft.state == raft::StateRole::Leader;
-        let (messages, held) = if leads { (messages, Vec::new()) } else { (Vec::new(), messages) };
+        let (messages, held) = if leads {
+            (messages, Vec::new())
+        } else {
+            (Vec::new(), messages)
+        };
         let committed = ready.committed_entries.take().unwrap_or_default();
         let writes = writes(&ready.entries, ready.hs.as_ref());
-        let batch = Batch { writes, messages, held, committed, reads: ready.read_states.clone() };
+        let batch = Batch {
+            writes,
+            messages,
+            held,
+            committed,
+            reads: ready.read_states.clone(),
+        };
         self.asked = Some(ready);
         Some(batch)
     }
@@ -89,7 +109,10 @@ impl Core {
 impl Core {
     pub fn new(config: &Config, log: Log) -> Result<Core, Error> {
         let logger = slog::Logger::root(slog::Discard, slog::o!());
-        Ok(Core { raw: RawNode::new(config, log, &logger)?, asked: None })
+        Ok(Core {
+            raw: RawNode::new(config, log, &logger)?,
+            asked: None,
+        })
     }
 
     /// Returns the next work, if there is any.

@@ -18,10 +18,16 @@ pub struct Record {
 
 impl Record {
     pub fn of(entry: &Entry) -> Record {
-        Record { term: entry.get_term(), value: number(entry.get_data()) }
+        Record {
+            term: entry.get_term(),
+            value: number(entry.get_data()),
+        }
     }
 
-    #[allow(clippy::useless_conversion, reason = "version 0.6.0 has another type of bytes")]
+    #[allow(
+        clippy::useless_conversion,
+        reason = "version 0.6.0 has another type of bytes"
+    )]
     pub fn entry(self, index: u64) -> Entry {
         let mut entry = Entry::new();
         entry.set_term(self.term);
@@ -65,7 +71,14 @@ pub struct Contents {
 
 impl Default for Contents {
     fn default() -> Contents {
-        Contents { state: State { term: FIRST, vote: 0, commit: FIRST }, log: Vec::new() }
+        Contents {
+            state: State {
+                term: FIRST,
+                vote: 0,
+                commit: FIRST,
+            },
+            log: Vec::new(),
+        }
     }
 }
 

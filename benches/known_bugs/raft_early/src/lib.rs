@@ -25,13 +25,19 @@ use options::{SWITCHES, Settings};
 pub struct RaftEarly;
 
 /// The configurations of the spec, by the number of nodes.
-const CONFIGURATIONS: [(u8, &str); 2] = [(3, include_str!("../Nodes3.cfg")), (5, include_str!("../Nodes5.cfg"))];
+const CONFIGURATIONS: [(u8, &str); 2] = [
+    (3, include_str!("../Nodes3.cfg")),
+    (5, include_str!("../Nodes5.cfg")),
+];
 
 /// The known bugs that can be ignored, with their names in the spec.
 const KNOWN_BUGS: [(&str, &str); 1] = [("next_index_not_above_match", "NextIndexNotAboveMatch")];
 
 const MODULES: [(&str, &str); 2] = [
-    ("EtcdRaft.tla", include_str!("../../../../targets/etcd_raft/EtcdRaft.tla")),
+    (
+        "EtcdRaft.tla",
+        include_str!("../../../../targets/etcd_raft/EtcdRaft.tla"),
+    ),
     ("EarlyRaft.tla", include_str!("../EarlyRaft.tla")),
 ];
 
@@ -42,14 +48,28 @@ impl Target for RaftEarly {
 
     fn defaults(&self) -> Options {
         let mut extra = known_bugs::defaults();
-        extra.extend(SWITCHES.iter().map(|name| ((*name).to_owned(), "off".to_owned())));
-        Options { extra, ..Options::default() }
+        extra.extend(
+            SWITCHES
+                .iter()
+                .map(|name| ((*name).to_owned(), "off".to_owned())),
+        );
+        Options {
+            extra,
+            ..Options::default()
+        }
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
         let file = format!("Nodes{}.cfg", options.nodes);
-        let modules = RAFT.into_iter().chain([EVENTS, PAPER, PRE_VOTE]).chain(MODULES);
-        Ok(SpecFiles::new(modules, "EarlyRaft.tla", (&file, &configuration(options)?)))
+        let modules = RAFT
+            .into_iter()
+            .chain([EVENTS, PAPER, PRE_VOTE])
+            .chain(MODULES);
+        Ok(SpecFiles::new(
+            modules,
+            "EarlyRaft.tla",
+            (&file, &configuration(options)?),
+        ))
     }
 
     /// The network of the spec may lose and duplicate messages at any time.
@@ -63,7 +83,10 @@ impl Target for RaftEarly {
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
         configuration(options)?;
-        Ok(Box::new(Cluster::<RaftNode>::new(options.nodes, Settings::of(options)?)?))
+        Ok(Box::new(Cluster::<RaftNode>::new(
+            options.nodes,
+            Settings::of(options)?,
+        )?))
     }
 }
 

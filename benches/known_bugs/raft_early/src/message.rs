@@ -19,7 +19,11 @@ pub fn raft_id(node: NodeId) -> u64 {
 }
 
 pub fn node_or_nil(raft_id: u64) -> Value {
-    if raft_id == 0 { Value::constant("Nil") } else { Value::Node(node(raft_id)) }
+    if raft_id == 0 {
+        Value::constant("Nil")
+    } else {
+        Value::Node(node(raft_id))
+    }
 }
 
 pub fn entries(records: impl Iterator<Item = Record>) -> Value {
@@ -41,11 +45,19 @@ pub fn describe(message: &Message) -> Value {
         MessageType::MsgAppend => append_request(message),
         MessageType::MsgAppendResponse => append_response(message),
         MessageType::MsgHeartbeat => heartbeat(message, "HeartbeatRequest", true),
-        MessageType::MsgHeartbeatResponse => heartbeat(message, "HeartbeatResponse", HAS_COMMIT_INDEX),
-        MessageType::MsgReadIndex => record(Text::Borrowed("ReadRequest"), message, vec![read(message)]),
+        MessageType::MsgHeartbeatResponse => {
+            heartbeat(message, "HeartbeatResponse", HAS_COMMIT_INDEX)
+        }
+        MessageType::MsgReadIndex => {
+            record(Text::Borrowed("ReadRequest"), message, vec![read(message)])
+        }
         MessageType::MsgReadIndexResp => {
             let index = ("mindex", Value::uint(message.get_index()));
-            record(Text::Borrowed("ReadResponse"), message, vec![read(message), index])
+            record(
+                Text::Borrowed("ReadResponse"),
+                message,
+                vec![read(message), index],
+            )
         }
         other => record(Text::Owned(format!("{other:?}")), message, Vec::new()),
     }
@@ -53,7 +65,10 @@ pub fn describe(message: &Message) -> Value {
 
 /// Returns the number of the read that a message forwards or answers.
 pub fn read_number(message: &Message) -> u64 {
-    message.get_entries().first().map_or(0, |entry| number(entry.get_data()))
+    message
+        .get_entries()
+        .first()
+        .map_or(0, |entry| number(entry.get_data()))
 }
 
 fn read(message: &Message) -> (&'static str, Value) {
@@ -63,17 +78,28 @@ fn read(message: &Message) -> (&'static str, Value) {
 fn vote_request(message: &Message, name: &'static str) -> Value {
     let last = ("mlastLogIndex", Value::uint(message.get_index()));
     let term = ("mlastLogTerm", Value::uint(message.get_log_term()));
-    record(Text::Borrowed(name), message, [last, term].into_iter().chain(committed(message)).collect())
+    record(
+        Text::Borrowed(name),
+        message,
+        [last, term].into_iter().chain(committed(message)).collect(),
+    )
 }
 
 fn vote_response(message: &Message, name: &'static str) -> Value {
     let granted = ("mgranted", Value::Bool(!message.get_reject()));
-    record(Text::Borrowed(name), message, std::iter::once(granted).chain(committed(message)).collect())
+    record(
+        Text::Borrowed(name),
+        message,
+        std::iter::once(granted).chain(committed(message)).collect(),
+    )
 }
 
 #[cfg(feature = "0.6.0")]
 fn committed(message: &Message) -> [(&'static str, Value); 2] {
-    [("mcommitIndex", Value::uint(message.get_commit())), ("mcommitTerm", Value::uint(message.get_commit_term()))]
+    [
+        ("mcommitIndex", Value::uint(message.get_commit())),
+        ("mcommitTerm", Value::uint(message.get_commit_term())),
+    ]
 }
 
 #[cfg(not(feature = "0.6.0"))]
@@ -85,15 +111,20 @@ fn append_request(message: &Message) -> Value {
     let fields = vec![
         ("mprevLogIndex", Value::uint(message.get_index())),
         ("mprevLogTerm", Value::uint(message.get_log_term())),
-        ("mentries", entries(message.get_entries().iter().map(Record::of))),
+        (
+            "mentries",
+            entries(message.get_entries().iter().map(Record::of)),
+        ),
         ("mcommitIndex", Value::uint(message.get_commit())),
     ];
     record(Text::Borrowed("AppendRequest"), message, fields)
 }
 
 fn append_response(message: &Message) -> Value {
-    let mut fields =
-        vec![("msuccess", Value::Bool(!message.get_reject())), ("mindex", Value::uint(message.get_index()))];
+    let mut fields = vec![
+        ("msuccess", Value::Bool(!message.get_reject())),
+        ("mindex", Value::uint(message.get_index())),
+    ];
     if HAS_COMMIT_INDEX {
         fields.push(("mhint", Value::uint(message.get_reject_hint())));
         fields.push(("mhintTerm", Value::uint(message.get_log_term())));
@@ -118,5 +149,9 @@ fn record(name: Text, message: &Message, more: Vec<(&'static str, Value)>) -> Va
         ("mdest", Value::Node(node(message.get_to()))),
     ];
     let fields = common.into_iter().chain(more);
-    Value::Record(fields.map(|(name, value)| (Text::Borrowed(name), value)).collect())
+    Value::Record(
+        fields
+            .map(|(name, value)| (Text::Borrowed(name), value))
+            .collect(),
+    )
 }

@@ -38,7 +38,11 @@ pub fn config(id: NodeId, settings: &Settings) -> Config {
         max_size_per_msg: 32,
         max_inflight_msgs: 4,
         pre_vote: settings.pre_vote,
-        read_only_option: if settings.leases { ReadOnlyOption::LeaseBased } else { ReadOnlyOption::Safe },
+        read_only_option: if settings.leases {
+            ReadOnlyOption::LeaseBased
+        } else {
+            ReadOnlyOption::Safe
+        },
         ..Config::default()
     }
 }
@@ -50,13 +54,24 @@ impl Node for RaftNode {
 
     const HAS_TICKS: bool = true;
 
-    fn start(id: NodeId, nodes: u8, settings: &Settings, boot: Boot, cx: &mut Context<'_, Self>) -> RaftNode {
+    fn start(
+        id: NodeId,
+        nodes: u8,
+        settings: &Settings,
+        boot: Boot,
+        cx: &mut Context<'_, Self>,
+    ) -> RaftNode {
         let started = Core::new(&config(id, settings), Log::load(cx.disk.contents(), nodes));
         if let Err(error) = &started {
             cx.emit(report::refusal(id, error));
         }
-        let mut node =
-            RaftNode { id, core: started.ok(), committed: Vec::new(), reads: Vec::new(), settings: *settings };
+        let mut node = RaftNode {
+            id,
+            core: started.ok(),
+            committed: Vec::new(),
+            reads: Vec::new(),
+            settings: *settings,
+        };
         match boot {
             Boot::First => {}
             Boot::Again => node.act(cx, Cause::Restart, |_| {}),
@@ -95,7 +110,9 @@ impl Node for RaftNode {
     }
 
     fn accepts_write(&self) -> bool {
-        self.core.as_ref().is_some_and(|core| core.raw.raft.state == StateRole::Leader)
+        self.core
+            .as_ref()
+            .is_some_and(|core| core.raw.raft.state == StateRole::Leader)
     }
 
     fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
@@ -112,7 +129,11 @@ impl Node for RaftNode {
     }
 
     fn read(&mut self, read: u64, cx: &mut Context<'_, Self>) {
-        let cause = if self.serves_reads() { self.takes(read) } else { Cause::Passed };
+        let cause = if self.serves_reads() {
+            self.takes(read)
+        } else {
+            Cause::Passed
+        };
         self.act(cx, cause, |raft| {
             raft.read_index(read.to_le_bytes().to_vec());
         });
@@ -132,7 +153,11 @@ impl Node for RaftNode {
 impl RaftNode {
     /// A leader drops reads until it has committed an entry in its term.
     fn serves_reads(&self) -> bool {
-        self.accepts_write() && self.core.as_ref().is_some_and(Core::has_committed_in_its_term)
+        self.accepts_write()
+            && self
+                .core
+                .as_ref()
+                .is_some_and(Core::has_committed_in_its_term)
     }
 
     fn takes(&mut self, read: u64) -> Cause {
@@ -154,7 +179,12 @@ impl RaftNode {
     }
 
     /// Runs a step of the crate, does the work that it requests, and reports the events.
-    fn act(&mut self, cx: &mut Context<'_, Self>, cause: Cause, step: impl FnOnce(&mut RawNode<Log>)) {
+    fn act(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        cause: Cause,
+        step: impl FnOnce(&mut RawNode<Log>),
+    ) {
         let Some(core) = &mut self.core else { return };
         let before = Standing::of(&core.raw.raft);
         let mut outcome = Outcome::default();
@@ -171,18 +201,33 @@ impl RaftNode {
             core.written();
             apply(core, &mut self.committed, &mut outcome);
         }
-        let report = Report { id: self.id, raft: &core.raw.raft, before, outcome: &outcome, reads: &self.reads };
+        let report = Report {
+            id: self.id,
+            raft: &core.raw.raft,
+            before,
+            outcome: &outcome,
+            reads: &self.reads,
+        };
         report.emit(cause, self.settings.pre_vote, |event| cx.emit(event));
         for (message, held) in outcome.messages {
             let to = message::node(message.get_to());
-            if held { cx.send_after_sync(to, message) } else { cx.send(to, message) }
+            if held {
+                cx.send_after_sync(to, message)
+            } else {
+                cx.send(to, message)
+            }
         }
     }
 }
 
 /// Writes and sends. Returns whether the node must wait for the disk, which is not necessary for the commit index
 /// alone.
-fn obey(core: &mut Core, batch: Batch, cx: &mut Context<'_, RaftNode>, outcome: &mut Outcome) -> bool {
+fn obey(
+    core: &mut Core,
+    batch: Batch,
+    cx: &mut Context<'_, RaftNode>,
+    outcome: &mut Outcome,
+) -> bool {
     let safe = core.log().state;
     let promises = |write: &Write| match write {
         Write::Entries { .. } => true,

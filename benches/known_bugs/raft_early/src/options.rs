@@ -25,7 +25,11 @@ impl Settings {
     /// Returns an error if a value is neither `on` nor `off`.
     pub fn of(options: &Options) -> Result<Settings, String> {
         let [pre_vote, forwards, leases] = SWITCHES.map(|name| is_on(options, name));
-        let mut settings = Settings { pre_vote: pre_vote?, forwards: forwards?, leases: leases? };
+        let mut settings = Settings {
+            pre_vote: pre_vote?,
+            forwards: forwards?,
+            leases: leases?,
+        };
         settings.leases &= config(NodeId(0), &settings).validate().is_ok();
         Ok(settings)
     }
@@ -35,6 +39,8 @@ fn is_on(options: &Options, name: &str) -> Result<bool, String> {
     match options.extra.get(name).map_or("off", String::as_str) {
         "on" => Ok(true),
         "off" => Ok(false),
-        other => Err(format!("invalid value `{other}` for `--{name}`: expected `on` or `off`")),
+        other => Err(format!(
+            "invalid value `{other}` for `--{name}`: expected `on` or `off`"
+        )),
     }
 }

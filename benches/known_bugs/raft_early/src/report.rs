@@ -51,7 +51,12 @@ pub struct Standing {
 impl Standing {
     pub fn of(raft: &Raft<Log>) -> Standing {
         let log = &raft.raft_log;
-        Standing { term: raft.term, role: raft.state, commit: log.committed, last: log.last_index() }
+        Standing {
+            term: raft.term,
+            role: raft.state,
+            commit: log.committed,
+            last: log.last_index(),
+        }
     }
 }
 
@@ -65,11 +70,15 @@ pub struct Outcome {
 
 impl Outcome {
     pub fn send(&mut self, messages: Vec<Message>, held: bool) {
-        self.messages.extend(messages.into_iter().map(|message| (message, held)));
+        self.messages
+            .extend(messages.into_iter().map(|message| (message, held)));
     }
 
     fn of_type(&self, kind: MessageType) -> impl Iterator<Item = &Message> {
-        self.messages.iter().map(|(message, _)| message).filter(move |message| message.get_msg_type() == kind)
+        self.messages
+            .iter()
+            .map(|(message, _)| message)
+            .filter(move |message| message.get_msg_type() == kind)
     }
 }
 
@@ -88,16 +97,33 @@ impl Report<'_> {
         let explained = self.role(&mut emit).or(caused);
         let committed = self.raft.raft_log.committed;
         if self.leads() && committed > self.before.commit {
-            let members = self.raft.raft_log.store.members.iter().map(|id| Value::Node(message::node(*id)));
+            let members = self
+                .raft
+                .raft_log
+                .store
+                .members
+                .iter()
+                .map(|id| Value::Node(message::node(*id)));
             let voters = ("voters", Value::Set(members.collect()));
-            emit(event("AdvanceCommit", [self.node(), ("c", Value::uint(committed)), voters]));
+            emit(event(
+                "AdvanceCommit",
+                [self.node(), ("c", Value::uint(committed)), voters],
+            ));
         }
         self.sent(explained, &mut emit);
         self.read(&mut emit);
         if let Some(first) = self.outcome.applied.first() {
             let entries = message::entries(self.outcome.applied.iter().map(Record::of));
             let first = ("first", Value::uint(first.get_index()));
-            emit(event("Apply", [self.node(), first, ("entries", entries), ("done", self.done())]));
+            emit(event(
+                "Apply",
+                [
+                    self.node(),
+                    first,
+                    ("entries", entries),
+                    ("done", self.done()),
+                ],
+            ));
         }
     }
 
@@ -106,7 +132,12 @@ impl Report<'_> {
     }
 
     /// Emits the cause. Returns the type of the sent messages that it explains.
-    fn cause(&self, cause: Cause, pre_votes: bool, emit: &mut impl FnMut(Event)) -> Option<MessageType> {
+    fn cause(
+        &self,
+        cause: Cause,
+        pre_votes: bool,
+        emit: &mut impl FnMut(Event),
+    ) -> Option<MessageType> {
         match cause {
             Cause::Restart => emit(self.restarted()),
             Cause::Sync => emit(self.observed("Synced")),
@@ -114,8 +145,14 @@ impl Report<'_> {
             Cause::Write(value) => {
                 let last = self.raft.raft_log.last_index();
                 if last > self.before.last {
-                    let (index, term) = (("index", Value::uint(last)), ("term", Value::uint(self.raft.term)));
-                    emit(event("ClientRequest", [self.node(), ("v", Value::uint(value)), index, term]));
+                    let (index, term) = (
+                        ("index", Value::uint(last)),
+                        ("term", Value::uint(self.raft.term)),
+                    );
+                    emit(event(
+                        "ClientRequest",
+                        [self.node(), ("v", Value::uint(value)), index, term],
+                    ));
                 }
             }
             Cause::Read(read) => emit(event("ClientRead", [self.node(), ("r", Value::uint(read))])),
@@ -126,7 +163,12 @@ impl Report<'_> {
     }
 
     fn timeout(&self, emit: &mut impl FnMut(Event)) -> Option<MessageType> {
-        if self.outcome.of_type(MessageType::MsgRequestPreVote).next().is_some() {
+        if self
+            .outcome
+            .of_type(MessageType::MsgRequestPreVote)
+            .next()
+            .is_some()
+        {
             return Some(self.asks_for("PreTimeout", MessageType::MsgRequestPreVote, emit));
         }
         let starts = self.raft.term > self.before.term && self.raft.state != StateRole::Follower;
@@ -134,7 +176,12 @@ impl Report<'_> {
     }
 
     /// Emits a request for votes. Returns the type of the requests.
-    fn asks_for(&self, name: &'static str, kind: MessageType, emit: &mut impl FnMut(Event)) -> MessageType {
+    fn asks_for(
+        &self,
+        name: &'static str,
+        kind: MessageType,
+        emit: &mut impl FnMut(Event),
+    ) -> MessageType {
         let requests = Value::Set(self.outcome.of_type(kind).map(describe).collect());
         emit(event(name, [self.node(), ("requests", requests)]));
         kind
@@ -142,7 +189,12 @@ impl Report<'_> {
 
     /// Emits the arrival of a message with its reply. Returns the type of the reply. With pre-votes, requests of
     /// earlier terms also need a reply.
-    fn arrival(&self, arrival: Arrival, pre_votes: bool, emit: &mut impl FnMut(Event)) -> Option<MessageType> {
+    fn arrival(
+        &self,
+        arrival: Arrival,
+        pre_votes: bool,
+        emit: &mut impl FnMut(Event),
+    ) -> Option<MessageType> {
         use MessageType as Type;
         let earlier = arrival.term < self.before.term;
         let (name, reply) = match arrival.kind {
@@ -152,12 +204,16 @@ impl Report<'_> {
             }
             Type::MsgRequestVote if !earlier => ("HandleVoteRequest", Type::MsgRequestVoteResponse),
             Type::MsgAppend if !earlier => ("HandleAppendRequest", Type::MsgAppendResponse),
-            Type::MsgHeartbeat if !earlier => ("HandleHeartbeatRequest", Type::MsgHeartbeatResponse),
+            Type::MsgHeartbeat if !earlier => {
+                ("HandleHeartbeatRequest", Type::MsgHeartbeatResponse)
+            }
             other => {
                 let name = if earlier { "Ignored" } else { response(other) };
                 let event = event(name, [("m", arrival.described)]);
                 emit(match other {
-                    Type::MsgAppendResponse if !earlier => event.with("next", self.next_index(arrival.from)),
+                    Type::MsgAppendResponse if !earlier => {
+                        event.with("next", self.next_index(arrival.from))
+                    }
                     Type::MsgReadIndexResp if !earlier => {
                         event.with("commit", Value::uint(self.raft.raft_log.committed))
                     }
@@ -166,19 +222,38 @@ impl Report<'_> {
                 return None;
             }
         };
-        let sent = self.outcome.messages.iter().find(|(message, _)| message.get_msg_type() == reply);
+        let sent = self
+            .outcome
+            .messages
+            .iter()
+            .find(|(message, _)| message.get_msg_type() == reply);
         let value = sent.map_or(Value::constant("Nil"), |(message, _)| describe(message));
         let held = Value::Bool(sent.is_some_and(|(_, held)| *held));
         let log = &self.raft.raft_log;
-        let (last, commit) = (("last", Value::uint(log.last_index())), ("commit", Value::uint(log.committed)));
-        emit(event(name, [("m", arrival.described), ("reply", value), ("held", held), last, commit]));
+        let (last, commit) = (
+            ("last", Value::uint(log.last_index())),
+            ("commit", Value::uint(log.committed)),
+        );
+        emit(event(
+            name,
+            [
+                ("m", arrival.described),
+                ("reply", value),
+                ("held", held),
+                last,
+                commit,
+            ],
+        ));
         Some(reply)
     }
 
     /// Returns the next index of a peer before the leader sent it more entries.
     fn next_index(&self, peer: u64) -> Value {
         let progress = self.raft.prs().get(peer).filter(|_| self.leads());
-        let first = self.outcome.of_type(MessageType::MsgAppend).find(|message| message.get_to() == peer);
+        let first = self
+            .outcome
+            .of_type(MessageType::MsgAppend)
+            .find(|message| message.get_to() == peer);
         let sent = first.map_or(u64::MAX, |message| message.get_index().saturating_add(1));
         Value::uint(progress.map_or(0, |progress| progress.next_idx.min(sent)))
     }
@@ -192,11 +267,21 @@ impl Report<'_> {
                 return Some(self.asks_for("WinPreVote", MessageType::MsgRequestVote, emit));
             }
             (_, StateRole::Leader) => {
-                let (term, last) = (Value::uint(self.raft.term), Value::uint(self.raft.raft_log.last_index()));
-                emit(event("BecomeLeader", [self.node(), ("term", term), ("last", last)]));
+                let (term, last) = (
+                    Value::uint(self.raft.term),
+                    Value::uint(self.raft.raft_log.last_index()),
+                );
+                emit(event(
+                    "BecomeLeader",
+                    [self.node(), ("term", term), ("last", last)],
+                ));
             }
-            (StateRole::Candidate, StateRole::Follower) if waits => emit(event("StepDown", [self.node()])),
-            (StateRole::PreCandidate, StateRole::Follower) if waits => emit(event("LosePreVote", [self.node()])),
+            (StateRole::Candidate, StateRole::Follower) if waits => {
+                emit(event("StepDown", [self.node()]))
+            }
+            (StateRole::PreCandidate, StateRole::Follower) if waits => {
+                emit(event("LosePreVote", [self.node()]))
+            }
             _ => {}
         }
         None
@@ -205,8 +290,9 @@ impl Report<'_> {
     /// Emits the other sent messages, except those for reads.
     fn sent(&self, explained: Option<MessageType>, emit: &mut impl FnMut(Event)) {
         let apart = [MessageType::MsgReadIndex, MessageType::MsgReadIndexResp];
-        let more =
-            |message: &&Message| Some(message.get_msg_type()) != explained && !apart.contains(&message.get_msg_type());
+        let more = |message: &&Message| {
+            Some(message.get_msg_type()) != explained && !apart.contains(&message.get_msg_type())
+        };
         let messages = self.outcome.messages.iter().map(|(message, _)| message);
         let sent: Vec<Value> = messages.filter(more).map(describe).collect();
         if !sent.is_empty() {
@@ -219,14 +305,25 @@ impl Report<'_> {
         if !self.leads() {
             return;
         }
-        let own = self.outcome.reads.iter().map(|read| (number(&read.request_ctx), read.index));
+        let own = self
+            .outcome
+            .reads
+            .iter()
+            .map(|read| (number(&read.request_ctx), read.index));
         let others = self.outcome.of_type(MessageType::MsgReadIndexResp);
-        let mut done: Vec<(u64, u64)> =
-            own.chain(others.map(|message| (message::read_number(message), message.get_index()))).collect();
+        let mut done: Vec<(u64, u64)> = own
+            .chain(others.map(|message| (message::read_number(message), message.get_index())))
+            .collect();
         done.sort_by_key(|(read, _)| self.reads.iter().position(|came| came == read));
         for (read, index) in done {
-            let (number, values) = (("r", Value::uint(read)), ("values", self.values_up_to(index)));
-            emit(event("ReadDone", [self.node(), number, ("index", Value::uint(index)), values]));
+            let (number, values) = (
+                ("r", Value::uint(read)),
+                ("values", self.values_up_to(index)),
+            );
+            emit(event(
+                "ReadDone",
+                [self.node(), number, ("index", Value::uint(index)), values],
+            ));
         }
         for message in self.outcome.of_type(MessageType::MsgReadIndexResp) {
             emit(event("AnswerRead", [self.node(), ("m", describe(message))]));
@@ -235,19 +332,31 @@ impl Report<'_> {
 
     /// Returns the writes that the leader acknowledges to clients.
     fn done(&self) -> Value {
-        let applied = self.outcome.applied.iter().filter(|_| self.leads()).map(Record::of);
+        let applied = self
+            .outcome
+            .applied
+            .iter()
+            .filter(|_| self.leads())
+            .map(Record::of);
         written(applied)
     }
 
     /// Returns the result of a read at this index.
     fn values_up_to(&self, index: u64) -> Value {
         let entries = self.raft.raft_log.all_entries();
-        written(entries.iter().filter(|entry| entry.get_index() <= index).map(Record::of))
+        written(
+            entries
+                .iter()
+                .filter(|entry| entry.get_index() <= index)
+                .map(Record::of),
+        )
     }
 
     fn restarted(&self) -> Event {
         let log = message::entries(self.raft.raft_log.all_entries().iter().map(Record::of));
-        self.observed("Restarted").with("log", log).with("first", Value::uint(FIRST + 1))
+        self.observed("Restarted")
+            .with("log", log)
+            .with("first", Value::uint(FIRST + 1))
     }
 
     fn node(&self) -> (&'static str, Value) {
@@ -268,7 +377,12 @@ impl Report<'_> {
 }
 
 fn written(records: impl Iterator<Item = Record>) -> Value {
-    Value::Seq(records.filter(|record| record.value != NO_OP).map(|record| Value::uint(record.value)).collect())
+    Value::Seq(
+        records
+            .filter(|record| record.value != NO_OP)
+            .map(|record| Value::uint(record.value))
+            .collect(),
+    )
 }
 
 fn response(kind: MessageType) -> &'static str {
@@ -288,10 +402,19 @@ pub fn ignored(message: &Message) -> Event {
 
 /// Emits that the crate could not start. The spec has no such step, so this is a failure.
 pub fn refusal(id: NodeId, error: &raft::Error) -> Event {
-    event("StartRefused", [("i", Value::Node(id)), ("error", Value::Str(Text::Owned(error.to_string())))])
+    event(
+        "StartRefused",
+        [
+            ("i", Value::Node(id)),
+            ("error", Value::Str(Text::Owned(error.to_string()))),
+        ],
+    )
 }
 
 fn event<const N: usize>(name: &'static str, fields: [(&'static str, Value); N]) -> Event {
     let fields = Vec::from(fields.map(|(name, value)| (Text::Borrowed(name), value)));
-    Event { fields, ..Event::new(name) }
+    Event {
+        fields,
+        ..Event::new(name)
+    }
 }

@@ -15,8 +15,17 @@ pub struct Log {
 
 impl Log {
     pub fn load(contents: &Contents, nodes: u8) -> Log {
-        let entries = contents.log.iter().zip(FIRST + 1..).map(|(record, index)| record.entry(index)).collect();
-        Log { state: contents.state, members: (1..=u64::from(nodes)).collect(), entries }
+        let entries = contents
+            .log
+            .iter()
+            .zip(FIRST + 1..)
+            .map(|(record, index)| record.entry(index))
+            .collect();
+        Log {
+            state: contents.state,
+            members: (1..=u64::from(nodes)).collect(),
+            entries,
+        }
     }
 
     pub fn write(&mut self, write: &Write) {
@@ -24,18 +33,28 @@ impl Log {
             Write::State(state) => self.state = *state,
             Write::Entries { first, records } => {
                 self.entries.truncate(position(*first));
-                self.entries.extend(records.iter().zip(*first..).map(|(record, index)| record.entry(index)));
+                self.entries.extend(
+                    records
+                        .iter()
+                        .zip(*first..)
+                        .map(|(record, index)| record.entry(index)),
+                );
             }
         }
     }
 
-    #[allow(clippy::useless_conversion, reason = "version 0.6.0 takes a limit or none")]
+    #[allow(
+        clippy::useless_conversion,
+        reason = "version 0.6.0 takes a limit or none"
+    )]
     fn range(&self, low: u64, high: u64, size: u64) -> Result<Vec<Entry>> {
         if low <= FIRST {
             return Err(Error::Store(StorageError::Compacted));
         }
         let range = self.entries.get(position(low)..position(high));
-        let mut entries = range.ok_or(Error::Store(StorageError::Unavailable))?.to_vec();
+        let mut entries = range
+            .ok_or(Error::Store(StorageError::Unavailable))?
+            .to_vec();
         limit_size(&mut entries, size.into());
         Ok(entries)
     }
@@ -60,7 +79,10 @@ impl Log {
 
 impl Storage for Log {
     fn initial_state(&self) -> Result<RaftState> {
-        Ok(RaftState { hard_state: self.hard_state(), conf_state: self.conf_state() })
+        Ok(RaftState {
+            hard_state: self.hard_state(),
+            conf_state: self.conf_state(),
+        })
     }
 
     #[cfg(not(feature = "0.6.0"))]
@@ -79,7 +101,9 @@ impl Storage for Log {
             _ if index < FIRST => Err(Error::Store(StorageError::Compacted)),
             _ => {
                 let entry = self.entries.get(position(index));
-                entry.map(Entry::get_term).ok_or(Error::Store(StorageError::Unavailable))
+                entry
+                    .map(Entry::get_term)
+                    .ok_or(Error::Store(StorageError::Unavailable))
             }
         }
     }

@@ -36,7 +36,16 @@ pub(super) struct Network<M> {
 impl<M> Network<M> {
     pub(super) fn new(nodes: u8) -> Network<M> {
         let count = usize::from(nodes) * usize::from(nodes);
-        Network { nodes, links: (0..count).map(|_| Link { packets: VecDeque::new(), cut: false }).collect(), sent: 0 }
+        Network {
+            nodes,
+            links: (0..count)
+                .map(|_| Link {
+                    packets: VecDeque::new(),
+                    cut: false,
+                })
+                .collect(),
+            sent: 0,
+        }
     }
 
     /// Empties and heals every link.
@@ -58,7 +67,8 @@ impl<M> Network<M> {
     }
 
     fn link_mut(&mut self, route: Route) -> Option<&mut Link<M>> {
-        self.index(route).and_then(|index| self.links.get_mut(index))
+        self.index(route)
+            .and_then(|index| self.links.get_mut(index))
     }
 
     fn links_from(&mut self, from: NodeId) -> impl Iterator<Item = &mut Link<M>> {
@@ -69,19 +79,28 @@ impl<M> Network<M> {
     /// Appends a message to its link and returns its number. If there is no such link, the message is lost.
     pub(super) fn send(&mut self, route: Route, message: M, waiting: bool) -> Option<u64> {
         let number = self.sent + 1;
-        self.link_mut(route)?.packets.push_back(Packet { message, number, waiting });
+        self.link_mut(route)?.packets.push_back(Packet {
+            message,
+            number,
+            waiting,
+        });
         self.sent = number;
         Some(number)
     }
 
     /// Returns the number of the message at the head of a link.
     pub(super) fn head(&self, route: Route) -> Option<u64> {
-        self.link(route)?.packets.front().map(|packet| packet.number)
+        self.link(route)?
+            .packets
+            .front()
+            .map(|packet| packet.number)
     }
 
     /// Returns the numbers of the messages in a link, starting at the head.
     pub(super) fn numbers(&self, route: Route) -> impl Iterator<Item = u64> {
-        self.link(route).into_iter().flat_map(|link| link.packets.iter().map(|packet| packet.number))
+        self.link(route)
+            .into_iter()
+            .flat_map(|link| link.packets.iter().map(|packet| packet.number))
     }
 
     /// Returns the number of the message that was sent or copied last.
@@ -92,7 +111,14 @@ impl<M> Network<M> {
     /// Returns the receivers and numbers of the messages that wait for the disk of `from`.
     pub(super) fn waiting(&mut self, from: NodeId) -> Vec<(NodeId, u64)> {
         let links = (0..self.nodes).map(NodeId).zip(self.links_from(from));
-        links.flat_map(|(to, link)| link.packets.iter().filter(|p| p.waiting).map(move |p| (to, p.number))).collect()
+        links
+            .flat_map(|(to, link)| {
+                link.packets
+                    .iter()
+                    .filter(|p| p.waiting)
+                    .map(move |p| (to, p.number))
+            })
+            .collect()
     }
 
     /// Returns the number of messages in a link.
@@ -107,7 +133,9 @@ impl<M> Network<M> {
 
     /// Returns whether the message `depth` places behind the head of a link waits for its sender's disk.
     pub(super) fn is_waiting(&self, route: Route, depth: usize) -> bool {
-        self.link(route).and_then(|link| link.packets.get(depth)).is_some_and(|packet| packet.waiting)
+        self.link(route)
+            .and_then(|link| link.packets.get(depth))
+            .is_some_and(|packet| packet.waiting)
     }
 
     /// Releases the messages that wait for the disk of `from`.
@@ -126,12 +154,17 @@ impl<M> Network<M> {
 
     /// Removes and returns the message at the head of a link.
     pub(super) fn take(&mut self, route: Route) -> Option<M> {
-        self.link_mut(route)?.packets.pop_front().map(|packet| packet.message)
+        self.link_mut(route)?
+            .packets
+            .pop_front()
+            .map(|packet| packet.message)
     }
 
     /// Moves the message `depth` places behind the head of a link to its head.
     pub(super) fn advance(&mut self, route: Route, depth: usize) {
-        let Some(link) = self.link_mut(route) else { return };
+        let Some(link) = self.link_mut(route) else {
+            return;
+        };
         if let Some(packet) = link.packets.remove(depth) {
             link.packets.push_front(packet);
         }
@@ -145,9 +178,16 @@ impl<M> Network<M> {
         let number = self.sent + 1;
         let link = self.link_mut(route)?;
         let message = link.packets.front()?.message.clone();
-        link.packets.push_back(Packet { message, number, waiting: false });
+        link.packets.push_back(Packet {
+            message,
+            number,
+            waiting: false,
+        });
         self.sent = number;
-        self.link(route)?.packets.front().map(|packet| &packet.message)
+        self.link(route)?
+            .packets
+            .front()
+            .map(|packet| &packet.message)
     }
 
     /// Cuts the links between the two sides and heals all others. Returns whether this changed a link. If all nodes are on
@@ -179,7 +219,10 @@ impl<M> Network<M> {
 mod tests {
     use super::*;
 
-    const ROUTE: Route = Route { from: NodeId(0), to: NodeId(1) };
+    const ROUTE: Route = Route {
+        from: NodeId(0),
+        to: NodeId(1),
+    };
 
     fn filled(messages: &[(char, bool)]) -> Network<char> {
         let mut network = Network::new(3);
@@ -195,7 +238,10 @@ mod tests {
 
     #[test]
     fn a_link_keeps_the_order_of_messages() {
-        assert_eq!(drained(filled(&[('a', false), ('b', false), ('c', false)])), "abc");
+        assert_eq!(
+            drained(filled(&[('a', false), ('b', false), ('c', false)])),
+            "abc"
+        );
     }
 
     #[test]
@@ -245,14 +291,31 @@ mod tests {
 
     #[test]
     fn a_partition_lasts_until_the_next_or_until_the_network_heals() {
-        let between = |from, to| Route { from: NodeId(from), to: NodeId(to) };
+        let between = |from, to| Route {
+            from: NodeId(from),
+            to: NodeId(to),
+        };
         let mut network: Network<char> = Network::new(3);
         assert!(network.partition(0b001));
-        assert!(network.is_cut(between(0, 1)) && network.is_cut(between(2, 0)) && !network.is_cut(between(1, 2)));
-        assert!(!network.partition(0b110), "the same partition changes nothing");
-        assert!(!network.partition(0b111) && !network.partition(0b1000), "a partition with one side changes nothing");
+        assert!(
+            network.is_cut(between(0, 1))
+                && network.is_cut(between(2, 0))
+                && !network.is_cut(between(1, 2))
+        );
+        assert!(
+            !network.partition(0b110),
+            "the same partition changes nothing"
+        );
+        assert!(
+            !network.partition(0b111) && !network.partition(0b1000),
+            "a partition with one side changes nothing"
+        );
         assert!(network.partition(0b100));
-        assert!(!network.is_cut(between(0, 1)) && network.is_cut(between(2, 0)) && network.is_cut(between(1, 2)));
+        assert!(
+            !network.is_cut(between(0, 1))
+                && network.is_cut(between(2, 0))
+                && network.is_cut(between(1, 2))
+        );
         assert!(network.heal() && !network.heal());
         assert!(!network.is_cut(between(1, 2)));
     }
@@ -261,8 +324,21 @@ mod tests {
     fn a_message_without_a_link_is_lost() {
         let mut network = Network::new(2);
         for to in [0, 2, 255] {
-            assert_eq!(network.send(Route { from: NodeId(0), to: NodeId(to) }, 'a', false), None);
+            assert_eq!(
+                network.send(
+                    Route {
+                        from: NodeId(0),
+                        to: NodeId(to)
+                    },
+                    'a',
+                    false
+                ),
+                None
+            );
         }
-        assert!((0..=255).all(|to| network.len(Route { from: NodeId(0), to: NodeId(to) }) == 0));
+        assert!((0..=255).all(|to| network.len(Route {
+            from: NodeId(0),
+            to: NodeId(to)
+        }) == 0));
     }
 }

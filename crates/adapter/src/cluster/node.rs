@@ -44,7 +44,10 @@ pub struct Disk<D: Durable> {
 // A derived implementation would require that writes implement `Default`, too.
 impl<D: Durable> Default for Disk<D> {
     fn default() -> Disk<D> {
-        Disk { synced: D::default(), unsynced: Vec::new() }
+        Disk {
+            synced: D::default(),
+            unsynced: Vec::new(),
+        }
     }
 }
 
@@ -110,7 +113,11 @@ impl<N: Node> Context<'_, N> {
     /// Use it for messages that promise something about the disk, for example a vote. If the node crashes before the sync,
     /// the message is never sent.
     pub fn send_after_sync(&mut self, to: NodeId, message: N::Message) {
-        let when = if self.disk.is_dirty() { SendWhen::AfterSync } else { SendWhen::Now };
+        let when = if self.disk.is_dirty() {
+            SendWhen::AfterSync
+        } else {
+            SendWhen::Now
+        };
         self.sent.push((to, message, when));
     }
 
@@ -156,7 +163,13 @@ pub trait Node: Sized {
     const ORDERED_LINKS: bool = false;
 
     /// Starts a node from the contents of its disk, `cx.disk.contents()`.
-    fn start(id: NodeId, nodes: u8, options: &Self::Options, boot: Boot, cx: &mut Context<'_, Self>) -> Self;
+    fn start(
+        id: NodeId,
+        nodes: u8,
+        options: &Self::Options,
+        boot: Boot,
+        cx: &mut Context<'_, Self>,
+    ) -> Self;
 
     /// Handles a message.
     fn receive(&mut self, from: NodeId, message: Self::Message, cx: &mut Context<'_, Self>);

@@ -25,7 +25,10 @@ struct Host<N: Node> {
 
 impl<N: Node> Default for Host<N> {
     fn default() -> Host<N> {
-        Host { node: None, disk: Disk::default() }
+        Host {
+            node: None,
+            disk: Disk::default(),
+        }
     }
 }
 
@@ -55,18 +58,30 @@ impl<N: Node> Cluster<N> {
     pub fn new(nodes: u8, options: N::Options) -> Result<Cluster<N>, String> {
         if !NODES.contains(&nodes) {
             let (least, most) = (NODES.start(), NODES.end());
-            return Err(format!("invalid number of nodes {nodes}: expected {least} to {most}"));
+            return Err(format!(
+                "invalid number of nodes {nodes}: expected {least} to {most}"
+            ));
         }
         let hosts = (0..nodes).map(|_| Host::default()).collect();
         let network = Network::new(nodes);
-        let mut cluster = Cluster { options, hosts, network, sent: Vec::new(), writes: 0, reads: 0, movements: None };
+        let mut cluster = Cluster {
+            options,
+            hosts,
+            network,
+            sent: Vec::new(),
+            writes: 0,
+            reads: 0,
+            movements: None,
+        };
         cluster.start_all(&mut Trace::new());
         Ok(cluster)
     }
 
     /// Returns a node, or `None` if it is down or does not exist.
     pub fn node(&self, id: NodeId) -> Option<&N> {
-        self.hosts.get(id.index()).and_then(|host| host.node.as_ref())
+        self.hosts
+            .get(id.index())
+            .and_then(|host| host.node.as_ref())
     }
 
     /// Returns the number of nodes, including those that are down.
@@ -95,26 +110,44 @@ impl<N: Node> Cluster<N> {
     /// Starts a node from its disk.
     fn start(&mut self, id: NodeId, boot: Boot, trace: &mut Trace) {
         let nodes = self.size();
-        let Some(host) = self.hosts.get_mut(id.index()) else { return };
-        let mut cx = Context { disk: &mut host.disk, sent: &mut self.sent, trace };
+        let Some(host) = self.hosts.get_mut(id.index()) else {
+            return;
+        };
+        let mut cx = Context {
+            disk: &mut host.disk,
+            sent: &mut self.sent,
+            trace,
+        };
         host.node = Some(N::start(id, nodes, &self.options, boot, &mut cx));
         self.send_messages(id);
     }
 
     /// Checks the invariants of every running node.
     fn check_nodes(&mut self) -> Result<(), String> {
-        self.hosts.iter_mut().filter_map(|host| host.node.as_mut()).try_for_each(N::check)
+        self.hosts
+            .iter_mut()
+            .filter_map(|host| host.node.as_mut())
+            .try_for_each(N::check)
     }
 
     /// Crashes a node. Messages that wait for its disk are discarded, and its other messages stay in the network.
     fn crash(&mut self, id: NodeId, unsynced: Unsynced, trace: &mut Trace) {
-        let Some(host) = self.hosts.get_mut(id.index()) else { return };
+        let Some(host) = self.hosts.get_mut(id.index()) else {
+            return;
+        };
         match unsynced {
             Unsynced::Lost => host.disk.lose_unsynced(),
             Unsynced::Kept => host.disk.sync(),
         }
         if let Some(node) = host.node.take() {
-            node.crash(unsynced, &mut Context { disk: &mut host.disk, sent: &mut self.sent, trace });
+            node.crash(
+                unsynced,
+                &mut Context {
+                    disk: &mut host.disk,
+                    sent: &mut self.sent,
+                    trace,
+                },
+            );
             host.disk.lose_unsynced();
             self.sent.clear();
         }
@@ -125,11 +158,20 @@ impl<N: Node> Cluster<N> {
         }
         self.network.discard_waiting(id);
         let kept = Value::Bool(unsynced == Unsynced::Kept);
-        trace.push(Event::new("Crash").with("i", Value::Node(id)).with("kept", kept));
+        trace.push(
+            Event::new("Crash")
+                .with("i", Value::Node(id))
+                .with("kept", kept),
+        );
     }
 
     /// Syncs the disk of a node until it is clean, and then calls the node.
-    fn handle(&mut self, id: NodeId, trace: &mut Trace, act: impl FnOnce(&mut N, &mut Context<'_, N>)) {
+    fn handle(
+        &mut self,
+        id: NodeId,
+        trace: &mut Trace,
+        act: impl FnOnce(&mut N, &mut Context<'_, N>),
+    ) {
         for _ in 0..SYNC_ROUNDS {
             if !self.sync(id, trace) {
                 break;
@@ -141,12 +183,21 @@ impl<N: Node> Cluster<N> {
     /// Syncs the disk of a node if it is dirty, and releases the messages that waited for it. Returns whether the disk was
     /// dirty.
     fn sync(&mut self, id: NodeId, trace: &mut Trace) -> bool {
-        let Some(host) = self.hosts.get_mut(id.index()).filter(|host| host.disk.is_dirty()) else { return false };
+        let Some(host) = self
+            .hosts
+            .get_mut(id.index())
+            .filter(|host| host.disk.is_dirty())
+        else {
+            return false;
+        };
         host.disk.sync();
         self.network.release(id);
         let first = trace.len();
         self.call(id, trace, N::synced);
-        trace.iter_mut().skip(first).for_each(|event| event.after_sync = true);
+        trace
+            .iter_mut()
+            .skip(first)
+            .for_each(|event| event.after_sync = true);
         true
     }
 
@@ -157,9 +208,27 @@ impl<N: Node> Cluster<N> {
         }
     }
 
-    fn call(&mut self, id: NodeId, trace: &mut Trace, act: impl FnOnce(&mut N, &mut Context<'_, N>)) {
-        let Some(Host { node: Some(node), disk }) = self.hosts.get_mut(id.index()) else { return };
-        act(node, &mut Context { disk, sent: &mut self.sent, trace });
+    fn call(
+        &mut self,
+        id: NodeId,
+        trace: &mut Trace,
+        act: impl FnOnce(&mut N, &mut Context<'_, N>),
+    ) {
+        let Some(Host {
+            node: Some(node),
+            disk,
+        }) = self.hosts.get_mut(id.index())
+        else {
+            return;
+        };
+        act(
+            node,
+            &mut Context {
+                disk,
+                sent: &mut self.sent,
+                trace,
+            },
+        );
         self.send_messages(id);
     }
 
@@ -169,8 +238,15 @@ impl<N: Node> Cluster<N> {
             let waits = when == SendWhen::AfterSync;
             let content = self.movements.as_ref().map(|_| N::describe(&message));
             let number = self.network.send(Route { from, to }, message, waits);
-            if let (Some(movements), Some(content), Some(message)) = (&mut self.movements, content, number) {
-                movements.push(Movement { message, from, to, what: Moved::Sent { content, waits } });
+            if let (Some(movements), Some(content), Some(message)) =
+                (&mut self.movements, content, number)
+            {
+                movements.push(Movement {
+                    message,
+                    from,
+                    to,
+                    what: Moved::Sent { content, waits },
+                });
             }
         }
     }
@@ -178,7 +254,12 @@ impl<N: Node> Cluster<N> {
     /// Records the movement of a message, if recording is enabled.
     fn record(&mut self, Route { from, to }: Route, message: u64, what: Moved) {
         if let Some(movements) = &mut self.movements {
-            movements.push(Movement { message, from, to, what });
+            movements.push(Movement {
+                message,
+                from,
+                to,
+                what,
+            });
         }
     }
 }
@@ -193,15 +274,19 @@ impl<N: Node> System for Cluster<N> {
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
-        self.act(choice, trace).map_or(Applied::Skipped, Applied::Done)
+        self.act(choice, trace)
+            .map_or(Applied::Skipped, Applied::Done)
     }
 
     fn pending(&self) -> Vec<Pending> {
         let nodes = || (0..self.size()).map(NodeId);
         let routes = nodes().flat_map(|from| nodes().map(move |to| Route { from, to }));
         let open = routes.filter(|route| self.holds(*route, 1) && !self.network.is_cut(*route));
-        let pending =
-            |route: Route| Pending { from: route.from, to: route.to, messages: self.network.numbers(route).collect() };
+        let pending = |route: Route| Pending {
+            from: route.from,
+            to: route.to,
+            messages: self.network.numbers(route).collect(),
+        };
         open.map(pending).collect()
     }
 
@@ -214,7 +299,10 @@ impl<N: Node> System for Cluster<N> {
     }
 
     fn take_movements(&mut self) -> Vec<Movement> {
-        self.movements.as_mut().map(std::mem::take).unwrap_or_default()
+        self.movements
+            .as_mut()
+            .map(std::mem::take)
+            .unwrap_or_default()
     }
 }
 
@@ -239,17 +327,26 @@ impl<N: Node> Cluster<N> {
     }
 
     fn deliver(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
-        let route = self.pick_link(link, |cluster, route| cluster.holds(route, 1) && !cluster.network.is_cut(route))?;
+        let route = self.pick_link(link, |cluster, route| {
+            cluster.holds(route, 1) && !cluster.network.is_cut(route)
+        })?;
         let count = repeat(count, || self.deliver_next(route, trace));
-        Some(Choice::Deliver { link: LinkRef::between(route.from, route.to), count })
+        Some(Choice::Deliver {
+            link: LinkRef::between(route.from, route.to),
+            count,
+        })
     }
 
     fn deliver_next(&mut self, route: Route, trace: &mut Trace) -> bool {
         self.release_message(route, 0, trace);
-        let Some((number, message)) = self.take(route) else { return false };
+        let Some((number, message)) = self.take(route) else {
+            return false;
+        };
         if self.is_up(route.to) {
             self.record(route, number, Moved::Delivered);
-            self.handle(route.to, trace, |node, cx| node.receive(route.from, message, cx));
+            self.handle(route.to, trace, |node, cx| {
+                node.receive(route.from, message, cx)
+            });
         } else {
             self.record(route, number, Moved::Lost);
             trace.push(about_message::<N>("DropMessage", route, &message));
@@ -258,43 +355,59 @@ impl<N: Node> Cluster<N> {
     }
 
     fn reorder(&mut self, link: LinkRef, depth: u8, trace: &mut Trace) -> Option<Choice> {
-        let route = self.pick_link(link, |cluster, route| !N::ORDERED_LINKS && cluster.holds(route, 2))?;
+        let route = self.pick_link(link, |cluster, route| {
+            !N::ORDERED_LINKS && cluster.holds(route, 2)
+        })?;
         let behind = self.network.len(route).checked_sub(1)?;
         let depth = usize::from(depth.saturating_sub(1)).checked_rem(behind)? + 1;
         self.release_message(route, depth, trace);
         self.network.advance(route, depth);
         let depth = u8::try_from(depth).ok()?;
-        Some(Choice::Reorder { link: LinkRef::between(route.from, route.to), depth })
+        Some(Choice::Reorder {
+            link: LinkRef::between(route.from, route.to),
+            depth,
+        })
     }
 
     fn drop_messages(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
         let route = self.pick_link(link, |cluster, route| cluster.holds(route, 1))?;
         let count = repeat(count, || self.drop_next(route, trace));
-        Some(Choice::Drop { link: LinkRef::between(route.from, route.to), count })
+        Some(Choice::Drop {
+            link: LinkRef::between(route.from, route.to),
+            count,
+        })
     }
 
     fn drop_next(&mut self, route: Route, trace: &mut Trace) -> bool {
         self.release_message(route, 0, trace);
-        let Some((number, message)) = self.take(route) else { return false };
+        let Some((number, message)) = self.take(route) else {
+            return false;
+        };
         self.record(route, number, Moved::Lost);
         trace.push(about_message::<N>("DropMessage", route, &message));
         true
     }
 
     fn duplicate(&mut self, link: LinkRef, trace: &mut Trace) -> Option<Choice> {
-        let route = self.pick_link(link, |cluster, route| !N::ORDERED_LINKS && cluster.holds(route, 1))?;
+        let route = self.pick_link(link, |cluster, route| {
+            !N::ORDERED_LINKS && cluster.holds(route, 1)
+        })?;
         self.release_message(route, 0, trace);
         let of = self.network.head(route)?;
         let message = self.network.duplicate(route)?;
         trace.push(about_message::<N>("DuplicateMessage", route, message));
         self.record(route, self.network.newest(), Moved::Copied { of });
-        Some(Choice::Duplicate { link: LinkRef::between(route.from, route.to) })
+        Some(Choice::Duplicate {
+            link: LinkRef::between(route.from, route.to),
+        })
     }
 
     fn time_out(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |_| true)?;
         self.handle(id, trace, N::timeout);
-        Some(Choice::Timeout { node: NodeRef::to(id) })
+        Some(Choice::Timeout {
+            node: NodeRef::to(id),
+        })
     }
 
     fn tick(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
@@ -303,7 +416,10 @@ impl<N: Node> Cluster<N> {
             self.handle(id, trace, N::tick);
             true
         };
-        Some(Choice::Tick { node: NodeRef::to(id), count: repeat(count, tick_once) })
+        Some(Choice::Tick {
+            node: NodeRef::to(id),
+            count: repeat(count, tick_once),
+        })
     }
 
     fn write(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
@@ -316,7 +432,10 @@ impl<N: Node> Cluster<N> {
             }
             accepts
         });
-        Some(Choice::Write { node: NodeRef::to(id), count: more + 1 })
+        Some(Choice::Write {
+            node: NodeRef::to(id),
+            count: more + 1,
+        })
     }
 
     fn write_next(&mut self, id: NodeId, trace: &mut Trace) {
@@ -330,24 +449,38 @@ impl<N: Node> Cluster<N> {
         self.reads += 1;
         let number = self.reads;
         self.handle(id, trace, |node, cx| node.read(number, cx));
-        Some(Choice::Read { node: NodeRef::to(id) })
+        Some(Choice::Read {
+            node: NodeRef::to(id),
+        })
     }
 
-    fn crash_one(&mut self, node: NodeRef, unsynced: Unsynced, trace: &mut Trace) -> Option<Choice> {
+    fn crash_one(
+        &mut self,
+        node: NodeRef,
+        unsynced: Unsynced,
+        trace: &mut Trace,
+    ) -> Option<Choice> {
         let id = self.pick_node(node, |_| true)?;
         self.crash(id, unsynced, trace);
-        Some(Choice::Crash { node: NodeRef::to(id), unsynced })
+        Some(Choice::Crash {
+            node: NodeRef::to(id),
+            unsynced,
+        })
     }
 
     fn restart(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = node.resolve(self.size(), |id| !self.is_up(id))?;
         self.start(id, Boot::Again, trace);
-        Some(Choice::Restart { node: NodeRef::to(id) })
+        Some(Choice::Restart {
+            node: NodeRef::to(id),
+        })
     }
 
     fn partition(&mut self, sides: u8) -> Option<Choice> {
         let named = (0..self.size().min(8)).fold(0, |mask, node| mask | 1 << node);
-        self.network.partition(sides).then_some(Choice::Partition { sides: sides & named })
+        self.network.partition(sides).then_some(Choice::Partition {
+            sides: sides & named,
+        })
     }
 
     /// Resolves an operand to a running node that fulfils the condition.
@@ -378,6 +511,8 @@ fn repeat(count: u8, mut act: impl FnMut() -> bool) -> u8 {
 }
 
 fn about_message<N: Node>(name: &'static str, route: Route, message: &N::Message) -> Event {
-    let event = Event::new(name).with("i", Value::Node(route.from)).with("j", Value::Node(route.to));
+    let event = Event::new(name)
+        .with("i", Value::Node(route.from))
+        .with("j", Value::Node(route.to));
     event.with("m", N::describe(message))
 }

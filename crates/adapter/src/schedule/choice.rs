@@ -317,7 +317,11 @@ impl LinkRef {
     /// This is the named link if `possible` accepts it. Otherwise, if `possible` accepts `k` links, it is the link at
     /// index `operand mod k` among them, ordered by sender and then by receiver. If `possible` accepts no link, the result
     /// is `None`. `possible` is never called with two equal nodes.
-    pub fn resolve(self, nodes: u8, possible: impl Fn(NodeId, NodeId) -> bool) -> Option<(NodeId, NodeId)> {
+    pub fn resolve(
+        self,
+        nodes: u8,
+        possible: impl Fn(NodeId, NodeId) -> bool,
+    ) -> Option<(NodeId, NodeId)> {
         let from = NodeId((self.0 >> 4).checked_rem(nodes)?);
         let to = NodeId((self.0 & 15).checked_rem(nodes)?);
         if from != to && possible(from, to) {
@@ -331,7 +335,11 @@ impl LinkRef {
 
 /// Lists all ordered pairs of distinct nodes.
 fn links(nodes: u8) -> impl Iterator<Item = (NodeId, NodeId)> {
-    let receivers = move |from: u8| (0..nodes).filter(move |to| *to != from).map(move |to| (NodeId(from), NodeId(to)));
+    let receivers = move |from: u8| {
+        (0..nodes)
+            .filter(move |to| *to != from)
+            .map(move |to| (NodeId(from), NodeId(to)))
+    };
     (0..nodes).flat_map(receivers)
 }
 
@@ -340,7 +348,9 @@ mod tests {
     use super::*;
 
     fn node(operand: u8, nodes: u8, possible: &[u8]) -> Option<u8> {
-        NodeRef(operand).resolve(nodes, |node| possible.contains(&node.0)).map(|node| node.0)
+        NodeRef(operand)
+            .resolve(nodes, |node| possible.contains(&node.0))
+            .map(|node| node.0)
     }
 
     #[test]

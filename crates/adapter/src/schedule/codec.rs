@@ -68,7 +68,11 @@ const fn table() -> [Kind; SLOTS] {
 
 /// Returns the first slot of a kind.
 fn first_slot(kind: Kind) -> u8 {
-    Kind::ALL.iter().take_while(|other| **other != kind).map(|other| other.slots()).sum()
+    Kind::ALL
+        .iter()
+        .take_while(|other| **other != kind)
+        .map(|other| other.slots())
+        .sum()
 }
 
 impl Choice {
@@ -85,7 +89,10 @@ impl Choice {
     /// Encodes the choice. A count that is too small or too large is limited to the valid range.
     pub fn encode(self) -> [u8; CHOICE_BYTES] {
         let (low, operand) = self.clamped().parts();
-        match (1..).zip(Kind::OPTIONAL).find(|(_, kind)| *kind == self.kind()) {
+        match (1..)
+            .zip(Kind::OPTIONAL)
+            .find(|(_, kind)| *kind == self.kind())
+        {
             Some((code, _)) => [first_slot(Kind::Heal) << 3 | code, low << 4 | operand & 15],
             None => [first_slot(self.kind()) << 3 | low, operand],
         }
@@ -104,20 +111,39 @@ impl Choice {
             Kind::Tick => Choice::Tick { node, count },
             Kind::Write => Choice::Write { node, count },
             Kind::Read => Choice::Read { node },
-            Kind::Crash => Choice::Crash { node, unsynced: unsynced(low) },
+            Kind::Crash => Choice::Crash {
+                node,
+                unsynced: unsynced(low),
+            },
             Kind::Restart => Choice::Restart { node },
             Kind::Partition => Choice::Partition { sides: operand },
             Kind::Heal => Choice::Heal,
-            Kind::Disk if low & 1 == 0 => Choice::Disk { node: first_node, fault: DiskFault::Fails },
-            Kind::Disk => Choice::Disk { node: first_node, fault: DiskFault::Full },
-            Kind::Late => Choice::Late { node: first_node, count },
+            Kind::Disk if low & 1 == 0 => Choice::Disk {
+                node: first_node,
+                fault: DiskFault::Fails,
+            },
+            Kind::Disk => Choice::Disk {
+                node: first_node,
+                fault: DiskFault::Full,
+            },
+            Kind::Late => Choice::Late {
+                node: first_node,
+                count,
+            },
         }
     }
 
     /// Returns the number of three bits and the operand. Unused bits are zero.
     fn parts(mut self) -> (u8, u8) {
         let low = match self {
-            Choice::Crash { unsynced: Unsynced::Kept, .. } | Choice::Disk { fault: DiskFault::Full, .. } => 1,
+            Choice::Crash {
+                unsynced: Unsynced::Kept,
+                ..
+            }
+            | Choice::Disk {
+                fault: DiskFault::Full,
+                ..
+            } => 1,
             _ => self.count_mut().map_or(0, |count| count.saturating_sub(1)),
         };
         (low, self.operand_mut().copied().unwrap_or(0))
@@ -126,17 +152,27 @@ impl Choice {
 
 /// Returns the optional kind with this code: the lower three bits of the first byte.
 fn optional_kind(code: u8) -> Option<Kind> {
-    Kind::OPTIONAL.get(usize::from(code).checked_sub(1)?).copied()
+    Kind::OPTIONAL
+        .get(usize::from(code).checked_sub(1)?)
+        .copied()
 }
 
 fn unsynced(low: u8) -> Unsynced {
-    if low & 1 == 0 { Unsynced::Lost } else { Unsynced::Kept }
+    if low & 1 == 0 {
+        Unsynced::Lost
+    } else {
+        Unsynced::Kept
+    }
 }
 
 /// Decodes at most `most` choices.
 pub fn decode(bytes: &[u8], most: usize) -> Vec<Choice> {
     let (pairs, _odd) = bytes.as_chunks::<CHOICE_BYTES>();
-    pairs.iter().take(most).map(|pair| Choice::decode(*pair)).collect()
+    pairs
+        .iter()
+        .take(most)
+        .map(|pair| Choice::decode(*pair))
+        .collect()
 }
 
 /// Encodes choices.
@@ -157,7 +193,10 @@ mod tests {
                 let choice = Choice::decode([head, operand]);
                 let canonical = choice.encode();
                 assert_eq!(Choice::decode(canonical), choice);
-                assert!(canonical <= [head, operand], "the encoder returns the smallest bytes: {choice:?}");
+                assert!(
+                    canonical <= [head, operand],
+                    "the encoder returns the smallest bytes: {choice:?}"
+                );
                 assert_eq!(Choice::decode(canonical).encode(), canonical);
             }
         }
@@ -166,8 +205,10 @@ mod tests {
     #[test]
     fn the_slots_of_version_1_never_change() {
         let kinds: Vec<&str> = TABLE.iter().map(|kind| kind.word()).collect();
-        let counted: Vec<(usize, &str)> =
-            kinds.chunk_by(|left, right| left == right).map(|run| (run.len(), run[0])).collect();
+        let counted: Vec<(usize, &str)> = kinds
+            .chunk_by(|left, right| left == right)
+            .map(|run| (run.len(), run[0]))
+            .collect();
         let expected = [
             (15, "deliver"),
             (1, "reorder"),
@@ -214,8 +255,14 @@ mod tests {
     #[test]
     fn invalid_counts_are_limited() {
         let link = LinkRef(0x12);
-        assert_eq!(Choice::Deliver { link, count: 0 }.encode(), Choice::Deliver { link, count: 1 }.encode());
-        assert_eq!(Choice::Deliver { link, count: 200 }.encode(), Choice::Deliver { link, count: 8 }.encode());
+        assert_eq!(
+            Choice::Deliver { link, count: 0 }.encode(),
+            Choice::Deliver { link, count: 1 }.encode()
+        );
+        assert_eq!(
+            Choice::Deliver { link, count: 200 }.encode(),
+            Choice::Deliver { link, count: 8 }.encode()
+        );
     }
 
     proptest! {

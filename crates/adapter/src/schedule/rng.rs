@@ -64,7 +64,11 @@ impl Rng {
 
     /// Returns the index of a weight, with a probability in proportion to the weight. Returns `None` if all weights are zero.
     pub fn weighted(&mut self, weights: impl IntoIterator<Item = u32> + Clone) -> Option<usize> {
-        let total: usize = weights.clone().into_iter().map(|weight| weight as usize).sum();
+        let total: usize = weights
+            .clone()
+            .into_iter()
+            .map(|weight| weight as usize)
+            .sum();
         let mut rest = self.below(total);
         weights.into_iter().position(|weight| {
             let found = rest < weight as usize;
@@ -94,10 +98,18 @@ mod tests {
         for _ in 0..10_000 {
             seen[rng.below(10)] += 1;
         }
-        assert!(seen.iter().all(|count| (900..1100).contains(count)), "{seen:?}");
+        assert!(
+            seen.iter().all(|count| (900..1100).contains(count)),
+            "{seen:?}"
+        );
         assert!((0..100).all(|_| (3..=5).contains(&rng.within(3, 5))));
         assert_eq!(
-            (rng.below(0), rng.below(1), rng.within(4, 2), rng.within(usize::MAX, usize::MAX)),
+            (
+                rng.below(0),
+                rng.below(1),
+                rng.within(4, 2),
+                rng.within(usize::MAX, usize::MAX)
+            ),
             (0, 0, 4, usize::MAX)
         );
         assert_eq!(rng.pick::<u8>(&[]), None);
@@ -108,7 +120,11 @@ mod tests {
         let mut firsts: Vec<u32> = (0..1000).map(|seed| Rng::new(seed).bits() >> 24).collect();
         firsts.sort_unstable();
         firsts.dedup();
-        assert!(firsts.len() > 230, "1000 draws of 256 values show {} of them", firsts.len());
+        assert!(
+            firsts.len() > 230,
+            "1000 draws of 256 values show {} of them",
+            firsts.len()
+        );
     }
 
     #[test]
@@ -118,7 +134,10 @@ mod tests {
         for _ in 0..8_000 {
             seen[rng.weighted([1, 0, 5, 2]).unwrap()] += 1;
         }
-        assert!(seen[1] == 0 && (900..1100).contains(&seen[0]) && (4800..5200).contains(&seen[2]), "{seen:?}");
+        assert!(
+            seen[1] == 0 && (900..1100).contains(&seen[0]) && (4800..5200).contains(&seen[2]),
+            "{seen:?}"
+        );
         assert_eq!(rng.weighted([0, 0]), None);
         assert_eq!(rng.weighted([]), None);
     }

@@ -54,8 +54,16 @@ pub struct TextError {
 
 impl fmt::Display for TextError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let TextError { line, column, expected, found } = self;
-        write!(f, "line {line}, column {column}: expected {expected}, found {found}")
+        let TextError {
+            line,
+            column,
+            expected,
+            found,
+        } = self;
+        write!(
+            f,
+            "line {line}, column {column}: expected {expected}, found {found}"
+        )
     }
 }
 
@@ -95,14 +103,20 @@ impl fmt::Display for Choice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.kind().word())?;
         match self {
-            Choice::Deliver { link, count } | Choice::Reorder { link, depth: count } | Choice::Drop { link, count } => {
+            Choice::Deliver { link, count }
+            | Choice::Reorder { link, depth: count }
+            | Choice::Drop { link, count } => {
                 write!(f, " {link} {count}")
             }
             Choice::Duplicate { link } => write!(f, " {link}"),
-            Choice::Tick { node, count } | Choice::Write { node, count } | Choice::Late { node, count } => {
+            Choice::Tick { node, count }
+            | Choice::Write { node, count }
+            | Choice::Late { node, count } => {
                 write!(f, " {node} {count}")
             }
-            Choice::Timeout { node } | Choice::Read { node } | Choice::Restart { node } => write!(f, " {node}"),
+            Choice::Timeout { node } | Choice::Read { node } | Choice::Restart { node } => {
+                write!(f, " {node}")
+            }
             Choice::Crash { node, unsynced } => write!(f, " {node} {unsynced}"),
             Choice::Partition { sides } => write_sides(f, *sides),
             Choice::Heal => Ok(()),
@@ -146,36 +160,85 @@ impl FromStr for Choice {
 
 fn parse_choice(line: &mut Line<'_>) -> Result<Choice, TextError> {
     let choice = match parse_kind(line)? {
-        Kind::Deliver => Choice::Deliver { link: parse_link(line)?, count: parse_count(line)? },
-        Kind::Reorder => Choice::Reorder { link: parse_link(line)?, depth: parse_count(line)? },
-        Kind::Drop => Choice::Drop { link: parse_link(line)?, count: parse_count(line)? },
-        Kind::Duplicate => Choice::Duplicate { link: parse_link(line)? },
-        Kind::Timeout => Choice::Timeout { node: parse_node(line)? },
-        Kind::Tick => Choice::Tick { node: parse_node(line)?, count: parse_count(line)? },
-        Kind::Write => Choice::Write { node: parse_node(line)?, count: parse_count(line)? },
-        Kind::Read => Choice::Read { node: parse_node(line)? },
-        Kind::Crash => Choice::Crash { node: parse_node(line)?, unsynced: parse_unsynced(line)? },
-        Kind::Restart => Choice::Restart { node: parse_node(line)? },
-        Kind::Partition => Choice::Partition { sides: parse_sides(line)? },
+        Kind::Deliver => Choice::Deliver {
+            link: parse_link(line)?,
+            count: parse_count(line)?,
+        },
+        Kind::Reorder => Choice::Reorder {
+            link: parse_link(line)?,
+            depth: parse_count(line)?,
+        },
+        Kind::Drop => Choice::Drop {
+            link: parse_link(line)?,
+            count: parse_count(line)?,
+        },
+        Kind::Duplicate => Choice::Duplicate {
+            link: parse_link(line)?,
+        },
+        Kind::Timeout => Choice::Timeout {
+            node: parse_node(line)?,
+        },
+        Kind::Tick => Choice::Tick {
+            node: parse_node(line)?,
+            count: parse_count(line)?,
+        },
+        Kind::Write => Choice::Write {
+            node: parse_node(line)?,
+            count: parse_count(line)?,
+        },
+        Kind::Read => Choice::Read {
+            node: parse_node(line)?,
+        },
+        Kind::Crash => Choice::Crash {
+            node: parse_node(line)?,
+            unsynced: parse_unsynced(line)?,
+        },
+        Kind::Restart => Choice::Restart {
+            node: parse_node(line)?,
+        },
+        Kind::Partition => Choice::Partition {
+            sides: parse_sides(line)?,
+        },
         Kind::Heal => Choice::Heal,
-        Kind::Disk => Choice::Disk { node: parse_first_node(line)?, fault: parse_fault(line)? },
-        Kind::Late => Choice::Late { node: parse_first_node(line)?, count: parse_count(line)? },
+        Kind::Disk => Choice::Disk {
+            node: parse_first_node(line)?,
+            fault: parse_fault(line)?,
+        },
+        Kind::Late => Choice::Late {
+            node: parse_first_node(line)?,
+            count: parse_count(line)?,
+        },
     };
     let token = line.next();
-    if token.text.is_empty() { Ok(choice) } else { Err(line.error(token, "the end of the line")) }
+    if token.text.is_empty() {
+        Ok(choice)
+    } else {
+        Err(line.error(token, "the end of the line"))
+    }
 }
 
 fn parse_kind(line: &mut Line<'_>) -> Result<Kind, TextError> {
     let token = line.next();
     let found = Kind::ALL.into_iter().find(|kind| kind.word() == token.text);
-    found.ok_or_else(|| line.error(token, format!("one of {}", Kind::ALL.map(Kind::word).join(", "))))
+    found.ok_or_else(|| {
+        line.error(
+            token,
+            format!("one of {}", Kind::ALL.map(Kind::word).join(", ")),
+        )
+    })
 }
 
 /// Parses one of the first `nodes` nodes and returns its number, which starts at 0.
 fn parse_node_number(line: &mut Line<'_>, nodes: u16) -> Result<u8, TextError> {
     let token = line.next();
-    let found = token.text.parse::<NodeId>().ok().filter(|node| u16::from(node.0) < nodes);
-    found.map(|node| node.0).ok_or_else(|| line.error(token, format!("a node from n1 to n{nodes}")))
+    let found = token
+        .text
+        .parse::<NodeId>()
+        .ok()
+        .filter(|node| u16::from(node.0) < nodes);
+    found
+        .map(|node| node.0)
+        .ok_or_else(|| line.error(token, format!("a node from n1 to n{nodes}")))
 }
 
 fn parse_node(line: &mut Line<'_>) -> Result<NodeRef, TextError> {
@@ -200,19 +263,27 @@ fn parse_count(line: &mut Line<'_>) -> Result<u8, TextError> {
         return Ok(1);
     }
     line.next();
-    let found = token.text.parse().ok().filter(|count| (1..=Choice::MAX_COUNT).contains(count));
+    let found = token
+        .text
+        .parse()
+        .ok()
+        .filter(|count| (1..=Choice::MAX_COUNT).contains(count));
     found.ok_or_else(|| line.error(token, format!("a count from 1 to {}", Choice::MAX_COUNT)))
 }
 
 fn parse_unsynced(line: &mut Line<'_>) -> Result<Unsynced, TextError> {
     let token = line.next();
-    let found = [Unsynced::Lost, Unsynced::Kept].into_iter().find(|unsynced| unsynced.to_string() == token.text);
+    let found = [Unsynced::Lost, Unsynced::Kept]
+        .into_iter()
+        .find(|unsynced| unsynced.to_string() == token.text);
     found.ok_or_else(|| line.error(token, "`lose` or `keep`"))
 }
 
 fn parse_fault(line: &mut Line<'_>) -> Result<DiskFault, TextError> {
     let token = line.next();
-    let found = [DiskFault::Fails, DiskFault::Full].into_iter().find(|fault| fault.to_string() == token.text);
+    let found = [DiskFault::Fails, DiskFault::Full]
+        .into_iter()
+        .find(|fault| fault.to_string() == token.text);
     found.ok_or_else(|| line.error(token, "`fails` or `full`"))
 }
 
@@ -253,15 +324,24 @@ struct Line<'a> {
 
 impl<'a> Line<'a> {
     fn new(number: usize, text: &'a str) -> Line<'a> {
-        let rest = text.split_once('#').map_or(text, |(before, _comment)| before);
-        Line { number, rest, column: 1 }
+        let rest = text
+            .split_once('#')
+            .map_or(text, |(before, _comment)| before);
+        Line {
+            number,
+            rest,
+            column: 1,
+        }
     }
 
     /// Consumes the next token.
     fn next(&mut self) -> Token<'a> {
         self.advance(self.rest.len() - self.rest.trim_start().len());
         let column = self.column;
-        Token { text: self.advance(token_length(self.rest)), column }
+        Token {
+            text: self.advance(token_length(self.rest)),
+            column,
+        }
     }
 
     fn peek(&self) -> Token<'a> {
@@ -287,18 +367,33 @@ impl<'a> Line<'a> {
 
     fn expect(&mut self, text: &str) -> Result<(), TextError> {
         let token = self.next();
-        if token.text == text { Ok(()) } else { Err(self.error(token, format!("`{text}`"))) }
+        if token.text == text {
+            Ok(())
+        } else {
+            Err(self.error(token, format!("`{text}`")))
+        }
     }
 
     fn error(&self, token: Token<'_>, expected: impl Into<String>) -> TextError {
-        let found = if token.text.is_empty() { "the end of the line".into() } else { format!("`{}`", token.text) };
-        TextError { line: self.number, column: token.column, expected: expected.into(), found }
+        let found = if token.text.is_empty() {
+            "the end of the line".into()
+        } else {
+            format!("`{}`", token.text)
+        };
+        TextError {
+            line: self.number,
+            column: token.column,
+            expected: expected.into(),
+            found,
+        }
     }
 }
 
 /// Returns the length in bytes of the token at the start of a text.
 fn token_length(text: &str) -> usize {
-    let word = text.find(|character: char| !character.is_alphanumeric()).unwrap_or(text.len());
+    let word = text
+        .find(|character: char| !character.is_alphanumeric())
+        .unwrap_or(text.len());
     if word > 0 {
         word
     } else if text.starts_with("->") {
@@ -320,25 +415,76 @@ mod tests {
         let unknown = format!("1, column 1: expected one of {kinds}, found `delivr`");
         let cases = [
             ("delivr n1->n2", unknown.as_str()),
-            ("deliver", "1, column 8: expected a node from n1 to n16, found the end of the line"),
-            ("deliver n17->n2", "1, column 9: expected a node from n1 to n16, found `n17`"),
+            (
+                "deliver",
+                "1, column 8: expected a node from n1 to n16, found the end of the line",
+            ),
+            (
+                "deliver n17->n2",
+                "1, column 9: expected a node from n1 to n16, found `n17`",
+            ),
             ("deliver n1=>n2", "1, column 11: expected `->`, found `=`"),
-            ("heal\n\n deliver n1->x", "3, column 14: expected a node from n1 to n16, found `x`"),
-            ("deliver n1->n2 9", "1, column 16: expected a count from 1 to 8, found `9`"),
-            ("tick n1 0 # none", "1, column 9: expected a count from 1 to 8, found `0`"),
-            ("write n1 1 2", "1, column 12: expected the end of the line, found `2`"),
-            ("timeout n0", "1, column 9: expected a node from n1 to n256, found `n0`"),
-            ("timeout n257", "1, column 9: expected a node from n1 to n256, found `n257`"),
-            ("crash n1", "1, column 9: expected `lose` or `keep`, found the end of the line"),
-            ("crash n1 all", "1, column 10: expected `lose` or `keep`, found `all`"),
-            ("disk n1", "1, column 8: expected `fails` or `full`, found the end of the line"),
-            ("late n17", "1, column 6: expected a node from n1 to n16, found `n17`"),
+            (
+                "heal\n\n deliver n1->x",
+                "3, column 14: expected a node from n1 to n16, found `x`",
+            ),
+            (
+                "deliver n1->n2 9",
+                "1, column 16: expected a count from 1 to 8, found `9`",
+            ),
+            (
+                "tick n1 0 # none",
+                "1, column 9: expected a count from 1 to 8, found `0`",
+            ),
+            (
+                "write n1 1 2",
+                "1, column 12: expected the end of the line, found `2`",
+            ),
+            (
+                "timeout n0",
+                "1, column 9: expected a node from n1 to n256, found `n0`",
+            ),
+            (
+                "timeout n257",
+                "1, column 9: expected a node from n1 to n256, found `n257`",
+            ),
+            (
+                "crash n1",
+                "1, column 9: expected `lose` or `keep`, found the end of the line",
+            ),
+            (
+                "crash n1 all",
+                "1, column 10: expected `lose` or `keep`, found `all`",
+            ),
+            (
+                "disk n1",
+                "1, column 8: expected `fails` or `full`, found the end of the line",
+            ),
+            (
+                "late n17",
+                "1, column 6: expected a node from n1 to n16, found `n17`",
+            ),
             ("partition n1", "1, column 11: expected `{`, found `n1`"),
-            ("partition {n9}", "1, column 12: expected a node from n1 to n8, found `n9`"),
-            ("partition {n1 n2}", "1, column 15: expected `,` or `}`, found `n2`"),
-            ("partition {n1,}", "1, column 15: expected a node from n1 to n8, found `}`"),
-            ("partition {n1", "1, column 14: expected `,` or `}`, found the end of the line"),
-            ("heal é", "1, column 6: expected the end of the line, found `é`"),
+            (
+                "partition {n9}",
+                "1, column 12: expected a node from n1 to n8, found `n9`",
+            ),
+            (
+                "partition {n1 n2}",
+                "1, column 15: expected `,` or `}`, found `n2`",
+            ),
+            (
+                "partition {n1,}",
+                "1, column 15: expected a node from n1 to n8, found `}`",
+            ),
+            (
+                "partition {n1",
+                "1, column 14: expected `,` or `}`, found the end of the line",
+            ),
+            (
+                "heal é",
+                "1, column 6: expected the end of the line, found `é`",
+            ),
         ];
         for (text, expected) in cases {
             let message = text.parse::<Schedule>().unwrap_err().to_string();
@@ -350,15 +496,22 @@ mod tests {
 
     #[test]
     fn comments_blank_lines_spaces_and_missing_counts_are_allowed() {
-        let text = "# a comment\n\n  deliver n1 -> n2   # another\r\npartition{ n1,n3 }\n\tcrash n2 keep";
+        let text =
+            "# a comment\n\n  deliver n1 -> n2   # another\r\npartition{ n1,n3 }\n\tcrash n2 keep";
         let schedule: Schedule = text.parse().unwrap();
-        assert_eq!(schedule.to_string(), "deliver n1->n2 1\npartition {n1, n3}\ncrash n2 keep");
+        assert_eq!(
+            schedule.to_string(),
+            "deliver n1->n2 1\npartition {n1, n3}\ncrash n2 keep"
+        );
     }
 
     #[test]
     fn a_text_without_choices_is_an_empty_schedule() {
         assert_eq!("".parse::<Schedule>().unwrap(), Schedule(Vec::new()));
-        assert_eq!("# nothing\n".parse::<Schedule>().unwrap(), Schedule(Vec::new()));
+        assert_eq!(
+            "# nothing\n".parse::<Schedule>().unwrap(),
+            Schedule(Vec::new())
+        );
         assert_eq!(Schedule(Vec::new()).to_string(), "");
     }
 

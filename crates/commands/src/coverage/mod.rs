@@ -10,10 +10,10 @@ use super::random::RandomSchedules;
 use super::{Runner, schedule_files as files};
 use crate::Settings;
 use crate::log;
-use modelfuzz_cli::{CommandError, Console, CoverageArgs, Exit, Outcome, Progress, ReportFormat};
-use modelfuzz_engine::model::Model;
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_cli::{CommandError, Console, CoverageArgs, Exit, Outcome, Progress, ReportFormat};
+use modelfuzz_engine::model::Model;
 use modelfuzz_tla::source::Span;
 
 use report::Report;
@@ -22,7 +22,11 @@ use statistics::{Samples, SpecCoverage};
 
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &CoverageArgs, console: &mut Console<'_>) -> Outcome {
-    let growth = args.log.as_ref().map(|path| log::read(path.as_ref())).transpose()?;
+    let growth = args
+        .log
+        .as_ref()
+        .map(|path| log::read(path.as_ref()))
+        .transpose()?;
     let mut inputs = Inputs::new(target, args)?;
     let out = files::check_out(args.out.as_deref())?;
     let mut report = measure(target, &mut inputs, console)?;
@@ -32,7 +36,8 @@ pub(super) fn run(target: &dyn Target, args: &CoverageArgs, console: &mut Consol
         ReportFormat::Html => report.document().html(),
         ReportFormat::Json => {
             let json = serde_json::to_string_pretty(&report);
-            json.map_err(|error| CommandError::Internal(format!("could not write JSON: {error}")))? + "\n"
+            json.map_err(|error| CommandError::Internal(format!("could not write JSON: {error}")))?
+                + "\n"
         }
     };
     files::print_or_write(out, &text, console)?;
@@ -65,12 +70,23 @@ impl Inputs {
             }
             let schedules = files::files_in(path)?;
             if schedules.is_empty() {
-                return Err(CommandError::usage(format!("the folder {path} has no schedules")));
+                return Err(CommandError::usage(format!(
+                    "the folder {path} has no schedules"
+                )));
             }
             files.extend(schedules);
         }
-        let count = if files.is_empty() { args.runs.unwrap_or(1000) } else { files.len() as u64 };
-        Ok(Inputs { settings, count, files, random })
+        let count = if files.is_empty() {
+            args.runs.unwrap_or(1000)
+        } else {
+            files.len() as u64
+        };
+        Ok(Inputs {
+            settings,
+            count,
+            files,
+            random,
+        })
     }
 
     fn schedule(
@@ -79,29 +95,46 @@ impl Inputs {
         number: u64,
         console: &mut Console<'_>,
     ) -> Result<Schedule, CommandError> {
-        match usize::try_from(number).ok().and_then(|number| self.files.get(number)) {
-            Some(file) => files::read_schedule(target, file, self.settings.options.choices, console),
+        match usize::try_from(number)
+            .ok()
+            .and_then(|number| self.files.get(number))
+        {
+            Some(file) => {
+                files::read_schedule(target, file, self.settings.options.choices, console)
+            }
             None => Ok(self.random.draw(number)),
         }
     }
 }
 
 /// Runs all schedules and collects the results.
-fn measure(target: &dyn Target, inputs: &mut Inputs, console: &mut Console<'_>) -> Result<Report, CommandError> {
+fn measure(
+    target: &dyn Target,
+    inputs: &mut Inputs,
+    console: &mut Console<'_>,
+) -> Result<Report, CommandError> {
     let mut runner = Runner::new(target, &inputs.settings.options)?;
-    let (mut counts, mut samples, mut progress) = (Counts::default(), Samples::default(), Progress::new());
-    let mut coverage = SpecCoverage::new(runner.variables().iter().map(ToString::to_string).collect());
+    let (mut counts, mut samples, mut progress) =
+        (Counts::default(), Samples::default(), Progress::new());
+    let mut coverage =
+        SpecCoverage::new(runner.variables().iter().map(ToString::to_string).collect());
     for number in 0..inputs.count {
         let schedule = inputs.schedule(target, number, console)?;
         let mut observers = (&mut counts, &mut samples);
         let failure = runner.run(&schedule, &mut (&mut observers, &mut coverage))?;
         coverage.end_execution(failure.map(|failure| failure.class.to_string()));
-        progress.count(number + 1, || format!("{} of {} schedules", number + 1, inputs.count));
+        progress.count(number + 1, || {
+            format!("{} of {} schedules", number + 1, inputs.count)
+        });
     }
     progress.clear();
-    let model = runner.model_mut().ok_or_else(|| CommandError::Internal("the model is missing".to_owned()))?;
+    let model = runner
+        .model_mut()
+        .ok_or_else(|| CommandError::Internal("the model is missing".to_owned()))?;
     let conditions = Conditions::new(model, &counts, &samples);
-    Ok(Report::new(target, inputs, model, &counts, coverage, conditions))
+    Ok(Report::new(
+        target, inputs, model, &counts, coverage, conditions,
+    ))
 }
 
 /// The conditions of the actions that some event took. Conditions that no sample reaches are left out.
@@ -125,16 +158,26 @@ impl Conditions {
                 }
             }
         }
-        let mut result = Conditions { count: 0, never_false: Vec::new() };
+        let mut result = Conditions {
+            count: 0,
+            never_false: Vec::new(),
+        };
         for (action, conditions) in model.conditions() {
-            let Some(was_false) = evaluated.get(&action).filter(|_| counts.actions.contains_key(&action)) else {
+            let Some(was_false) = evaluated
+                .get(&action)
+                .filter(|_| counts.actions.contains_key(&action))
+            else {
                 continue;
             };
             for condition in conditions {
-                let Some(was_false) = was_false.get(&condition.span) else { continue };
+                let Some(was_false) = was_false.get(&condition.span) else {
+                    continue;
+                };
                 result.count += 1;
                 if !was_false {
-                    result.never_false.push([action.clone(), condition.place, condition.text]);
+                    result
+                        .never_false
+                        .push([action.clone(), condition.place, condition.text]);
                 }
             }
         }

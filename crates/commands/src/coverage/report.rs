@@ -8,10 +8,10 @@ use super::statistics::{Counts, Estimate, SpecCoverage, Variable};
 use super::{Conditions, Inputs};
 use crate::log::Sample;
 use crate::report::{Curve, Plot};
-use modelfuzz_cli::{Block, Document};
-use modelfuzz_engine::model::{Condition, Model};
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::{self as target, Target};
+use modelfuzz_cli::{Block, Document};
+use modelfuzz_engine::model::{Condition, Model};
 
 /// A coverage report. Its JSON form has the names of these fields.
 #[derive(Debug, Serialize)]
@@ -88,8 +88,15 @@ impl Report {
             gaps: Gaps::new(target, inputs, model, counts, conditions.never_false),
             actions: counts.actions.clone(),
             events: counts.events.clone(),
-            slow_parts: model.slow_parts().into_iter().map(|part| [part.place, part.text]).collect(),
-            invariants: model.evaluated().map(|(name, times)| (name.to_owned(), times)).collect(),
+            slow_parts: model
+                .slow_parts()
+                .into_iter()
+                .map(|part| [part.place, part.text])
+                .collect(),
+            invariants: model
+                .evaluated()
+                .map(|(name, times)| (name.to_owned(), times))
+                .collect(),
             choices: Kind::ALL.iter().map(choices).collect(),
             conditions: conditions.count,
             states: coverage.states.estimate(),
@@ -104,16 +111,32 @@ impl Report {
 
     /// Returns the report as a document. What was not reached comes first.
     pub fn document(&self) -> Document {
-        let schedules = if self.random { "random schedules" } else { "schedules of the corpus" };
-        let options = self.options.iter().map(|option| format!(" {option}")).collect::<String>();
-        let title = format!("{}{options}: coverage of {} {schedules}", self.target, self.executions);
-        let mut document = Document { title, blocks: Vec::new() };
+        let schedules = if self.random {
+            "random schedules"
+        } else {
+            "schedules of the corpus"
+        };
+        let options = self
+            .options
+            .iter()
+            .map(|option| format!(" {option}"))
+            .collect::<String>();
+        let title = format!(
+            "{}{options}: coverage of {} {schedules}",
+            self.target, self.executions
+        );
+        let mut document = Document {
+            title,
+            blocks: Vec::new(),
+        };
         if !self.failures.is_empty() {
             document.heading("Failures");
             add_counts(["class", "executions"], &self.failures, &mut document);
         }
         document.heading("Not reached");
-        document.blocks.push(Block::List(self.gaps.lines(self.conditions)));
+        document
+            .blocks
+            .push(Block::List(self.gaps.lines(self.conditions)));
         self.add_reached(&mut document);
         self.add_growth(&mut document);
         document.heading("Steps of each action");
@@ -121,25 +144,40 @@ impl Report {
         document.heading("Events of each kind");
         add_counts(["event", "times"], &self.events, &mut document);
         document.heading("Invariants");
-        add_counts(["invariant", "evaluations"], &self.invariants, &mut document);
+        add_counts(
+            ["invariant", "evaluations"],
+            &self.invariants,
+            &mut document,
+        );
         if !self.slow_parts.is_empty() {
             document.heading("Slow parts of the spec");
-            document.line("Steps that need these expressions take several times as long as others.");
-            let parts = self.slow_parts.iter().map(|[place, text]| format!("{place}: {text}")).collect();
+            document
+                .line("Steps that need these expressions take several times as long as others.");
+            let parts = self
+                .slow_parts
+                .iter()
+                .map(|[place, text]| format!("{place}: {text}"))
+                .collect();
             document.blocks.push(Block::List(parts));
         }
         document.heading("Choices");
         let choices = self.choices.iter();
-        let rows = choices.map(|(kind, (done, skipped))| vec![kind.clone(), done.to_string(), skipped.to_string()]);
-        document.table(&["choice", "with an effect", "without an effect"], rows.collect());
+        let rows = choices.map(|(kind, (done, skipped))| {
+            vec![kind.clone(), done.to_string(), skipped.to_string()]
+        });
+        document.table(
+            &["choice", "with an effect", "without an effect"],
+            rows.collect(),
+        );
         document
     }
 
     fn add_reached(&self, document: &mut Document) {
         document.heading("Reached");
         let row = |name: &str, estimate: &Estimate| {
-            let number =
-                |value: Option<f64>, digits: usize| value.map_or("-".to_owned(), |value| format!("{value:.digits$}"));
+            let number = |value: Option<f64>, digits: usize| {
+                value.map_or("-".to_owned(), |value| format!("{value:.digits$}"))
+            };
             vec![
                 name.to_owned(),
                 estimate.distinct.to_string(),
@@ -149,9 +187,18 @@ impl Report {
                 number(estimate.at_least, 0),
             ]
         };
-        let head =
-            ["", "seen", "in only one execution", "new in the next one", "chance of a new one", "exist at least"];
-        let mut rows = vec![row("spec states", &self.states), row("steps", &self.transitions)];
+        let head = [
+            "",
+            "seen",
+            "in only one execution",
+            "new in the next one",
+            "chance of a new one",
+            "exist at least",
+        ];
+        let mut rows = vec![
+            row("spec states", &self.states),
+            row("steps", &self.transitions),
+        ];
         if self.coverage_keys.distinct > 0 {
             rows.push(row("coverage keys", &self.coverage_keys));
         }
@@ -164,10 +211,18 @@ impl Report {
             );
         }
         let rows = self.variables.iter().map(|variable| {
-            let values = variable.values.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
+            let values = variable
+                .values
+                .iter()
+                .map(String::as_str)
+                .collect::<Vec<_>>()
+                .join(", ");
             vec![variable.name.clone(), variable.distinct.to_string(), values]
         });
-        document.table(&["variable", "number of values", "values, if there are few"], rows.collect());
+        document.table(
+            &["variable", "number of values", "values, if there are few"],
+            rows.collect(),
+        );
     }
 
     fn add_growth(&self, document: &mut Document) {
@@ -175,8 +230,11 @@ impl Report {
         if self.log.is_empty() {
             return;
         }
-        let points: Vec<[u64; 3]> =
-            self.log.iter().map(|sample| [sample.executions, sample.states, sample.transitions]).collect();
+        let points: Vec<[u64; 3]> = self
+            .log
+            .iter()
+            .map(|sample| [sample.executions, sample.states, sample.transitions])
+            .collect();
         add_plot("Coverage during the logged run", &points, document);
         if let Some((executions, states)) = latest_growth(&self.log) {
             let rate = states as f64 * 1000.0 / executions as f64;
@@ -198,16 +256,24 @@ impl Gaps {
         let conditions: BTreeMap<String, Vec<Condition>> = model.conditions().into_iter().collect();
         let conditions_of = |action: &str| -> Vec<String> {
             let conditions = conditions.get(action).into_iter().flatten();
-            conditions.map(|condition| format!("{}: {}", condition.place, condition.text)).collect()
+            conditions
+                .map(|condition| format!("{}: {}", condition.place, condition.text))
+                .collect()
         };
         let never_taken = counts.actions_never_taken(model.spec());
-        let ignored = target.ignored_events().iter().filter(|name| !counts.events.contains_key(**name));
+        let ignored = target
+            .ignored_events()
+            .iter()
+            .filter(|name| !counts.events.contains_key(**name));
         let unused = target::unused(target, &inputs.settings.options);
         let used = Kind::ALL.iter().filter(|kind| !unused.contains(kind));
         let without_effect = used.filter(|kind| counts.choices(**kind).0 == 0);
         let not_evaluated = model.evaluated().filter(|(_, times)| *times == 0);
         Gaps {
-            actions_never_taken: never_taken.iter().map(|name| (name.to_string(), conditions_of(name))).collect(),
+            actions_never_taken: never_taken
+                .iter()
+                .map(|name| (name.to_string(), conditions_of(name)))
+                .collect(),
             events_never_seen: ignored.map(ToString::to_string).collect(),
             invariants_never_evaluated: not_evaluated.map(|(name, _)| name.to_owned()).collect(),
             choices_without_effect: without_effect.map(|kind| kind.word().to_owned()).collect(),
@@ -216,45 +282,85 @@ impl Gaps {
     }
 
     fn lines(&self, conditions: usize) -> Vec<String> {
-        let list = |names: &[String]| if names.is_empty() { "none".to_owned() } else { names.join(", ") };
+        let list = |names: &[String]| {
+            if names.is_empty() {
+                "none".to_owned()
+            } else {
+                names.join(", ")
+            }
+        };
         let actions: Vec<String> = self.actions_never_taken.keys().cloned().collect();
         let mut lines = vec![
             format!("actions never taken: {}", list(&actions)),
-            format!("ignored events that never happened: {}", list(&self.events_never_seen)),
-            format!("invariants never evaluated: {}", list(&self.invariants_never_evaluated)),
-            format!("choices without any effect: {}", list(&self.choices_without_effect)),
-            format!("conditions never false: {} of {conditions}", self.conditions_never_false.len()),
+            format!(
+                "ignored events that never happened: {}",
+                list(&self.events_never_seen)
+            ),
+            format!(
+                "invariants never evaluated: {}",
+                list(&self.invariants_never_evaluated)
+            ),
+            format!(
+                "choices without any effect: {}",
+                list(&self.choices_without_effect)
+            ),
+            format!(
+                "conditions never false: {} of {conditions}",
+                self.conditions_never_false.len()
+            ),
         ];
         for (action, conditions) in &self.actions_never_taken {
-            let line = |condition| format!("never true together with the other conditions of {action}: {condition}");
+            let line = |condition| {
+                format!("never true together with the other conditions of {action}: {condition}")
+            };
             lines.extend(conditions.iter().map(line));
         }
         let never_false = self.conditions_never_false.iter();
-        lines.extend(never_false.map(|[action, place, text]| format!("never false: {action}, {place}: {text}")));
+        lines.extend(
+            never_false
+                .map(|[action, place, text]| format!("never false: {action}, {place}: {text}")),
+        );
         lines
     }
 }
 
 fn add_counts(head: [&str; 2], counts: &BTreeMap<String, u64>, document: &mut Document) {
-    let rows = counts.iter().map(|(name, count)| vec![name.clone(), count.to_string()]);
+    let rows = counts
+        .iter()
+        .map(|(name, count)| vec![name.clone(), count.to_string()]);
     document.table(&head, rows.collect());
 }
 
 /// Returns the number of executions in about the last tenth of a run, and the number of states that were new in them.
 fn latest_growth(log: &[Sample]) -> Option<(u64, u64)> {
     let last = log.last()?;
-    let before = log.iter().rev().find(|sample| sample.executions <= last.executions / 10 * 9)?;
-    Some((last.executions - before.executions, last.states - before.states))
+    let before = log
+        .iter()
+        .rev()
+        .find(|sample| sample.executions <= last.executions / 10 * 9)?;
+    Some((
+        last.executions - before.executions,
+        last.states - before.states,
+    ))
 }
 
 fn add_plot(caption: &str, points: &[[u64; 3]], document: &mut Document) {
     let curve = |name: &str, field: usize| Curve {
         name: name.to_owned(),
-        points: points.iter().map(|point| (point[0] as f64, point[field] as f64)).collect(),
+        points: points
+            .iter()
+            .map(|point| (point[0] as f64, point[field] as f64))
+            .collect(),
     };
     let curves = vec![curve("spec states", 1), curve("steps", 2)];
-    let plot = Plot { x: "executions".to_owned(), y: "seen".to_owned(), curves };
-    document.blocks.push(Block::Figure(plot.svg(), caption.to_owned()));
+    let plot = Plot {
+        x: "executions".to_owned(),
+        y: "seen".to_owned(),
+        curves,
+    };
+    document
+        .blocks
+        .push(Block::Figure(plot.svg(), caption.to_owned()));
 }
 
 #[cfg(test)]
@@ -263,8 +369,17 @@ mod tests {
 
     #[test]
     fn the_growth_at_the_end_of_a_log_is_computed() {
-        let sample = |executions, states| Sample { executions, states, ..Sample::default() };
-        let log = [sample(100, 50), sample(880, 90), sample(950, 95), sample(1000, 96)];
+        let sample = |executions, states| Sample {
+            executions,
+            states,
+            ..Sample::default()
+        };
+        let log = [
+            sample(100, 50),
+            sample(880, 90),
+            sample(950, 95),
+            sample(1000, 96),
+        ];
         assert_eq!(latest_growth(&log), Some((120, 6)));
         assert_eq!(latest_growth(&log[..0]), None);
         assert_eq!(latest_growth(&log[..1]), None);

@@ -5,10 +5,10 @@ use std::rc::Rc;
 
 use serde::Serialize;
 
-use modelfuzz_engine::execution::{Observer, Visit};
 use modelfuzz_adapter::cluster::Applied;
 use modelfuzz_adapter::schedule::{Choice, Kind};
 use modelfuzz_adapter::trace::Event;
+use modelfuzz_engine::execution::{Observer, Visit};
 use modelfuzz_tla::hash::{Map, Set, stable64};
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::{Spec, State};
@@ -42,18 +42,35 @@ impl Counts {
     /// never taken, only the composed action is listed, not its parts. The next-state relation is never listed.
     pub fn actions_never_taken(&self, spec: &Spec) -> Vec<Rc<str>> {
         let next = spec.next().map(|next| spec.action_place(next).1);
-        let actions = spec.definitions().into_iter().filter(|definition| definition.level == Level::Action);
+        let actions = spec
+            .definitions()
+            .into_iter()
+            .filter(|definition| definition.level == Level::Action);
         let actions = actions.filter(|definition| Some(&definition.name) != next.as_ref());
-        let uses: Vec<(Rc<str>, BTreeSet<Rc<str>>)> =
-            actions.map(|action| (action.name.clone(), spec.uses(&action.name))).collect();
+        let uses: Vec<(Rc<str>, BTreeSet<Rc<str>>)> = actions
+            .map(|action| (action.name.clone(), spec.uses(&action.name)))
+            .collect();
         let is_taken = |name: &Rc<str>| self.actions.contains_key(&**name);
-        let part_of_taken = |name: &Rc<str>| uses.iter().any(|(other, uses)| is_taken(other) && uses.contains(name));
+        let part_of_taken = |name: &Rc<str>| {
+            uses.iter()
+                .any(|(other, uses)| is_taken(other) && uses.contains(name))
+        };
         let never: Vec<&(Rc<str>, BTreeSet<Rc<str>>)> = uses
             .iter()
-            .filter(|(name, uses)| !is_taken(name) && !part_of_taken(name) && !uses.iter().any(is_taken))
+            .filter(|(name, uses)| {
+                !is_taken(name) && !part_of_taken(name) && !uses.iter().any(is_taken)
+            })
             .collect();
-        let part_of_never = |name: &Rc<str>| never.iter().any(|(other, uses)| other != name && uses.contains(name));
-        never.iter().filter(|(name, _)| !part_of_never(name)).map(|(name, _)| name.clone()).collect()
+        let part_of_never = |name: &Rc<str>| {
+            never
+                .iter()
+                .any(|(other, uses)| other != name && uses.contains(name))
+        };
+        never
+            .iter()
+            .filter(|(name, _)| !part_of_never(name))
+            .map(|(name, _)| name.clone())
+            .collect()
     }
 }
 
@@ -68,8 +85,14 @@ impl Observer for Counts {
 
     fn event(&mut self, event: &Event) {
         *self.events.entry(event.name.to_string()).or_default() += 1;
-        let fields = event.fields.iter().map(|(name, _)| name.to_string()).collect();
-        self.examples.entry((event.name.to_string(), fields)).or_insert_with(|| event.clone());
+        let fields = event
+            .fields
+            .iter()
+            .map(|(name, _)| name.to_string())
+            .collect();
+        self.examples
+            .entry((event.name.to_string(), fields))
+            .or_insert_with(|| event.clone());
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
@@ -93,7 +116,10 @@ pub struct Samples {
 
 impl Default for Samples {
     fn default() -> Samples {
-        Samples { states: Sample::new(SAMPLES), events: Sample::new(SAMPLES) }
+        Samples {
+            states: Sample::new(SAMPLES),
+            events: Sample::new(SAMPLES),
+        }
     }
 }
 
@@ -119,7 +145,11 @@ pub struct Sample<T> {
 
 impl<T: PartialEq> Sample<T> {
     fn new(capacity: usize) -> Sample<T> {
-        Sample { items: Vec::new(), capacity, count: 0 }
+        Sample {
+            items: Vec::new(),
+            capacity,
+            count: 0,
+        }
     }
 
     fn add(&mut self, item: impl FnOnce() -> T) {
@@ -127,7 +157,8 @@ impl<T: PartialEq> Sample<T> {
         // A hash of the count replaces a random number.
         let place = match self.items.len() < self.capacity {
             true => self.items.len(),
-            false => usize::try_from(stable64(&self.count.to_le_bytes()) % self.count).unwrap_or(usize::MAX),
+            false => usize::try_from(stable64(&self.count.to_le_bytes()) % self.count)
+                .unwrap_or(usize::MAX),
         };
         if place >= self.capacity {
             return;
@@ -184,13 +215,26 @@ pub struct Variable {
 impl SpecCoverage {
     /// Creates empty coverage for a spec with these variables.
     pub fn new(variables: Vec<String>) -> SpecCoverage {
-        let variables = variables.into_iter().map(|name| Variable { name, ..Variable::default() }).collect();
-        SpecCoverage { variables, ..SpecCoverage::default() }
+        let variables = variables
+            .into_iter()
+            .map(|name| Variable {
+                name,
+                ..Variable::default()
+            })
+            .collect();
+        SpecCoverage {
+            variables,
+            ..SpecCoverage::default()
+        }
     }
 
     /// Ends an execution. `failure` is the class of its failure.
     pub fn end_execution(&mut self, failure: Option<String>) {
-        for seen in [&mut self.states, &mut self.transitions, &mut self.coverage_keys] {
+        for seen in [
+            &mut self.states,
+            &mut self.transitions,
+            &mut self.coverage_keys,
+        ] {
             seen.end_execution();
         }
         if let Some(class) = failure {
@@ -199,7 +243,11 @@ impl SpecCoverage {
         let executions = self.states.new_items.len() as u64;
         let last = self.growth.last().map_or(0, |last| last[0]);
         if executions >= last + (last / 12).max(1) {
-            self.growth.push([executions, self.states.distinct(), self.transitions.distinct()]);
+            self.growth.push([
+                executions,
+                self.states.distinct(),
+                self.transitions.distinct(),
+            ]);
         }
     }
 }
@@ -207,7 +255,11 @@ impl SpecCoverage {
 impl Observer for SpecCoverage {
     fn visit(&mut self, visit: Visit<'_>) {
         if self.states.add(visit.to) {
-            for (variable, value) in self.variables.iter_mut().zip(visit.after.to_state().values()) {
+            for (variable, value) in self
+                .variables
+                .iter_mut()
+                .zip(visit.after.to_state().values())
+            {
                 if variable.seen.insert(value.fingerprint()) {
                     variable.distinct += 1;
                     match variable.distinct <= VALUES {
@@ -218,10 +270,18 @@ impl Observer for SpecCoverage {
             }
         }
         if visit.before.is_some() {
-            let bytes = [&visit.from.to_le_bytes()[..], &visit.to.to_le_bytes(), visit.action.as_bytes()].concat();
+            let bytes = [
+                &visit.from.to_le_bytes()[..],
+                &visit.to.to_le_bytes(),
+                visit.action.as_bytes(),
+            ]
+            .concat();
             self.transitions.add(stable64(&bytes));
         }
-        visit.coverage_keys.iter().for_each(|key| _ = self.coverage_keys.add(*key));
+        visit
+            .coverage_keys
+            .iter()
+            .for_each(|key| _ = self.coverage_keys.add(*key));
     }
 }
 
@@ -258,10 +318,25 @@ impl Seen {
 
     /// Estimates what the next execution would add.
     pub fn estimate(&self) -> Estimate {
-        let seen_in = |times: u32| self.executions.values().filter(|executions| **executions == times).count() as u64;
+        let seen_in = |times: u32| {
+            self.executions
+                .values()
+                .filter(|executions| **executions == times)
+                .count() as u64
+        };
         let is_unique = |item: &u64| self.executions.get(item) == Some(&1);
-        let unique = self.new_items.iter().filter(|new| new.iter().any(is_unique)).count() as u64;
-        Estimate::new(self.new_items.len() as u64, self.distinct(), seen_in(1), seen_in(2), unique)
+        let unique = self
+            .new_items
+            .iter()
+            .filter(|new| new.iter().any(is_unique))
+            .count() as u64;
+        Estimate::new(
+            self.new_items.len() as u64,
+            self.distinct(),
+            seen_in(1),
+            seen_in(2),
+            unique,
+        )
     }
 }
 
@@ -286,7 +361,8 @@ impl Estimate {
     fn new(executions: u64, distinct: u64, once: u64, twice: u64, unique: u64) -> Estimate {
         let some = |value: f64| (executions > 0).then_some(value);
         let (total, single, double) = (executions as f64, once as f64, twice as f64);
-        let unseen = (total - 1.0) / total * single * (single - 1.0).max(0.0) / (2.0 * (double + 1.0));
+        let unseen =
+            (total - 1.0) / total * single * (single - 1.0).max(0.0) / (2.0 * (double + 1.0));
         Estimate {
             distinct,
             once,
@@ -308,7 +384,10 @@ mod tests {
     fn the_next_state_relation_is_not_an_action_that_was_never_taken() {
         let runner = Runner::new(&Toy, &Toy.defaults()).unwrap();
         let never = Counts::default().actions_never_taken(runner.spec().unwrap());
-        assert_eq!(never.iter().map(|name| &**name).collect::<Vec<_>>(), ["Add"]);
+        assert_eq!(
+            never.iter().map(|name| &**name).collect::<Vec<_>>(),
+            ["Add"]
+        );
     }
 
     #[test]
@@ -338,7 +417,10 @@ mod tests {
     #[test]
     fn estimates_are_as_computed_by_hand() {
         let estimate = Estimate::new(10, 8, 3, 2, 2);
-        assert_eq!((estimate.expected_new, estimate.chance_of_new), (Some(0.3), Some(0.2)));
+        assert_eq!(
+            (estimate.expected_new, estimate.chance_of_new),
+            (Some(0.3), Some(0.2))
+        );
         assert!((estimate.at_least.unwrap() - 8.9).abs() < 1e-12);
         let none = Estimate::new(0, 0, 0, 0, 0);
         assert_eq!((none.expected_new, none.at_least), (None, None));
@@ -348,8 +430,14 @@ mod tests {
     #[test]
     fn the_estimate_is_close_to_the_true_value() {
         let chances: Vec<f64> = (1..=1000).map(|rank| 0.5 / f64::from(rank)).collect();
-        let expected: f64 = chances.iter().map(|chance| chance * (1.0 - chance).powi(200)).sum();
-        let once: f64 = chances.iter().map(|chance| 200.0 * chance * (1.0 - chance).powi(199)).sum();
+        let expected: f64 = chances
+            .iter()
+            .map(|chance| chance * (1.0 - chance).powi(200))
+            .sum();
+        let once: f64 = chances
+            .iter()
+            .map(|chance| 200.0 * chance * (1.0 - chance).powi(199))
+            .sum();
         let estimate = Estimate::new(200, 0, once.round() as u64, 0, 0);
         assert!((estimate.expected_new.unwrap() / expected - 1.0).abs() < 0.01);
     }

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::recording::{Message, Messages, Recording, SpecStep, Step, add_implied_messages, ends};
-use modelfuzz_engine::model::INTERNAL_ACTION;
-use modelfuzz_engine::oracle::{Failure, INVARIANT};
 use modelfuzz_adapter::cluster::Moved;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::oracle::Kind;
 use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
+use modelfuzz_engine::model::INTERNAL_ACTION;
+use modelfuzz_engine::oracle::{Failure, INVARIANT};
 use modelfuzz_tla::State;
 use modelfuzz_tla::value::Symbol;
 
@@ -47,14 +47,36 @@ pub struct Explanation {
 
 impl Explanation {
     /// Combines the recording of an execution with its failure.
-    pub fn new(subject: Subject, schedule: &Schedule, recording: Recording, failure: Option<Failure>) -> Explanation {
-        let Recording { initial, mut steps, rejected, .. } = recording;
-        let violation = failure.as_ref().map(|failure| failed_step(failure, &mut steps, schedule));
+    pub fn new(
+        subject: Subject,
+        schedule: &Schedule,
+        recording: Recording,
+        failure: Option<Failure>,
+    ) -> Explanation {
+        let Recording {
+            initial,
+            mut steps,
+            rejected,
+            ..
+        } = recording;
+        let violation = failure
+            .as_ref()
+            .map(|failure| failed_step(failure, &mut steps, schedule));
         add_implied_messages(&mut steps);
         let messages = Messages::new(&steps);
         let cone = causal_cone(&steps, &messages, violation);
         let choices = schedule.0.len();
-        Explanation { subject, steps, failure, violation, cone, choices, initial, rejected, messages }
+        Explanation {
+            subject,
+            steps,
+            failure,
+            violation,
+            cone,
+            choices,
+            initial,
+            rejected,
+            messages,
+        }
     }
 
     /// Returns all nodes.
@@ -79,7 +101,9 @@ impl Explanation {
 
     /// Returns the failure if it happened in the step at this position.
     pub fn failure_at(&self, position: usize) -> Option<&Failure> {
-        self.failure.as_ref().filter(|_| self.violation == Some(position))
+        self.failure
+            .as_ref()
+            .filter(|_| self.violation == Some(position))
     }
 
     /// Returns a behaviour of the spec that matches the events: the states, and the action that led to each state. If
@@ -92,14 +116,21 @@ impl Explanation {
             let mut internal = false;
             loop {
                 let leads_here = |step: &&SpecStep| {
-                    step.internal == internal && states.last().is_none_or(|state| *state == step.after)
+                    step.internal == internal
+                        && states.last().is_none_or(|state| *state == step.after)
                 };
-                let Some(step) = recorded.steps.iter().find(leads_here) else { break };
+                let Some(step) = recorded.steps.iter().find(leads_here) else {
+                    break;
+                };
                 if states.is_empty() {
                     states.push(step.after.clone());
                 }
                 states.push(step.before.clone());
-                actions.push(if internal { INTERNAL_ACTION.to_owned() } else { recorded.event.name.to_string() });
+                actions.push(if internal {
+                    INTERNAL_ACTION.to_owned()
+                } else {
+                    recorded.event.name.to_string()
+                });
                 internal = true;
             }
         }
@@ -114,7 +145,10 @@ impl Explanation {
 
     /// Returns the state that violates an invariant, then the state before it.
     fn violating_states(&self) -> (Vec<State>, Vec<String>) {
-        let violated = self.failure.as_ref().filter(|failure| failure.class.oracle == INVARIANT);
+        let violated = self
+            .failure
+            .as_ref()
+            .filter(|failure| failure.class.oracle == INVARIANT);
         match (violated, &self.rejected) {
             (Some(failure), Some((Some(before), after))) => {
                 let name = failure.event.split('(').next().unwrap_or_default();
@@ -138,7 +172,10 @@ fn failed_step(failure: &Failure, steps: &mut Vec<Step>, schedule: &Schedule) ->
     if let Some(position) = steps.iter().position(|step| step.number == number) {
         return position;
     }
-    let choice = failure.choice.and_then(|index| schedule.0.get(index)).copied();
+    let choice = failure
+        .choice
+        .and_then(|index| schedule.0.get(index))
+        .copied();
     steps.push(Step::new(number, choice, true));
     last + 1
 }
@@ -146,8 +183,13 @@ fn failed_step(failure: &Failure, steps: &mut Vec<Step>, schedule: &Schedule) ->
 /// Returns for each step whether it can have led to the failure (happened-before relation, Lamport, 1978). A loss or a
 /// reordering also counts if it decided which message a later step received.
 fn causal_cone(steps: &[Step], messages: &Messages, violation: Option<usize>) -> Vec<bool> {
-    let Some(violation) = violation else { return vec![true; steps.len()] };
-    let mut past = Past { needed: BTreeSet::from([0, violation]), ..Past::default() };
+    let Some(violation) = violation else {
+        return vec![true; steps.len()];
+    };
+    let mut past = Past {
+        needed: BTreeSet::from([0, violation]),
+        ..Past::default()
+    };
     let mut cone = vec![false; steps.len()];
     for (position, step) in steps.iter().enumerate().take(violation + 1).rev() {
         if past.includes(position, step)
@@ -177,7 +219,11 @@ impl Past {
             }
             _ => false,
         };
-        self.needed.contains(&position) || on_link || active_nodes(step).iter().any(|node| self.nodes.contains(node))
+        self.needed.contains(&position)
+            || on_link
+            || active_nodes(step)
+                .iter()
+                .any(|node| self.nodes.contains(node))
     }
 
     fn add(&mut self, step: &Step, messages: &Messages) {
@@ -185,12 +231,17 @@ impl Past {
         for movement in &step.movements {
             match movement.what {
                 Moved::Sent { .. } => continue,
-                Moved::Copied { of } => self.needed.extend(messages.get(of).map(|message| message.sent)),
+                Moved::Copied { of } => self
+                    .needed
+                    .extend(messages.get(of).map(|message| message.sent)),
                 Moved::Delivered | Moved::Lost | Moved::Unsent => {
                     self.links.insert((movement.from, movement.to));
-                    let Some(message) = messages.get(movement.message) else { continue };
+                    let Some(message) = messages.get(movement.message) else {
+                        continue;
+                    };
                     self.needed.insert(message.sent);
-                    self.needed.extend(message.copied.map(|(_, position)| position));
+                    self.needed
+                        .extend(message.copied.map(|(_, position)| position));
                 }
             }
         }
@@ -201,11 +252,14 @@ impl Past {
 pub(super) fn active_nodes(step: &Step) -> Vec<NodeId> {
     let mut nodes: Vec<NodeId> = Vec::new();
     let named = step.choice.filter(|_| step.done).and_then(choice_node);
-    let moved = step.movements.iter().filter_map(|movement| match movement.what {
-        Moved::Sent { .. } => Some(movement.from),
-        Moved::Delivered => Some(movement.to),
-        Moved::Copied { .. } | Moved::Lost | Moved::Unsent => None,
-    });
+    let moved = step
+        .movements
+        .iter()
+        .filter_map(|movement| match movement.what {
+            Moved::Sent { .. } => Some(movement.from),
+            Moved::Delivered => Some(movement.to),
+            Moved::Copied { .. } | Moved::Lost | Moved::Unsent => None,
+        });
     for node in named.into_iter().chain(moved) {
         if !nodes.contains(&node) {
             nodes.push(node);
@@ -217,14 +271,35 @@ pub(super) fn active_nodes(step: &Step) -> Vec<NodeId> {
 /// Returns the node of a choice that concerns one node and no message.
 pub(super) fn choice_node(choice: Choice) -> Option<NodeId> {
     match choice {
-        Choice::Timeout { node: NodeRef(node) }
-        | Choice::Tick { node: NodeRef(node), .. }
-        | Choice::Write { node: NodeRef(node), .. }
-        | Choice::Read { node: NodeRef(node) }
-        | Choice::Crash { node: NodeRef(node), .. }
-        | Choice::Restart { node: NodeRef(node) }
-        | Choice::Disk { node: NodeRef(node), .. }
-        | Choice::Late { node: NodeRef(node), .. } => Some(NodeId(node)),
+        Choice::Timeout {
+            node: NodeRef(node),
+        }
+        | Choice::Tick {
+            node: NodeRef(node),
+            ..
+        }
+        | Choice::Write {
+            node: NodeRef(node),
+            ..
+        }
+        | Choice::Read {
+            node: NodeRef(node),
+        }
+        | Choice::Crash {
+            node: NodeRef(node),
+            ..
+        }
+        | Choice::Restart {
+            node: NodeRef(node),
+        }
+        | Choice::Disk {
+            node: NodeRef(node),
+            ..
+        }
+        | Choice::Late {
+            node: NodeRef(node),
+            ..
+        } => Some(NodeId(node)),
         Choice::Deliver { .. }
         | Choice::Reorder { .. }
         | Choice::Drop { .. }

@@ -42,23 +42,46 @@ pub fn mermaid(explanation: &Explanation) -> String {
 fn draw(explanation: &Explanation, step: &Step, out: &mut String) {
     let title = format!("{}. {}", step.number, step.title());
     match step.choice {
-        Some(choice @ (Choice::Write { .. } | Choice::Read { .. })) => arrow(out, "client", choice, &title),
-        Some(choice @ (Choice::Crash { .. } | Choice::Restart { .. } | Choice::Disk { .. } | Choice::Late { .. })) => {
-            arrow(out, "fuzzer", choice, &title)
+        Some(choice @ (Choice::Write { .. } | Choice::Read { .. })) => {
+            arrow(out, "client", choice, &title)
         }
-        Some(Choice::Partition { .. } | Choice::Heal | Choice::Duplicate { .. } | Choice::Reorder { .. }) => {
-            let _ = writeln!(out, "    Note over {}: {}", everything(explanation), escape(&title));
+        Some(
+            choice @ (Choice::Crash { .. }
+            | Choice::Restart { .. }
+            | Choice::Disk { .. }
+            | Choice::Late { .. }),
+        ) => arrow(out, "fuzzer", choice, &title),
+        Some(
+            Choice::Partition { .. }
+            | Choice::Heal
+            | Choice::Duplicate { .. }
+            | Choice::Reorder { .. },
+        ) => {
+            let _ = writeln!(
+                out,
+                "    Note over {}: {}",
+                everything(explanation),
+                escape(&title)
+            );
         }
         Some(choice) => match choice_node(choice) {
             Some(node) => {
                 let _ = writeln!(out, "    Note over {node}: {}", escape(&title));
             }
-            None => step.movements.iter().for_each(|movement| message(explanation, step, movement, out)),
+            None => step
+                .movements
+                .iter()
+                .for_each(|movement| message(explanation, step, movement, out)),
         },
         None => {}
     }
     for recorded in &step.events {
-        let _ = writeln!(out, "    Note right of {}: {}", rightmost(explanation), shown(&recorded.event.to_string()));
+        let _ = writeln!(
+            out,
+            "    Note right of {}: {}",
+            rightmost(explanation),
+            shown(&recorded.event.to_string())
+        );
     }
 }
 
@@ -74,9 +97,24 @@ fn message(explanation: &Explanation, step: &Step, movement: &Movement, out: &mu
         Moved::Lost => "--x",
         Moved::Sent { .. } | Moved::Copied { .. } | Moved::Unsent => return,
     };
-    let Some(Message { number, from, to, content, sent, .. }) = explanation.message(movement.message) else { return };
+    let Some(Message {
+        number,
+        from,
+        to,
+        content,
+        sent,
+        ..
+    }) = explanation.message(movement.message)
+    else {
+        return;
+    };
     let sent = explanation.steps.get(*sent).map_or(0, |step| step.number);
-    let _ = writeln!(out, "    {from}{arrow}{to}: {}. m{number}, sent at {sent}: {}", step.number, shown(content));
+    let _ = writeln!(
+        out,
+        "    {from}{arrow}{to}: {}. m{number}, sent at {sent}: {}",
+        step.number,
+        shown(content)
+    );
 }
 
 fn everything(explanation: &Explanation) -> String {
@@ -84,7 +122,10 @@ fn everything(explanation: &Explanation) -> String {
 }
 
 fn rightmost(explanation: &Explanation) -> String {
-    explanation.nodes().last().map_or_else(|| "fuzzer".to_owned(), |node| node.to_string())
+    explanation
+        .nodes()
+        .last()
+        .map_or_else(|| "fuzzer".to_owned(), |node| node.to_string())
 }
 
 /// Cuts and escapes a text.
@@ -115,7 +156,10 @@ mod tests {
 
     #[test]
     fn special_characters_are_escaped() {
-        assert_eq!(escape("a;b # <x>\n{1}"), "a#59;b #35; #60;x#62; #123;1#125;");
+        assert_eq!(
+            escape("a;b # <x>\n{1}"),
+            "a#59;b #35; #60;x#62; #123;1#125;"
+        );
         assert_eq!(shown(&"x".repeat(100)), format!("{}...", "x".repeat(80)));
     }
 }

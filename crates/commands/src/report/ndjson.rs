@@ -28,7 +28,11 @@ pub const VERSION: u32 = 1;
 /// Returns the lines.
 pub fn ndjson(explanation: &Explanation) -> String {
     let subject = &explanation.subject;
-    let variables: Vec<&str> = subject.variables.iter().map(|variable| variable.as_str()).collect();
+    let variables: Vec<&str> = subject
+        .variables
+        .iter()
+        .map(|variable| variable.as_str())
+        .collect();
     let mut lines = vec![json!({
         "kind": "modelfuzz", "version": VERSION, "target": subject.target, "options": subject.options,
         "nodes": subject.nodes, "variables": variables,
@@ -51,7 +55,11 @@ fn add_step(explanation: &Explanation, position: usize, step: &Step, lines: &mut
         let (choice, cone) = (choice.to_string(), explanation.matters(position));
         lines.push(json!({"kind": "choice", "step": number, "choice": choice, "done": step.done, "cone": cone}));
     }
-    lines.extend(step.movements.iter().map(|movement| self::movement(number, movement)));
+    lines.extend(
+        step.movements
+            .iter()
+            .map(|movement| self::movement(number, movement)),
+    );
     for recorded in &step.events {
         lines.push(event(number, &recorded.event));
         for step in &recorded.steps {
@@ -61,7 +69,15 @@ fn add_step(explanation: &Explanation, position: usize, step: &Step, lines: &mut
     }
 }
 
-fn movement(step: usize, Movement { message, from, to, what }: &Movement) -> Json {
+fn movement(
+    step: usize,
+    Movement {
+        message,
+        from,
+        to,
+        what,
+    }: &Movement,
+) -> Json {
     let (from, to) = (from.to_string(), to.to_string());
     let plain = |kind: &str| json!({"kind": kind, "step": step, "message": message, "from": from, "to": to});
     let mut line = match what {
@@ -91,7 +107,12 @@ fn event(step: usize, event: &Event) -> Json {
 }
 
 fn record(fields: &[(Text, Value)]) -> Json {
-    Json::Object(fields.iter().map(|(name, value)| (name.to_string(), json(value))).collect::<Map<_, _>>())
+    Json::Object(
+        fields
+            .iter()
+            .map(|(name, value)| (name.to_string(), json(value)))
+            .collect::<Map<_, _>>(),
+    )
 }
 
 /// The largest number that all JSON parsers read exactly.
@@ -121,13 +142,22 @@ mod tests {
         for (value, expected) in [
             (Value::Bool(false), json!(false)),
             (Value::Int(3), json!(3)),
-            (Value::Int(i64::MIN), json!({"#bigint": "-9223372036854775808"})),
+            (
+                Value::Int(i64::MIN),
+                json!({"#bigint": "-9223372036854775808"}),
+            ),
             (Value::str("x\"y"), json!("x\"y")),
             (Value::constant("Nil"), json!("Nil")),
             (Value::Node(NodeId(1)), json!("n2")),
-            (Value::Seq(vec![Value::Int(1), Value::Bool(true)]), json!([1, true])),
+            (
+                Value::Seq(vec![Value::Int(1), Value::Bool(true)]),
+                json!([1, true]),
+            ),
             (Value::Set(vec![Value::Int(2)]), json!({"#set": [2]})),
-            (Value::Record(vec![("term".into(), Value::Int(1))]), json!({"term": 1})),
+            (
+                Value::Record(vec![("term".into(), Value::Int(1))]),
+                json!({"term": 1}),
+            ),
         ] {
             assert_eq!(json(&value), expected);
         }

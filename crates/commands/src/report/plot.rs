@@ -43,16 +43,24 @@ impl Plot {
         let mut legend = String::new();
         let mut svg = self.frame(x, y);
         for (index, curve) in self.curves.iter().enumerate() {
-            let (class, name) = (format!("curve style{}", index % STYLES), escape(&curve.name));
+            let (class, name) = (
+                format!("curve style{}", index % STYLES),
+                escape(&curve.name),
+            );
             // Writing to a string cannot fail.
             let _ = write!(
                 legend,
                 "<span><svg width=\"28\" height=\"10\" aria-hidden=\"true\"><line class=\"{class}\" x1=\"0\" y1=\"5\" x2=\"28\" y2=\"5\"/></svg> {name}</span> "
             );
-            let place = |(at, value): &(f64, f64)| format!("{:.1} {:.1}", x.position(*at), y.position(*value));
+            let place = |(at, value): &(f64, f64)| {
+                format!("{:.1} {:.1}", x.position(*at), y.position(*value))
+            };
             let line = curve.points.iter().map(place).collect::<Vec<_>>().join("L");
             if !line.is_empty() {
-                let _ = writeln!(svg, "<path class=\"{class}\" d=\"M{line}\"><title>{name}</title></path>");
+                let _ = writeln!(
+                    svg,
+                    "<path class=\"{class}\" d=\"M{line}\"><title>{name}</title></path>"
+                );
             }
         }
         let title = escape(&format!("{} over {}", self.y, self.x));
@@ -69,17 +77,39 @@ impl Plot {
         let mut svg = String::new();
         for tick in y.ticks() {
             let (at, name) = (y.position(tick), label(tick));
-            let _ = writeln!(svg, "<line class=\"grid\" x1=\"{left}\" y1=\"{at:.1}\" x2=\"{end}\" y2=\"{at:.1}\"/>");
-            let _ = writeln!(svg, "<text x=\"{}\" y=\"{:.1}\" text-anchor=\"end\">{name}</text>", left - 6.0, at + 4.0);
+            let _ = writeln!(
+                svg,
+                "<line class=\"grid\" x1=\"{left}\" y1=\"{at:.1}\" x2=\"{end}\" y2=\"{at:.1}\"/>"
+            );
+            let _ = writeln!(
+                svg,
+                "<text x=\"{}\" y=\"{:.1}\" text-anchor=\"end\">{name}</text>",
+                left - 6.0,
+                at + 4.0
+            );
         }
         for tick in x.ticks() {
             let (at, name) = (x.position(tick), label(tick));
-            let _ = writeln!(svg, "<line class=\"grid\" x1=\"{at:.1}\" y1=\"{top}\" x2=\"{at:.1}\" y2=\"{floor}\"/>");
-            let _ = writeln!(svg, "<text x=\"{at:.1}\" y=\"{}\" text-anchor=\"middle\">{name}</text>", floor + 16.0);
+            let _ = writeln!(
+                svg,
+                "<line class=\"grid\" x1=\"{at:.1}\" y1=\"{top}\" x2=\"{at:.1}\" y2=\"{floor}\"/>"
+            );
+            let _ = writeln!(
+                svg,
+                "<text x=\"{at:.1}\" y=\"{}\" text-anchor=\"middle\">{name}</text>",
+                floor + 16.0
+            );
         }
-        let (middle, below, centre) = (f64::midpoint(left, end), HEIGHT - 6.0, f64::midpoint(top, floor));
+        let (middle, below, centre) = (
+            f64::midpoint(left, end),
+            HEIGHT - 6.0,
+            f64::midpoint(top, floor),
+        );
         let (x, y) = (escape(&self.x), escape(&self.y));
-        let _ = writeln!(svg, "<text x=\"{middle}\" y=\"{below}\" text-anchor=\"middle\">{x}</text>");
+        let _ = writeln!(
+            svg,
+            "<text x=\"{middle}\" y=\"{below}\" text-anchor=\"middle\">{x}</text>"
+        );
         let _ = writeln!(
             svg,
             "<text x=\"12\" y=\"{centre}\" text-anchor=\"middle\" transform=\"rotate(-90 12 {centre})\">{y}</text>"
@@ -101,17 +131,28 @@ impl Axis {
     /// Creates an axis for all finite numbers. A logarithmic axis ignores numbers that are not positive.
     fn new(is_logarithmic: bool, numbers: impl Iterator<Item = f64>, pixels: (f64, f64)) -> Axis {
         let (mut from, mut to) = (f64::INFINITY, f64::NEG_INFINITY);
-        for number in numbers.filter(|number| number.is_finite() && (!is_logarithmic || *number > 0.0)) {
+        for number in
+            numbers.filter(|number| number.is_finite() && (!is_logarithmic || *number > 0.0))
+        {
             (from, to) = (from.min(number), to.max(number));
         }
         if !is_logarithmic {
             from = from.min(0.0);
         }
         if from >= to {
-            to = if to.is_finite() && to > 0.0 { to * 2.0 } else { 1.0 };
+            to = if to.is_finite() && to > 0.0 {
+                to * 2.0
+            } else {
+                1.0
+            };
             from = if is_logarithmic { to / 10.0 } else { 0.0 };
         }
-        Axis { is_logarithmic, from, to, pixels }
+        Axis {
+            is_logarithmic,
+            from,
+            to,
+            pixels,
+        }
     }
 
     /// Returns the position of a number in pixels.
@@ -126,21 +167,42 @@ impl Axis {
     /// Returns the numbers that get a grid line and a label.
     fn ticks(self) -> Vec<f64> {
         let ticks: Vec<f64> = if self.is_logarithmic {
-            let (first, last) = (self.from.log10().floor() as i32, self.to.log10().ceil() as i32);
+            let (first, last) = (
+                self.from.log10().floor() as i32,
+                self.to.log10().ceil() as i32,
+            );
             // A short axis has few powers of ten, so numbers between them get labels, too.
-            let factors: &[f64] = if last - first > 3 { &[1.0] } else { &[1.0, 2.0, 5.0] };
-            (first..=last).flat_map(|power| factors.iter().map(move |factor| factor * 10_f64.powi(power))).collect()
+            let factors: &[f64] = if last - first > 3 {
+                &[1.0]
+            } else {
+                &[1.0, 2.0, 5.0]
+            };
+            (first..=last)
+                .flat_map(|power| {
+                    factors
+                        .iter()
+                        .map(move |factor| factor * 10_f64.powi(power))
+                })
+                .collect()
         } else {
             let rough = (self.to - self.from) / 5.0;
             let size = 10_f64.powf(rough.log10().floor());
             let steps = [1.0, 2.0, 5.0, 10.0].map(|factor| factor * size);
-            let step = steps.into_iter().find(|step| *step >= rough).unwrap_or(rough);
+            let step = steps
+                .into_iter()
+                .find(|step| *step >= rough)
+                .unwrap_or(rough);
             let first = (self.from / step).ceil();
-            (0..12).map(|index| (first + f64::from(index)) * step).collect()
+            (0..12)
+                .map(|index| (first + f64::from(index)) * step)
+                .collect()
         };
         // Because of rounding, the last number may be slightly larger than the end.
         let end = self.to + (self.to - self.from).abs() * 1e-9;
-        ticks.into_iter().filter(|tick| (self.from..=end).contains(tick)).collect()
+        ticks
+            .into_iter()
+            .filter(|tick| (self.from..=end).contains(tick))
+            .collect()
     }
 }
 
@@ -162,19 +224,43 @@ mod tests {
 
     #[test]
     fn a_figure_has_a_line_and_a_legend_for_each_curve() {
-        let curve = |name: &str, points: &[(f64, f64)]| Curve { name: name.to_owned(), points: points.to_vec() };
-        let curves = vec![curve("a & b", &[(1.0, 10.0), (100.0, 20.0)]), curve("c", &[])];
-        let figure = Plot { x: "runs".to_owned(), y: "states".to_owned(), curves }.svg();
-        let path = "<path class=\"curve style0\" d=\"M64.0 134.0L604.0 12.0\"><title>a &amp; b</title>";
+        let curve = |name: &str, points: &[(f64, f64)]| Curve {
+            name: name.to_owned(),
+            points: points.to_vec(),
+        };
+        let curves = vec![
+            curve("a & b", &[(1.0, 10.0), (100.0, 20.0)]),
+            curve("c", &[]),
+        ];
+        let figure = Plot {
+            x: "runs".to_owned(),
+            y: "states".to_owned(),
+            curves,
+        }
+        .svg();
+        let path =
+            "<path class=\"curve style0\" d=\"M64.0 134.0L604.0 12.0\"><title>a &amp; b</title>";
         assert!(figure.contains(path), "{figure}");
-        assert_eq!((figure.matches("<path").count(), figure.matches("<span>").count()), (1, 2));
-        assert!(!figure.contains("NaN") && !figure.contains("inf"), "{figure}");
+        assert_eq!(
+            (
+                figure.matches("<path").count(),
+                figure.matches("<span>").count()
+            ),
+            (1, 2)
+        );
+        assert!(
+            !figure.contains("NaN") && !figure.contains("inf"),
+            "{figure}"
+        );
     }
 
     #[test]
     fn positions_have_the_order_of_their_numbers() {
         let axis = Axis::new(false, [4.0, 100.0, f64::INFINITY].into_iter(), (0.0, 200.0));
-        assert_eq!([0.0, 50.0, 100.0, 1000.0].map(|number| axis.position(number)), [0.0, 100.0, 200.0, 200.0]);
+        assert_eq!(
+            [0.0, 50.0, 100.0, 1000.0].map(|number| axis.position(number)),
+            [0.0, 100.0, 200.0, 200.0]
+        );
         assert_eq!(axis.ticks(), [0.0, 20.0, 40.0, 60.0, 80.0, 100.0]);
         let axis = Axis::new(true, [0.0, 1.0, 10_000.0].into_iter(), (200.0, 0.0));
         let positions = [0.0, 1.0, 100.0, 10_000.0].map(|number| axis.position(number).round());
@@ -187,13 +273,19 @@ mod tests {
         for is_logarithmic in [false, true] {
             for numbers in [&[][..], &[0.0], &[7.0, 7.0], &[f64::NAN]] {
                 let axis = Axis::new(is_logarithmic, numbers.iter().copied(), (0.0, 10.0));
-                assert!(axis.position(7.0).is_finite() && axis.ticks().len() < 20, "{axis:?}");
+                assert!(
+                    axis.position(7.0).is_finite() && axis.ticks().len() < 20,
+                    "{axis:?}"
+                );
             }
         }
     }
 
     #[test]
     fn labels_are_short() {
-        assert_eq!([0.05, 1.0, 2500.0, 1_000_000.0].map(label), ["0.05", "1", "2.5k", "1M"]);
+        assert_eq!(
+            [0.05, 1.0, 2500.0, 1_000_000.0].map(label),
+            ["0.05", "1", "2.5k", "1M"]
+        );
     }
 }

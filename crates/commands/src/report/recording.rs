@@ -1,11 +1,11 @@
 //! Records an execution with its messages, events and spec states.
 
-use modelfuzz_engine::execution::{ModelState, Observer, Visit};
-use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_adapter::cluster::{Applied, Moved, Movement};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, LinkRef};
 use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz_engine::execution::{ModelState, Observer, Visit};
+use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::State;
 
 /// The start of the system or a choice, with everything that it caused.
@@ -58,13 +58,24 @@ impl Recording {
     ///
     /// The execution may add choices of its own. They are recorded only if they have an effect.
     pub fn new(choices: usize) -> Recording {
-        Recording { choices, initial: Vec::new(), steps: vec![Step::new(0, None, true)], rejected: None }
+        Recording {
+            choices,
+            initial: Vec::new(),
+            steps: vec![Step::new(0, None, true)],
+            rejected: None,
+        }
     }
 }
 
 impl Step {
     pub(super) fn new(number: usize, choice: Option<Choice>, done: bool) -> Step {
-        Step { number, choice, done, movements: Vec::new(), events: Vec::new() }
+        Step {
+            number,
+            choice,
+            done,
+            movements: Vec::new(),
+            events: Vec::new(),
+        }
     }
 
     /// Returns the choice as text, or `start`.
@@ -81,7 +92,9 @@ impl Observer for Recording {
     fn choice(&mut self, index: usize, choice: Choice, applied: &Applied) {
         match applied {
             Applied::Done(done) => self.steps.push(Step::new(index + 1, Some(*done), true)),
-            Applied::Skipped if index < self.choices => self.steps.push(Step::new(index + 1, Some(choice), false)),
+            Applied::Skipped if index < self.choices => {
+                self.steps.push(Step::new(index + 1, Some(choice), false))
+            }
             Applied::Skipped => {}
         }
     }
@@ -98,21 +111,37 @@ impl Observer for Recording {
 
     fn event(&mut self, event: &Event) {
         if let Some(step) = self.steps.last_mut() {
-            step.events.push(RecordedEvent { event: event.clone(), steps: Vec::new() });
+            step.events.push(RecordedEvent {
+                event: event.clone(),
+                steps: Vec::new(),
+            });
         }
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
         let after = visit.after.to_state();
-        let Some(before) = visit.before else { return self.initial.push(after) };
-        if let Some(event) = self.steps.last_mut().and_then(|step| step.events.last_mut()) {
+        let Some(before) = visit.before else {
+            return self.initial.push(after);
+        };
+        if let Some(event) = self
+            .steps
+            .last_mut()
+            .and_then(|step| step.events.last_mut())
+        {
             let internal = visit.action == INTERNAL_ACTION;
-            event.steps.push(SpecStep { before: before.to_state(), after, internal });
+            event.steps.push(SpecStep {
+                before: before.to_state(),
+                after,
+                internal,
+            });
         }
     }
 
     fn rejected(&mut self, visit: Visit<'_>) {
-        self.rejected = Some((visit.before.map(ModelState::to_state), visit.after.to_state()));
+        self.rejected = Some((
+            visit.before.map(ModelState::to_state),
+            visit.after.to_state(),
+        ));
     }
 }
 
@@ -158,13 +187,18 @@ impl Messages {
     pub(super) fn new(steps: &[Step]) -> Messages {
         let mut messages = Messages::default();
         for (position, step) in steps.iter().enumerate() {
-            step.movements.iter().for_each(|movement| messages.add(movement, position));
+            step.movements
+                .iter()
+                .for_each(|movement| messages.add(movement, position));
         }
         messages
     }
 
     pub(super) fn get(&self, number: u64) -> Option<&Message> {
-        let found = self.0.binary_search_by_key(&number, |message| message.number).ok()?;
+        let found = self
+            .0
+            .binary_search_by_key(&number, |message| message.number)
+            .ok()?;
         self.0.get(found)
     }
 
@@ -172,7 +206,16 @@ impl Messages {
         self.0.iter()
     }
 
-    fn add(&mut self, Movement { message, from, to, what }: &Movement, at: usize) {
+    fn add(
+        &mut self,
+        Movement {
+            message,
+            from,
+            to,
+            what,
+        }: &Movement,
+        at: usize,
+    ) {
         let new = |content, sent, copied, waits| Message {
             number: *message,
             from: *from,
@@ -184,10 +227,14 @@ impl Messages {
             end: End::Pending,
         };
         match what {
-            Moved::Sent { content, waits } => self.0.push(new(content.to_string(), at, None, *waits)),
+            Moved::Sent { content, waits } => {
+                self.0.push(new(content.to_string(), at, None, *waits))
+            }
             Moved::Copied { of } => {
                 let original = self.get(*of);
-                let content = original.map(|original| original.content.clone()).unwrap_or_default();
+                let content = original
+                    .map(|original| original.content.clone())
+                    .unwrap_or_default();
                 let sent = original.map_or(at, |original| original.sent);
                 self.0.push(new(content, sent, Some((*of, at)), false));
             }
@@ -198,7 +245,9 @@ impl Messages {
     }
 
     fn end(&mut self, number: u64, end: End) {
-        if let Ok(found) = self.0.binary_search_by_key(&number, |message| message.number)
+        if let Ok(found) = self
+            .0
+            .binary_search_by_key(&number, |message| message.number)
             && let Some(message) = self.0.get_mut(found)
         {
             message.end = end;
@@ -211,12 +260,25 @@ pub(super) fn add_implied_messages(steps: &mut [Step]) {
     if steps.iter().any(|step| !step.movements.is_empty()) {
         return;
     }
-    let deliveries = steps.iter_mut().filter(|step| step.done && matches!(step.choice, Some(Choice::Deliver { .. })));
+    let deliveries = steps
+        .iter_mut()
+        .filter(|step| step.done && matches!(step.choice, Some(Choice::Deliver { .. })));
     for (message, step) in (1..).zip(deliveries) {
-        let Some(Choice::Deliver { link, .. }) = step.choice else { continue };
+        let Some(Choice::Deliver { link, .. }) = step.choice else {
+            continue;
+        };
         let (from, to) = ends(link);
-        let sent = Moved::Sent { content: Value::constant("a message"), waits: false };
-        step.movements.extend([sent, Moved::Delivered].map(|what| Movement { message, from, to, what }));
+        let sent = Moved::Sent {
+            content: Value::constant("a message"),
+            waits: false,
+        };
+        step.movements
+            .extend([sent, Moved::Delivered].map(|what| Movement {
+                message,
+                from,
+                to,
+                what,
+            }));
     }
 }
 

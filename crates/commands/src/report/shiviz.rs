@@ -57,7 +57,11 @@ impl Log {
         }
         *clock.entry(host.to_owned()).or_default() += 1;
         let clock = clock.clone();
-        self.entries.push(Entry { host: host.to_owned(), clock: clock.clone(), text: text.to_owned() });
+        self.entries.push(Entry {
+            host: host.to_owned(),
+            clock: clock.clone(),
+            text: text.to_owned(),
+        });
         self.last = Some(host.to_owned());
         clock
     }
@@ -88,8 +92,16 @@ impl Log {
             }
         }
         // The node of an event is not known in general, so the events are added to the last entry of the step.
-        let events: Vec<String> = step.events.iter().map(|recorded| recorded.event.to_string()).collect();
-        if let Some(entry) = self.entries.get_mut(first..).and_then(<[Entry]>::last_mut).filter(|_| !events.is_empty())
+        let events: Vec<String> = step
+            .events
+            .iter()
+            .map(|recorded| recorded.event.to_string())
+            .collect();
+        if let Some(entry) = self
+            .entries
+            .get_mut(first..)
+            .and_then(<[Entry]>::last_mut)
+            .filter(|_| !events.is_empty())
         {
             let _ = write!(entry.text, " | {}", events.join(" | "));
         }
@@ -121,7 +133,11 @@ impl Log {
 
     fn send(&mut self, first: usize, from: NodeId, message: u64, step: &Step) {
         let host = from.to_string();
-        let acted = self.entries.iter().skip(first).any(|entry| entry.host == host);
+        let acted = self
+            .entries
+            .iter()
+            .skip(first)
+            .any(|entry| entry.host == host);
         let clock = match self.clocks.get(&host).filter(|_| acted) {
             Some(clock) => clock.clone(),
             None => self.add(&host, None, &format!("{}. sends", step.number)),
@@ -132,8 +148,14 @@ impl Log {
     fn print(&self) -> String {
         let mut out = String::new();
         for Entry { host, clock, text } in &self.entries {
-            let clock: Vec<String> = clock.iter().map(|(host, count)| format!("\"{host}\":{count}")).collect();
-            let text: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
+            let clock: Vec<String> = clock
+                .iter()
+                .map(|(host, count)| format!("\"{host}\":{count}"))
+                .collect();
+            let text: String = text
+                .chars()
+                .map(|c| if c.is_control() { ' ' } else { c })
+                .collect();
             let _ = writeln!(out, "{host} {{{}}}\n{text}", clock.join(","));
         }
         out

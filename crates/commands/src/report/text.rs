@@ -15,7 +15,9 @@ pub fn text(explanation: &Explanation) -> String {
         if step.choice.is_some() {
             let _ = writeln!(text, "{:>4}. {}", step.number, step.title());
         }
-        step.events.iter().for_each(|event| add_event(explanation, event, &mut text));
+        step.events
+            .iter()
+            .for_each(|event| add_event(explanation, event, &mut text));
     }
     let _ = match &explanation.failure {
         Some(failure) => write!(text, "\n{failure}"),
@@ -24,8 +26,16 @@ pub fn text(explanation: &Explanation) -> String {
     text
 }
 
-fn add_event(explanation: &Explanation, RecordedEvent { event, steps }: &RecordedEvent, text: &mut String) {
-    let mark = if event.after_sync { " (after sync)" } else { "" };
+fn add_event(
+    explanation: &Explanation,
+    RecordedEvent { event, steps }: &RecordedEvent,
+    text: &mut String,
+) {
+    let mark = if event.after_sync {
+        " (after sync)"
+    } else {
+        ""
+    };
     let _ = writeln!(text, "       {}{mark}", shorten(&event.to_string()));
     let mut is_first = true;
     for step in steps {
@@ -42,7 +52,15 @@ fn add_event(explanation: &Explanation, RecordedEvent { event, steps }: &Recorde
 
 /// Returns the spec states of an execution as a trace in the Informal Trace Format.
 pub fn itf(explanation: &Explanation) -> String {
-    let variables: Vec<&str> = explanation.subject.variables.iter().map(|variable| variable.as_str()).collect();
+    let variables: Vec<&str> = explanation
+        .subject
+        .variables
+        .iter()
+        .map(|variable| variable.as_str())
+        .collect();
     let (states, actions) = explanation.followed();
-    format!("{:#}\n", modelfuzz_tla::itf::trace(&variables, &states, &actions))
+    format!(
+        "{:#}\n",
+        modelfuzz_tla::itf::trace(&variables, &states, &actions)
+    )
 }

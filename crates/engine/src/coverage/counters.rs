@@ -45,7 +45,9 @@ impl Counters {
 
     /// Returns a counter, or 0 for indices from [`SIZE`] on.
     pub fn get(&self, index: usize) -> u8 {
-        self.0.get(index).map_or(0, |counter| counter.load(Ordering::Relaxed))
+        self.0
+            .get(index)
+            .map_or(0, |counter| counter.load(Ordering::Relaxed))
     }
 
     /// Sets all counters to zero, as libFuzzer does before each execution.
@@ -79,7 +81,10 @@ mod tests {
         counters.set(0, 128);
         counters.set(SIZE - 1, 3);
         counters.set(SIZE, 1);
-        assert_eq!((counters.get(0), counters.get(SIZE - 1), counters.get(SIZE)), (128, 3, 0));
+        assert_eq!(
+            (counters.get(0), counters.get(SIZE - 1), counters.get(SIZE)),
+            (128, 3, 0)
+        );
         counters.clear();
         assert_eq!((counters.get(0), counters.get(SIZE - 1)), (0, 0));
     }

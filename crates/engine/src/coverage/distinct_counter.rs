@@ -122,7 +122,10 @@ impl HyperLogLog {
     #[inline]
     pub fn add(&mut self, hash: u64) {
         let register = &mut self.0[(hash >> (u64::BITS - INDEX_BITS)) as usize];
-        let rank = (hash << INDEX_BITS).leading_zeros().min(u64::BITS - INDEX_BITS) + 1;
+        let rank = (hash << INDEX_BITS)
+            .leading_zeros()
+            .min(u64::BITS - INDEX_BITS)
+            + 1;
         *register = (*register).max(rank as u8);
     }
 
@@ -187,8 +190,16 @@ impl MinHash {
     /// Compares two sets.
     pub fn overlap(&self, other: &MinHash) -> Overlap {
         let bound = [self.bound(), other.bound()].into_iter().flatten().min();
-        let below = |set: &MinHash| set.hashes().take_while(|hash| bound.is_none_or(|bound| *hash <= bound)).count();
-        let both = self.0.intersection(&other.0).filter(|hash| bound.is_none_or(|bound| **hash <= bound)).count();
+        let below = |set: &MinHash| {
+            set.hashes()
+                .take_while(|hash| bound.is_none_or(|bound| *hash <= bound))
+                .count()
+        };
+        let both = self
+            .0
+            .intersection(&other.0)
+            .filter(|hash| bound.is_none_or(|bound| **hash <= bound))
+            .count();
         let scale = |count: usize| match bound {
             Some(bound) => (count as f64 * (2.0_f64.powi(64) / bound as f64)).round() as u64,
             None => count as u64,
@@ -236,7 +247,9 @@ mod tests {
             counter.distinct()
         };
         assert_eq!(count(0..EXACT as u64), Distinct::Exactly(EXACT));
-        let Distinct::About(more) = count(0..200_000) else { panic!("200,000 are more than are counted exactly") };
+        let Distinct::About(more) = count(0..200_000) else {
+            panic!("200,000 are more than are counted exactly")
+        };
         assert!((193_000..207_000).contains(&more), "{more}");
         assert_eq!(count(0..200_000), Distinct::About(more));
     }
@@ -258,13 +271,18 @@ mod tests {
     #[test]
     fn what_was_shown_before_changes_nothing() {
         let mut estimator = HyperLogLog::new();
-        let hashes: Vec<u64> = (0..100_000_u64).map(|n| stable64(&n.to_le_bytes())).collect();
+        let hashes: Vec<u64> = (0..100_000_u64)
+            .map(|n| stable64(&n.to_le_bytes()))
+            .collect();
         hashes.iter().for_each(|hash| estimator.add(*hash));
         let estimate = estimator.estimate();
         hashes.iter().for_each(|hash| estimator.add(*hash));
         assert_eq!(estimator.estimate(), estimate);
         estimator.add(0);
-        assert!(estimator.estimate() >= estimate, "the hash 0 has the highest rank");
+        assert!(
+            estimator.estimate() >= estimate,
+            "the hash 0 has the highest rank"
+        );
     }
 
     fn min_hash(numbers: std::ops::Range<u64>) -> MinHash {
@@ -276,17 +294,32 @@ mod tests {
     #[test]
     fn small_sets_are_compared_exactly() {
         let overlap = min_hash(0..600).overlap(&min_hash(400..900));
-        assert_eq!(overlap, Overlap { first: 400, both: 200, second: 300, exact: true });
+        assert_eq!(
+            overlap,
+            Overlap {
+                first: 400,
+                both: 200,
+                second: 300,
+                exact: true
+            }
+        );
     }
 
     #[test]
     fn large_sets_are_compared_about() {
         let near = |value: u64, expected: f64| (value as f64 / expected - 1.0).abs() < 0.1;
         let overlap = min_hash(0..60_000).overlap(&min_hash(40_000..100_000));
-        assert!(near(overlap.first, 40_000.0) && near(overlap.both, 20_000.0) && near(overlap.second, 40_000.0));
+        assert!(
+            near(overlap.first, 40_000.0)
+                && near(overlap.both, 20_000.0)
+                && near(overlap.second, 40_000.0)
+        );
         assert!(!overlap.exact);
         let overlap = min_hash(0..500).overlap(&min_hash(0..100_000));
-        assert!(overlap.first == 0 && near(overlap.second + overlap.both, 100_000.0), "{overlap:?}");
+        assert!(
+            overlap.first == 0 && near(overlap.second + overlap.both, 100_000.0),
+            "{overlap:?}"
+        );
     }
 
     #[test]

@@ -53,9 +53,18 @@ impl Partition {
     /// [`Domain::limit`].
     pub const fn new(domain: Domain, capacity: usize) -> Partition {
         let limit = domain.limit();
-        let capacity = if capacity < limit { capacity.next_power_of_two() } else { limit };
+        let capacity = if capacity < limit {
+            capacity.next_power_of_two()
+        } else {
+            limit
+        };
         let range = domain.range();
-        Partition { start: range.start, len: range.end - range.start, mask: capacity as u64 - 1, domain: domain as u32 }
+        Partition {
+            start: range.start,
+            len: range.end - range.start,
+            mask: capacity as u64 - 1,
+            domain: domain as u32,
+        }
     }
 
     /// Returns the number of the domain, starting at 0.
@@ -77,7 +86,10 @@ impl Partition {
     /// Returns the counter of a feature and the value for it.
     #[inline]
     pub const fn counter(self, feature: usize) -> (usize, u8) {
-        (self.start + feature % self.len, BUCKETS[feature / self.len % BUCKETS.len()])
+        (
+            self.start + feature % self.len,
+            BUCKETS[feature / self.len % BUCKETS.len()],
+        )
     }
 }
 
@@ -97,7 +109,11 @@ impl Default for Capacities {
     /// Returns capacities that limit the corpus to 2,560 inputs. With 8,192 states and 4,096 transitions, fuzzing
     /// found bugs in rare states later.
     fn default() -> Capacities {
-        Capacities { states: 1024, transitions: 512, coverage_keys: 1024 }
+        Capacities {
+            states: 1024,
+            transitions: 512,
+            coverage_keys: 1024,
+        }
     }
 }
 
@@ -110,7 +126,10 @@ impl Capacities {
     pub fn parse(domain: Domain, text: &str) -> Result<usize, String> {
         match text.parse::<usize>() {
             Ok(number) if number.is_power_of_two() && number <= domain.limit() => Ok(number),
-            _ => Err(format!("`{text}` is not a power of two from 1 to {}", domain.limit())),
+            _ => Err(format!(
+                "`{text}` is not a power of two from 1 to {}",
+                domain.limit()
+            )),
         }
     }
 }
@@ -119,14 +138,22 @@ impl Capacities {
 mod tests {
     use super::*;
 
-    const DOMAINS: [Domain; 4] = [Domain::States, Domain::Transitions, Domain::CoverageKeys, Domain::Traces];
+    const DOMAINS: [Domain; 4] = [
+        Domain::States,
+        Domain::Transitions,
+        Domain::CoverageKeys,
+        Domain::Traces,
+    ];
 
     #[test]
     fn domains_share_no_counter_and_fit() {
         let mut end = 0;
         for domain in DOMAINS {
             let range = domain.range();
-            assert_eq!(range.start, end, "{domain:?} starts where the one before ends");
+            assert_eq!(
+                range.start, end,
+                "{domain:?} starts where the one before ends"
+            );
             assert!((range.end - range.start).is_power_of_two());
             end = range.end;
         }
@@ -154,7 +181,10 @@ mod tests {
         assert_eq!(placed(Domain::States, 64 * 1024, hash), (0x4def, 2));
         assert_eq!(placed(Domain::States, 256 * 1024, hash), (0x4def, 128)); // feature 0x3cdef = 7 * 0x8000 + 0x4def
         assert_eq!(placed(Domain::Transitions, 4096, hash), (0x8000 + 0xdef, 1));
-        assert_eq!(placed(Domain::Transitions, 128 * 1024, hash), (0x8000 + 0xdef, 128)); // 0x1cdef = 7 * 0x4000 + 0xdef
+        assert_eq!(
+            placed(Domain::Transitions, 128 * 1024, hash),
+            (0x8000 + 0xdef, 128)
+        ); // 0x1cdef = 7 * 0x4000 + 0xdef
         assert_eq!(placed(Domain::CoverageKeys, 1, hash), (0xc000, 1));
     }
 
@@ -166,14 +196,20 @@ mod tests {
             for feature in 0..partition.capacity() {
                 let (counter, value) = partition.counter(feature);
                 assert!(domain.range().contains(&counter));
-                assert!(seen.insert((counter, value)), "{domain:?} feature {feature} is another's");
+                assert!(
+                    seen.insert((counter, value)),
+                    "{domain:?} feature {feature} is another's"
+                );
             }
         }
     }
 
     #[test]
     fn a_lower_capacity_only_joins_features() {
-        let (low, high) = (Partition::new(Domain::States, 64), Partition::new(Domain::States, 4096));
+        let (low, high) = (
+            Partition::new(Domain::States, 64),
+            Partition::new(Domain::States, 4096),
+        );
         for hash in (0..1000_u64).map(|n| modelfuzz_tla::hash::stable64(&n.to_le_bytes())) {
             assert_eq!(low.feature(hash), high.feature(hash) % 64);
         }
@@ -183,15 +219,30 @@ mod tests {
     fn only_powers_of_two_that_fit_are_taken() {
         assert_eq!(Capacities::parse(Domain::States, "4096"), Ok(4096));
         assert_eq!(Capacities::parse(Domain::States, "262144"), Ok(262_144));
-        for text in ["", "0", "-1", "5000", "524288", "4k", "99999999999999999999999"] {
+        for text in [
+            "",
+            "0",
+            "-1",
+            "5000",
+            "524288",
+            "4k",
+            "99999999999999999999999",
+        ] {
             let message = Capacities::parse(Domain::States, text).unwrap_err();
-            assert_eq!(message, format!("`{text}` is not a power of two from 1 to 262144"));
+            assert_eq!(
+                message,
+                format!("`{text}` is not a power of two from 1 to 262144")
+            );
         }
     }
 
     #[test]
     fn the_default_bounds_the_corpus_below_three_thousand() {
-        let Capacities { states, transitions, coverage_keys } = Capacities::default();
+        let Capacities {
+            states,
+            transitions,
+            coverage_keys,
+        } = Capacities::default();
         assert!(states + transitions + coverage_keys <= 3_000);
     }
 }

@@ -72,10 +72,13 @@ impl FromStr for CoverageSource {
     type Err = String;
 
     fn from_str(text: &str) -> Result<CoverageSource, String> {
-        CoverageSource::ALL.into_iter().find(|source| source.name() == text).ok_or_else(|| {
-            let names = CoverageSource::ALL.map(CoverageSource::name).join(", ");
-            format!("expected one of {names}")
-        })
+        CoverageSource::ALL
+            .into_iter()
+            .find(|source| source.name() == text)
+            .ok_or_else(|| {
+                let names = CoverageSource::ALL.map(CoverageSource::name).join(", ");
+                format!("expected one of {names}")
+            })
     }
 }
 
@@ -104,10 +107,22 @@ pub struct Statistics {
 impl fmt::Display for Statistics {
     /// Prints `812 model states, 3007 transitions, map states 780/8192, transitions 2200/4096`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Statistics { states, transitions, coverage_keys } = self;
-        write!(f, "{} model states, {} transitions, ", states.distinct, transitions.distinct)?;
+        let Statistics {
+            states,
+            transitions,
+            coverage_keys,
+        } = self;
+        write!(
+            f,
+            "{} model states, {} transitions, ",
+            states.distinct, transitions.distinct
+        )?;
         write!(f, "map states {}/{}, ", states.features, states.capacity)?;
-        write!(f, "transitions {}/{}", transitions.features, transitions.capacity)?;
+        write!(
+            f,
+            "transitions {}/{}",
+            transitions.features, transitions.capacity
+        )?;
         match coverage_keys.features {
             0 => Ok(()),
             features => write!(f, ", coverage_keys {features}/{}", coverage_keys.capacity),
@@ -146,7 +161,11 @@ impl<'a> CoverageObserver<'a> {
     }
 
     /// Creates an observer for any kind of coverage.
-    pub fn with_source(source: CoverageSource, counters: &'a Counters, capacities: Capacities) -> CoverageObserver<'a> {
+    pub fn with_source(
+        source: CoverageSource,
+        counters: &'a Counters,
+        capacities: Capacities,
+    ) -> CoverageObserver<'a> {
         CoverageObserver {
             counters,
             source,
@@ -202,7 +221,8 @@ impl<'a> CoverageObserver<'a> {
     fn coverage_keys(&mut self, coverage_keys: &[u64]) {
         let has_model = self.source.has_model();
         for coverage_key in coverage_keys {
-            self.coverage_keys.hit(has_model.then_some(self.counters), *coverage_key);
+            self.coverage_keys
+                .hit(has_model.then_some(self.counters), *coverage_key);
         }
     }
 
@@ -251,7 +271,10 @@ fn transition(bytes: &mut Vec<u8>, action: &str, from: u64, to: u64) -> u64 {
 impl Tracked {
     fn new(domain: Domain, capacity: usize) -> Tracked {
         let partition = Partition::new(domain, capacity);
-        Tracked { partition, counter: DistinctCounter::new(partition.capacity()) }
+        Tracked {
+            partition,
+            counter: DistinctCounter::new(partition.capacity()),
+        }
     }
 
     #[inline]
@@ -266,7 +289,11 @@ impl Tracked {
 
     fn fill(&self) -> Fill {
         let (distinct, features) = (self.counter.distinct(), self.counter.features());
-        Fill { distinct, features, capacity: self.partition.capacity() }
+        Fill {
+            distinct,
+            features,
+            capacity: self.partition.capacity(),
+        }
     }
 }
 
@@ -292,7 +319,9 @@ impl EventHash {
         if self.nodes.len() <= place {
             self.nodes.resize(place + 1, 0);
         }
-        let Some(hash) = self.nodes.get_mut(place) else { return };
+        let Some(hash) = self.nodes.get_mut(place) else {
+            return;
+        };
         self.text.clear();
         // Writing to a string cannot fail.
         let _ = write!(self.text, "{hash:x} {event}");
@@ -301,7 +330,11 @@ impl EventHash {
 
     /// Returns the hash of all events.
     pub fn hash(&self) -> u64 {
-        let bytes: Vec<u8> = self.nodes.iter().flat_map(|hash| hash.to_le_bytes()).collect();
+        let bytes: Vec<u8> = self
+            .nodes
+            .iter()
+            .flat_map(|hash| hash.to_le_bytes())
+            .collect();
         stable64(&bytes)
     }
 }
@@ -310,7 +343,10 @@ impl EventHash {
 fn node(event: &Event) -> Option<NodeId> {
     event.fields.iter().find_map(|(_, value)| match value {
         Value::Node(node) => Some(*node),
-        Value::Record(fields) => fields.iter().find(|(name, _)| name == "mdest").and_then(|(_, value)| value.to_node()),
+        Value::Record(fields) => fields
+            .iter()
+            .find(|(name, _)| name == "mdest")
+            .and_then(|(_, value)| value.to_node()),
         _ => None,
     })
 }
@@ -325,32 +361,73 @@ mod tests {
             assert_eq!(source.to_string().parse(), Ok(source));
         }
         let message = "modle".parse::<CoverageSource>().unwrap_err();
-        assert_eq!(message, "expected one of model, events, code, model+code, none");
+        assert_eq!(
+            message,
+            "expected one of model, events, code, model+code, none"
+        );
     }
 
     #[test]
     fn prints_on_one_line() {
-        let states = Fill { distinct: Distinct::Exactly(812), features: 780, capacity: 8192 };
-        let transitions = Fill { distinct: Distinct::About(70_123), features: 4096, capacity: 4096 };
-        let coverage_keys = Fill { distinct: Distinct::Exactly(0), features: 0, capacity: 1024 };
-        let text = "812 model states, ~70123 transitions, map states 780/8192, transitions 4096/4096";
-        assert_eq!(Statistics { states, transitions, coverage_keys }.to_string(), text);
-        let coverage_keys = Fill { features: 9, ..coverage_keys };
+        let states = Fill {
+            distinct: Distinct::Exactly(812),
+            features: 780,
+            capacity: 8192,
+        };
+        let transitions = Fill {
+            distinct: Distinct::About(70_123),
+            features: 4096,
+            capacity: 4096,
+        };
+        let coverage_keys = Fill {
+            distinct: Distinct::Exactly(0),
+            features: 0,
+            capacity: 1024,
+        };
+        let text =
+            "812 model states, ~70123 transitions, map states 780/8192, transitions 4096/4096";
         assert_eq!(
-            Statistics { states, transitions, coverage_keys }.to_string(),
+            Statistics {
+                states,
+                transitions,
+                coverage_keys
+            }
+            .to_string(),
+            text
+        );
+        let coverage_keys = Fill {
+            features: 9,
+            ..coverage_keys
+        };
+        assert_eq!(
+            Statistics {
+                states,
+                transitions,
+                coverage_keys
+            }
+            .to_string(),
             format!("{text}, coverage_keys 9/1024")
         );
     }
 
     fn set(counters: &Counters) -> Vec<(usize, u8)> {
-        (0..super::super::SIZE).map(|index| (index, counters.get(index))).filter(|(_, value)| *value != 0).collect()
+        (0..super::super::SIZE)
+            .map(|index| (index, counters.get(index)))
+            .filter(|(_, value)| *value != 0)
+            .collect()
     }
 
     #[test]
     fn an_initial_state_sets_one_feature_and_a_step_two() {
         let counters = Counters::new();
-        let mut observer =
-            CoverageObserver::new(&counters, Capacities { states: 4096, transitions: 4096, ..Capacities::default() });
+        let mut observer = CoverageObserver::new(
+            &counters,
+            Capacities {
+                states: 4096,
+                transitions: 4096,
+                ..Capacities::default()
+            },
+        );
         observer.step("", 0, 7);
         assert_eq!(set(&counters), [(7, 1)]);
         observer.step("Timeout", 7, 8);
@@ -365,11 +442,24 @@ mod tests {
     fn a_transition_is_told_by_both_ends_and_by_its_action() {
         let counters = Counters::new();
         let mut observer = CoverageObserver::new(&counters, Capacities::default());
-        for (action, from, to) in [("A", 1, 2), ("A", 2, 1), ("B", 1, 2), ("A", 1, 1), ("A", 1, 2)] {
+        for (action, from, to) in [
+            ("A", 1, 2),
+            ("A", 2, 1),
+            ("B", 1, 2),
+            ("A", 1, 1),
+            ("A", 1, 2),
+        ] {
             observer.step(action, from, to);
         }
-        let Statistics { states, transitions, .. } = observer.statistics();
-        assert_eq!((states.distinct, transitions.distinct), (Distinct::Exactly(2), Distinct::Exactly(4)));
+        let Statistics {
+            states,
+            transitions,
+            ..
+        } = observer.statistics();
+        assert_eq!(
+            (states.distinct, transitions.distinct),
+            (Distinct::Exactly(2), Distinct::Exactly(4))
+        );
         assert_eq!((states.features, transitions.features), (2, 4));
         assert_eq!((states.capacity, transitions.capacity), (1024, 512));
     }
@@ -384,28 +474,49 @@ mod tests {
             (CoverageSource::None, 0),
         ] {
             let counters = Counters::new();
-            let mut observer = CoverageObserver::with_source(source, &counters, Capacities::default());
+            let mut observer =
+                CoverageObserver::with_source(source, &counters, Capacities::default());
             observer.begin();
             observer.step("", 0, 7);
             observer.step("Timeout", 7, 8);
             observer.coverage_keys(&[5, 6]);
             observer.end();
             assert_eq!(set(&counters).len(), sets, "{source}");
-            assert_eq!(observer.statistics().states.distinct, Distinct::Exactly(2), "{source}");
+            assert_eq!(
+                observer.statistics().states.distinct,
+                Distinct::Exactly(2),
+                "{source}"
+            );
         }
     }
 
     #[test]
     fn a_saturated_map_still_counts_states() {
         let counters = Counters::new();
-        let mut observer =
-            CoverageObserver::new(&counters, Capacities { states: 16, transitions: 1, ..Capacities::default() });
+        let mut observer = CoverageObserver::new(
+            &counters,
+            Capacities {
+                states: 16,
+                transitions: 1,
+                ..Capacities::default()
+            },
+        );
         for to in 0..1000 {
             observer.step("A", to, to);
         }
-        let Statistics { states, transitions, .. } = observer.statistics();
-        assert_eq!((states.distinct, states.features), (Distinct::Exactly(1000), 16));
-        assert_eq!((transitions.distinct, transitions.features), (Distinct::Exactly(1000), 1));
+        let Statistics {
+            states,
+            transitions,
+            ..
+        } = observer.statistics();
+        assert_eq!(
+            (states.distinct, states.features),
+            (Distinct::Exactly(1000), 16)
+        );
+        assert_eq!(
+            (transitions.distinct, transitions.features),
+            (Distinct::Exactly(1000), 1)
+        );
     }
 
     fn hash(events: &[(&'static str, u8)]) -> u64 {
@@ -418,7 +529,10 @@ mod tests {
 
     #[test]
     fn the_order_on_a_node_matters_and_that_between_nodes_does_not() {
-        assert_eq!(hash(&[("A", 0), ("B", 1), ("C", 0)]), hash(&[("A", 0), ("C", 0), ("B", 1)]));
+        assert_eq!(
+            hash(&[("A", 0), ("B", 1), ("C", 0)]),
+            hash(&[("A", 0), ("C", 0), ("B", 1)])
+        );
         assert_ne!(hash(&[("A", 0), ("C", 0)]), hash(&[("C", 0), ("A", 0)]));
         assert_ne!(hash(&[("A", 0)]), hash(&[("A", 1)]));
     }

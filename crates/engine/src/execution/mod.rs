@@ -127,13 +127,17 @@ impl Execution {
         let system = target.system(options).map_err(SetUpError::Options)?;
         let (nodes, most) = (options.nodes, SYMMETRIC_NODES_MAX);
         if options.symmetry && nodes > most {
-            let message = format!("'--symmetry' supports at most {most} nodes, but the cluster has {nodes}");
+            let message =
+                format!("'--symmetry' supports at most {most} nodes, but the cluster has {nodes}");
             return Err(SetUpError::Options(message));
         }
         let model = match options.model {
             true => {
                 let files = target.spec(options).map_err(SetUpError::Options)?;
-                Some(Model::load(&files, target.ignored_events(), options).map_err(SetUpError::Spec)?)
+                Some(
+                    Model::load(&files, target.ignored_events(), options)
+                        .map_err(SetUpError::Spec)?,
+                )
             }
             false => None,
         };
@@ -201,7 +205,12 @@ impl Execution {
                 let choice = chooser.next(&*self.system, rng);
                 (choice, self.apply_unchecked(choice))
             });
-            self.check(index, choice, &applied, &mut (&mut ChooserObserver(chooser), &mut *observer))?;
+            self.check(
+                index,
+                choice,
+                &applied,
+                &mut (&mut ChooserObserver(chooser), &mut *observer),
+            )?;
         }
         self.end(count, observer)
     }
@@ -219,7 +228,11 @@ impl Execution {
     /// # Errors
     ///
     /// Returns the first failure that an oracle without a spec reports.
-    pub fn run_without_model(&mut self, schedule: &Schedule, observer: &mut dyn Observer) -> Result<(), Failure> {
+    pub fn run_without_model(
+        &mut self,
+        schedule: &Schedule,
+        observer: &mut dyn Observer,
+    ) -> Result<(), Failure> {
         self.without_model(|execution| execution.run(schedule, observer))
     }
 
@@ -243,7 +256,10 @@ impl Execution {
         self.trace.clear();
         self.system.watch_messages(observer.watches_messages());
         self.system.reset(&mut self.trace);
-        self.system.take_movements().iter().for_each(|movement| observer.movement(movement));
+        self.system
+            .take_movements()
+            .iter()
+            .for_each(|movement| observer.movement(movement));
         self.oracles.begin(self.system.nodes());
         self.progress.begin();
         self.model_stopped = self.without_model;
@@ -264,7 +280,12 @@ impl Execution {
     }
 
     /// Applies a choice and checks its events. Returns whether the choice had an effect.
-    fn apply(&mut self, index: usize, choice: Choice, observer: &mut dyn Observer) -> Result<bool, Failure> {
+    fn apply(
+        &mut self,
+        index: usize,
+        choice: Choice,
+        observer: &mut dyn Observer,
+    ) -> Result<bool, Failure> {
         let applied = self.apply_unchecked(choice);
         self.check(index, choice, &applied, observer)?;
         Ok(applied != Applied::Skipped)
@@ -287,15 +308,25 @@ impl Execution {
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         observer.choice(index, choice, applied);
-        self.system.take_movements().iter().for_each(|movement| observer.movement(movement));
-        let checked = self.check_events(observer).and_then(|()| self.system.check().map_err(|message| wrong(&message)));
-        checked.map_err(|failure| Failure { choice: Some(index), ..failure })
+        self.system
+            .take_movements()
+            .iter()
+            .for_each(|movement| observer.movement(movement));
+        let checked = self
+            .check_events(observer)
+            .and_then(|()| self.system.check().map_err(|message| wrong(&message)));
+        checked.map_err(|failure| Failure {
+            choice: Some(index),
+            ..failure
+        })
     }
 
     /// Checks all events since the last call.
     fn check_events(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
         let mut trace = std::mem::take(&mut self.trace);
-        let checked = trace.drain(..).try_for_each(|event| self.check_event(event, observer));
+        let checked = trace
+            .drain(..)
+            .try_for_each(|event| self.check_event(event, observer));
         self.trace = trace;
         checked
     }
@@ -313,7 +344,9 @@ impl Execution {
 
     /// Checks an event with the oracles that need no spec.
     fn check_observations(&mut self, event: &Event) -> Result<(), Failure> {
-        let Some(observe) = self.observe else { return Ok(()) };
+        let Some(observe) = self.observe else {
+            return Ok(());
+        };
         self.observations.clear();
         observe(event, &mut self.observations);
         for observation in &self.observations {
@@ -326,7 +359,13 @@ impl Execution {
     /// Stops the model after a failure. Returns the failure only if the options ask for conformance.
     fn accept_model_failure(&mut self, result: Result<(), Failure>) -> Result<(), Failure> {
         self.model_stopped = result.is_err();
-        result.or_else(|failure| if self.selection.has(Kind::Conformance) { Err(failure) } else { Ok(()) })
+        result.or_else(|failure| {
+            if self.selection.has(Kind::Conformance) {
+                Err(failure)
+            } else {
+                Ok(())
+            }
+        })
     }
 }
 

@@ -38,7 +38,9 @@ impl Progress {
         match observation {
             Observation::WriteAsked { value } if self.repaired => self.requested.push(*value),
             Observation::WriteDone { value } => self.succeeded |= self.requested.contains(value),
-            Observation::Called { call, operation, .. } if self.repaired && *operation != StoreOperation::Get => {
+            Observation::Called {
+                call, operation, ..
+            } if self.repaired && *operation != StoreOperation::Get => {
                 self.requested.push(*call);
             }
             Observation::Returned { call, .. } => self.succeeded |= self.requested.contains(call),
@@ -55,7 +57,10 @@ impl Progress {
             "all nodes ran and all messages were delivered after the schedule, but none of the {} requested writes was acknowledged",
             self.requested.len()
         );
-        let class = Class { oracle: Kind::Progress.name(), detail: detail.to_owned() };
+        let class = Class {
+            oracle: Kind::Progress.name(),
+            detail: detail.to_owned(),
+        };
         Failure::new(class, "none: the end of the execution".to_owned(), reason)
     }
 }
@@ -68,10 +73,21 @@ impl Execution {
     ///
     /// Returns a failure if no write succeeds or if another check fails before that. The failure names the last choice
     /// of the schedule.
-    pub(super) fn check_progress(&mut self, index: usize, observer: &mut dyn Observer) -> Result<(), Failure> {
+    pub(super) fn check_progress(
+        &mut self,
+        index: usize,
+        observer: &mut dyn Observer,
+    ) -> Result<(), Failure> {
         let last = index.checked_sub(1);
-        let mut repair = Repair { execution: self, observer, index };
-        repair.run().map_err(|failure| Failure { choice: last, ..failure })
+        let mut repair = Repair {
+            execution: self,
+            observer,
+            index,
+        };
+        repair.run().map_err(|failure| Failure {
+            choice: last,
+            ..failure
+        })
     }
 }
 
@@ -87,7 +103,9 @@ impl Repair<'_> {
         let nodes = self.execution.system.nodes();
         self.apply(Choice::Heal)?;
         for node in (0..nodes).map(NodeId) {
-            self.apply(Choice::Restart { node: NodeRef::to(node) })?;
+            self.apply(Choice::Restart {
+                node: NodeRef::to(node),
+            })?;
         }
         self.deliver_all()?;
         for round in 1..=ROUNDS {
@@ -103,7 +121,10 @@ impl Repair<'_> {
         }
         for round in 0..QUIET_ROUNDS {
             let node = NodeRef::to(NodeId(round % nodes.max(1)));
-            if !self.apply(Choice::Tick { node, count: Choice::MAX_COUNT })? {
+            if !self.apply(Choice::Tick {
+                node,
+                count: Choice::MAX_COUNT,
+            })? {
                 break;
             }
             self.deliver_all()?;
@@ -141,7 +162,10 @@ impl Repair<'_> {
         for turn in 0..DELIVERIES {
             // If the link has no message, the system uses another one. A different operand each time reaches them all.
             let link = LinkRef(u8::try_from(turn % 256).unwrap_or(0));
-            if !self.apply(Choice::Deliver { link, count: Choice::MAX_COUNT })? {
+            if !self.apply(Choice::Deliver {
+                link,
+                count: Choice::MAX_COUNT,
+            })? {
                 break;
             }
         }

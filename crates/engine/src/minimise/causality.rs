@@ -15,7 +15,12 @@ pub fn cone(choices: &[Choice]) -> Vec<Choice> {
         Some(Ends::Node(node)) => related.add(node),
         Some(Ends::None) | None => {}
     }
-    let mut kept: Vec<Choice> = choices.iter().rev().copied().filter(|choice| related.keeps(*choice)).collect();
+    let mut kept: Vec<Choice> = choices
+        .iter()
+        .rev()
+        .copied()
+        .filter(|choice| related.keeps(*choice))
+        .collect();
     kept.reverse();
     kept
 }
@@ -59,18 +64,50 @@ enum Ends {
 
 fn ends(choice: Choice) -> Ends {
     match choice {
-        Choice::Deliver { link: LinkRef(link), .. }
-        | Choice::Reorder { link: LinkRef(link), .. }
-        | Choice::Drop { link: LinkRef(link), .. }
-        | Choice::Duplicate { link: LinkRef(link) } => Ends::Link(NodeId(link >> 4), NodeId(link & 15)),
-        Choice::Timeout { node: NodeRef(node) }
-        | Choice::Tick { node: NodeRef(node), .. }
-        | Choice::Write { node: NodeRef(node), .. }
-        | Choice::Read { node: NodeRef(node) }
-        | Choice::Crash { node: NodeRef(node), .. }
-        | Choice::Restart { node: NodeRef(node) }
-        | Choice::Disk { node: NodeRef(node), .. }
-        | Choice::Late { node: NodeRef(node), .. } => Ends::Node(NodeId(node)),
+        Choice::Deliver {
+            link: LinkRef(link),
+            ..
+        }
+        | Choice::Reorder {
+            link: LinkRef(link),
+            ..
+        }
+        | Choice::Drop {
+            link: LinkRef(link),
+            ..
+        }
+        | Choice::Duplicate {
+            link: LinkRef(link),
+        } => Ends::Link(NodeId(link >> 4), NodeId(link & 15)),
+        Choice::Timeout {
+            node: NodeRef(node),
+        }
+        | Choice::Tick {
+            node: NodeRef(node),
+            ..
+        }
+        | Choice::Write {
+            node: NodeRef(node),
+            ..
+        }
+        | Choice::Read {
+            node: NodeRef(node),
+        }
+        | Choice::Crash {
+            node: NodeRef(node),
+            ..
+        }
+        | Choice::Restart {
+            node: NodeRef(node),
+        }
+        | Choice::Disk {
+            node: NodeRef(node),
+            ..
+        }
+        | Choice::Late {
+            node: NodeRef(node),
+            ..
+        } => Ends::Node(NodeId(node)),
         Choice::Partition { .. } | Choice::Heal => Ends::None,
     }
 }

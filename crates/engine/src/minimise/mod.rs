@@ -67,19 +67,37 @@ pub fn minimise<R: Runner>(
     schedule: &Schedule,
     executions: u64,
 ) -> Result<Option<Minimised>, R::Error> {
-    let Some(failed) = runner.run(schedule)? else { return Ok(None) };
+    let Some(failed) = runner.run(schedule)? else {
+        return Ok(None);
+    };
     // The first candidate is `done`: the choices that had an effect. A system that is not deterministic may need the
     // others.
     let (given, class) = (schedule.0.clone(), failed.class.clone());
-    let mut minimiser =
-        Minimiser { runner, class, best: given, tried: Set::default(), executions: 1, most: executions };
+    let mut minimiser = Minimiser {
+        runner,
+        class,
+        best: given,
+        tried: Set::default(),
+        executions: 1,
+        most: executions,
+    };
     let complete = match minimiser.all(failed.done) {
         Ok(()) => true,
         Err(Stop::Bound) => false,
         Err(Stop::Error(error)) => return Err(error),
     };
-    let Minimiser { class, best, executions, .. } = minimiser;
-    Ok(Some(Minimised { class, schedule: Schedule(best), executions, complete }))
+    let Minimiser {
+        class,
+        best,
+        executions,
+        ..
+    } = minimiser;
+    Ok(Some(Minimised {
+        class,
+        schedule: Schedule(best),
+        executions,
+        complete,
+    }))
 }
 
 /// The reason why the minimiser stops early.
@@ -121,7 +139,9 @@ impl<R: Runner> Minimiser<'_, R> {
     /// schedule.
     fn attempt(&mut self, candidate: Vec<Choice>) -> Attempt<R::Error> {
         let schedule = Schedule(candidate);
-        if size(&schedule.0) >= size(&self.best) || !self.tried.insert(stable128(&schedule.to_bytes())) {
+        if size(&schedule.0) >= size(&self.best)
+            || !self.tried.insert(stable128(&schedule.to_bytes()))
+        {
             return Ok(false);
         }
         if self.executions >= self.most || !self.runner.may_go_on() {
@@ -129,7 +149,9 @@ impl<R: Runner> Minimiser<'_, R> {
         }
         self.executions += 1;
         let failed = self.runner.run(&schedule).map_err(Stop::Error)?;
-        let Some(failed) = failed.filter(|failed| failed.class == self.class) else { return Ok(false) };
+        let Some(failed) = failed.filter(|failed| failed.class == self.class) else {
+            return Ok(false);
+        };
         self.best = schedule.0;
         // The resolved choices name the nodes that the system really used. Try them too: that costs one execution.
         self.attempt(failed.done)?;
@@ -151,19 +173,30 @@ struct Size {
 
 fn size(choices: &[Choice]) -> Size {
     let bytes: Vec<u8> = choices.iter().flat_map(|choice| choice.encode()).collect();
-    Size { choices: choices.len(), simple: choices.iter().map(|choice| usize::from(weight(*choice))).sum(), bytes }
+    Size {
+        choices: choices.len(),
+        simple: choices
+            .iter()
+            .map(|choice| usize::from(weight(*choice)))
+            .sum(),
+        bytes,
+    }
 }
 
 /// Returns a higher weight for higher counts and for less common kinds of choice.
 fn weight(choice: Choice) -> u8 {
     match choice {
-        Choice::Deliver { count, .. } | Choice::Tick { count, .. } | Choice::Write { count, .. } => count,
+        Choice::Deliver { count, .. }
+        | Choice::Tick { count, .. }
+        | Choice::Write { count, .. } => count,
         Choice::Drop { count, .. } | Choice::Late { count, .. } => count + 1,
         Choice::Reorder { depth, .. } => depth + 1,
         Choice::Duplicate { .. } | Choice::Partition { .. } | Choice::Disk { .. } => 2,
-        Choice::Crash { .. } | Choice::Restart { .. } | Choice::Timeout { .. } | Choice::Read { .. } | Choice::Heal => {
-            1
-        }
+        Choice::Crash { .. }
+        | Choice::Restart { .. }
+        | Choice::Timeout { .. }
+        | Choice::Read { .. }
+        | Choice::Heal => 1,
     }
 }
 
@@ -200,7 +233,9 @@ impl<R: Runner> Minimiser<'_, R> {
         while first < self.best.len() && self.best.len() <= PAIRS_UP_TO {
             let mut second = first + 1;
             while second < self.best.len() {
-                match self.attempt(without(&self.best, |index| index == first || index == second))? {
+                match self.attempt(without(&self.best, |index| {
+                    index == first || index == second
+                }))? {
                     true => second = first + 1,
                     false => second += 1,
                 }
@@ -213,7 +248,12 @@ impl<R: Runner> Minimiser<'_, R> {
 
 /// Returns the choices except those at the indices that `out` selects.
 fn without(choices: &[Choice], out: impl Fn(usize) -> bool) -> Vec<Choice> {
-    choices.iter().enumerate().filter(|(index, _)| !out(*index)).map(|(_, choice)| *choice).collect()
+    choices
+        .iter()
+        .enumerate()
+        .filter(|(index, _)| !out(*index))
+        .map(|(_, choice)| *choice)
+        .collect()
 }
 
 impl<R: Runner> Minimiser<'_, R> {
@@ -236,14 +276,20 @@ impl<R: Runner> Minimiser<'_, R> {
 
     /// Deletes the choice at `gone` and raises the count of the choice at `kept`. Returns whether that worked.
     fn merge(&mut self, kept: usize, gone: usize) -> Result<bool, Stop<R::Error>> {
-        let (Some(one), Some(other)) = (self.best.get(kept).copied(), self.best.get(gone).copied()) else {
+        let (Some(one), Some(other)) = (self.best.get(kept).copied(), self.best.get(gone).copied())
+        else {
             return Ok(false);
         };
         if kept == gone {
             return Ok(false);
         }
-        let together = count(one).zip(count(other).filter(|_| alike(one, other))).map(|(one, other)| one + other);
-        for count in together.into_iter().chain(count(one).map(|_| Choice::MAX_COUNT)) {
+        let together = count(one)
+            .zip(count(other).filter(|_| alike(one, other)))
+            .map(|(one, other)| one + other);
+        for count in together
+            .into_iter()
+            .chain(count(one).map(|_| Choice::MAX_COUNT))
+        {
             let mut candidate = self.best.clone();
             if let Some(choice) = candidate.get_mut(kept) {
                 *choice = with_count(*choice, count);
@@ -286,7 +332,12 @@ impl<R: Runner> Minimiser<'_, R> {
         for low in 0..16 {
             for high in low + 1..16 {
                 if names(&self.best, high) {
-                    self.attempt(self.best.iter().map(|choice| swapped(*choice, low, high)).collect())?;
+                    self.attempt(
+                        self.best
+                            .iter()
+                            .map(|choice| swapped(*choice, low, high))
+                            .collect(),
+                    )?;
                 }
             }
         }
@@ -294,7 +345,9 @@ impl<R: Runner> Minimiser<'_, R> {
     }
 
     fn simplify_at(&mut self, index: usize) -> Result<(), Stop<R::Error>> {
-        let Some(choice) = self.best.get(index).copied() else { return Ok(()) };
+        let Some(choice) = self.best.get(index).copied() else {
+            return Ok(());
+        };
         for simpler in simpler(choice) {
             let mut candidate = self.best.clone();
             if let Some(place) = candidate.get_mut(index) {
@@ -311,20 +364,40 @@ impl<R: Runner> Minimiser<'_, R> {
 /// Returns simpler choices of the same kind, the simplest first.
 fn simpler(choice: Choice) -> Vec<Choice> {
     match choice {
-        Choice::Deliver { link, count } => (1..count).map(|count| Choice::Deliver { link, count }).collect(),
-        Choice::Drop { link, count } => (1..count).map(|count| Choice::Drop { link, count }).collect(),
-        Choice::Reorder { link, depth } => (1..depth).map(|depth| Choice::Reorder { link, depth }).collect(),
-        Choice::Tick { node, count } => (1..count).map(|count| Choice::Tick { node, count }).collect(),
-        Choice::Write { node, count } => (1..count).map(|count| Choice::Write { node, count }).collect(),
-        Choice::Late { node, count } => (1..count).map(|count| Choice::Late { node, count }).collect(),
-        Choice::Crash { node, unsynced: Unsynced::Kept } => vec![Choice::Crash { node, unsynced: Unsynced::Lost }],
+        Choice::Deliver { link, count } => (1..count)
+            .map(|count| Choice::Deliver { link, count })
+            .collect(),
+        Choice::Drop { link, count } => (1..count)
+            .map(|count| Choice::Drop { link, count })
+            .collect(),
+        Choice::Reorder { link, depth } => (1..depth)
+            .map(|depth| Choice::Reorder { link, depth })
+            .collect(),
+        Choice::Tick { node, count } => (1..count)
+            .map(|count| Choice::Tick { node, count })
+            .collect(),
+        Choice::Write { node, count } => (1..count)
+            .map(|count| Choice::Write { node, count })
+            .collect(),
+        Choice::Late { node, count } => (1..count)
+            .map(|count| Choice::Late { node, count })
+            .collect(),
+        Choice::Crash {
+            node,
+            unsynced: Unsynced::Kept,
+        } => vec![Choice::Crash {
+            node,
+            unsynced: Unsynced::Lost,
+        }],
         _ => Vec::new(),
     }
 }
 
 /// Returns whether a choice names the node.
 fn names(choices: &[Choice], node: u8) -> bool {
-    choices.iter().any(|choice| swapped(*choice, node, 16) != *choice)
+    choices
+        .iter()
+        .any(|choice| swapped(*choice, node, 16) != *choice)
 }
 
 /// Returns the choice with two nodes swapped.
@@ -337,20 +410,46 @@ fn swapped(choice: Choice, one: u8, other: u8) -> Choice {
     let node = |node: NodeRef| NodeRef(name(node.0));
     let link = |LinkRef(link): LinkRef| LinkRef(name(link >> 4) << 4 | (name(link & 15) & 15));
     match choice {
-        Choice::Deliver { link: at, count } => Choice::Deliver { link: link(at), count },
-        Choice::Reorder { link: at, depth } => Choice::Reorder { link: link(at), depth },
-        Choice::Drop { link: at, count } => Choice::Drop { link: link(at), count },
+        Choice::Deliver { link: at, count } => Choice::Deliver {
+            link: link(at),
+            count,
+        },
+        Choice::Reorder { link: at, depth } => Choice::Reorder {
+            link: link(at),
+            depth,
+        },
+        Choice::Drop { link: at, count } => Choice::Drop {
+            link: link(at),
+            count,
+        },
         Choice::Duplicate { link: at } => Choice::Duplicate { link: link(at) },
         Choice::Timeout { node: at } => Choice::Timeout { node: node(at) },
-        Choice::Tick { node: at, count } => Choice::Tick { node: node(at), count },
-        Choice::Write { node: at, count } => Choice::Write { node: node(at), count },
+        Choice::Tick { node: at, count } => Choice::Tick {
+            node: node(at),
+            count,
+        },
+        Choice::Write { node: at, count } => Choice::Write {
+            node: node(at),
+            count,
+        },
         Choice::Read { node: at } => Choice::Read { node: node(at) },
-        Choice::Crash { node: at, unsynced } => Choice::Crash { node: node(at), unsynced },
+        Choice::Crash { node: at, unsynced } => Choice::Crash {
+            node: node(at),
+            unsynced,
+        },
         Choice::Restart { node: at } => Choice::Restart { node: node(at) },
-        Choice::Partition { sides } => Choice::Partition { sides: swapped_bits(sides, one, other) },
+        Choice::Partition { sides } => Choice::Partition {
+            sides: swapped_bits(sides, one, other),
+        },
         Choice::Heal => Choice::Heal,
-        Choice::Disk { node: at, fault } => Choice::Disk { node: node(at), fault },
-        Choice::Late { node: at, count } => Choice::Late { node: node(at), count },
+        Choice::Disk { node: at, fault } => Choice::Disk {
+            node: node(at),
+            fault,
+        },
+        Choice::Late { node: at, count } => Choice::Late {
+            node: node(at),
+            count,
+        },
     }
 }
 
@@ -380,13 +479,18 @@ mod tests {
             for choice in &schedule.0 {
                 match choice {
                     Choice::Timeout { node } if node.0 == 1 => ready = true,
-                    Choice::Write { node, count } if node.0 == 1 && ready => writes += u64::from(*count),
+                    Choice::Write { node, count } if node.0 == 1 && ready => {
+                        writes += u64::from(*count)
+                    }
                     Choice::Heal => continue,
                     _ => {}
                 }
                 done.push(*choice);
                 if writes >= 3 {
-                    let class = Class { oracle: "toy", detail: "too much".to_owned() };
+                    let class = Class {
+                        oracle: "toy",
+                        detail: "too much".to_owned(),
+                    };
                     return Ok(Some(FailedRun { class, done }));
                 }
             }
@@ -400,18 +504,34 @@ mod tests {
 
     fn schedule() -> Schedule {
         let noise = "heal\ntimeout n1\ndeliver n1->n2 8\ncrash n3 keep\nrestart n3\n".repeat(8);
-        format!("{noise}timeout n2\n{noise}write n2 1\n{noise}write n2 1\n{noise}write n2 5\n{noise}").parse().unwrap()
+        format!(
+            "{noise}timeout n2\n{noise}write n2 1\n{noise}write n2 1\n{noise}write n2 5\n{noise}"
+        )
+        .parse()
+        .unwrap()
     }
 
     fn minimised(executions: u64, stops_after: u64) -> Option<Minimised> {
-        minimise(&mut Sum { runs: 0, stops_after }, &schedule(), executions).unwrap()
+        minimise(
+            &mut Sum {
+                runs: 0,
+                stops_after,
+            },
+            &schedule(),
+            executions,
+        )
+        .unwrap()
     }
 
     #[test]
     fn what_is_needed_remains_and_is_as_simple_as_can_be() {
         let minimised = minimised(u64::MAX, u64::MAX).unwrap();
         assert_eq!(minimised.schedule.to_string(), "timeout n2\nwrite n2 3");
-        assert!(minimised.complete && minimised.executions < 200, "{} executions", minimised.executions);
+        assert!(
+            minimised.complete && minimised.executions < 200,
+            "{} executions",
+            minimised.executions
+        );
         assert_eq!(minimised.class.to_string(), "toy: too much");
     }
 
@@ -420,7 +540,12 @@ mod tests {
         for minimised in [minimised(10, u64::MAX), minimised(u64::MAX, 10)] {
             let minimised = minimised.unwrap();
             assert!(!minimised.complete && minimised.executions <= 10);
-            let again = Sum { runs: 0, stops_after: 1 }.run(&minimised.schedule).unwrap();
+            let again = Sum {
+                runs: 0,
+                stops_after: 1,
+            }
+            .run(&minimised.schedule)
+            .unwrap();
             assert!(again.is_some() && minimised.schedule.0.len() < schedule().0.len());
         }
     }
@@ -433,14 +558,30 @@ mod tests {
     #[test]
     fn nothing_to_find_is_nothing_to_shrink() {
         let none: Schedule = "timeout n2\nwrite n2 2".parse().unwrap();
-        assert_eq!(minimise(&mut Sum { runs: 0, stops_after: 9 }, &none, 9), Ok(None));
+        assert_eq!(
+            minimise(
+                &mut Sum {
+                    runs: 0,
+                    stops_after: 9
+                },
+                &none,
+                9
+            ),
+            Ok(None)
+        );
     }
 
     #[test]
     fn nodes_change_names_everywhere() {
         let schedule: Schedule =
-            "timeout n3\ndeliver n3->n2 4\npartition {n1, n2}\ncrash n1 keep\nheal".parse().unwrap();
-        let swapped = schedule.0.iter().map(|choice| swapped(*choice, 0, 2)).collect();
+            "timeout n3\ndeliver n3->n2 4\npartition {n1, n2}\ncrash n1 keep\nheal"
+                .parse()
+                .unwrap();
+        let swapped = schedule
+            .0
+            .iter()
+            .map(|choice| swapped(*choice, 0, 2))
+            .collect();
         let expected = "timeout n1\ndeliver n1->n2 4\npartition {n2, n3}\ncrash n3 keep\nheal";
         assert_eq!(Schedule(swapped).to_string(), expected);
         assert!(names(&schedule.0, 2) && !names(&schedule.0, 4));

@@ -47,13 +47,19 @@ impl Frontier {
     fn contains(&mut self, evaluator: &FastEvaluator, state: StateRef) -> bool {
         if self.states.len() >= FEW {
             if self.fingerprints.is_empty() {
-                self.fingerprints.extend(self.states.iter().map(|known| evaluator.state_fingerprint(known.state)));
+                self.fingerprints.extend(
+                    self.states
+                        .iter()
+                        .map(|known| evaluator.state_fingerprint(known.state)),
+                );
             }
             if self.fingerprints.insert(evaluator.state_fingerprint(state)) {
                 return false;
             }
         }
-        self.states.iter().any(|known| evaluator.is_same_state(known.state, state))
+        self.states
+            .iter()
+            .any(|known| evaluator.is_same_state(known.state, state))
     }
 
     /// Adds a state. Returns false if the set contained it.
@@ -95,12 +101,17 @@ pub struct Internal {
 impl Internal {
     /// Reads the settings from a spec.
     pub fn new(spec: &Spec) -> Internal {
-        let defined = spec.definition(ACTION).is_some_and(|definition| definition.params.is_empty());
+        let defined = spec
+            .definition(ACTION)
+            .is_some_and(|definition| definition.params.is_empty());
         let bound = match spec.constant(BOUND) {
             Some(Value::Int(bound)) => usize::try_from(bound).unwrap_or(0),
             _ => DEFAULT,
         };
-        Internal { bound: defined.then_some(bound), ..Internal::default() }
+        Internal {
+            bound: defined.then_some(bound),
+            ..Internal::default()
+        }
     }
 
     /// Returns a hint for failures if more internal steps might help.
@@ -118,12 +129,18 @@ impl Model {
     /// Allows up to `bound` steps of the next-state relation before each event. They replace the internal steps that the
     /// spec defines.
     pub fn allow_unreported_steps(&mut self, bound: usize) {
-        self.internal = Internal { bound: Some(bound), next: self.spec.next(), may_need_more: false };
+        self.internal = Internal {
+            bound: Some(bound),
+            next: self.spec.next(),
+            may_need_more: false,
+        };
     }
 
     /// Returns the action for internal steps.
     fn internal_action(&self) -> Option<ActionId> {
-        self.internal.next.or_else(|| self.mapping.action_of(ACTION).map(|action| action.id))
+        self.internal
+            .next
+            .or_else(|| self.mapping.action_of(ACTION).map(|action| action.id))
     }
 
     /// Adds all states that internal steps can reach to the frontier.
@@ -131,19 +148,32 @@ impl Model {
     /// # Errors
     ///
     /// Fails if there are too many states, or if one of them violates an invariant.
-    pub(super) fn add_internal_steps(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
-        let Some(bound) = self.internal.bound else { return Ok(()) };
-        let Some(action) = self.internal_action() else { return Ok(()) };
+    pub(super) fn add_internal_steps(
+        &mut self,
+        observer: &mut dyn Observer,
+    ) -> Result<(), Failure> {
+        let Some(bound) = self.internal.bound else {
+            return Ok(());
+        };
+        let Some(action) = self.internal_action() else {
+            return Ok(());
+        };
         let event = Event::new(ACTION);
         let mut from = 0;
         for _ in 0..bound {
             let end = self.frontier.states().len();
             for position in from..end {
-                let Some(known) = self.frontier.states().get(position).cloned() else { break };
+                let Some(known) = self.frontier.states().get(position).cloned() else {
+                    break;
+                };
                 self.add_internal_successors(&known, action, &event, observer)?;
             }
             if self.frontier.states().len() > self.frontier_max {
-                return Err(oracle::ambiguous(&event, self.frontier.states().len(), self.frontier_max));
+                return Err(oracle::ambiguous(
+                    &event,
+                    self.frontier.states().len(),
+                    self.frontier_max,
+                ));
             }
             from = end;
         }

@@ -40,21 +40,31 @@ pub struct Mapping {
 impl Mapping {
     /// Compiles all actions of the root module. `ignored` events without an action are skipped.
     pub fn new(spec: &mut Spec, ignored: &[&'static str]) -> Mapping {
-        let mut mapping = Mapping { ignored: ignored.to_vec(), ..Mapping::default() };
+        let mut mapping = Mapping {
+            ignored: ignored.to_vec(),
+            ..Mapping::default()
+        };
         for definition in spec.definitions() {
             let name = definition.name.to_string();
             if definition.level != Level::Action {
-                let hint = format!("the spec defines {name}, but {name} is not an action: it has no primed variables");
+                let hint = format!(
+                    "the spec defines {name}, but {name} is not an action: it has no primed variables"
+                );
                 mapping.unusable.insert(name, hint);
                 continue;
             }
             match spec.action(&name) {
                 Ok(id) => {
                     mapping.by_name.insert(name, mapping.actions.len());
-                    mapping.actions.push(Action { id, params: definition.params });
+                    mapping.actions.push(Action {
+                        id,
+                        params: definition.params,
+                    });
                 }
                 Err(diagnostic) => {
-                    mapping.unusable.insert(name, diagnostic.render(spec.sources()));
+                    mapping
+                        .unusable
+                        .insert(name, diagnostic.render(spec.sources()));
                 }
             }
         }
@@ -66,7 +76,9 @@ impl Mapping {
         if let Some(action) = self.by_name.get(event.name.as_ref()) {
             return Mapped::Action(*action);
         }
-        if event.name.starts_with(OBSERVATION) || self.ignored.iter().any(|name| *name == event.name) {
+        if event.name.starts_with(OBSERVATION)
+            || self.ignored.iter().any(|name| *name == event.name)
+        {
             return Mapped::Ignored;
         }
         Mapped::Unmapped(self.hint(&event.name))
@@ -79,12 +91,16 @@ impl Mapping {
 
     /// Returns the action with this name.
     pub fn action_of(&self, name: &str) -> Option<&Action> {
-        self.by_name.get(name).and_then(|number| self.actions.get(*number))
+        self.by_name
+            .get(name)
+            .and_then(|number| self.actions.get(*number))
     }
 
     /// Returns all actions with their names, in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &Action)> {
-        self.by_name.iter().filter_map(|(name, number)| Some((name.as_str(), self.actions.get(*number)?)))
+        self.by_name
+            .iter()
+            .filter_map(|(name, number)| Some((name.as_str(), self.actions.get(*number)?)))
     }
 
     fn hint(&self, name: &str) -> String {
@@ -158,7 +174,12 @@ impl Converter {
     /// # Errors
     ///
     /// Fails if the configuration does not define a node or a constant that the value uses.
-    pub fn convert(&mut self, value: &Value, spec: &Spec, evaluator: &mut FastEvaluator) -> Result<Word, String> {
+    pub fn convert(
+        &mut self,
+        value: &Value,
+        spec: &Spec,
+        evaluator: &mut FastEvaluator,
+    ) -> Result<Word, String> {
         let word = match value {
             Value::Bool(bool) => Some(Word::bool(*bool)),
             Value::Int(number) => Word::int(*number),
@@ -206,13 +227,21 @@ impl Converter {
             let value = self.convert(&fields[self.shapes[at].order[place]].1, spec, evaluator)?;
             self.items.push(value);
         }
-        let record = evaluator.add_record(self.shapes[at].shape, self.items.get(first..).unwrap_or_default());
+        let record = evaluator.add_record(
+            self.shapes[at].shape,
+            self.items.get(first..).unwrap_or_default(),
+        );
         self.items.truncate(first);
         Ok(record)
     }
 
     /// Caches the field names of a record. Returns `None` if one of them occurs twice.
-    fn add_shape(&mut self, fields: &[(Text, Value)], spec: &Spec, evaluator: &mut FastEvaluator) -> Option<usize> {
+    fn add_shape(
+        &mut self,
+        fields: &[(Text, Value)],
+        spec: &Spec,
+        evaluator: &mut FastEvaluator,
+    ) -> Option<usize> {
         let names: Vec<Symbol> = fields.iter().map(|(name, _)| spec.symbol(name)).collect();
         let shape = spec.shape(names.clone());
         if shape.len() < fields.len() {
@@ -221,12 +250,18 @@ impl Converter {
         let mut order: Vec<usize> = (0..names.len()).collect();
         order.sort_by(|a, b| names[*a].cmp(&names[*b]));
         let names = fields.iter().map(|(name, _)| name.clone()).collect();
-        self.shapes.push(RecordNames { names, order, shape: evaluator.shape(&shape) });
+        self.shapes.push(RecordNames {
+            names,
+            order,
+            shape: evaluator.shape(&shape),
+        });
         Some(self.shapes.len() - 1)
     }
 
     fn string(&mut self, text: &Text, spec: &Spec, evaluator: &mut FastEvaluator) -> Word {
-        let Text::Borrowed(literal) = text else { return self.any_string(text, spec, evaluator) };
+        let Text::Borrowed(literal) = text else {
+            return self.any_string(text, spec, evaluator);
+        };
         let at = (literal.as_ptr().addr() ^ literal.len()) % LITERALS;
         match self.literals[at] {
             Some((known, word)) if std::ptr::eq(known, *literal) => word,
@@ -247,7 +282,12 @@ impl Converter {
         word
     }
 
-    fn node(&mut self, index: usize, spec: &Spec, evaluator: &mut FastEvaluator) -> Result<Word, String> {
+    fn node(
+        &mut self,
+        index: usize,
+        spec: &Spec,
+        evaluator: &mut FastEvaluator,
+    ) -> Result<Word, String> {
         if let Some(Some(word)) = self.nodes.get(index) {
             return Ok(*word);
         }
@@ -260,7 +300,12 @@ impl Converter {
         Ok(word)
     }
 
-    fn constant(&mut self, name: &Text, spec: &Spec, evaluator: &mut FastEvaluator) -> Result<Word, String> {
+    fn constant(
+        &mut self,
+        name: &Text,
+        spec: &Spec,
+        evaluator: &mut FastEvaluator,
+    ) -> Result<Word, String> {
         if let Some(word) = self.constants.get(name) {
             return Ok(*word);
         }
@@ -280,7 +325,12 @@ impl Converter {
 ///
 /// Fails if the configuration does not define a node or a constant that the value uses.
 pub fn convert(value: &Value, spec: &Spec) -> Result<Tla, String> {
-    let all = |items: &[Value]| items.iter().map(|item| convert(item, spec)).collect::<Result<Vec<Tla>, String>>();
+    let all = |items: &[Value]| {
+        items
+            .iter()
+            .map(|item| convert(item, spec))
+            .collect::<Result<Vec<Tla>, String>>()
+    };
     Ok(match value {
         Value::Bool(bool) => Tla::Bool(*bool),
         Value::Int(number) => Tla::Int(*number),
@@ -290,7 +340,8 @@ pub fn convert(value: &Value, spec: &Spec) -> Result<Tla, String> {
         Value::Seq(items) => Tla::seq(all(items)?),
         Value::Set(items) => Tla::set(all(items)?),
         Value::Record(fields) => {
-            let field = |(name, value): &(Text, Value)| Ok((spec.symbol(name), convert(value, spec)?));
+            let field =
+                |(name, value): &(Text, Value)| Ok((spec.symbol(name), convert(value, spec)?));
             Tla::record(fields.iter().map(field).collect::<Result<_, String>>()?)
         }
     })

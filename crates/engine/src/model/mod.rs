@@ -91,15 +91,25 @@ impl Model {
     /// # Errors
     ///
     /// Returns all errors in the spec and its configuration that are visible without an execution.
-    pub fn load(files: &SpecFiles, ignored: &[&'static str], options: &Options) -> Result<Model, LoadError> {
+    pub fn load(
+        files: &SpecFiles,
+        ignored: &[&'static str],
+        options: &Options,
+    ) -> Result<Model, LoadError> {
         let loader = Files::new(files.files.clone());
         let spec = Spec::load(&loader, &files.root, &files.config)?;
         if let Err(error) = spec.check_behaviour() {
-            return Err(LoadError { sources: spec.sources().clone(), diagnostics: vec![error] });
+            return Err(LoadError {
+                sources: spec.sources().clone(),
+                diagnostics: vec![error],
+            });
         }
         let ignored_checks = spec.checker_only_errors();
         if !ignored_checks.is_empty() {
-            return Err(LoadError { sources: spec.sources().clone(), diagnostics: ignored_checks });
+            return Err(LoadError {
+                sources: spec.sources().clone(),
+                diagnostics: ignored_checks,
+            });
         }
         Model::from_spec(spec, ignored, options)
     }
@@ -110,16 +120,29 @@ impl Model {
     /// # Errors
     ///
     /// Fails if the view does not exist, or if the initial states cannot be computed.
-    pub fn from_spec(mut spec: Spec, ignored: &[&'static str], options: &Options) -> Result<Model, LoadError> {
+    pub fn from_spec(
+        mut spec: Spec,
+        ignored: &[&'static str],
+        options: &Options,
+    ) -> Result<Model, LoadError> {
         let mapping = Mapping::new(&mut spec, ignored);
-        let permutations = if options.symmetry { view::node_permutations(&spec, options.nodes) } else { Vec::new() };
+        let permutations = if options.symmetry {
+            view::node_permutations(&spec, options.nodes)
+        } else {
+            Vec::new()
+        };
         let view_expression = match &options.view {
             None => Ok(spec.view()),
             Some(name) => spec.expression(name).map(Some),
         };
         let view_expression = match view_expression {
             Ok(view) => view,
-            Err(error) => return Err(LoadError { sources: spec.sources().clone(), diagnostics: vec![error] }),
+            Err(error) => {
+                return Err(LoadError {
+                    sources: spec.sources().clone(),
+                    diagnostics: vec![error],
+                });
+            }
         };
         let checker = InvariantChecker::new(&mut spec, view_expression, permutations);
         let internal = Internal::new(&spec);
@@ -145,7 +168,10 @@ impl Model {
             Ok(()) => Ok(model),
             Err(error) => {
                 let diagnostics = vec![error.to_diagnostic()];
-                Err(LoadError { sources: model.spec.sources().clone(), diagnostics })
+                Err(LoadError {
+                    sources: model.spec.sources().clone(),
+                    diagnostics,
+                })
             }
         }
     }
@@ -158,9 +184,17 @@ impl Model {
         }
         self.converter = Converter::default();
         let initial = self.evaluator.complete().initial_states(&self.spec)?;
-        self.initial = initial.iter().map(|state| self.evaluator.import(state)).collect();
-        let actions = self.mapping.iter().map(|(_, action)| action.id).chain(self.spec.next());
-        self.evaluator.prepare(&self.spec, actions, self.checker.expressions());
+        self.initial = initial
+            .iter()
+            .map(|state| self.evaluator.import(state))
+            .collect();
+        let actions = self
+            .mapping
+            .iter()
+            .map(|(_, action)| action.id)
+            .chain(self.spec.next());
+        self.evaluator
+            .prepare(&self.spec, actions, self.checker.expressions());
         Ok(())
     }
 
@@ -180,10 +214,13 @@ impl Model {
         self.rejected = None;
         self.evaluator.reset();
         if self.converter.strings() > STRINGS {
-            self.renew_memory().map_err(|error| oracle::faulty("Init", &error, self.spec.sources()))?;
+            self.renew_memory()
+                .map_err(|error| oracle::faulty("Init", &error, self.spec.sources()))?;
         }
         for position in 0..self.initial.len() {
-            let Some(state) = self.initial.get(position).copied() else { break };
+            let Some(state) = self.initial.get(position).copied() else {
+                break;
+            };
             let known = self.enter(state, None, "Init")?;
             observer.visit(Visit {
                 action: "",
@@ -241,14 +278,19 @@ impl Model {
         matches: Option<&mut Matches<'_>>,
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
-        let Some(action) = self.find_action(event)? else { return Ok(()) };
+        let Some(action) = self.find_action(event)? else {
+            return Ok(());
+        };
         self.skipped = None;
         self.add_internal_steps(observer)?;
-        self.read_arguments(event, action).map_err(|hint| oracle::unmapped(event, &hint))?;
+        self.read_arguments(event, action)
+            .map_err(|hint| oracle::unmapped(event, &hint))?;
         let id = self.mapping.action(action).id;
         self.next.clear();
         for position in 0..self.frontier.states().len() {
-            let Some(from) = self.frontier.states().get(position).cloned() else { break };
+            let Some(from) = self.frontier.states().get(position).cloned() else {
+                break;
+            };
             for to in self.successors(&from, id, event)? {
                 observer.visit(Visit {
                     action: &event.name,
@@ -262,10 +304,18 @@ impl Model {
             }
         }
         if self.next.states().is_empty() {
-            return Err(self.skipped.take().unwrap_or_else(|| self.explain(event, id)));
+            return Err(self
+                .skipped
+                .take()
+                .unwrap_or_else(|| self.explain(event, id)));
         }
         if let Some(matches) = matches {
-            let Model { next, spec, evaluator, .. } = self;
+            let Model {
+                next,
+                spec,
+                evaluator,
+                ..
+            } = self;
             next.retain(|state| {
                 let state = evaluator.export(state);
                 matches(spec, evaluator.complete(), &state)
@@ -275,10 +325,18 @@ impl Model {
             }
         }
         if self.next.states().len() > self.frontier_max {
-            return Err(oracle::ambiguous(event, self.next.states().len(), self.frontier_max));
+            return Err(oracle::ambiguous(
+                event,
+                self.next.states().len(),
+                self.frontier_max,
+            ));
         }
         std::mem::swap(&mut self.frontier, &mut self.next);
-        if self.evaluator.size() > LARGEST { self.trim() } else { Ok(()) }
+        if self.evaluator.size() > LARGEST {
+            self.trim()
+        } else {
+            Ok(())
+        }
     }
 
     /// Returns the spec.
@@ -288,7 +346,10 @@ impl Model {
 
     /// Returns the states that match the events so far.
     pub fn frontier(&self) -> impl Iterator<Item = State> {
-        self.frontier.states().iter().map(|known| self.evaluator.export(known.state))
+        self.frontier
+            .states()
+            .iter()
+            .map(|known| self.evaluator.export(known.state))
     }
 
     /// Returns the size of the memory for states, in bytes.
@@ -315,25 +376,46 @@ impl Model {
         self.args.clear();
         for param in &self.mapping.action(action).params {
             let value = event.field(param).ok_or_else(|| missing(event, param))?;
-            self.args.push(self.converter.convert(value, &self.spec, &mut self.evaluator)?);
+            self.args.push(
+                self.converter
+                    .convert(value, &self.spec, &mut self.evaluator)?,
+            );
         }
         Ok(())
     }
 
     /// Returns the checked successors of a state by an action with the current arguments.
-    fn successors(&mut self, from: &Known, action: ActionId, event: &Event) -> Result<Vec<Known>, Failure> {
+    fn successors(
+        &mut self,
+        from: &Known,
+        action: ActionId,
+        event: &Event,
+    ) -> Result<Vec<Known>, Failure> {
         let mut found = std::mem::take(&mut self.found);
         found.clear();
-        let args = if event.name == INTERNAL_ACTION { &[][..] } else { &self.args };
-        let result = self.evaluator.step(&self.spec, action, from.state, args, &mut found);
+        let args = if event.name == INTERNAL_ACTION {
+            &[][..]
+        } else {
+            &self.args
+        };
+        let result = self
+            .evaluator
+            .step(&self.spec, action, from.state, args, &mut found);
         if let Err(error) = result {
-            return Err(oracle::faulty(&event.to_string(), &error, self.spec.sources()));
+            return Err(oracle::faulty(
+                &event.to_string(),
+                &error,
+                self.spec.sources(),
+            ));
         }
         let mut successors = Vec::with_capacity(found.len());
         for state in found.drain(..) {
             match self.enter(state, Some(from), &event.name) {
                 Ok(known) => successors.push(known),
-                Err(failure) if self.violations == Violations::Skip && failure.class.oracle == oracle::INVARIANT => {
+                Err(failure)
+                    if self.violations == Violations::Skip
+                        && failure.class.oracle == oracle::INVARIANT =>
+                {
                     self.skipped = Some(failure);
                 }
                 Err(failure) => return Err(failure),
@@ -344,8 +426,16 @@ impl Model {
     }
 
     /// Checks a state and returns it with its coverage.
-    fn enter(&mut self, state: StateRef, from: Option<&Known>, event: &str) -> Result<Known, Failure> {
-        match self.checker.check(&self.spec, &mut self.evaluator, state, from, event) {
+    fn enter(
+        &mut self,
+        state: StateRef,
+        from: Option<&Known>,
+        event: &str,
+    ) -> Result<Known, Failure> {
+        match self
+            .checker
+            .check(&self.spec, &mut self.evaluator, state, from, event)
+        {
             Ok(aspect) => Ok(Known { state, aspect }),
             Err(failure) => {
                 self.rejected = Some((from.map(|from| from.state), state));
@@ -371,17 +461,30 @@ impl Model {
     /// Explains why no state of the frontier allows an event.
     fn explain(&mut self, event: &Event, action: ActionId) -> Failure {
         let mut blames = Vec::new();
-        let args: Vec<Value> = self.args.iter().map(|arg| self.evaluator.value(*arg)).collect();
+        let args: Vec<Value> = self
+            .args
+            .iter()
+            .map(|arg| self.evaluator.value(*arg))
+            .collect();
         let states: Vec<State> = self.frontier().collect();
         for state in states {
-            match self.evaluator.complete().explain(&self.spec, action, &state, &args) {
+            match self
+                .evaluator
+                .complete()
+                .explain(&self.spec, action, &state, &args)
+            {
                 Ok(blame) => blames.extend(blame),
-                Err(error) => return oracle::faulty(&event.to_string(), &error, self.spec.sources()),
+                Err(error) => {
+                    return oracle::faulty(&event.to_string(), &error, self.spec.sources());
+                }
             }
         }
         let failure = oracle::forbidden(event, &blames, self.spec.sources());
         match self.internal.hint() {
-            Some(hint) => Failure { reason: format!("{}\n{hint}", failure.reason.trim_end()), ..failure },
+            Some(hint) => Failure {
+                reason: format!("{}\n{hint}", failure.reason.trim_end()),
+                ..failure
+            },
             None => failure,
         }
     }
@@ -389,7 +492,11 @@ impl Model {
 
 fn missing(event: &Event, param: &str) -> String {
     let fields: Vec<&str> = event.fields.iter().map(|(name, _)| name.as_ref()).collect();
-    format!("the action {} has a parameter {param}, but the event's fields are {}", event.name, fields.join(", "))
+    format!(
+        "the action {} has a parameter {param}, but the event's fields are {}",
+        event.name,
+        fields.join(", ")
+    )
 }
 
 impl Model {
@@ -402,7 +509,9 @@ impl Model {
     pub fn takes(&mut self, event: &Event) -> Result<bool, String> {
         match self.mapping.find(event) {
             Mapped::Ignored => Ok(false),
-            Mapped::Unmapped(hint) => Err(format!("no action of the spec matches this event: {hint}")),
+            Mapped::Unmapped(hint) => {
+                Err(format!("no action of the spec matches this event: {hint}"))
+            }
             Mapped::Action(action) => self.read_arguments(event, action).map(|()| true),
         }
     }
@@ -441,7 +550,8 @@ impl Model {
             return Ok(());
         }
         let states: Vec<State> = self.frontier().collect();
-        self.renew_memory().map_err(|error| oracle::faulty("Init", &error, self.spec.sources()))?;
+        self.renew_memory()
+            .map_err(|error| oracle::faulty("Init", &error, self.spec.sources()))?;
         self.set_frontier(&states)
     }
 
@@ -451,11 +561,14 @@ impl Model {
         let mut names = BTreeSet::new();
         let states: Vec<State> = self.frontier().collect();
         for state in states {
-            let found = self.evaluator.complete().successors(&self.spec, &state, &mut |name, _| {
-                if !names.contains(name) {
-                    names.insert(name.to_owned());
-                }
-            });
+            let found = self
+                .evaluator
+                .complete()
+                .successors(&self.spec, &state, &mut |name, _| {
+                    if !names.contains(name) {
+                        names.insert(name.to_owned());
+                    }
+                });
             if found.is_err() {
                 return BTreeSet::new();
             }
@@ -483,19 +596,42 @@ impl Model {
 
     /// Returns the parts of the spec that are evaluated slowly, because the fast evaluator does not support them.
     pub fn slow_parts(&self) -> Vec<Condition> {
-        self.evaluator.unsupported(&self.spec).into_iter().map(|span| self.condition(span)).collect()
+        self.evaluator
+            .unsupported(&self.spec)
+            .into_iter()
+            .map(|span| self.condition(span))
+            .collect()
     }
 
     fn condition(&self, span: Span) -> Condition {
-        let text = self.spec.sources().text(span).split_whitespace().collect::<Vec<_>>().join(" ");
-        Condition { span, place: self.place(span), text }
+        let text = self
+            .spec
+            .sources()
+            .text(span)
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ");
+        Condition {
+            span,
+            place: self.place(span),
+            text,
+        }
     }
 
     /// Returns the actions that match events, with the conditions of each action.
     pub fn conditions(&self) -> Vec<(String, Vec<Condition>)> {
-        let conditions = |id| self.spec.conjuncts(id).into_iter().map(|span| self.condition(span)).collect();
-        let mut all: Vec<_> =
-            self.mapping.iter().map(|(name, action)| (name.to_owned(), conditions(action.id))).collect();
+        let conditions = |id| {
+            self.spec
+                .conjuncts(id)
+                .into_iter()
+                .map(|span| self.condition(span))
+                .collect()
+        };
+        let mut all: Vec<_> = self
+            .mapping
+            .iter()
+            .map(|(name, action)| (name.to_owned(), conditions(action.id)))
+            .collect();
         all.sort_by(|(name, _), (other, _)| name.cmp(other));
         all
     }
@@ -503,17 +639,28 @@ impl Model {
     /// Evaluates the conditions of the action of an event in a state. Returns the place of each condition that was
     /// evaluated, and whether it was ever false. Returns none if the action cannot be evaluated.
     pub fn evaluated_conditions(&mut self, event: &Event, state: &State) -> Vec<(Span, bool)> {
-        let Mapped::Action(action) = self.mapping.find(event) else { return Vec::new() };
+        let Mapped::Action(action) = self.mapping.find(event) else {
+            return Vec::new();
+        };
         if self.read_arguments(event, action).is_err() {
             return Vec::new();
         }
-        let args: Vec<Value> = self.args.iter().map(|arg| self.evaluator.value(*arg)).collect();
+        let args: Vec<Value> = self
+            .args
+            .iter()
+            .map(|arg| self.evaluator.value(*arg))
+            .collect();
         let action = self.mapping.action(action).id;
-        self.evaluator.complete().evaluated_conditions(&self.spec, action, state, &args).unwrap_or_default()
+        self.evaluator
+            .complete()
+            .evaluated_conditions(&self.spec, action, state, &args)
+            .unwrap_or_default()
     }
 
     fn place(&self, span: Span) -> String {
-        let Some(file) = self.spec.sources().file(span.file) else { return "an unknown position".to_owned() };
+        let Some(file) = self.spec.sources().file(span.file) else {
+            return "an unknown position".to_owned();
+        };
         let (line, column) = file.position(span.start);
         format!("{}:{line}:{column}", file.path.display())
     }

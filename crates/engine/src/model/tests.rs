@@ -30,11 +30,15 @@ Helper(x) == x + 1
 ====
 ";
 
-const CONFIG: &str = "CONSTANTS Server = {n1, n2} Nil = Nil\nINIT Init\nNEXT Next\nINVARIANT FewPasses\nVIEW View\n";
+const CONFIG: &str =
+    "CONSTANTS Server = {n1, n2} Nil = Nil\nINIT Init\nNEXT Next\nINVARIANT FewPasses\nVIEW View\n";
 
 fn model(frontier: usize) -> Model {
     let files = SpecFiles {
-        files: vec![("Token.tla".into(), SPEC.into()), ("Token.cfg".into(), CONFIG.into())],
+        files: vec![
+            ("Token.tla".into(), SPEC.into()),
+            ("Token.cfg".into(), CONFIG.into()),
+        ],
         root: "Token.tla".into(),
         config: "Token.cfg".into(),
     };
@@ -42,7 +46,11 @@ fn model(frontier: usize) -> Model {
 }
 
 fn load(files: &SpecFiles, frontier: usize) -> Model {
-    let options = Options { frontier, compare_evaluators: true, ..Options::default() };
+    let options = Options {
+        frontier,
+        compare_evaluators: true,
+        ..Options::default()
+    };
     let mut model = match Model::load(files, &["Noise"], &options) {
         Ok(model) => model,
         Err(error) => panic!("{}", error.render()),
@@ -53,9 +61,18 @@ fn load(files: &SpecFiles, frontier: usize) -> Model {
 
 #[test]
 fn an_action_is_the_one_that_the_configuration_puts_in_its_place() {
-    let body = SPEC.replace("Helper(x)", "Grab(who) == holder' = who /\\ UNCHANGED <<passes, coin>>\nHelper(x)");
+    let body = SPEC.replace(
+        "Helper(x)",
+        "Grab(who) == holder' = who /\\ UNCHANGED <<passes, coin>>\nHelper(x)",
+    );
     let files = SpecFiles {
-        files: vec![("Token.tla".into(), body), ("Token.cfg".into(), format!("{CONFIG}CONSTANT Take <- Grab\n"))],
+        files: vec![
+            ("Token.tla".into(), body),
+            (
+                "Token.cfg".into(),
+                format!("{CONFIG}CONSTANT Take <- Grab\n"),
+            ),
+        ],
         root: "Token.tla".into(),
         config: "Token.cfg".into(),
     };
@@ -70,7 +87,9 @@ fn take(node: u8) -> Event {
 }
 
 fn pass(from: u8, to: u8) -> Event {
-    Event::new("Pass").with("i", Value::Node(NodeId(from))).with("j", Value::Node(NodeId(to)))
+    Event::new("Pass")
+        .with("i", Value::Node(NodeId(from)))
+        .with("j", Value::Node(NodeId(to)))
 }
 
 /// Records the views that a model visits.
@@ -88,7 +107,10 @@ fn follows_events_by_name_and_field() {
     let mut model = model(8);
     model.step(take(0), &mut ()).unwrap();
     model.step(pass(0, 1), &mut ()).unwrap();
-    let states: Vec<String> = model.frontier().map(|state| state.values()[0].to_string()).collect();
+    let states: Vec<String> = model
+        .frontier()
+        .map(|state| state.values()[0].to_string())
+        .collect();
     assert_eq!(states, ["n2"]);
 }
 
@@ -97,7 +119,10 @@ fn a_forbidden_event_names_the_conjunct_that_was_false() {
     let mut model = model(8);
     model.step(take(0), &mut ()).unwrap();
     let failure = model.step(pass(1, 0), &mut ()).unwrap_err();
-    assert_eq!(failure.class.to_string(), "conformance: Pass needs holder = i");
+    assert_eq!(
+        failure.class.to_string(),
+        "conformance: Pass needs holder = i"
+    );
     assert!(failure.reason.contains("Token.tla:"), "{}", failure.reason);
     assert!(failure.reason.contains("holder = n1"), "{}", failure.reason);
 }
@@ -126,13 +151,25 @@ fn events_without_an_action_are_failures_unless_ignored() {
     assert_eq!(failure.class.to_string(), "conformance: Tkae has no action");
     assert!(failure.reason.contains("Take"), "{}", failure.reason);
     let failure = model.step(Event::new("Helper"), &mut ()).unwrap_err();
-    assert!(failure.reason.contains("is not an action"), "{}", failure.reason);
+    assert!(
+        failure.reason.contains("is not an action"),
+        "{}",
+        failure.reason
+    );
 }
 
 #[test]
 fn a_parameter_without_a_field_is_reported() {
-    let failure = model(8).step(Event::new("Take").with("node", Value::Int(1)), &mut ()).unwrap_err();
-    assert!(failure.reason.contains("parameter i, but the event's fields are node"), "{}", failure.reason);
+    let failure = model(8)
+        .step(Event::new("Take").with("node", Value::Int(1)), &mut ())
+        .unwrap_err();
+    assert!(
+        failure
+            .reason
+            .contains("parameter i, but the event's fields are node"),
+        "{}",
+        failure.reason
+    );
 }
 
 #[test]
@@ -149,7 +186,9 @@ fn what_events_leave_open_is_kept_as_a_frontier() {
     model.step(Event::new("Flip"), &mut ()).unwrap();
     assert_eq!(model.frontier().count(), 3);
     let sides = Value::Set(vec![Value::str("tails")]);
-    model.step(Event::new("Show").with("sides", sides), &mut ()).unwrap();
+    model
+        .step(Event::new("Show").with("sides", sides), &mut ())
+        .unwrap();
     assert_eq!(model.frontier().count(), 1);
 }
 
@@ -157,7 +196,9 @@ fn what_events_leave_open_is_kept_as_a_frontier() {
 fn the_frontier_is_bounded() {
     let failure = model(1).step(Event::new("Flip"), &mut ()).unwrap_err();
     assert!(
-        failure.reason.contains("2 model states match the events so far, but at most 1 are allowed"),
+        failure
+            .reason
+            .contains("2 model states match the events so far, but at most 1 are allowed"),
         "{}",
         failure.reason
     );
@@ -167,7 +208,11 @@ fn the_frontier_is_bounded() {
 fn an_error_of_the_spec_is_not_a_failure_of_the_system() {
     let failure = model(8).step(Event::new("Break"), &mut ()).unwrap_err();
     assert_eq!(failure.class.oracle, "spec");
-    assert!(failure.reason.contains("passes + TRUE"), "{}", failure.reason);
+    assert!(
+        failure.reason.contains("passes + TRUE"),
+        "{}",
+        failure.reason
+    );
 }
 
 #[test]
@@ -224,7 +269,10 @@ mod missing_information {
     fn worker(mapping: &str, frontier: usize) -> Model {
         let spec = format!("{SPEC}{mapping}\n====\n");
         let files = SpecFiles {
-            files: vec![("Worker.tla".into(), spec), ("Worker.cfg".into(), CONFIG.into())],
+            files: vec![
+                ("Worker.tla".into(), spec),
+                ("Worker.cfg".into(), CONFIG.into()),
+            ],
             root: "Worker.tla".into(),
             config: "Worker.cfg".into(),
         };
@@ -238,7 +286,14 @@ mod missing_information {
     fn states(model: &Model) -> Vec<String> {
         let mut states: Vec<String> = model
             .frontier()
-            .map(|state| state.values().iter().map(ToString::to_string).collect::<Vec<_>>().join(" "))
+            .map(|state| {
+                state
+                    .values()
+                    .iter()
+                    .map(ToString::to_string)
+                    .collect::<Vec<_>>()
+                    .join(" ")
+            })
             .collect();
         states.sort();
         states
@@ -256,12 +311,21 @@ mod missing_information {
     #[test]
     fn one_step_for_several_events() {
         let mut model = worker("", 8);
-        for event in [number("Begin", "n", 1), number("End", "n", 1), number("Begin", "n", 2), number("End", "n", 2)] {
+        for event in [
+            number("Begin", "n", 1),
+            number("End", "n", 1),
+            number("Begin", "n", 2),
+            number("End", "n", 2),
+        ] {
             model.step(event, &mut ()).unwrap();
         }
         assert_eq!(states(&model), ["2 0 0"]);
         let failure = model.step(number("End", "n", 3), &mut ()).unwrap_err();
-        assert!(failure.reason.contains("\n    n = 3\n    waiting = 2\n"), "{}", failure.reason);
+        assert!(
+            failure.reason.contains("\n    n = 3\n    waiting = 2\n"),
+            "{}",
+            failure.reason
+        );
     }
 
     #[test]
@@ -288,14 +352,25 @@ mod missing_information {
             runs.push(views.0);
         }
         assert_eq!(runs[0], runs[1]);
-        assert!(runs[0].iter().any(|(action, _, _)| action == "InternalStep"));
+        assert!(
+            runs[0]
+                .iter()
+                .any(|(action, _, _)| action == "InternalStep")
+        );
     }
 
     #[test]
     fn a_state_that_violates_an_invariant_is_a_failure_or_no_match() {
         let jump = "Jump == \\E n \\in {1, 9} : done' = n /\\ UNCHANGED <<waiting, rested>>";
         let mut model = worker(jump, 8);
-        assert_eq!(model.step(Event::new("Jump"), &mut ()).unwrap_err().class.to_string(), "invariant: Few");
+        assert_eq!(
+            model
+                .step(Event::new("Jump"), &mut ())
+                .unwrap_err()
+                .class
+                .to_string(),
+            "invariant: Few"
+        );
         model.set_violations(Violations::Skip);
         for _ in 0..2 {
             model.begin(&mut ()).unwrap();
@@ -304,7 +379,14 @@ mod missing_information {
         }
         let mut model = worker("Jump == done' = 9 /\\ UNCHANGED <<waiting, rested>>", 8);
         model.set_violations(Violations::Skip);
-        assert_eq!(model.step(Event::new("Jump"), &mut ()).unwrap_err().class.to_string(), "invariant: Few");
+        assert_eq!(
+            model
+                .step(Event::new("Jump"), &mut ())
+                .unwrap_err()
+                .class
+                .to_string(),
+            "invariant: Few"
+        );
     }
 
     #[test]
@@ -322,10 +404,15 @@ mod missing_information {
     #[test]
     fn the_new_state_can_be_compared_with_the_one_that_the_system_reported() {
         let mut model = worker("", 8);
-        let mut is_two = |_: &Spec, _: &mut Evaluator, state: &State| state.get(0) == Some(&Tla::Int(2));
-        model.step_to(Event::new("Some"), &mut is_two, &mut ()).unwrap();
+        let mut is_two =
+            |_: &Spec, _: &mut Evaluator, state: &State| state.get(0) == Some(&Tla::Int(2));
+        model
+            .step_to(Event::new("Some"), &mut is_two, &mut ())
+            .unwrap();
         assert_eq!(states(&model), ["2 0 0"]);
-        let failure = model.step_to(Event::new("Some"), &mut is_two, &mut ()).unwrap_err();
+        let failure = model
+            .step_to(Event::new("Some"), &mut is_two, &mut ())
+            .unwrap_err();
         assert_eq!(failure.class.detail, "Some leads to another state");
     }
 
@@ -334,7 +421,11 @@ mod missing_information {
         let mut model = worker("InternalStep == Work\nInternalSteps == 8", 32);
         model.step(Event::new("Arrive"), &mut ()).unwrap();
         let failure = model.step(number("Count", "d", 2), &mut ()).unwrap_err();
-        assert!(!failure.reason.contains("internal steps"), "nothing more is possible: {}", failure.reason);
+        assert!(
+            !failure.reason.contains("internal steps"),
+            "nothing more is possible: {}",
+            failure.reason
+        );
         let mut model = worker("InternalStep == Rest\nInternalSteps == 2", 32);
         let failure = model.step(number("Count", "d", 1), &mut ()).unwrap_err();
         let hint = "tried up to 2 internal steps (InternalStep) before this event, but more may be needed: define InternalSteps";
@@ -346,7 +437,11 @@ mod missing_information {
         let mut model = worker("InternalStep == Rest\nInternalSteps == 100", 10);
         let failure = model.step(Event::new("Arrive"), &mut ()).unwrap_err();
         assert_eq!(failure.class.detail, "InternalStep matches too many states");
-        assert!(failure.reason.contains("11 model states match the events so far, but at most 10 are allowed"));
+        assert!(
+            failure
+                .reason
+                .contains("11 model states match the events so far, but at most 10 are allowed")
+        );
     }
 
     #[test]

@@ -18,8 +18,12 @@ pub const COVERAGE_KEYS: &str = "CoverageKeys";
 
 /// Returns the expression of the coverage keys, if the spec defines any.
 pub fn coverage_keys_expression(spec: &mut Spec) -> Option<ExprId> {
-    let defined = spec.definition(COVERAGE_KEYS).is_some_and(|definition| definition.params.is_empty());
-    defined.then(|| spec.expression(COVERAGE_KEYS).ok()).flatten()
+    let defined = spec
+        .definition(COVERAGE_KEYS)
+        .is_some_and(|definition| definition.params.is_empty());
+    defined
+        .then(|| spec.expression(COVERAGE_KEYS).ok())
+        .flatten()
 }
 
 /// Returns the hash of each part of a view. Values of functions of nodes have no name, because all nodes are alike: a
@@ -27,11 +31,20 @@ pub fn coverage_keys_expression(spec: &mut Spec) -> Option<ExprId> {
 pub fn view_parts(evaluator: &FastEvaluator, view: Word) -> Rc<[u64]> {
     let items = evaluator.parts(view);
     match evaluator.kind(view) {
-        Kind::Function => items.iter().enumerate().map(|(at, value)| seen(evaluator, view, at, *value)).collect(),
+        Kind::Function => items
+            .iter()
+            .enumerate()
+            .map(|(at, value)| seen(evaluator, view, at, *value))
+            .collect(),
         Kind::Record | Kind::Seq => {
             let mut parts = Vec::with_capacity(items.len());
             for (at, value) in items.iter().enumerate() {
-                add_within(evaluator, evaluator.fingerprint(evaluator.key(view, at)), *value, &mut parts);
+                add_within(
+                    evaluator,
+                    evaluator.fingerprint(evaluator.key(view, at)),
+                    *value,
+                    &mut parts,
+                );
             }
             parts.into()
         }
@@ -42,9 +55,14 @@ pub fn view_parts(evaluator: &FastEvaluator, view: Word) -> Rc<[u64]> {
 /// Adds the hash of a part of a view. If the part is a function of nodes, adds one hash for each value.
 fn add_within(evaluator: &FastEvaluator, name: u64, value: Word, parts: &mut Vec<u64>) {
     let items = evaluator.parts(value);
-    let is_of_nodes = || (0..items.len()).all(|at| evaluator.kind(evaluator.key(value, at)) == Kind::Model);
+    let is_of_nodes =
+        || (0..items.len()).all(|at| evaluator.kind(evaluator.key(value, at)) == Kind::Model);
     if evaluator.kind(value) == Kind::Function && is_of_nodes() {
-        parts.extend(items.iter().map(|item| part(name, evaluator.fingerprint(*item))));
+        parts.extend(
+            items
+                .iter()
+                .map(|item| part(name, evaluator.fingerprint(*item))),
+        );
     } else {
         parts.push(part(name, evaluator.fingerprint(value)));
     }
@@ -52,7 +70,11 @@ fn add_within(evaluator: &FastEvaluator, name: u64, value: Word, parts: &mut Vec
 
 fn seen(evaluator: &FastEvaluator, function: Word, at: usize, value: Word) -> u64 {
     let key = evaluator.key(function, at);
-    let name = if evaluator.kind(key) == Kind::Model { Word::bool(false) } else { key };
+    let name = if evaluator.kind(key) == Kind::Model {
+        Word::bool(false)
+    } else {
+        key
+    };
     part(evaluator.fingerprint(name), evaluator.fingerprint(value))
 }
 
@@ -62,11 +84,19 @@ pub fn parts(evaluator: &FastEvaluator, value: Word) -> Rc<[u64]> {
     let unnamed = evaluator.fingerprint(Word::bool(true));
     let items = evaluator.parts(value);
     match evaluator.kind(value) {
-        Kind::Set => items.iter().map(|item| part(unnamed, evaluator.fingerprint(*item))).collect(),
+        Kind::Set => items
+            .iter()
+            .map(|item| part(unnamed, evaluator.fingerprint(*item)))
+            .collect(),
         Kind::Record | Kind::Function | Kind::Seq => {
             let each = items.iter().enumerate();
-            each.map(|(at, item)| part(evaluator.fingerprint(evaluator.key(value, at)), evaluator.fingerprint(*item)))
-                .collect()
+            each.map(|(at, item)| {
+                part(
+                    evaluator.fingerprint(evaluator.key(value, at)),
+                    evaluator.fingerprint(*item),
+                )
+            })
+            .collect()
         }
         _ => Rc::from([part(unnamed, evaluator.fingerprint(value))]),
     }
@@ -82,28 +112,44 @@ pub const NODES_MAX: u8 = 5;
 /// Returns all permutations of the nodes `n1`, `n2`, ... except the identity. Returns none if the configuration does
 /// not define all nodes.
 pub fn node_permutations(spec: &Spec, nodes: u8) -> Vec<Permutation> {
-    let names: Option<Vec<Value>> =
-        (1..=nodes.min(NODES_MAX)).map(|number| spec.constant(&format!("n{number}"))).collect();
+    let names: Option<Vec<Value>> = (1..=nodes.min(NODES_MAX))
+        .map(|number| spec.constant(&format!("n{number}")))
+        .collect();
     let names = names.unwrap_or_default();
-    let all = orders(&names).into_iter().filter_map(|order| permutation(&names, order));
-    all.filter(|permutation| !permutation.is_identity()).collect()
+    let all = orders(&names)
+        .into_iter()
+        .filter_map(|order| permutation(&names, order));
+    all.filter(|permutation| !permutation.is_identity())
+        .collect()
 }
 
 /// Returns the smallest fingerprint among all permutations of a value.
-pub fn symmetric_fingerprint(evaluator: &FastEvaluator, value: Word, permutations: &[Permutation]) -> u64 {
+pub fn symmetric_fingerprint(
+    evaluator: &FastEvaluator,
+    value: Word,
+    permutations: &[Permutation],
+) -> u64 {
     let print = evaluator.fingerprint(value);
     if permutations.is_empty() {
         return print;
     }
     let value = evaluator.value(value);
-    permutations.iter().map(|permutation| permutation.apply(&value).fingerprint()).fold(print, u64::min)
+    permutations
+        .iter()
+        .map(|permutation| permutation.apply(&value).fingerprint())
+        .fold(print, u64::min)
 }
 
 /// Returns the permutation that replaces each name by the one at the same position of `order`.
 fn permutation(names: &[Value], order: Vec<Value>) -> Option<Permutation> {
     let domain = Set::new(names.to_vec());
     // The values of a function are in the order of its domain.
-    let values = domain.iter().map(|name| names.iter().position(|other| other == name).and_then(|at| order.get(at)));
+    let values = domain.iter().map(|name| {
+        names
+            .iter()
+            .position(|other| other == name)
+            .and_then(|at| order.get(at))
+    });
     let values: Option<Vec<Value>> = values.map(|value| value.cloned()).collect();
     Permutation::of(&Value::function(domain, values?)).ok()
 }
@@ -114,8 +160,12 @@ fn orders(names: &[Value]) -> Vec<Vec<Value>> {
     }
     let mut all = Vec::new();
     for (at, first) in names.iter().enumerate() {
-        let rest: Vec<Value> =
-            names.iter().enumerate().filter(|(other, _)| *other != at).map(|(_, name)| name.clone()).collect();
+        let rest: Vec<Value> = names
+            .iter()
+            .enumerate()
+            .filter(|(other, _)| *other != at)
+            .map(|(_, name)| name.clone())
+            .collect();
         all.extend(orders(&rest).into_iter().map(|mut order| {
             order.insert(0, first.clone());
             order
@@ -132,7 +182,10 @@ mod tests {
 
     fn evaluator() -> FastEvaluator {
         let files = Memory::new(vec![
-            ("Empty.tla".to_owned(), "---- MODULE Empty ----\n====".to_owned()),
+            (
+                "Empty.tla".to_owned(),
+                "---- MODULE Empty ----\n====".to_owned(),
+            ),
             ("Empty.cfg".to_owned(), String::new()),
         ]);
         FastEvaluator::new(&Spec::load(&files, "Empty.tla", "Empty.cfg").unwrap())
@@ -157,21 +210,36 @@ mod tests {
     #[test]
     fn the_names_of_nodes_do_not_count_in_parts_of_a_view() {
         let nodes = || Set::new(vec![Value::model("n1"), Value::model("n2")]);
-        let view = |a: i64, b: i64| view_parts_of(&Value::function(nodes(), vec![Value::Int(a), Value::Int(b)]));
+        let view = |a: i64, b: i64| {
+            view_parts_of(&Value::function(
+                nodes(),
+                vec![Value::Int(a), Value::Int(b)],
+            ))
+        };
         let (here, there) = (view(1, 2), view(2, 1));
         assert_eq!((here[0], here[1]), (there[1], there[0]));
-        assert_eq!(view_parts_of(&sequence(&[1, 2])), parts_of(&sequence(&[1, 2])));
+        assert_eq!(
+            view_parts_of(&sequence(&[1, 2])),
+            parts_of(&sequence(&[1, 2]))
+        );
         let inner = |a: i64, b: i64| {
             let function = Value::function(nodes(), vec![Value::Int(a), Value::Int(b)]);
             view_parts_of(&Value::seq(vec![Value::Int(9), function]))
         };
-        assert_eq!((inner(1, 2)[0], inner(1, 2)[1]), (inner(2, 1)[0], inner(2, 1)[2]));
+        assert_eq!(
+            (inner(1, 2)[0], inner(1, 2)[1]),
+            (inner(2, 1)[0], inner(2, 1)[2])
+        );
         assert!(view_parts_of(&Value::Int(7)).is_empty());
     }
 
     #[test]
     fn each_element_of_a_set_is_a_part() {
-        let set = |numbers: &[i64]| parts_of(&Value::set(numbers.iter().map(|number| Value::Int(*number)).collect()));
+        let set = |numbers: &[i64]| {
+            parts_of(&Value::set(
+                numbers.iter().map(|number| Value::Int(*number)).collect(),
+            ))
+        };
         assert_eq!(set(&[2, 1]), set(&[1, 2]));
         assert_eq!(set(&[1, 2])[0], set(&[1])[0]);
         assert_eq!(parts_of(&Value::interval(1, 2)), set(&[1, 2]));
@@ -183,14 +251,21 @@ mod tests {
         assert_eq!(one.len(), 2);
         assert_eq!(one[0], other[0]);
         assert_ne!(one[1], other[1]);
-        assert_ne!(parts_of(&sequence(&[1]))[0], parts_of(&sequence(&[2, 1]))[1], "the same value elsewhere");
+        assert_ne!(
+            parts_of(&sequence(&[1]))[0],
+            parts_of(&sequence(&[2, 1]))[1],
+            "the same value elsewhere"
+        );
         assert_eq!(parts_of(&Value::Int(7)).len(), 1);
     }
 
     #[test]
     fn views_that_differ_only_in_the_names_of_nodes_are_equal() {
         let names: Vec<Value> = ["n1", "n2", "n3"].map(Value::model).to_vec();
-        let all: Vec<Permutation> = orders(&names).into_iter().filter_map(|order| permutation(&names, order)).collect();
+        let all: Vec<Permutation> = orders(&names)
+            .into_iter()
+            .filter_map(|order| permutation(&names, order))
+            .collect();
         assert_eq!(all.len(), 6);
         let print = |numbers: [i64; 3]| {
             let values = numbers.iter().map(|number| Value::Int(*number)).collect();

@@ -17,14 +17,25 @@ pub const SPEC: &str = "spec";
 pub fn forbidden(event: &Event, blames: &[FailedCondition], sources: &SourceMap) -> Failure {
     let furthest = blames.iter().max_by_key(|blame| blame.progress);
     let Some(blame) = furthest else {
-        let reason = "the spec does not allow this step, but the condition that fails is unknown".to_owned();
-        return Failure::new(class(format!("{} is not allowed", event.name)), event.to_string(), reason);
+        let reason =
+            "the spec does not allow this step, but the condition that fails is unknown".to_owned();
+        return Failure::new(
+            class(format!("{} is not allowed", event.name)),
+            event.to_string(),
+            reason,
+        );
     };
-    let mut reason = format!("the spec does not allow this step of {}: this is false\n", event.name);
+    let mut reason = format!(
+        "the spec does not allow this step of {}: this is false\n",
+        event.name
+    );
     let _ = writeln!(reason, "    {}", blame.text);
     let _ = writeln!(reason, "  at {}", place(blame, sources));
     // The list of values below is enough for numbers and other values without parts.
-    let compared = blame.compared.as_ref().filter(|compared| compared.has_parts());
+    let compared = blame
+        .compared
+        .as_ref()
+        .filter(|compared| compared.has_parts());
     for difference in compared.iter().flat_map(|compared| compared.differences()) {
         let _ = writeln!(reason, "    {difference}");
     }
@@ -33,9 +44,17 @@ pub fn forbidden(event: &Event, blames: &[FailedCondition], sources: &SourceMap)
         let _ = writeln!(reason, "    {expression} = {value}");
     }
     if blames.len() > 1 {
-        let _ = writeln!(reason, "in the closest of {} possible model states", blames.len());
+        let _ = writeln!(
+            reason,
+            "in the closest of {} possible model states",
+            blames.len()
+        );
     }
-    Failure::new(class(format!("{} needs {}", event.name, blame.text)), event.to_string(), reason)
+    Failure::new(
+        class(format!("{} needs {}", event.name, blame.text)),
+        event.to_string(),
+        reason,
+    )
 }
 
 /// Reports an event without an action. `hint` explains the problem.
@@ -44,13 +63,24 @@ pub fn unmapped(event: &Event, hint: &str) -> Failure {
         "no action of the spec or of its mapping module matches this event: {hint}\n\
          define an operator with this name whose parameters are fields of the event, or ignore the event in the target"
     );
-    Failure::new(class(format!("{} has no action", event.name)), event.to_string(), reason)
+    Failure::new(
+        class(format!("{} has no action", event.name)),
+        event.to_string(),
+        reason,
+    )
 }
 
 /// Reports an event whose new states all differ from the state that the system reported.
 pub fn unmatched(event: &Event) -> Failure {
-    let reason = format!("the spec allows this step of {}, but it leads to another state", event.name);
-    Failure::new(class(format!("{} leads to another state", event.name)), event.to_string(), reason)
+    let reason = format!(
+        "the spec allows this step of {}, but it leads to another state",
+        event.name
+    );
+    Failure::new(
+        class(format!("{} leads to another state", event.name)),
+        event.to_string(),
+        reason,
+    )
 }
 
 /// Returns whether a failure comes from [`ambiguous`]. The system may still be correct.
@@ -66,18 +96,31 @@ pub fn ambiguous(event: &Event, states: usize, limit: usize) -> Failure {
         "{states} model states match the events so far, but at most {limit} are allowed\n\
          add fields to the event, restrict the mapping, or raise the limit with --max-matching-states=N"
     );
-    Failure::new(class(format!("{} {AMBIGUOUS}", event.name)), event.to_string(), reason)
+    Failure::new(
+        class(format!("{} {AMBIGUOUS}", event.name)),
+        event.to_string(),
+        reason,
+    )
 }
 
 /// Reports that the spec cannot be evaluated. This is an error of the spec, not of the system.
 pub fn faulty(event: &str, error: &EvalError, sources: &SourceMap) -> Failure {
-    let class = Class { oracle: SPEC, detail: error.message.clone() };
-    let reason = format!("the spec cannot be evaluated for this event\n{}", error.to_diagnostic().render(sources));
+    let class = Class {
+        oracle: SPEC,
+        detail: error.message.clone(),
+    };
+    let reason = format!(
+        "the spec cannot be evaluated for this event\n{}",
+        error.to_diagnostic().render(sources)
+    );
     Failure::new(class, event.to_owned(), reason)
 }
 
 fn class(detail: String) -> Class {
-    Class { oracle: ORACLE, detail: one_line(&detail) }
+    Class {
+        oracle: ORACLE,
+        detail: one_line(&detail),
+    }
 }
 
 fn one_line(text: &str) -> String {
@@ -85,7 +128,9 @@ fn one_line(text: &str) -> String {
 }
 
 fn place(blame: &FailedCondition, sources: &SourceMap) -> String {
-    let Some(file) = sources.file(blame.span.file) else { return "an unknown position".to_owned() };
+    let Some(file) = sources.file(blame.span.file) else {
+        return "an unknown position".to_owned();
+    };
     let (line, column) = file.position(blame.span.start);
     format!("{}:{line}:{column}", file.path.display())
 }
@@ -95,7 +140,10 @@ pub const INVARIANT: &str = "invariant";
 
 /// Reports a false invariant. `state` is the model state after the event, as text.
 pub fn broken(name: &str, event: &str, state: &str) -> Failure {
-    let class = Class { oracle: INVARIANT, detail: name.to_owned() };
+    let class = Class {
+        oracle: INVARIANT,
+        detail: name.to_owned(),
+    };
     let reason = format!("the invariant {name} is false after this step\n{state}");
     Failure::new(class, event.to_owned(), reason)
 }
@@ -106,13 +154,20 @@ mod tests {
 
     #[test]
     fn a_class_is_one_line() {
-        assert_eq!(class("a\n   /\\ b".to_owned()).to_string(), "conformance: a /\\ b");
+        assert_eq!(
+            class("a\n   /\\ b".to_owned()).to_string(),
+            "conformance: a /\\ b"
+        );
     }
 
     #[test]
     fn an_unmapped_event_says_what_to_do() {
         let failure = unmapped(&Event::new("Vote"), "the spec defines Votes");
         assert_eq!(failure.class.detail, "Vote has no action");
-        assert!(failure.reason.contains("the spec defines Votes"), "{}", failure.reason);
+        assert!(
+            failure.reason.contains("the spec defines Votes"),
+            "{}",
+            failure.reason
+        );
     }
 }

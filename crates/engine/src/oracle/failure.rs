@@ -36,7 +36,12 @@ pub struct Failure {
 impl Failure {
     /// Creates a failure without a choice. The execution adds the choice.
     pub fn new(class: Class, event: String, reason: String) -> Failure {
-        Failure { class, choice: None, event, reason }
+        Failure {
+            class,
+            choice: None,
+            event,
+            reason,
+        }
     }
 }
 
@@ -62,19 +67,31 @@ pub const CRASH: &str = "crash";
 /// on every machine.
 pub fn panicked(info: &PanicHookInfo<'_>) -> Failure {
     let payload = info.payload();
-    let message = payload.downcast_ref::<String>().map(String::as_str).or(payload.downcast_ref::<&str>().copied());
+    let message = payload
+        .downcast_ref::<String>()
+        .map(String::as_str)
+        .or(payload.downcast_ref::<&str>().copied());
     let message = message.unwrap_or("the panic has no message");
     let place = info.location().map(|at| (at.file(), at.line()));
-    let class = Class { oracle: CRASH, detail: panic_class(message, place) };
+    let class = Class {
+        oracle: CRASH,
+        detail: panic_class(message, place),
+    };
     let place = place.map_or_else(String::new, |(file, line)| format!(" at {file}:{line}"));
     let thread = std::thread::current();
     let name = thread.name().unwrap_or("without a name");
-    Failure::new(class, "a panic".to_owned(), format!("thread {name} panicked{place}:\n{message}"))
+    Failure::new(
+        class,
+        "a panic".to_owned(),
+        format!("thread {name} panicked{place}:\n{message}"),
+    )
 }
 
 fn panic_class(message: &str, place: Option<(&str, u32)>) -> String {
     let first = message.lines().next().unwrap_or("");
-    let Some((file, line)) = place else { return format!("panic: {first}") };
+    let Some((file, line)) = place else {
+        return format!("panic: {first}");
+    };
     let name = file.rsplit(['/', '\\']).next().unwrap_or(file);
     format!("panic at {name}:{line}: {first}")
 }
@@ -86,7 +103,14 @@ pub const CHECK: &str = "check";
 /// the class.
 pub fn wrong(message: &str) -> Failure {
     let detail = message.lines().next().unwrap_or("no message").to_owned();
-    Failure::new(Class { oracle: CHECK, detail }, "the system's own check".to_owned(), message.to_owned())
+    Failure::new(
+        Class {
+            oracle: CHECK,
+            detail,
+        },
+        "the system's own check".to_owned(),
+        message.to_owned(),
+    )
 }
 
 #[cfg(test)]
@@ -96,9 +120,16 @@ mod tests {
     #[test]
     fn huge_events_are_cut() {
         let event = format!("Add(text = \"{}\")", "x".repeat(1 << 20));
-        let class = Class { oracle: "conformance", detail: "Add".to_owned() };
+        let class = Class {
+            oracle: "conformance",
+            detail: "Add".to_owned(),
+        };
         let text = Failure::new(class, event.clone(), format!("{event}\nis no step")).to_string();
-        assert!(text.len() < 2_000 && text.ends_with("\n  is no step\n"), "{} bytes", text.len());
+        assert!(
+            text.len() < 2_000 && text.ends_with("\n  is no step\n"),
+            "{} bytes",
+            text.len()
+        );
     }
 
     #[test]

@@ -9,7 +9,9 @@ mod failure;
 mod linearizability;
 mod replication;
 
-pub use conformance::{INVARIANT, SPEC, ambiguous, broken, faulty, forbidden, is_ambiguous, unmapped, unmatched};
+pub use conformance::{
+    INVARIANT, SPEC, ambiguous, broken, faulty, forbidden, is_ambiguous, unmapped, unmatched,
+};
 pub use failure::{CHECK, CRASH, Class, Failure, panicked, wrong};
 
 use modelfuzz_adapter::observation::Observation;
@@ -51,7 +53,12 @@ pub struct Oracles {
 impl Oracles {
     /// Creates the oracles of a selection.
     pub fn new(selection: Selection) -> Oracles {
-        Oracles { all: selection.iter().filter_map(|kind| Some((kind, oracle(kind)?))).collect() }
+        Oracles {
+            all: selection
+                .iter()
+                .filter_map(|kind| Some((kind, oracle(kind)?)))
+                .collect(),
+        }
     }
 
     /// Returns whether no oracle is selected.
@@ -73,10 +80,15 @@ impl Oracles {
     /// Returns the violation that the first oracle reports.
     pub fn observe(&mut self, observation: &Observation, event: &Event) -> Result<(), Failure> {
         for (kind, oracle) in &mut self.all {
-            oracle.observe(observation).map_err(|Violation { name, reason }| {
-                let class = Class { oracle: kind.name(), detail: name.to_owned() };
-                Failure::new(class, event.to_string(), reason)
-            })?;
+            oracle
+                .observe(observation)
+                .map_err(|Violation { name, reason }| {
+                    let class = Class {
+                        oracle: kind.name(),
+                        detail: name.to_owned(),
+                    };
+                    Failure::new(class, event.to_string(), reason)
+                })?;
         }
         Ok(())
     }

@@ -15,13 +15,17 @@ impl Oracle for Leaders {
     }
 
     fn observe(&mut self, observation: &Observation) -> Result<(), Violation> {
-        let Observation::Leader { node, term } = observation else { return Ok(()) };
+        let Observation::Leader { node, term } = observation else {
+            return Ok(());
+        };
         let first = *self.0.entry(*term).or_insert(*node);
         match first == *node {
             true => Ok(()),
             false => Err(Violation::new(
                 "two nodes lead in a term",
-                format!("{node} becomes the leader of term {term}, but {first} was the leader before"),
+                format!(
+                    "{node} becomes the leader of term {term}, but {first} was the leader before"
+                ),
             )),
         }
     }
@@ -74,7 +78,9 @@ impl Oracle for Agreement {
 
     fn observe(&mut self, observation: &Observation) -> Result<(), Violation> {
         match observation {
-            Observation::Applied { node, index, entry } => self.check_applied(*node, *index, *entry),
+            Observation::Applied { node, index, entry } => {
+                self.check_applied(*node, *index, *entry)
+            }
             Observation::Installed { node, index } => {
                 self.applied.insert(*node, *index);
                 Ok(())
@@ -90,9 +96,16 @@ impl Oracle for Agreement {
 
 impl Agreement {
     fn check_applied(&mut self, node: NodeId, index: u64, entry: Entry) -> Result<(), Violation> {
-        if let Some(before) = self.applied.insert(node, index).filter(|before| before + 1 != index) {
+        if let Some(before) = self
+            .applied
+            .insert(node, index)
+            .filter(|before| before + 1 != index)
+        {
             let reason = format!("{node} applies entry {index} after entry {before}");
-            return Err(Violation::new("a node applies entries out of order", reason));
+            return Err(Violation::new(
+                "a node applies entries out of order",
+                reason,
+            ));
         }
         let (agreed, by) = *self.agreed.entry(index).or_insert((entry, node));
         if agreed == entry {
@@ -102,7 +115,10 @@ impl Agreement {
             "{node} applies the value {} of term {} as entry {index}, but {by} applied the value {} of term {}",
             entry.value, entry.term, agreed.value, agreed.term
         );
-        Err(Violation::new("two nodes apply different entries at an index", reason))
+        Err(Violation::new(
+            "two nodes apply different entries at an index",
+            reason,
+        ))
     }
 }
 
@@ -122,10 +138,20 @@ impl Oracle for Quorum {
     fn observe(&mut self, observation: &Observation) -> Result<(), Violation> {
         self.logs.observe(observation);
         match observation {
-            Observation::Decided { node, index, voters } => self.check_commit(*node, *index, voters),
+            Observation::Decided {
+                node,
+                index,
+                voters,
+            } => self.check_commit(*node, *index, voters),
             Observation::Applied { node, index, .. } if *index > self.decided => {
-                let reason = format!("{node} applies entry {index}, but only {} entries are committed", self.decided);
-                Err(Violation::new("a node applies an entry that is not committed", reason))
+                let reason = format!(
+                    "{node} applies entry {index}, but only {} entries are committed",
+                    self.decided
+                );
+                Err(Violation::new(
+                    "a node applies an entry that is not committed",
+                    reason,
+                ))
             }
             _ => Ok(()),
         }
@@ -133,18 +159,30 @@ impl Oracle for Quorum {
 }
 
 impl Quorum {
-    fn check_commit(&mut self, node: NodeId, last: u64, voters: &[NodeId]) -> Result<(), Violation> {
+    fn check_commit(
+        &mut self,
+        node: NodeId,
+        last: u64,
+        voters: &[NodeId],
+    ) -> Result<(), Violation> {
         for index in self.decided + 1..=last {
             let entry = self.logs.entry(node, index);
             let has = |voter: &&NodeId| entry.is_some() && self.logs.entry(**voter, index) == entry;
             let holders: Vec<String> = voters.iter().filter(has).map(NodeId::to_string).collect();
             if holders.len() * 2 <= voters.len() {
-                let holders = if holders.is_empty() { "nobody".to_owned() } else { holders.join(", ") };
+                let holders = if holders.is_empty() {
+                    "nobody".to_owned()
+                } else {
+                    holders.join(", ")
+                };
                 let reason = format!(
                     "{node} commits entry {index}, but a majority of {} voters does not have it (only {holders})",
                     voters.len()
                 );
-                return Err(Violation::new("a node commits an entry that no quorum stores", reason));
+                return Err(Violation::new(
+                    "a node commits an entry that no quorum stores",
+                    reason,
+                ));
             }
         }
         self.decided = self.decided.max(last);
@@ -189,7 +227,8 @@ impl Oracle for Durability {
 
 impl Durability {
     fn check_nodes(&self) -> Result<(), Violation> {
-        let stored = |value: &u64| (0..self.nodes).any(|node| self.logs.has_value(NodeId(node), *value));
+        let stored =
+            |value: &u64| (0..self.nodes).any(|node| self.logs.has_value(NodeId(node), *value));
         match self.acknowledged.iter().find(|value| !stored(value)) {
             Some(value) => Err(Violation::new(
                 "no node has an acknowledged write",
@@ -200,7 +239,11 @@ impl Durability {
     }
 
     fn check_leader(&self, node: NodeId, term: u64) -> Result<(), Violation> {
-        match self.acknowledged.iter().find(|value| !self.logs.has_value(node, **value)) {
+        match self
+            .acknowledged
+            .iter()
+            .find(|value| !self.logs.has_value(node, **value))
+        {
             Some(value) => Err(Violation::new(
                 "a new leader lacks an acknowledged write",
                 format!(
@@ -228,7 +271,9 @@ impl Logs {
 
     fn observe(&mut self, observation: &Observation) {
         match observation {
-            Observation::Stored { node, index, entry } => set(self.nodes.entry(*node).or_default(), *index, *entry),
+            Observation::Stored { node, index, entry } => {
+                set(self.nodes.entry(*node).or_default(), *index, *entry)
+            }
             Observation::Ends { node, last } => {
                 let length = usize::try_from(*last).unwrap_or(usize::MAX);
                 self.nodes.entry(*node).or_default().truncate(length);
@@ -258,12 +303,16 @@ impl Logs {
 
     /// Returns whether the log of a node contains a client's value.
     fn has_value(&self, node: NodeId, value: u64) -> bool {
-        self.nodes.get(&node).is_some_and(|log| log.iter().flatten().any(|entry| entry.value == value))
+        self.nodes
+            .get(&node)
+            .is_some_and(|log| log.iter().flatten().any(|entry| entry.value == value))
     }
 }
 
 fn place(index: u64) -> Option<usize> {
-    index.checked_sub(1).and_then(|place| usize::try_from(place).ok())
+    index
+        .checked_sub(1)
+        .and_then(|place| usize::try_from(place).ok())
 }
 
 fn get(log: &[Option<Entry>], index: u64) -> Option<Entry> {
@@ -273,7 +322,9 @@ fn get(log: &[Option<Entry>], index: u64) -> Option<Entry> {
 fn set(log: &mut Vec<Option<Entry>>, index: u64, entry: Entry) {
     /// A limit far above real logs, so that a wrong index does not use up the memory.
     const MOST: usize = 1 << 20;
-    let Some(place) = place(index).filter(|place| *place < MOST) else { return };
+    let Some(place) = place(index).filter(|place| *place < MOST) else {
+        return;
+    };
     log.resize(log.len().max(place + 1), None);
     if let Some(slot) = log.get_mut(place) {
         *slot = Some(entry);

@@ -37,7 +37,8 @@ pub fn write(
     count: usize,
     choices: usize,
 ) -> Result<Written, String> {
-    fs::create_dir_all(folder).map_err(|error| format!("could not create the folder {}: {error}", folder.display()))?;
+    fs::create_dir_all(folder)
+        .map_err(|error| format!("could not create the folder {}: {error}", folder.display()))?;
     let mut rng = Rng::new(seed);
     let mut written = Written::default();
     for _ in 0..count {
@@ -57,7 +58,9 @@ fn write_new(path: &Path, bytes: &[u8]) -> Result<bool, String> {
     let failed = |error: io::Error| format!("could not write {}: {error}", path.display());
     match OpenOptions::new().write(true).create_new(true).open(path) {
         Ok(file) => fill(file, path, bytes).map(|()| true).map_err(failed),
-        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => check_present(path, bytes).map(|()| false),
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+            check_present(path, bytes).map(|()| false)
+        }
         Err(error) => Err(failed(error)),
     }
 }
@@ -87,7 +90,8 @@ fn check_present(path: &Path, bytes: &[u8]) -> Result<(), String> {
 ///
 /// Returns a message for the user if the file cannot be read.
 pub fn read(path: &Path) -> Result<Schedule, String> {
-    let bytes = fs::read(path).map_err(|error| format!("could not read {}: {error}", path.display()))?;
+    let bytes =
+        fs::read(path).map_err(|error| format!("could not read {}: {error}", path.display()))?;
     Ok(Schedule::from_bytes(&bytes, usize::MAX))
 }
 
@@ -102,15 +106,23 @@ mod tests {
 
     impl Folder {
         fn new(name: &str) -> Folder {
-            let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/test-corpora").join(name);
+            let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
+                .join("target/test-corpora")
+                .join(name);
             let _ = fs::remove_dir_all(&folder);
             Folder(folder)
         }
 
         fn files(&self) -> Vec<(String, Vec<u8>)> {
-            let entries = fs::read_dir(&self.0).unwrap().map(|entry| entry.unwrap().path());
-            let file =
-                |path: PathBuf| (path.file_name().unwrap().to_str().unwrap().to_owned(), fs::read(path).unwrap());
+            let entries = fs::read_dir(&self.0)
+                .unwrap()
+                .map(|entry| entry.unwrap().path());
+            let file = |path: PathBuf| {
+                (
+                    path.file_name().unwrap().to_str().unwrap().to_owned(),
+                    fs::read(path).unwrap(),
+                )
+            };
             let mut files: Vec<_> = entries.map(file).collect();
             files.sort();
             files
@@ -130,11 +142,27 @@ mod tests {
     #[test]
     fn a_seed_gives_the_same_files() {
         let (one, other) = (Folder::new("one"), Folder::new("other"));
-        assert_eq!(write_ten(&one, 1), Ok(Written { new: 10, present: 0 }));
-        assert_eq!(write_ten(&other, 1), Ok(Written { new: 10, present: 0 }));
+        assert_eq!(
+            write_ten(&one, 1),
+            Ok(Written {
+                new: 10,
+                present: 0
+            })
+        );
+        assert_eq!(
+            write_ten(&other, 1),
+            Ok(Written {
+                new: 10,
+                present: 0
+            })
+        );
         assert_eq!(one.files(), other.files());
         assert_eq!(one.files()[0].0, FIRST_NAME);
-        assert!(one.files().iter().all(|(name, bytes)| bytes.len() == 120 && *name == file_name(bytes)));
+        assert!(
+            one.files()
+                .iter()
+                .all(|(name, bytes)| bytes.len() == 120 && *name == file_name(bytes))
+        );
         let path = one.0.join(&one.files()[0].0);
         assert_eq!(read(&path).unwrap().0.len(), 60);
     }
@@ -147,9 +175,21 @@ mod tests {
         write_ten(&folder, 1).unwrap();
         fs::write(folder.0.join("mine"), b"mine").unwrap();
         let before = folder.files();
-        assert_eq!(write_ten(&folder, 1), Ok(Written { new: 0, present: 10 }));
+        assert_eq!(
+            write_ten(&folder, 1),
+            Ok(Written {
+                new: 0,
+                present: 10
+            })
+        );
         assert_eq!(folder.files(), before);
-        assert_eq!(write_ten(&folder, 2), Ok(Written { new: 10, present: 0 }));
+        assert_eq!(
+            write_ten(&folder, 2),
+            Ok(Written {
+                new: 10,
+                present: 0
+            })
+        );
     }
 
     #[test]
@@ -159,17 +199,27 @@ mod tests {
         let (name, _) = folder.files().swap_remove(3);
         fs::write(folder.0.join(&name), b"mine").unwrap();
         let message = write_ten(&folder, 1).unwrap_err();
-        assert!(message.contains(&name) && message.contains("4 instead of 120 bytes"), "{message}");
+        assert!(
+            message.contains(&name) && message.contains("4 instead of 120 bytes"),
+            "{message}"
+        );
         assert_eq!(fs::read(folder.0.join(&name)).unwrap(), b"mine");
     }
 
     #[test]
     fn what_cannot_be_reached_is_named() {
         let folder = Folder::new("unreachable");
-        assert!(read(&folder.0.join("none")).unwrap_err().contains("could not read"));
+        assert!(
+            read(&folder.0.join("none"))
+                .unwrap_err()
+                .contains("could not read")
+        );
         fs::create_dir_all(&folder.0).unwrap();
         fs::write(folder.0.join("file"), b"").unwrap();
         let message = write(&folder.0.join("file"), &mut Random::choices(), 1, 1, 1).unwrap_err();
-        assert!(message.starts_with("could not create the folder"), "{message}");
+        assert!(
+            message.starts_with("could not create the folder"),
+            "{message}"
+        );
     }
 }

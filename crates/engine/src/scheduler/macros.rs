@@ -19,24 +19,60 @@ pub struct Macro {
 
 /// All macros.
 pub const ALL: [Macro; 11] = [
-    Macro { name: "elect", build: elect },
-    Macro { name: "replicate", build: replicate },
-    Macro { name: "write_unheard", build: write_unheard },
-    Macro { name: "read_through", build: read_through },
-    Macro { name: "exchange", build: exchange },
-    Macro { name: "isolate_and_crash", build: isolate_and_crash },
-    Macro { name: "crash_and_restart", build: crash_and_restart },
-    Macro { name: "restart_and_time_out", build: restart_and_time_out },
-    Macro { name: "restart_and_elect", build: restart_and_elect },
-    Macro { name: "cut_off_and_elect_another", build: cut_off_and_elect_another },
-    Macro { name: "heal_and_exchange", build: heal_and_exchange },
+    Macro {
+        name: "elect",
+        build: elect,
+    },
+    Macro {
+        name: "replicate",
+        build: replicate,
+    },
+    Macro {
+        name: "write_unheard",
+        build: write_unheard,
+    },
+    Macro {
+        name: "read_through",
+        build: read_through,
+    },
+    Macro {
+        name: "exchange",
+        build: exchange,
+    },
+    Macro {
+        name: "isolate_and_crash",
+        build: isolate_and_crash,
+    },
+    Macro {
+        name: "crash_and_restart",
+        build: crash_and_restart,
+    },
+    Macro {
+        name: "restart_and_time_out",
+        build: restart_and_time_out,
+    },
+    Macro {
+        name: "restart_and_elect",
+        build: restart_and_elect,
+    },
+    Macro {
+        name: "cut_off_and_elect_another",
+        build: cut_off_and_elect_another,
+    },
+    Macro {
+        name: "heal_and_exchange",
+        build: heal_and_exchange,
+    },
 ];
 
 impl Macro {
     /// Returns the choices for the node `first`, counted from 0, and `peers` nodes after it.
     pub fn build(&self, first: u8, peers: u8) -> Vec<Choice> {
         let peers = peers.clamp(1, MOST_PEERS);
-        (self.build)(Group { first: first % (16 - MOST_PEERS), peers })
+        (self.build)(Group {
+            first: first % (16 - MOST_PEERS),
+            peers,
+        })
     }
 
     /// Draws a macro for some of the first nodes.
@@ -69,11 +105,16 @@ impl Group {
 
     /// Returns the group without its first node.
     fn rest(self) -> Group {
-        Group { first: self.first + 1, peers: self.peers.saturating_sub(1) }
+        Group {
+            first: self.first + 1,
+            peers: self.peers.saturating_sub(1),
+        }
     }
 
     fn isolate(self) -> Choice {
-        Choice::Partition { sides: 1 << (self.first % 8) }
+        Choice::Partition {
+            sides: 1 << (self.first % 8),
+        }
     }
 
     /// Delivers all messages from the first node to its peers, then all messages in the other direction.
@@ -84,7 +125,10 @@ impl Group {
 }
 
 fn deliver_all(from: u8, to: u8) -> Choice {
-    Choice::Deliver { link: LinkRef::between(NodeId(from), NodeId(to)), count: Choice::MAX_COUNT }
+    Choice::Deliver {
+        link: LinkRef::between(NodeId(from), NodeId(to)),
+        count: Choice::MAX_COUNT,
+    }
 }
 
 /// A node has a timeout and exchanges messages with its peers twice: once to win, once to announce it.
@@ -97,14 +141,23 @@ fn elect(group: Group) -> Vec<Choice> {
 
 /// A write reaches the peers, and their answers reach the node.
 fn replicate(group: Group) -> Vec<Choice> {
-    let mut choices = vec![Choice::Write { node: group.node(), count: 1 }];
+    let mut choices = vec![Choice::Write {
+        node: group.node(),
+        count: 1,
+    }];
     choices.extend(group.round());
     choices
 }
 
 /// A write on an isolated node.
 fn write_unheard(group: Group) -> Vec<Choice> {
-    vec![group.isolate(), Choice::Write { node: group.node(), count: 1 }]
+    vec![
+        group.isolate(),
+        Choice::Write {
+            node: group.node(),
+            count: 1,
+        },
+    ]
 }
 
 /// A read, with the messages that it causes.
@@ -120,16 +173,31 @@ fn exchange(group: Group) -> Vec<Choice> {
 }
 
 fn isolate_and_crash(group: Group) -> Vec<Choice> {
-    vec![group.isolate(), Choice::Crash { node: group.node(), unsynced: Unsynced::Lost }]
+    vec![
+        group.isolate(),
+        Choice::Crash {
+            node: group.node(),
+            unsynced: Unsynced::Lost,
+        },
+    ]
 }
 
 fn crash_and_restart(group: Group) -> Vec<Choice> {
     let node = group.node();
-    vec![Choice::Crash { node, unsynced: Unsynced::Lost }, Choice::Restart { node }]
+    vec![
+        Choice::Crash {
+            node,
+            unsynced: Unsynced::Lost,
+        },
+        Choice::Restart { node },
+    ]
 }
 
 fn restart_and_time_out(group: Group) -> Vec<Choice> {
-    vec![Choice::Restart { node: group.node() }, Choice::Timeout { node: group.node() }]
+    vec![
+        Choice::Restart { node: group.node() },
+        Choice::Timeout { node: group.node() },
+    ]
 }
 
 fn restart_and_elect(group: Group) -> Vec<Choice> {
@@ -148,7 +216,11 @@ fn cut_off_and_elect_another(group: Group) -> Vec<Choice> {
 /// The network heals, and all messages arrive.
 fn heal_and_exchange(group: Group) -> Vec<Choice> {
     let nodes = || group.others().chain([group.first]);
-    let links = nodes().flat_map(|from| nodes().filter(move |to| *to != from).map(move |to| deliver_all(from, to)));
+    let links = nodes().flat_map(|from| {
+        nodes()
+            .filter(move |to| *to != from)
+            .map(move |to| deliver_all(from, to))
+    });
     [Choice::Heal].into_iter().chain(links).collect()
 }
 
@@ -167,21 +239,40 @@ mod tests {
         let round = "deliver n2->n3 8\ndeliver n2->n4 8\ndeliver n3->n2 8\ndeliver n4->n2 8";
         assert_eq!(text("elect", 1, 2), format!("timeout n2\n{round}\n{round}"));
         assert_eq!(text("replicate", 1, 2), format!("write n2 1\n{round}"));
-        assert_eq!(text("isolate_and_crash", 2, 2), "partition {n3}\ncrash n3 lose");
+        assert_eq!(
+            text("isolate_and_crash", 2, 2),
+            "partition {n3}\ncrash n3 lose"
+        );
         assert_eq!(text("restart_and_time_out", 0, 2), "restart n1\ntimeout n1");
         let round = "deliver n2->n3 8\ndeliver n3->n2 8";
-        assert_eq!(text("cut_off_and_elect_another", 0, 2), format!("partition {{n1}}\ntimeout n2\n{round}\n{round}"));
-        assert_eq!(text("heal_and_exchange", 0, 1), "heal\ndeliver n2->n1 8\ndeliver n1->n2 8");
+        assert_eq!(
+            text("cut_off_and_elect_another", 0, 2),
+            format!("partition {{n1}}\ntimeout n2\n{round}\n{round}")
+        );
+        assert_eq!(
+            text("heal_and_exchange", 0, 1),
+            "heal\ndeliver n2->n1 8\ndeliver n1->n2 8"
+        );
     }
 
     #[test]
     fn macros_keep_to_their_nodes_and_sizes() {
         for idiom in ALL {
-            for (first, peers) in (0..=255).flat_map(|first| [0, 1, 2, 4, 255].map(|peers| (first, peers))) {
+            for (first, peers) in
+                (0..=255).flat_map(|first| [0, 1, 2, 4, 255].map(|peers| (first, peers)))
+            {
                 let choices = idiom.build(first, peers);
-                assert!((1..=21).contains(&choices.len()), "{} is {} choices", idiom.name, choices.len());
+                assert!(
+                    (1..=21).contains(&choices.len()),
+                    "{} is {} choices",
+                    idiom.name,
+                    choices.len()
+                );
                 let canonical = Schedule(choices);
-                assert_eq!(Schedule::from_bytes(&canonical.to_bytes(), usize::MAX), canonical);
+                assert_eq!(
+                    Schedule::from_bytes(&canonical.to_bytes(), usize::MAX),
+                    canonical
+                );
             }
         }
     }
@@ -190,8 +281,15 @@ mod tests {
     fn peers_are_distinct_nodes_in_clusters_that_have_them() {
         for first in 0..=255 {
             for nodes in 1..=5u8 {
-                let group = Group { first: first % 12, peers: nodes - 1 };
-                let mut named: Vec<u8> = group.others().chain([group.first]).map(|node| node % nodes).collect();
+                let group = Group {
+                    first: first % 12,
+                    peers: nodes - 1,
+                };
+                let mut named: Vec<u8> = group
+                    .others()
+                    .chain([group.first])
+                    .map(|node| node % nodes)
+                    .collect();
                 named.sort_unstable();
                 assert_eq!(named, (0..nodes).collect::<Vec<_>>());
             }

@@ -99,12 +99,20 @@ pub struct SystemScheduler {
 impl SystemScheduler {
     /// Creates a scheduler that runs `system` with the choices of `chooser`.
     pub fn new(system: Box<dyn System>, chooser: Box<dyn Chooser>) -> SystemScheduler {
-        SystemScheduler { system, chooser, trace: Trace::new() }
+        SystemScheduler {
+            system,
+            chooser,
+            trace: Trace::new(),
+        }
     }
 
     /// Applies a choice to the system and adds it to the schedule, with the operands that the system used.
     fn add_choice(&mut self, rng: &mut Rng, schedule: &mut Schedule) {
-        let SystemScheduler { system, chooser, trace } = self;
+        let SystemScheduler {
+            system,
+            chooser,
+            trace,
+        } = self;
         let length = schedule.0.len();
         let (_, applied) = choose_effective(&mut **chooser, |chooser| {
             let choice = chooser.next(&**system, rng);
@@ -124,7 +132,10 @@ impl SystemScheduler {
 
 /// Reports the movements and events since the last choice to a chooser.
 fn report(system: &mut dyn System, trace: &mut Trace, chooser: &mut dyn Chooser) {
-    system.take_movements().iter().for_each(|movement| chooser.movement(movement));
+    system
+        .take_movements()
+        .iter()
+        .for_each(|movement| chooser.movement(movement));
     trace.drain(..).for_each(|event| chooser.event(&event));
 }
 
@@ -156,11 +167,18 @@ mod tests {
     use toy::Relay;
 
     fn pct(depth: usize) -> SystemScheduler {
-        SystemScheduler::new(Box::new(Relay::new(3)), Box::new(Pct::new(depth, Vec::new())))
+        SystemScheduler::new(
+            Box::new(Relay::new(3)),
+            Box::new(Pct::new(depth, Vec::new())),
+        )
     }
 
     fn deliveries(schedule: &Schedule) -> usize {
-        schedule.0.iter().filter(|choice| matches!(choice, Choice::Deliver { count: 1, .. })).count()
+        schedule
+            .0
+            .iter()
+            .filter(|choice| matches!(choice, Choice::Deliver { count: 1, .. }))
+            .count()
     }
 
     #[test]
@@ -170,7 +188,11 @@ mod tests {
             for seed in 0..20 {
                 let drawn = one.schedule(&mut Rng::new(seed), 60);
                 assert_eq!(drawn.0.len(), 60);
-                assert_eq!(drawn, other.schedule(&mut Rng::new(seed), 60), "depth {depth}");
+                assert_eq!(
+                    drawn,
+                    other.schedule(&mut Rng::new(seed), 60),
+                    "depth {depth}"
+                );
                 assert!(deliveries(&drawn) > 10, "depth {depth}: {drawn:?}");
             }
         }
@@ -178,24 +200,40 @@ mod tests {
 
     #[test]
     fn choices_without_an_effect_are_left_out() {
-        let mut scheduler = SystemScheduler::new(Box::new(Relay::new(3)), Box::new(NoveltyScheduler::default()));
+        let mut scheduler = SystemScheduler::new(
+            Box::new(Relay::new(3)),
+            Box::new(NoveltyScheduler::default()),
+        );
         let (mut system, mut trace, mut skipped) = (Relay::new(3), Trace::new(), 0);
         for seed in 0..20 {
             let drawn = scheduler.schedule(&mut Rng::new(seed), 60);
             assert_eq!(drawn.0.len(), 60);
             system.reset(&mut trace);
-            skipped += drawn.0.iter().filter(|choice| system.apply(**choice, &mut trace) == Applied::Skipped).count();
+            skipped += drawn
+                .0
+                .iter()
+                .filter(|choice| system.apply(**choice, &mut trace) == Applied::Skipped)
+                .count();
         }
-        assert!(skipped < 1200 / 20, "{skipped} of 1200: only after ten attempts without an effect");
+        assert!(
+            skipped < 1200 / 20,
+            "{skipped} of 1200: only after ten attempts without an effect"
+        );
     }
 
     #[test]
     fn a_schedule_ends_with_the_choice_that_causes_a_panic() {
-        let mut scheduler = SystemScheduler::new(Box::new(Relay::fragile(3)), Box::new(Pct::new(3, Vec::new())));
+        let mut scheduler = SystemScheduler::new(
+            Box::new(Relay::fragile(3)),
+            Box::new(Pct::new(3, Vec::new())),
+        );
         let hook = std::panic::take_hook();
         std::panic::set_hook(Box::new(|_| {}));
         let drawn = scheduler.schedule(&mut Rng::new(1), 600);
         std::panic::set_hook(hook);
-        assert!(drawn.0.len() < 600 && matches!(drawn.0.last(), Some(Choice::Crash { .. })), "{drawn:?}");
+        assert!(
+            drawn.0.len() < 600 && matches!(drawn.0.last(), Some(Choice::Crash { .. })),
+            "{drawn:?}"
+        );
     }
 }

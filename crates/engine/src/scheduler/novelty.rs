@@ -66,13 +66,18 @@ struct Situation {
 impl NoveltyScheduler {
     /// Creates a scheduler that also draws these [optional kinds](Kind::OPTIONAL) of choice.
     pub fn new(optional: Vec<Kind>) -> NoveltyScheduler {
-        NoveltyScheduler { optional, ..NoveltyScheduler::default() }
+        NoveltyScheduler {
+            optional,
+            ..NoveltyScheduler::default()
+        }
     }
 
     /// Draws a random choice or macro.
     fn candidate(&self, rng: &mut Rng) -> Vec<Choice> {
         let mut drawn = Vec::new();
-        Random::with_macros(MACROS).with_optional(self.optional.clone()).draw(&mut drawn, rng);
+        Random::with_macros(MACROS)
+            .with_optional(self.optional.clone())
+            .draw(&mut drawn, rng);
         drawn
     }
 
@@ -121,8 +126,14 @@ impl NoveltyScheduler {
 
     /// Returns the situation of a candidate. For a macro, the first choice counts.
     fn situation(&self, drawn: &[Choice], nodes: u8, pending: &[Pending]) -> Situation {
-        let kinds = drawn.iter().fold(0u64, |all, choice| all.wrapping_mul(13).wrapping_add(choice.kind() as u64 + 1));
-        let situation = Situation { same_kind: self.same_kind, kinds, ..Situation::default() };
+        let kinds = drawn.iter().fold(0u64, |all, choice| {
+            all.wrapping_mul(13).wrapping_add(choice.kind() as u64 + 1)
+        });
+        let situation = Situation {
+            same_kind: self.same_kind,
+            kinds,
+            ..Situation::default()
+        };
         match drawn.first() {
             Some(
                 Choice::Deliver { link, .. }
@@ -139,29 +150,57 @@ impl NoveltyScheduler {
                 | Choice::Restart { node }
                 | Choice::Disk { node, .. }
                 | Choice::Late { node, .. },
-            ) => Situation { node: self.last(*node, nodes), ..situation },
+            ) => Situation {
+                node: self.last(*node, nodes),
+                ..situation
+            },
             Some(Choice::Partition { .. } | Choice::Heal) | None => situation,
         }
     }
 
-    fn of_link(&self, situation: Situation, link: LinkRef, nodes: u8, pending: &[Pending]) -> Situation {
-        let find = |from, to| pending.iter().find(|link| (link.from, link.to) == (from, to));
-        let found = link.resolve(nodes, |from, to| find(from, to).is_some()).and_then(|(from, to)| find(from, to));
-        let Some((link, first)) = found.and_then(|link| Some((link, *link.messages.first()?))) else {
+    fn of_link(
+        &self,
+        situation: Situation,
+        link: LinkRef,
+        nodes: u8,
+        pending: &[Pending],
+    ) -> Situation {
+        let find = |from, to| {
+            pending
+                .iter()
+                .find(|link| (link.from, link.to) == (from, to))
+        };
+        let found = link
+            .resolve(nodes, |from, to| find(from, to).is_some())
+            .and_then(|(from, to)| find(from, to));
+        let Some((link, first)) = found.and_then(|link| Some((link, *link.messages.first()?)))
+        else {
             // The link is empty, or the system does not report pending messages.
             let (sender, node) = (NodeRef(link.0 >> 4), NodeRef(link.0 & 15));
             return match self.reports_messages {
                 true => situation,
-                false => Situation { sender: self.last(sender, nodes), node: self.last(node, nodes), ..situation },
+                false => Situation {
+                    sender: self.last(sender, nodes),
+                    node: self.last(node, nodes),
+                    ..situation
+                },
             };
         };
         // The last message of a link may not be the newest, because messages can be reordered.
-        let newest = pending.iter().flat_map(|link| &link.messages).max().copied().unwrap_or(first);
+        let newest = pending
+            .iter()
+            .flat_map(|link| &link.messages)
+            .max()
+            .copied()
+            .unwrap_or(first);
         Situation {
             sender: self.of(link.from),
             node: self.of(link.to),
             content: self.content.get(&first).copied().unwrap_or(0),
-            age: newest.saturating_sub(first).checked_ilog2().map_or(0, |log| log + 1),
+            age: newest
+                .saturating_sub(first)
+                .checked_ilog2()
+                .map_or(0, |log| log + 1),
             ..situation
         }
     }
@@ -210,8 +249,13 @@ impl Chooser for NoveltyScheduler {
     }
 
     fn event(&mut self, event: &Event) {
-        let node =
-            event.fields.iter().find_map(|(_, value)| if let Value::Node(node) = value { Some(*node) } else { None });
+        let node = event.fields.iter().find_map(|(_, value)| {
+            if let Value::Node(node) = value {
+                Some(*node)
+            } else {
+                None
+            }
+        });
         let Some(node) = node else { return };
         if self.did.len() <= node.index() {
             self.did.resize(node.index() + 1, 0);
@@ -231,7 +275,8 @@ mod tests {
 
     /// Returns the choices of several executions with 60 choices each.
     fn choices(same_kind: bool, executions: u64) -> Vec<Choice> {
-        let (mut scheduler, mut system, mut trace) = (NoveltyScheduler::default(), Relay::new(3), Trace::new());
+        let (mut scheduler, mut system, mut trace) =
+            (NoveltyScheduler::default(), Relay::new(3), Trace::new());
         let mut choices = Vec::new();
         for seed in 0..executions {
             let mut rng = Rng::new(seed);
@@ -248,17 +293,33 @@ mod tests {
     }
 
     fn share(choices: &[Choice], kind: Kind) -> f64 {
-        choices.iter().filter(|choice| choice.kind() == kind).count() as f64 / choices.len() as f64
+        choices
+            .iter()
+            .filter(|choice| choice.kind() == kind)
+            .count() as f64
+            / choices.len() as f64
     }
 
     #[test]
     fn rare_kinds_are_drawn_more_often_unless_kinds_are_kept() {
-        let drawn = Random::with_macros(MACROS).schedule(&mut Rng::new(1), 12_000).0;
+        let drawn = Random::with_macros(MACROS)
+            .schedule(&mut Rng::new(1), 12_000)
+            .0;
         let chance = |kind| share(&drawn, kind);
         let (free, kept) = (choices(false, 200), choices(true, 200));
         for kind in [Kind::Duplicate, Kind::Reorder] {
-            assert!(share(&free, kind) > 1.5 * chance(kind), "{kind:?}: {} of {}", share(&free, kind), chance(kind));
-            assert!(share(&kept, kind) < 1.3 * chance(kind), "{kind:?}: {} of {}", share(&kept, kind), chance(kind));
+            assert!(
+                share(&free, kind) > 1.5 * chance(kind),
+                "{kind:?}: {} of {}",
+                share(&free, kind),
+                chance(kind)
+            );
+            assert!(
+                share(&kept, kind) < 1.3 * chance(kind),
+                "{kind:?}: {} of {}",
+                share(&kept, kind),
+                chance(kind)
+            );
         }
     }
 
@@ -269,31 +330,79 @@ mod tests {
 
     #[test]
     fn what_was_made_less_often_is_made() {
-        let (mut scheduler, links) = (NoveltyScheduler::default(), pending(&[(0, 1, &[1]), (2, 1, &[9])]));
-        let deliver = |from: u8| [Choice::Deliver { link: LinkRef(from << 4 | 1), count: 1 }];
-        let (old, new) = (scheduler.situation(&deliver(0), 3, &links), scheduler.situation(&deliver(2), 3, &links));
+        let (mut scheduler, links) = (
+            NoveltyScheduler::default(),
+            pending(&[(0, 1, &[1]), (2, 1, &[9])]),
+        );
+        let deliver = |from: u8| {
+            [Choice::Deliver {
+                link: LinkRef(from << 4 | 1),
+                count: 1,
+            }]
+        };
+        let (old, new) = (
+            scheduler.situation(&deliver(0), 3, &links),
+            scheduler.situation(&deliver(2), 3, &links),
+        );
         assert_ne!(old, new, "one message is older");
         scheduler.count(old);
         assert_eq!((scheduler.times(&old), scheduler.times(&new)), (1, 0));
         scheduler.event(&Event::new("Restart").with("i", Value::Node(NodeId(1))));
-        assert_ne!(scheduler.situation(&deliver(0), 3, &links), old, "the receiver did something else last");
+        assert_ne!(
+            scheduler.situation(&deliver(0), 3, &links),
+            old,
+            "the receiver did something else last"
+        );
     }
 
     #[test]
     fn messages_may_be_out_of_order() {
         let (scheduler, links) = (NoveltyScheduler::default(), pending(&[(0, 1, &[7, 1])]));
-        assert_eq!(scheduler.situation(&[Choice::Duplicate { link: LinkRef(0x01) }], 3, &links).age, 0);
+        assert_eq!(
+            scheduler
+                .situation(
+                    &[Choice::Duplicate {
+                        link: LinkRef(0x01)
+                    }],
+                    3,
+                    &links
+                )
+                .age,
+            0
+        );
         let links = pending(&[(0, 1, &[3, 1]), (2, 1, &[2, 7, 6])]);
-        assert_eq!(scheduler.situation(&[Choice::Duplicate { link: LinkRef(0x01) }], 3, &links).age, 3);
+        assert_eq!(
+            scheduler
+                .situation(
+                    &[Choice::Duplicate {
+                        link: LinkRef(0x01)
+                    }],
+                    3,
+                    &links
+                )
+                .age,
+            3
+        );
     }
 
     #[test]
     fn links_of_a_system_that_does_not_tell_count_by_their_nodes() {
         let mut scheduler = NoveltyScheduler::default();
         scheduler.event(&Event::new("Restart").with("i", Value::Node(NodeId(1))));
-        let deliver = |link| [Choice::Deliver { link: LinkRef(link), count: 1 }];
-        assert_ne!(scheduler.situation(&deliver(0x01), 3, &[]), scheduler.situation(&deliver(0x02), 3, &[]));
+        let deliver = |link| {
+            [Choice::Deliver {
+                link: LinkRef(link),
+                count: 1,
+            }]
+        };
+        assert_ne!(
+            scheduler.situation(&deliver(0x01), 3, &[]),
+            scheduler.situation(&deliver(0x02), 3, &[])
+        );
         scheduler.reports_messages = true;
-        assert_eq!(scheduler.situation(&deliver(0x01), 3, &[]), scheduler.situation(&deliver(0x02), 3, &[]));
+        assert_eq!(
+            scheduler.situation(&deliver(0x01), 3, &[]),
+            scheduler.situation(&deliver(0x02), 3, &[])
+        );
     }
 }

@@ -28,7 +28,13 @@ impl Pct {
     /// [optional kinds](Kind::OPTIONAL) of choice.
     pub fn new(depth: usize, optional: Vec<Kind>) -> Pct {
         let random = Random::choices().with_optional(optional);
-        Pct { depth: depth.max(1), step: 0, order: Vec::new(), changes: Vec::new(), random }
+        Pct {
+            depth: depth.max(1),
+            step: 0,
+            order: Vec::new(),
+            changes: Vec::new(),
+            random,
+        }
     }
 
     /// Returns the index of the link in `pending` that delivers its next message.
@@ -38,10 +44,18 @@ impl Pct {
                 self.order.insert(rng.within(0, self.order.len()), link);
             }
         }
-        let rank = |link: &Pending| self.order.iter().position(|known| *known == (link.from, link.to));
-        let highest = (0..pending.len()).min_by_key(|place| pending.get(*place).and_then(rank)).unwrap_or(0);
+        let rank = |link: &Pending| {
+            self.order
+                .iter()
+                .position(|known| *known == (link.from, link.to))
+        };
+        let highest = (0..pending.len())
+            .min_by_key(|place| pending.get(*place).and_then(rank))
+            .unwrap_or(0);
         let due = self.changes.iter().position(|change| *change <= step);
-        let (Some(due), Some(link)) = (due, pending.get(highest)) else { return highest };
+        let (Some(due), Some(link)) = (due, pending.get(highest)) else {
+            return highest;
+        };
         self.changes.swap_remove(due);
         self.order.retain(|known| *known != (link.from, link.to));
         self.order.push((link.from, link.to));
@@ -59,7 +73,13 @@ impl Chooser for Pct {
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
         let step = self.step;
         self.step += 1;
-        let drawn = self.random.schedule(rng, 1).0.first().copied().unwrap_or(Choice::Heal);
+        let drawn = self
+            .random
+            .schedule(rng, 1)
+            .0
+            .first()
+            .copied()
+            .unwrap_or(Choice::Heal);
         let pending = match drawn {
             Choice::Deliver { .. } => system.pending(),
             _ => return drawn,
@@ -68,9 +88,10 @@ impl Chooser for Pct {
             return drawn;
         }
         let picked = self.pick(&pending, step, rng);
-        pending
-            .get(picked)
-            .map_or(drawn, |link| Choice::Deliver { link: LinkRef::between(link.from, link.to), count: 1 })
+        pending.get(picked).map_or(drawn, |link| Choice::Deliver {
+            link: LinkRef::between(link.from, link.to),
+            count: 1,
+        })
     }
 }
 
@@ -85,8 +106,13 @@ mod tests {
         for seed in 0..50 {
             let (mut pct, mut rng) = (Pct::new(2, Vec::new()), Rng::new(seed));
             pct.begin(100, &mut rng);
-            let picks: Vec<usize> = (0..100).map(|step| pct.pick(&links, step, &mut rng)).collect();
-            assert!(picks.windows(2).filter(|pair| pair[0] != pair[1]).count() <= 1, "{picks:?}");
+            let picks: Vec<usize> = (0..100)
+                .map(|step| pct.pick(&links, step, &mut rng))
+                .collect();
+            assert!(
+                picks.windows(2).filter(|pair| pair[0] != pair[1]).count() <= 1,
+                "{picks:?}"
+            );
         }
     }
 }

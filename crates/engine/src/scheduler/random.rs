@@ -19,12 +19,18 @@ pub struct Random {
 impl Random {
     /// Creates a scheduler without macros.
     pub const fn choices() -> Random {
-        Random { macros: 0, optional: Vec::new() }
+        Random {
+            macros: 0,
+            optional: Vec::new(),
+        }
     }
 
     /// Creates a scheduler in which `percent` per cent of all draws are macros.
     pub const fn with_macros(percent: u8) -> Random {
-        Random { macros: percent, optional: Vec::new() }
+        Random {
+            macros: percent,
+            optional: Vec::new(),
+        }
     }
 
     /// Also draws these [optional kinds](Kind::OPTIONAL) of choice.
@@ -86,7 +92,10 @@ mod tests {
         for kind in Kind::ALL {
             let seen = drawn.iter().filter(|choice| choice.kind() == kind).count();
             let expected = usize::from(kind.slots()) * 1000;
-            assert!(seen.abs_diff(expected) < 60 + expected / 10, "{kind:?}: {seen} of about {expected}");
+            assert!(
+                seen.abs_diff(expected) < 60 + expected / 10,
+                "{kind:?}: {seen} of about {expected}"
+            );
         }
     }
 
@@ -95,12 +104,21 @@ mod tests {
         let drawn = |optional| {
             let random = Random::with_macros(10).with_optional(optional);
             let choices = random.clone().schedule(&mut Rng::new(1), 10_000).0;
-            Kind::OPTIONAL.map(|kind| choices.iter().filter(|choice| choice.kind() == kind).count())
+            Kind::OPTIONAL.map(|kind| {
+                choices
+                    .iter()
+                    .filter(|choice| choice.kind() == kind)
+                    .count()
+            })
         };
         assert_eq!(drawn(Vec::new()), [0, 0]);
         let [disk, late] = drawn(vec![Kind::Late]);
         assert!(disk == 0 && late > 100, "{disk} and {late}");
-        assert!(drawn(Kind::OPTIONAL.to_vec()).iter().all(|count| *count > 50));
+        assert!(
+            drawn(Kind::OPTIONAL.to_vec())
+                .iter()
+                .all(|count| *count > 50)
+        );
     }
 
     #[test]
@@ -108,7 +126,10 @@ mod tests {
         let all = Random::with_macros(100).schedule(&mut Rng::new(1), 61).0;
         assert_eq!(all.len(), 61);
         let mixed = Random::with_macros(20).schedule(&mut Rng::new(1), 1000);
-        assert_eq!(mixed, Random::with_macros(20).schedule(&mut Rng::new(1), 1000));
+        assert_eq!(
+            mixed,
+            Random::with_macros(20).schedule(&mut Rng::new(1), 1000)
+        );
         assert_ne!(mixed, Random::choices().schedule(&mut Rng::new(1), 1000));
     }
 }

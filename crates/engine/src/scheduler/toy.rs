@@ -26,18 +26,34 @@ pub struct Relay {
 
 impl Relay {
     pub fn new(nodes: u8) -> Relay {
-        Relay { nodes, links: Vec::new(), sent: 0, fragile: false }
+        Relay {
+            nodes,
+            links: Vec::new(),
+            sent: 0,
+            fragile: false,
+        }
     }
 
     pub fn fragile(nodes: u8) -> Relay {
-        Relay { fragile: true, ..Relay::new(nodes) }
+        Relay {
+            fragile: true,
+            ..Relay::new(nodes)
+        }
     }
 
     fn send(&mut self, from: NodeId, to: NodeId) {
         self.sent += 1;
-        match self.links.iter_mut().find(|link| (link.from, link.to) == (from, to)) {
+        match self
+            .links
+            .iter_mut()
+            .find(|link| (link.from, link.to) == (from, to))
+        {
             Some(link) => link.messages.push(self.sent),
-            None => self.links.push(Pending { from, to, messages: vec![self.sent] }),
+            None => self.links.push(Pending {
+                from,
+                to,
+                messages: vec![self.sent],
+            }),
         }
     }
 }
@@ -56,14 +72,26 @@ impl System for Relay {
         match choice {
             Choice::Timeout { node } => {
                 let from = NodeId(node.0 % self.nodes);
-                (0..self.nodes).map(NodeId).filter(|to| *to != from).for_each(|to| self.send(from, to));
+                (0..self.nodes)
+                    .map(NodeId)
+                    .filter(|to| *to != from)
+                    .for_each(|to| self.send(from, to));
             }
             Choice::Deliver { link, .. } => {
-                let open = |from, to| self.links.iter().any(|link| (link.from, link.to) == (from, to));
-                let Some((from, to)) = link.resolve(self.nodes, open) else { return Applied::Skipped };
-                self.links.iter_mut().filter(|link| (link.from, link.to) == (from, to)).for_each(|link| {
-                    link.messages.remove(0);
-                });
+                let open = |from, to| {
+                    self.links
+                        .iter()
+                        .any(|link| (link.from, link.to) == (from, to))
+                };
+                let Some((from, to)) = link.resolve(self.nodes, open) else {
+                    return Applied::Skipped;
+                };
+                self.links
+                    .iter_mut()
+                    .filter(|link| (link.from, link.to) == (from, to))
+                    .for_each(|link| {
+                        link.messages.remove(0);
+                    });
                 self.links.retain(|link| !link.messages.is_empty());
                 self.send(to, NodeId((to.0 + 1) % self.nodes));
             }

@@ -1,4 +1,5 @@
-/* A program that calls what servers call, and prints the answers. run.py runs it under the library. */
+/* A program that calls what servers call, and prints the answers. run.py runs it under the library.
+ */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <errno.h>
@@ -45,15 +46,18 @@ static pthread_key_t key;
 static __thread int own = 7;
 static int turn;
 
-static void forget(void *value) { printf("destructor of thread %ld\n", (long) value); }
+static void forget(void *value) {
+    printf("destructor of thread %ld\n", (long)value);
+}
 
 static void *work(void *argument) {
-    long number = (long) argument;
+    long number = (long)argument;
     own += number;
     pthread_setspecific(key, argument);
     pthread_barrier_wait(&barrier);
     pthread_mutex_lock(&mutex);
-    while (turn != number) pthread_cond_wait(&condition, &mutex);
+    while (turn != number)
+        pthread_cond_wait(&condition, &mutex);
     printf("thread %ld has its turn, own %d\n", number, own);
     turn++;
     pthread_cond_broadcast(&condition);
@@ -62,13 +66,15 @@ static void *work(void *argument) {
     usleep(1000 * number);
     pthread_rwlock_unlock(&lock);
     sem_post(&semaphore);
-    if (number == 2) pthread_exit((void *) 20);
-    return (void *) (number * 10);
+    if (number == 2)
+        pthread_exit((void *)20);
+    return (void *)(number * 10);
 }
 
 static void *sleep_forever(void *argument) {
-    (void) argument;
-    for (;;) pause();
+    (void)argument;
+    for (;;)
+        pause();
 }
 
 static void threads(void) {
@@ -76,7 +82,8 @@ static void threads(void) {
     pthread_barrier_init(&barrier, 0, 4);
     sem_init(&semaphore, 0, 0);
     pthread_key_create(&key, forget);
-    for (long i = 0; i < 3; i++) pthread_create(&ids[i], 0, work, (void *) (i + 1));
+    for (long i = 0; i < 3; i++)
+        pthread_create(&ids[i], 0, work, (void *)(i + 1));
     pthread_barrier_wait(&barrier);
     pthread_mutex_lock(&mutex);
     turn = 1;
@@ -84,16 +91,18 @@ static void threads(void) {
     struct timespec until;
     clock_gettime(CLOCK_MONOTONIC, &until);
     until.tv_sec += 2;
-    while (turn < 5 && pthread_cond_clockwait(&condition, &mutex, CLOCK_MONOTONIC, &until) == 0) {}
+    while (turn < 5 && pthread_cond_clockwait(&condition, &mutex, CLOCK_MONOTONIC, &until) == 0) {
+    }
     printf("the condition ended after %.1f s\n", seconds());
     pthread_mutex_unlock(&mutex);
-    for (int i = 0; i < 3; i++) sem_wait(&semaphore);
+    for (int i = 0; i < 3; i++)
+        sem_wait(&semaphore);
     pthread_rwlock_wrlock(&lock);
     pthread_rwlock_unlock(&lock);
     for (int i = 0; i < 3; i++) {
         void *result;
         pthread_join(ids[i], &result);
-        printf("thread %d returned %ld\n", i + 1, (long) result);
+        printf("thread %d returned %ld\n", i + 1, (long)result);
     }
     pthread_t sleeper;
     void *result;
@@ -106,7 +115,8 @@ static void threads(void) {
 
 /* ---- descriptors ---- */
 static void descriptors(void) {
-    int pair[2], event = eventfd(3, EFD_NONBLOCK), timer = timerfd_create(CLOCK_MONOTONIC, 0), epoll = epoll_create1(0);
+    int pair[2], event = eventfd(3, EFD_NONBLOCK), timer = timerfd_create(CLOCK_MONOTONIC, 0),
+                 epoll = epoll_create1(0);
     uint64_t number;
     char text[64] = "";
     printf("eventfd: %zd", read(event, &number, 8));
@@ -148,13 +158,15 @@ static void descriptors(void) {
 static void network(void) {
     struct addrinfo *found = 0, wanted = {.ai_socktype = SOCK_STREAM};
     int error = getaddrinfo("localhost", "6379", &wanted, &found);
-    printf("getaddrinfo: %d %s\n", error, error ? "" : inet_ntoa(((struct sockaddr_in *) found->ai_addr)->sin_addr));
+    printf("getaddrinfo: %d %s\n", error,
+           error ? "" : inet_ntoa(((struct sockaddr_in *)found->ai_addr)->sin_addr));
     printf("unknown name: %d\n", getaddrinfo("example.org", "80", &wanted, &found) != 0);
     int six = socket(AF_INET6, SOCK_STREAM, 0);
     printf("IPv6: %d %s\n", six, strerror(errno));
     int fd = socket(AF_INET, SOCK_STREAM, 0);
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(1), .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    int failed = connect(fd, (void *) &address, sizeof address);
+    struct sockaddr_in address = {
+        .sin_family = AF_INET, .sin_port = htons(1), .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    int failed = connect(fd, (void *)&address, sizeof address);
     printf("connect: %d %s\n", failed, strerror(errno));
     close(fd);
 }
@@ -181,7 +193,8 @@ static void files(void) {
     stat("data/c", &is);
     printf("changed at %ld, %ld bytes\n", is.st_mtime, is.st_size);
     DIR *entries = opendir("data");
-    for (struct dirent *entry; (entry = readdir(entries));) printf("%s ", entry->d_name);
+    for (struct dirent *entry; (entry = readdir(entries));)
+        printf("%s ", entry->d_name);
     closedir(entries);
     printf("\nunlink: %d", unlink("data/a") | unlink("data/c"));
     printf(" rmdir: %d\n", rmdir("data"));
@@ -191,8 +204,12 @@ static void files(void) {
 
 /* ---- processes and signals ---- */
 static volatile int child_signals, own_signals;
-static void count_child(int signal) { (void) signal, child_signals++; }
-static void count_own(int signal) { (void) signal, own_signals++; }
+static void count_child(int signal) {
+    (void)signal, child_signals++;
+}
+static void count_own(int signal) {
+    (void)signal, own_signals++;
+}
 
 static void processes(void) {
     int ends[2], status;
@@ -211,7 +228,8 @@ static void processes(void) {
     read(ends[0], text, 64);
     usleep(1000);
     pid_t waited = waitpid(child, &status, 0);
-    printf("child %d: '%s', status %d, signals %d\n", waited == child, text, WEXITSTATUS(status), child_signals);
+    printf("child %d: '%s', status %d, signals %d\n", waited == child, text, WEXITSTATUS(status),
+           child_signals);
     sigset_t set;
     sigemptyset(&set), sigaddset(&set, SIGUSR1);
     pthread_sigmask(SIG_BLOCK, &set, 0);
@@ -231,18 +249,20 @@ static void machine(void) {
     int fd = open("/dev/urandom", O_RDONLY);
     read(fd, &random, 4), close(fd);
     getentropy(&entropy, 4);
-    printf("%s %d %d %d, random %08x %08x %08x\n", name.nodename, getpid(), gettid() == getpid(), getppid(), random, entropy, arc4random());
+    printf("%s %d %d %d, random %08x %08x %08x\n", name.nodename, getpid(), gettid() == getpid(),
+           getppid(), random, entropy, arc4random());
     uint64_t before = __rdtsc();
     usleep(1000000);
     printf("rdtsc: %lu\n", __rdtsc() - before);
     printf("processors: %ld\n", sysconf(_SC_NPROCESSORS_ONLN));
-    printf("addresses: stack %p, heap %p, function %p\n", (void *) &name, malloc(10), (void *) machine);
+    printf("addresses: stack %p, heap %p, function %p\n", (void *)&name, malloc(10),
+           (void *)machine);
     time_t now = time(0);
     printf("time: %s", ctime(&now));
 }
 
 static void crash(int signal, siginfo_t *info, void *context) {
-    (void) context;
+    (void)context;
     printf("signal %d at %p\n", signal, info->si_addr);
     fflush(stdout);
     struct sigaction standard = {.sa_handler = SIG_DFL};
@@ -259,5 +279,5 @@ int main(void) {
     machine();
     struct sigaction action = {.sa_sigaction = crash, .sa_flags = SA_SIGINFO};
     sigaction(SIGSEGV, &action, 0);
-    *(volatile int *) 8 = 1;
+    *(volatile int *)8 = 1;
 }

@@ -3,6 +3,7 @@
 
 usage: run.py shim.so [--update]
 """
+
 import os
 import socket
 import struct
@@ -17,8 +18,8 @@ def records(frame):
     """Yields the kind, the id and the bytes of each record."""
     while frame:
         kind, number, length = struct.unpack_from("<cII", frame)
-        yield kind.decode(), number, frame[9:9 + length]
-        frame = frame[9 + length:]
+        yield kind.decode(), number, frame[9 : 9 + length]
+        frame = frame[9 + length :]
 
 
 def run(library, program, folder):
@@ -27,9 +28,16 @@ def run(library, program, folder):
     listener = socket.socket(socket.AF_UNIX)
     listener.bind(f"{folder}/control")
     listener.listen()
-    environment = {"LD_PRELOAD": library, "MF_CONTROL": f"{folder}/control", "MF_NODE": "1", "MF_SECONDS": "5"}
+    environment = {
+        "LD_PRELOAD": library,
+        "MF_CONTROL": f"{folder}/control",
+        "MF_NODE": "1",
+        "MF_SECONDS": "5",
+    }
     with open(f"{folder}/output", "w+") as output:
-        process = subprocess.Popen([program], cwd=f"{folder}/node", env=environment, stdout=output, stderr=output)
+        process = subprocess.Popen(
+            [program], cwd=f"{folder}/node", env=environment, stdout=output, stderr=output
+        )
         stream = listener.accept()[0].makefile("rwb")
         while header := stream.read(4):
             commands = b""
@@ -57,7 +65,10 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         program = f"{folder}/calls"
         subprocess.run(["cc", "-O2", "-w", f"{HERE}/calls.c", "-o", program], check=True)
-        first, second = run(library, program, f"{folder}/1"), run(library, program, f"{folder}/other")
+        first, second = (
+            run(library, program, f"{folder}/1"),
+            run(library, program, f"{folder}/other"),
+        )
     if "--update" in sys.argv:
         with open(f"{HERE}/calls.txt", "w") as expected:
             expected.write(portable(first))

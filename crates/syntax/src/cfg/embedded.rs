@@ -22,7 +22,10 @@ pub fn embedded_config(text: &str, name: &str) -> Option<String> {
         inside = inside && !line.starts_with("====");
         match inside {
             true => config.push_str(line),
-            false => config.extend(line.bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' })),
+            false => config.extend(
+                line.bytes()
+                    .map(|byte| if byte == b'\n' { '\n' } else { ' ' }),
+            ),
         }
         inside = inside || at == start;
         at += line.len();
@@ -40,20 +43,36 @@ mod tests {
 
     #[test]
     fn errors_have_their_place_in_the_file() {
-        let text = "Ü ---- CONFIG M ----\n------- CONFIG   M   -----\r\nINIT A\nINIT B\n======\nNEXT C\n";
+        let text =
+            "Ü ---- CONFIG M ----\n------- CONFIG   M   -----\r\nINIT A\nINIT B\n======\nNEXT C\n";
         let mut sources = SourceMap::default();
         let file = sources.add(Path::new("M.tla"), text.to_owned());
-        let error = parse_config(file, &embedded_config(text, "M").unwrap()).unwrap_err().render(&sources);
-        assert!(error.contains("duplicate statement INIT") && error.contains("M.tla:4:1"), "{error}");
+        let error = parse_config(file, &embedded_config(text, "M").unwrap())
+            .unwrap_err()
+            .render(&sources);
+        assert!(
+            error.contains("duplicate statement INIT") && error.contains("M.tla:4:1"),
+            "{error}"
+        );
     }
 
     #[test]
     fn only_whole_lines_are_headers() {
-        for text in ["-- CONFIG M ----\n", " ---- CONFIG M ----\n", "---- CONFIG MM ----\n", "---- CONFIGM ----\n", ""]
-        {
+        for text in [
+            "-- CONFIG M ----\n",
+            " ---- CONFIG M ----\n",
+            "---- CONFIG MM ----\n",
+            "---- CONFIGM ----\n",
+            "",
+        ] {
             assert_eq!(embedded_config(text, "M"), None, "{text}");
         }
         // A configuration may end with the file.
-        assert_eq!(embedded_config("---- CONFIG M ----\nNEXT N", "M").as_deref().map(str::trim), Some("NEXT N"));
+        assert_eq!(
+            embedded_config("---- CONFIG M ----\nNEXT N", "M")
+                .as_deref()
+                .map(str::trim),
+            Some("NEXT N")
+        );
     }
 }

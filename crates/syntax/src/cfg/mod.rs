@@ -148,8 +148,18 @@ pub fn parse_config(file: FileId, text: &str) -> Result<Config, Diagnostic> {
         return Err(Diagnostic::nowhere("the configuration file is too large"));
     }
     let Tokens { tokens, error } = text_tokens(file, text);
-    let mut parser = Parser { file, text, tokens, error, at: 0, config: Config::default() };
-    parser.statements().and_then(|()| check(&parser.config)).map_err(|error| *error)?;
+    let mut parser = Parser {
+        file,
+        text,
+        tokens,
+        error,
+        at: 0,
+        config: Config::default(),
+    };
+    parser
+        .statements()
+        .and_then(|()| check(&parser.config))
+        .map_err(|error| *error)?;
     Ok(parser.config)
 }
 
@@ -172,11 +182,19 @@ impl<'t> Parser<'t> {
     }
 
     fn word(&self) -> &'t str {
-        self.token().map_or("", |token| self.text.get(token.start as usize..token.end as usize).unwrap_or(""))
+        self.token().map_or("", |token| {
+            self.text
+                .get(token.start as usize..token.end as usize)
+                .unwrap_or("")
+        })
     }
 
     fn span(&self) -> Span {
-        self.token().map_or(Span::default(), |token| Span { file: self.file, start: token.start, end: token.end })
+        self.token().map_or(Span::default(), |token| Span {
+            file: self.file,
+            start: token.start,
+            end: token.end,
+        })
     }
 
     fn at_keyword(&self) -> bool {
@@ -199,8 +217,15 @@ impl<'t> Parser<'t> {
         {
             return error;
         }
-        let found = if self.at_end() { "the end of the file".to_owned() } else { format!("`{}`", self.word()) };
-        Box::new(Diagnostic::new(self.span(), format!("expected {expected}, found {found}")))
+        let found = if self.at_end() {
+            "the end of the file".to_owned()
+        } else {
+            format!("`{}`", self.word())
+        };
+        Box::new(Diagnostic::new(
+            self.span(),
+            format!("expected {expected}, found {found}"),
+        ))
     }
 
     fn statements(&mut self) -> Parse<()> {
@@ -220,7 +245,10 @@ impl<'t> Parser<'t> {
         let word = self.word();
         let error = self.unexpected("a keyword that begins a statement");
         if matches!(word, "_PERIODIC" | "_RL_REWARD") {
-            return Box::new(Diagnostic::new(self.span(), format!("the statement `{word}` is not supported")));
+            return Box::new(Diagnostic::new(
+                self.span(),
+                format!("the statement `{word}` is not supported"),
+            ));
         }
         Box::new(match nearest(word, KEYWORDS.iter().copied()) {
             Some(keyword) => error.note(format!("did you mean `{keyword}`?")),
@@ -232,7 +260,9 @@ impl<'t> Parser<'t> {
         match keyword {
             "CONSTANT" | "CONSTANTS" => self.constants(),
             "CHECK_DEADLOCK" => self.check_deadlock(place),
-            "INIT" | "NEXT" | "SPECIFICATION" | "SYMMETRY" | "VIEW" | "ALIAS" => self.single(keyword, place),
+            "INIT" | "NEXT" | "SPECIFICATION" | "SYMMETRY" | "VIEW" | "ALIAS" => {
+                self.single(keyword, place)
+            }
             _ => self.list(keyword),
         }
     }
@@ -289,7 +319,9 @@ impl<'t> Parser<'t> {
         while self.kind() != TokenKind::End && !self.at_keyword() {
             if self.kind() == TokenKind::Comma {
                 let error = self.unexpected("a name");
-                return Err(Box::new(error.note("separate names with spaces, not with commas")));
+                return Err(Box::new(
+                    error.note("separate names with spaces, not with commas"),
+                ));
             }
             names.push(self.name("a name")?);
         }
@@ -312,7 +344,10 @@ impl<'t> Parser<'t> {
             name.push_str(&next.name);
             span = span.to(next.span);
         }
-        Ok(Ident { name: Rc::from(name), span })
+        Ok(Ident {
+            name: Rc::from(name),
+            span,
+        })
     }
 
     fn simple_name(&mut self, what: &str) -> Parse<Ident> {
@@ -321,7 +356,10 @@ impl<'t> Parser<'t> {
             TokenKind::Operator(operator) => operator.name,
             _ => return Err(self.unexpected(what)),
         };
-        let ident = Ident { name: Rc::from(name), span: self.span() };
+        let ident = Ident {
+            name: Rc::from(name),
+            span: self.span(),
+        };
         self.at += 1;
         Ok(ident)
     }
@@ -338,25 +376,39 @@ impl<'t> Parser<'t> {
         if self.eat(TokenKind::Substitute) {
             let module = self.module()?;
             let replacement = self.name("the name of a definition")?;
-            self.config.substitutions.push(Substitution { name, module, replacement });
+            self.config.substitutions.push(Substitution {
+                name,
+                module,
+                replacement,
+            });
             return Ok(());
         }
-        let args =
-            if self.eat(TokenKind::LeftParen) { self.values(TokenKind::RightParen, "`)`", 0)? } else { Vec::new() };
+        let args = if self.eat(TokenKind::LeftParen) {
+            self.values(TokenKind::RightParen, "`)`", 0)?
+        } else {
+            Vec::new()
+        };
         if self.word() != "=" {
             return Err(self.no_assignment(&name));
         }
         self.at += 1;
         let module = self.module()?;
         let value = self.value(0)?;
-        self.config.assignments.push(Assignment { name, args, module, value });
+        self.config.assignments.push(Assignment {
+            name,
+            args,
+            module,
+            value,
+        });
         Ok(())
     }
 
     fn no_assignment(&mut self, name: &Ident) -> Box<Diagnostic> {
         let error = self.unexpected("`=` and a value, or `<-` and the name of a definition");
         match nearest(&name.name, KEYWORDS.iter().copied()) {
-            Some(keyword) => Box::new(error.label(name.span, format!("did you mean the keyword `{keyword}`?"))),
+            Some(keyword) => {
+                Box::new(error.label(name.span, format!("did you mean the keyword `{keyword}`?")))
+            }
             None => error,
         }
     }
@@ -367,7 +419,11 @@ impl<'t> Parser<'t> {
             return Ok(None);
         }
         let name = self.simple_name("the name of a module")?;
-        if self.eat(TokenKind::RightBracket) { Ok(Some(name)) } else { Err(self.unexpected("`]`")) }
+        if self.eat(TokenKind::RightBracket) {
+            Ok(Some(name))
+        } else {
+            Err(self.unexpected("`]`"))
+        }
     }
 
     /// Parses values that are separated by commas, up to the closing bracket.
@@ -395,8 +451,12 @@ impl<'t> Parser<'t> {
             TokenKind::Operator(_) if word == "-" => return self.negative(start),
             TokenKind::String => ConstantKind::String(Rc::from(unescape(word))),
             TokenKind::LeftBrace if depth < SET_DEPTH => return self.set(start, depth),
-            TokenKind::Name if word == "TRUE" || word == "FALSE" => ConstantKind::Bool(word == "TRUE"),
-            TokenKind::Name | TokenKind::Keyword(_) if !self.at_keyword() => ConstantKind::ModelValue(Rc::from(word)),
+            TokenKind::Name if word == "TRUE" || word == "FALSE" => {
+                ConstantKind::Bool(word == "TRUE")
+            }
+            TokenKind::Name | TokenKind::Keyword(_) if !self.at_keyword() => {
+                ConstantKind::ModelValue(Rc::from(word))
+            }
             _ => return Err(self.no_value()),
         };
         self.at += 1;
@@ -418,19 +478,31 @@ impl<'t> Parser<'t> {
         let number = parse_number(self.word()).unwrap_or(i64::MAX);
         let span = start.to(self.span());
         self.at += 1;
-        Ok(Constant { kind: ConstantKind::Number(-number), span })
+        Ok(Constant {
+            kind: ConstantKind::Number(-number),
+            span,
+        })
     }
 
     fn set(&mut self, start: Span, depth: usize) -> Parse<Constant> {
         self.at += 1;
         let elements = self.values(TokenKind::RightBrace, "`}`", depth + 1)?;
-        let end = self.tokens.get(self.at.wrapping_sub(1)).map_or(start.end, |token| token.end);
-        Ok(Constant { kind: ConstantKind::Set(elements), span: Span { end, ..start } })
+        let end = self
+            .tokens
+            .get(self.at.wrapping_sub(1))
+            .map_or(start.end, |token| token.end);
+        Ok(Constant {
+            kind: ConstantKind::Set(elements),
+            span: Span { end, ..start },
+        })
     }
 }
 
 fn duplicate(keyword: &str, place: Span, first: Span) -> Box<Diagnostic> {
-    Box::new(Diagnostic::new(place, format!("duplicate statement {keyword}")).label(first, "first given here"))
+    Box::new(
+        Diagnostic::new(place, format!("duplicate statement {keyword}"))
+            .label(first, "first given here"),
+    )
 }
 
 /// Reports statements that contradict each other.
@@ -439,7 +511,9 @@ fn check(config: &Config) -> Parse<()> {
         && let Some(other) = config.init.as_ref().or(config.next.as_ref())
     {
         let message = "SPECIFICATION cannot be combined with INIT or NEXT";
-        return Err(Box::new(Diagnostic::new(other.span, message).label(specification.span, "the SPECIFICATION")));
+        return Err(Box::new(
+            Diagnostic::new(other.span, message).label(specification.span, "the SPECIFICATION"),
+        ));
     }
     check_constants(config)
 }
@@ -461,10 +535,14 @@ fn check_constants(config: &Config) -> Parse<()> {
     let mut seen: Map<_, (Span, String)> = Map::default();
     for given in assigned.chain(substituted) {
         let key = (&*given.name.name, given.module, given.args);
-        let (first, value) = seen.entry(key).or_insert_with(|| (given.name.span, given.value.clone()));
+        let (first, value) = seen
+            .entry(key)
+            .or_insert_with(|| (given.name.span, given.value.clone()));
         if *value != given.value {
             let message = format!("constant `{}` has two different values", given.name.name);
-            return Err(Box::new(Diagnostic::new(given.name.span, message).label(*first, "first given here")));
+            return Err(Box::new(
+                Diagnostic::new(given.name.span, message).label(*first, "first given here"),
+            ));
         }
     }
     Ok(())
@@ -484,6 +562,9 @@ fn show(value: &Constant) -> String {
         ConstantKind::String(text) => format!("{text:?}"),
         ConstantKind::Bool(value) => value.to_string(),
         ConstantKind::ModelValue(name) => name.to_string(),
-        ConstantKind::Set(elements) => format!("{{{}}}", elements.iter().map(show).collect::<Vec<_>>().join(", ")),
+        ConstantKind::Set(elements) => format!(
+            "{{{}}}",
+            elements.iter().map(show).collect::<Vec<_>>().join(", ")
+        ),
     }
 }

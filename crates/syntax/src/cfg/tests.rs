@@ -33,22 +33,41 @@ fn value(constant: &Constant) -> String {
         ConstantKind::String(text) => format!("{text:?}"),
         ConstantKind::Bool(value) => value.to_string(),
         ConstantKind::ModelValue(name) => format!("'{name}"),
-        ConstantKind::Set(elements) => format!("{{{}}}", elements.iter().map(value).collect::<Vec<_>>().join(" ")),
+        ConstantKind::Set(elements) => format!(
+            "{{{}}}",
+            elements.iter().map(value).collect::<Vec<_>>().join(" ")
+        ),
     }
 }
 
 /// Prints every constant as `name = value` or `name <- name`.
 fn constants(text: &str) -> Vec<String> {
     let config = parsed(text);
-    let module = |module: &Option<Ident>| name(module).map_or(String::new(), |name| format!("[{name}]"));
+    let module =
+        |module: &Option<Ident>| name(module).map_or(String::new(), |name| format!("[{name}]"));
     let assigned = config.assignments.iter().map(|one| {
         let args: Vec<_> = one.args.iter().map(value).collect();
-        let args = if args.is_empty() { String::new() } else { format!("({})", args.join(" ")) };
-        format!("{}{args} = {}{}", one.name.name, module(&one.module), value(&one.value))
+        let args = if args.is_empty() {
+            String::new()
+        } else {
+            format!("({})", args.join(" "))
+        };
+        format!(
+            "{}{args} = {}{}",
+            one.name.name,
+            module(&one.module),
+            value(&one.value)
+        )
     });
     let substituted = config.substitutions.iter();
-    let substituted =
-        substituted.map(|one| format!("{} <- {}{}", one.name.name, module(&one.module), one.replacement.name));
+    let substituted = substituted.map(|one| {
+        format!(
+            "{} <- {}{}",
+            one.name.name,
+            module(&one.module),
+            one.replacement.name
+        )
+    });
     assigned.chain(substituted).collect()
 }
 
@@ -65,32 +84,53 @@ fn every_statement_is_understood() {
     assert_eq!(names(&config.constraints), ["Bound", "B2"]);
     assert_eq!(names(&config.action_constraints), ["A", "A2"]);
     assert_eq!(
-        (name(&config.symmetry), name(&config.view), name(&config.alias)),
+        (
+            name(&config.symmetry),
+            name(&config.view),
+            name(&config.alias)
+        ),
         (Some("Perms"), Some("v"), Some("al"))
     );
     assert_eq!(names(&config.postconditions), ["Post"]);
     assert_eq!(names(&config.possible), ["P", "Q"]);
     assert_eq!(config.check_deadlock.map(|(value, _)| value), Some(false));
     let config = parsed("INIT Init\nNEXT Next");
-    assert_eq!((name(&config.init), name(&config.next)), (Some("Init"), Some("Next")));
+    assert_eq!(
+        (name(&config.init), name(&config.next)),
+        (Some("Init"), Some("Next"))
+    );
 }
 
 #[test]
 fn constants_have_values_of_every_kind() {
-    let text =
-        "CONSTANTS\n N = 3 M = -1\n S = \"a\\\"b\" T = TRUE\n m = m\n Set = {a, {1, \"x\"}, {}}\n Op(1, a) = {2}";
-    let expected =
-        ["N = 3", "M = -1", r#"S = "a\"b""#, "T = true", "m = 'm", r#"Set = {'a {1 "x"} {}}"#, "Op(1 'a) = {2}"];
+    let text = "CONSTANTS\n N = 3 M = -1\n S = \"a\\\"b\" T = TRUE\n m = m\n Set = {a, {1, \"x\"}, {}}\n Op(1, a) = {2}";
+    let expected = [
+        "N = 3",
+        "M = -1",
+        r#"S = "a\"b""#,
+        "T = true",
+        "m = 'm",
+        r#"Set = {'a {1 "x"} {}}"#,
+        "Op(1 'a) = {2}",
+    ];
     assert_eq!(constants(text), expected);
-    assert_eq!(constants("CONSTANT a1=a1 a2=a2\nCONSTANT b = \\b11"), ["a1 = 'a1", "a2 = 'a2", "b = 3"]);
+    assert_eq!(
+        constants("CONSTANT a1=a1 a2=a2\nCONSTANT b = \\b11"),
+        ["a1 = 'a1", "a2 = 'a2", "b = 3"]
+    );
 }
 
 #[test]
 fn constants_and_definitions_are_substituted() {
-    let text =
-        "CONSTANT Seq <- MCSeq Nat <- [Peano] MCNat\n NoHash = [Nano]NoHashVal\n + <- Plus \\leq <- \\prec I!x <- y";
-    let expected =
-        ["NoHash = [Nano]'NoHashVal", "Seq <- MCSeq", "Nat <- [Peano]MCNat", "+ <- Plus", r"<= <- \prec", "I!x <- y"];
+    let text = "CONSTANT Seq <- MCSeq Nat <- [Peano] MCNat\n NoHash = [Nano]NoHashVal\n + <- Plus \\leq <- \\prec I!x <- y";
+    let expected = [
+        "NoHash = [Nano]'NoHashVal",
+        "Seq <- MCSeq",
+        "Nat <- [Peano]MCNat",
+        "+ <- Plus",
+        r"<= <- \prec",
+        "I!x <- y",
+    ];
     assert_eq!(constants(text), expected);
 }
 
@@ -147,12 +187,25 @@ error: duplicate statement INIT
 ";
     assert_eq!(rendered("INIT A\nNEXT N\nINIT B"), expected);
     assert!(
-        rendered("CHECK_DEADLOCK TRUE CHECK_DEADLOCK TRUE").starts_with("error: duplicate statement CHECK_DEADLOCK")
+        rendered("CHECK_DEADLOCK TRUE CHECK_DEADLOCK TRUE")
+            .starts_with("error: duplicate statement CHECK_DEADLOCK")
     );
-    assert!(rendered("CONSTANT N = 1 N = 2").starts_with("error: constant `N` has two different values"));
-    assert!(rendered("CONSTANT N = 1 N <- M").starts_with("error: constant `N` has two different values"));
-    assert_eq!(constants("CONSTANT N = {1} N = {1}"), ["N = {1}", "N = {1}"]);
-    assert_eq!(constants("CONSTANT F(1) = 1 F(2) = 2"), ["F(1) = 1", "F(2) = 2"]);
+    assert!(
+        rendered("CONSTANT N = 1 N = 2")
+            .starts_with("error: constant `N` has two different values")
+    );
+    assert!(
+        rendered("CONSTANT N = 1 N <- M")
+            .starts_with("error: constant `N` has two different values")
+    );
+    assert_eq!(
+        constants("CONSTANT N = {1} N = {1}"),
+        ["N = {1}", "N = {1}"]
+    );
+    assert_eq!(
+        constants("CONSTANT F(1) = 1 F(2) = 2"),
+        ["F(1) = 1", "F(2) = 2"]
+    );
     assert_eq!(constants("CONSTANT N = 1 N = [M]2"), ["N = 1", "N = [M]2"]);
 }
 
@@ -177,22 +230,41 @@ fn errors_say_what_is_allowed() {
     for (text, message) in [
         ("INIT", "expected a name, found the end of the file"),
         ("INIT NEXT N", "expected a name, found `NEXT`"),
-        ("CHECK_DEADLOCK yes", "expected `TRUE` or `FALSE`, found `yes`"),
+        (
+            "CHECK_DEADLOCK yes",
+            "expected `TRUE` or `FALSE`, found `yes`",
+        ),
         ("INVARIANTS A, B", "expected a name, found `,`"),
-        ("CONSTANT N = ", "expected a value, found the end of the file"),
+        (
+            "CONSTANT N = ",
+            "expected a value, found the end of the file",
+        ),
         ("CONSTANT N = INIT", "expected a value, found `INIT`"),
         ("CONSTANT N = <<1>>", "expected a value, found `<<`"),
         ("CONSTANT N = {1 2}", "expected `,` or `}`, found `2`"),
-        ("CONSTANT N = {1,", "expected a value, found the end of the file"),
+        (
+            "CONSTANT N = {1,",
+            "expected a value, found the end of the file",
+        ),
         ("CONSTANT N <- [M x", "expected `]`, found `x`"),
-        ("CONSTANT N <- 3", "expected the name of a definition, found `3`"),
+        (
+            "CONSTANT N <- 3",
+            "expected the name of a definition, found `3`",
+        ),
         ("CONSTANT N = -x", "expected a number, found `x`"),
-        ("CONSTANT N = 99999999999999999999", "this number is too large"),
+        (
+            "CONSTANT N = 99999999999999999999",
+            "this number is too large",
+        ),
         ("CONSTANT N = \"abc", "unterminated string"),
         ("_PERIODIC P", "the statement `_PERIODIC` is not supported"),
         ("INIT (* ", "unterminated comment"),
     ] {
-        assert_eq!(parse_config(FileId(0), text).unwrap_err().message, message, "{text}");
+        assert_eq!(
+            parse_config(FileId(0), text).unwrap_err().message,
+            message,
+            "{text}"
+        );
     }
 }
 

@@ -28,12 +28,22 @@ pub struct Diagnostic {
 impl Diagnostic {
     /// Creates an error at a place.
     pub fn new(span: Span, message: impl Into<String>) -> Diagnostic {
-        Diagnostic { message: message.into(), span: Some(span), labels: Vec::new(), notes: Vec::new() }
+        Diagnostic {
+            message: message.into(),
+            span: Some(span),
+            labels: Vec::new(),
+            notes: Vec::new(),
+        }
     }
 
     /// Creates an error without a place.
     pub fn nowhere(message: impl Into<String>) -> Diagnostic {
-        Diagnostic { message: message.into(), span: None, labels: Vec::new(), notes: Vec::new() }
+        Diagnostic {
+            message: message.into(),
+            span: None,
+            labels: Vec::new(),
+            notes: Vec::new(),
+        }
     }
 
     /// Adds a further place with a text that explains it.
@@ -54,16 +64,34 @@ impl Diagnostic {
     /// line of a span is shown.
     pub fn render(&self, sources: &SourceMap) -> String {
         let shown = places(self, sources);
-        let gutter = shown.iter().map(|place| place.snippet.line).max().unwrap_or(0).to_string().len();
+        let gutter = shown
+            .iter()
+            .map(|place| place.snippet.line)
+            .max()
+            .unwrap_or(0)
+            .to_string()
+            .len();
         let mut text = format!("error: {}\n", shorten(&self.message));
         for (index, place) in shown.iter().enumerate() {
             let arrow = if index == 0 { "-->" } else { ":::" };
             // Writing to a string cannot fail.
-            let _ = writeln!(text, "{:gutter$}{arrow} {}:{}:{}", "", place.path, place.snippet.line, place.column);
+            let _ = writeln!(
+                text,
+                "{:gutter$}{arrow} {}:{}:{}",
+                "", place.path, place.snippet.line, place.column
+            );
             let _ = writeln!(text, "{:gutter$} |", "");
-            let _ = writeln!(text, "{}", format!("{:gutter$} | {}", place.snippet.line, place.snippet.text).trim_end());
+            let _ = writeln!(
+                text,
+                "{}",
+                format!("{:gutter$} | {}", place.snippet.line, place.snippet.text).trim_end()
+            );
             for (marks, note) in &place.notes {
-                let _ = writeln!(text, "{}", format!("{:gutter$} | {marks} {}", "", shorten(note)).trim_end());
+                let _ = writeln!(
+                    text,
+                    "{}",
+                    format!("{:gutter$} | {marks} {}", "", shorten(note)).trim_end()
+                );
             }
         }
         for note in &self.notes {
@@ -87,9 +115,14 @@ struct Shown {
 fn places(error: &Diagnostic, sources: &SourceMap) -> Vec<Shown> {
     let mut places: Vec<Shown> = Vec::new();
     let primary = error.span.map(|span| (span, '^', ""));
-    let labels = error.labels.iter().map(|(span, text)| (*span, '-', text.as_str()));
+    let labels = error
+        .labels
+        .iter()
+        .map(|(span, text)| (*span, '-', text.as_str()));
     for (span, mark, note) in primary.into_iter().chain(labels) {
-        let Some(new) = place(span, mark, note, sources) else { continue };
+        let Some(new) = place(span, mark, note, sources) else {
+            continue;
+        };
         let same = |old: &&mut Shown| old.file == new.file && old.snippet.line == new.snippet.line;
         match places.iter_mut().find(same) {
             Some(old) if old.snippet.text == new.snippet.text => old.notes.extend(new.notes),
@@ -104,7 +137,13 @@ fn place(span: Span, mark: char, note: &str, sources: &SourceMap) -> Option<Show
     let snippet = Snippet::new(file, span);
     let (_, column) = file.position(span.start);
     let notes = vec![(snippet.marks(mark), note.to_owned())];
-    Some(Shown { file: span.file, path: file.path.display().to_string(), column, snippet, notes })
+    Some(Shown {
+        file: span.file,
+        path: file.path.display().to_string(),
+        column,
+        snippet,
+        notes,
+    })
 }
 
 /// The distance of tab stops, which is also the one that junction lists use.
@@ -145,11 +184,18 @@ impl Snippet {
         let (line, _) = file.position(span.start);
         let text = file.line(line);
         let start = file.line_start(line);
-        let marked = (span.start as usize).saturating_sub(start)..(span.end as usize).saturating_sub(start);
+        let marked =
+            (span.start as usize).saturating_sub(start)..(span.end as usize).saturating_sub(start);
         let (cells, end) = cells(text, &marked);
-        let first =
-            cells.iter().find(|cell| cell.marked).map_or(column_of(&cells, end, marked.start), |cell| cell.column);
-        let width = cells.iter().filter(|cell| cell.marked).map(|cell| cell.width).sum::<usize>();
+        let first = cells
+            .iter()
+            .find(|cell| cell.marked)
+            .map_or(column_of(&cells, end, marked.start), |cell| cell.column);
+        let width = cells
+            .iter()
+            .filter(|cell| cell.marked)
+            .map(|cell| cell.width)
+            .sum::<usize>();
         Snippet::cut(line, &cells, first, width.max(1))
     }
 
@@ -157,7 +203,9 @@ impl Snippet {
     fn cut(line: usize, cells: &[Cell], first: usize, width: usize) -> Snippet {
         let from = first.saturating_sub(BEFORE);
         let to = first.saturating_add(AFTER);
-        let shown = cells.iter().filter(|cell| cell.column >= from && cell.column < to);
+        let shown = cells
+            .iter()
+            .filter(|cell| cell.column >= from && cell.column < to);
         let begin = shown.clone().next().map_or(first, |cell| cell.column);
         let mut text = String::new();
         if begin > 0 {
@@ -166,18 +214,28 @@ impl Snippet {
         let cut = if begin > 0 { CUT.len() } else { 0 };
         for cell in shown {
             // A tab becomes as many blanks as it is wide.
-            text.extend(std::iter::repeat_n(cell.shown, if cell.shown == ' ' { cell.width } else { 1 }));
+            text.extend(std::iter::repeat_n(
+                cell.shown,
+                if cell.shown == ' ' { cell.width } else { 1 },
+            ));
         }
         if cells.last().is_some_and(|last| last.column >= to) {
             text.push_str(CUT);
         }
-        Snippet { line, text, indent: first - begin + cut, width: width.min(AFTER) }
+        Snippet {
+            line,
+            text,
+            indent: first - begin + cut,
+            width: width.min(AFTER),
+        }
     }
 
     /// Returns the line with the marks.
     pub fn marks(&self, mark: char) -> String {
         let blanks = std::iter::repeat_n(' ', self.indent);
-        blanks.chain(std::iter::repeat_n(mark, self.width)).collect()
+        blanks
+            .chain(std::iter::repeat_n(mark, self.width))
+            .collect()
     }
 }
 
@@ -191,9 +249,17 @@ fn cells(text: &str, marked: &Range<usize>) -> (Vec<Cell>, usize) {
     for (at, character) in text.get(from..to).unwrap_or("").char_indices() {
         let (shown, width) = match character {
             '\t' => (' ', TAB - column % TAB),
-            other => other.width().map_or(('\u{fffd}', 1), |width| (other, width)),
+            other => other
+                .width()
+                .map_or(('\u{fffd}', 1), |width| (other, width)),
         };
-        cells.push(Cell { shown, width, column, byte: from + at, marked: marked.contains(&(from + at)) });
+        cells.push(Cell {
+            shown,
+            width,
+            column,
+            byte: from + at,
+            marked: marked.contains(&(from + at)),
+        });
         column += width;
     }
     (cells, column)
@@ -201,7 +267,10 @@ fn cells(text: &str, marked: &Range<usize>) -> (Vec<Cell>, usize) {
 
 /// Returns the column of a byte outside the marked characters: an empty span, or the end of the line.
 fn column_of(cells: &[Cell], end: usize, byte: usize) -> usize {
-    cells.iter().find(|cell| cell.byte >= byte).map_or(end, |cell| cell.column)
+    cells
+        .iter()
+        .find(|cell| cell.byte >= byte)
+        .map_or(end, |cell| cell.column)
 }
 
 /// The longest word that is printed in full, in bytes.
@@ -238,9 +307,15 @@ fn push_word(word: &str, short: &mut String) {
         return short.push_str(word);
     }
     let tail = word.len() - TAIL;
-    short.push_str(word.get(..floor_char_boundary(word, HEAD)).unwrap_or_default());
+    short.push_str(
+        word.get(..floor_char_boundary(word, HEAD))
+            .unwrap_or_default(),
+    );
     short.push_str("...");
-    short.push_str(word.get(floor_char_boundary(word, tail)..).unwrap_or_default());
+    short.push_str(
+        word.get(floor_char_boundary(word, tail)..)
+            .unwrap_or_default(),
+    );
 }
 
 /// Returns the start of the character that contains this byte, or the end of the text. Replaces
@@ -248,7 +323,10 @@ fn push_word(word: &str, short: &mut String) {
 pub fn floor_char_boundary(text: &str, byte: usize) -> usize {
     let byte = byte.min(text.len());
     // A character has at most four bytes.
-    (byte.saturating_sub(3)..=byte).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0)
+    (byte.saturating_sub(3)..=byte)
+        .rev()
+        .find(|at| text.is_char_boundary(*at))
+        .unwrap_or(0)
 }
 
 /// The longest name for which a similar one is searched, in bytes. The search takes quadratic time.
@@ -267,15 +345,21 @@ pub fn nearest<'c>(name: &str, candidates: impl IntoIterator<Item = &'c str>) ->
     }
     // At least one character of the name must remain, and a name never becomes an operator symbol.
     let allowed = (1 + name.chars().count() / 4).min(name.chars().count().saturating_sub(1));
-    let alike = candidates.into_iter().filter(|candidate| is_word(candidate) == is_word(name));
-    let close = alike.filter_map(|candidate| edits(name, candidate, allowed).map(|edits| (edits, candidate)));
+    let alike = candidates
+        .into_iter()
+        .filter(|candidate| is_word(candidate) == is_word(name));
+    let close = alike
+        .filter_map(|candidate| edits(name, candidate, allowed).map(|edits| (edits, candidate)));
     // Leaving out a character is the most common mistake, so longer candidates come first.
-    close.min_by_key(|(edits, candidate)| (*edits, Reverse(candidate.chars().count()))).map(|(_, candidate)| candidate)
+    close
+        .min_by_key(|(edits, candidate)| (*edits, Reverse(candidate.chars().count())))
+        .map(|(_, candidate)| candidate)
 }
 
 /// Returns true for names and options, and false for operator symbols.
 fn is_word(text: &str) -> bool {
-    text.chars().all(|c| c.is_alphanumeric() || c == '_' || c == '!')
+    text.chars()
+        .all(|c| c.is_alphanumeric() || c == '_' || c == '!')
         || text.chars().next().is_some_and(char::is_alphabetic)
 }
 
@@ -284,5 +368,7 @@ fn edits(from: &str, to: &str, allowed: usize) -> Option<usize> {
     let (from, to) = (from.to_lowercase(), to.to_lowercase());
     // The length alone rejects long candidates, for which the distance would take long to compute.
     let close = from.chars().count().abs_diff(to.chars().count()) <= allowed;
-    close.then(|| strsim::levenshtein(&from, &to)).filter(|edits| *edits <= allowed)
+    close
+        .then(|| strsim::levenshtein(&from, &to))
+        .filter(|edits| *edits <= allowed)
 }

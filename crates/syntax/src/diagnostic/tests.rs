@@ -14,7 +14,11 @@ fn source(text: &str, part: &str) -> (SourceMap, Span) {
 
 fn span(file: FileId, text: &str, part: &str) -> Span {
     let start = text.find(part).unwrap() as u32;
-    Span { file, start, end: start + part.len() as u32 }
+    Span {
+        file,
+        start,
+        end: start + part.len() as u32,
+    }
 }
 
 #[track_caller]
@@ -64,9 +68,21 @@ error: not associative
 
 #[test]
 fn tabs_reach_their_stops() {
-    check("A ==\n\t/\\ x\n\t  y", "y", "error: wrong\n --> specs/M.tla:3:4\n  |\n3 |           y\n  |           ^\n");
-    check("x\t\ty", "y", "error: wrong\n --> specs/M.tla:1:4\n  |\n1 | x               y\n  |                 ^\n");
-    check("x\ty", "\t", "error: wrong\n --> specs/M.tla:1:2\n  |\n1 | x       y\n  |  ^^^^^^^\n");
+    check(
+        "A ==\n\t/\\ x\n\t  y",
+        "y",
+        "error: wrong\n --> specs/M.tla:3:4\n  |\n3 |           y\n  |           ^\n",
+    );
+    check(
+        "x\t\ty",
+        "y",
+        "error: wrong\n --> specs/M.tla:1:4\n  |\n1 | x               y\n  |                 ^\n",
+    );
+    check(
+        "x\ty",
+        "\t",
+        "error: wrong\n --> specs/M.tla:1:2\n  |\n1 | x       y\n  |  ^^^^^^^\n",
+    );
 }
 
 #[test]
@@ -76,13 +92,25 @@ fn wide_and_combining_characters_keep_marks_in_place() {
         "x",
         "error: wrong\n --> specs/M.tla:1:13\n  |\n1 | s == \"漢字\" + x\n  |               ^\n",
     );
-    check("\"漢字\"", "字", "error: wrong\n --> specs/M.tla:1:3\n  |\n1 | \"漢字\"\n  |    ^^\n");
-    check("\"e\u{301}\" x", "x", "error: wrong\n --> specs/M.tla:1:6\n  |\n1 | \"e\u{301}\" x\n  |     ^\n");
+    check(
+        "\"漢字\"",
+        "字",
+        "error: wrong\n --> specs/M.tla:1:3\n  |\n1 | \"漢字\"\n  |    ^^\n",
+    );
+    check(
+        "\"e\u{301}\" x",
+        "x",
+        "error: wrong\n --> specs/M.tla:1:6\n  |\n1 | \"e\u{301}\" x\n  |     ^\n",
+    );
 }
 
 #[test]
 fn control_characters_do_not_reach_the_terminal() {
-    check("\u{1b}[2J x", "x", "error: wrong\n --> specs/M.tla:1:6\n  |\n1 | \u{fffd}[2J x\n  |      ^\n");
+    check(
+        "\u{1b}[2J x",
+        "x",
+        "error: wrong\n --> specs/M.tla:1:6\n  |\n1 | \u{fffd}[2J x\n  |      ^\n",
+    );
 }
 
 #[test]
@@ -97,10 +125,18 @@ fn a_span_of_many_lines_shows_its_first() {
 #[test]
 fn an_empty_span_has_one_caret() {
     let (sources, place) = source("A == \n", "A");
-    let end = Span { start: 5, end: 5, ..place };
+    let end = Span {
+        start: 5,
+        end: 5,
+        ..place
+    };
     let expected = "error: wrong\n --> specs/M.tla:1:6\n  |\n1 | A ==\n  |      ^\n";
     assert_eq!(Diagnostic::new(end, "wrong").render(&sources), expected);
-    let past = Span { start: 6, end: 6, ..place };
+    let past = Span {
+        start: 6,
+        end: 6,
+        ..place
+    };
     let expected = "error: wrong\n --> specs/M.tla:2:1\n  |\n2 |\n  | ^\n";
     assert_eq!(Diagnostic::new(past, "wrong").render(&sources), expected);
 }
@@ -112,19 +148,29 @@ fn a_long_line_is_cut_around_the_mark() {
     let rendered = Diagnostic::new(place, "wrong").render(&sources);
     let line = format!("1 | ...{}HERE{}...\n", "a".repeat(100), "b".repeat(96));
     assert!(rendered.contains(&line), "{rendered}");
-    assert!(rendered.contains(&format!("\n  | {}^^^^\n", " ".repeat(103))), "{rendered}");
+    assert!(
+        rendered.contains(&format!("\n  | {}^^^^\n", " ".repeat(103))),
+        "{rendered}"
+    );
 }
 
 #[test]
 fn the_gutter_is_as_wide_as_the_largest_number() {
     let text = format!("{}x\n", "\n".repeat(99));
-    check(&text, "x", "error: wrong\n   --> specs/M.tla:100:1\n    |\n100 | x\n    | ^\n");
+    check(
+        &text,
+        "x",
+        "error: wrong\n   --> specs/M.tla:100:1\n    |\n100 | x\n    | ^\n",
+    );
 }
 
 #[test]
 fn an_error_without_a_place_has_no_source_line() {
     let error = Diagnostic::nowhere("there is no file").note("look elsewhere");
-    assert_eq!(error.render(&SourceMap::default()), "error: there is no file\n  = note: look elsewhere\n");
+    assert_eq!(
+        error.render(&SourceMap::default()),
+        "error: there is no file\n  = note: look elsewhere\n"
+    );
 }
 
 #[test]
@@ -137,10 +183,16 @@ fn short_texts_are_not_changed() {
 fn long_words_and_lines_are_cut_between_characters() {
     let name = format!("{}.end", "ä€𝄞".repeat(1_000_000));
     let short = shorten(&name);
-    assert!(short.len() < 420 && short.starts_with("ä€𝄞") && short.ends_with("𝄞.end"), "{short}");
+    assert!(
+        short.len() < 420 && short.starts_with("ä€𝄞") && short.ends_with("𝄞.end"),
+        "{short}"
+    );
     let lines = format!("{}\nlast", "word ".repeat(1_000_000));
     let short = shorten(&lines);
-    assert!(short.len() < LINE + 100 && short.ends_with("word ... (cut: 5000001 bytes in all)\nlast"), "{short}");
+    assert!(
+        short.len() < LINE + 100 && short.ends_with("word ... (cut: 5000001 bytes in all)\nlast"),
+        "{short}"
+    );
 }
 
 #[test]

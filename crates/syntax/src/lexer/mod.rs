@@ -47,9 +47,20 @@ fn header(text: &str, mut from: usize) -> Option<usize> {
 /// Finds the next header of the module `name`. It must be at the start of a line.
 pub(crate) fn named_header(text: &str, mut from: usize, name: &str) -> Option<usize> {
     while let Some(start) = header(text, from) {
-        let line = text.get(start..).and_then(|rest| rest.lines().next()).unwrap_or("");
-        let named = line.trim_matches('-').trim().strip_prefix("MODULE").is_some_and(|rest| rest.trim() == name);
-        if named && text.get(..start).is_some_and(|before| before.is_empty() || before.ends_with('\n')) {
+        let line = text
+            .get(start..)
+            .and_then(|rest| rest.lines().next())
+            .unwrap_or("");
+        let named = line
+            .trim_matches('-')
+            .trim()
+            .strip_prefix("MODULE")
+            .is_some_and(|rest| rest.trim() == name);
+        if named
+            && text
+                .get(..start)
+                .is_some_and(|before| before.is_empty() || before.ends_with('\n'))
+        {
             return Some(start);
         }
         from = start + line.len();
@@ -63,7 +74,9 @@ pub(crate) fn config_header(text: &str, name: &str) -> Option<usize> {
     for line in text.split_inclusive('\n') {
         let dashes = line.starts_with("----") && line.trim_end().ends_with("----");
         let title = line.trim_end().trim_matches('-').trim();
-        let named = title.strip_prefix("CONFIG").and_then(|rest| rest.trim_start().strip_prefix(name));
+        let named = title
+            .strip_prefix("CONFIG")
+            .and_then(|rest| rest.trim_start().strip_prefix(name));
         if dashes && named == Some("") && title.len() > "CONFIG".len() + name.len() {
             return Some(at);
         }
@@ -86,7 +99,15 @@ struct Lexer<'t> {
 impl<'t> Lexer<'t> {
     fn new(file: FileId, text: &'t str, start: usize) -> Lexer<'t> {
         let columns = Columns::new(text);
-        Lexer { file, text, at: start, columns, symbols: Symbols::new(), tokens: Vec::new(), modules: 0 }
+        Lexer {
+            file,
+            text,
+            at: start,
+            columns,
+            symbols: Symbols::new(),
+            tokens: Vec::new(),
+            modules: 0,
+        }
     }
 
     fn run(mut self, module: bool) -> Tokens {
@@ -102,16 +123,28 @@ impl<'t> Lexer<'t> {
                 }
                 Err(error) => Some(error),
             };
-            let kind = if error.is_some() { TokenKind::Bad } else { TokenKind::End };
+            let kind = if error.is_some() {
+                TokenKind::Bad
+            } else {
+                TokenKind::End
+            };
             self.push(kind, 0);
-            return Tokens { tokens: self.tokens, error };
+            return Tokens {
+                tokens: self.tokens,
+                error,
+            };
         }
     }
 
     fn push(&mut self, kind: TokenKind, length: usize) {
         let column = self.columns.of(self.at);
         let end = self.at + length;
-        self.tokens.push(Token { kind, start: self.at as u32, end: end as u32, column });
+        self.tokens.push(Token {
+            kind,
+            start: self.at as u32,
+            end: end as u32,
+            column,
+        });
         self.at = end;
     }
 
@@ -129,7 +162,11 @@ impl<'t> Lexer<'t> {
     }
 
     fn previous_is_dashes(&self) -> bool {
-        self.tokens.iter().rev().nth(1).is_some_and(|token| token.kind == TokenKind::Dashes)
+        self.tokens
+            .iter()
+            .rev()
+            .nth(1)
+            .is_some_and(|token| token.kind == TokenKind::Dashes)
     }
 
     fn rest(&self) -> &'t str {
@@ -171,13 +208,20 @@ impl<'t> Lexer<'t> {
             }
         }
         let message = "unterminated comment";
-        Err(self.error(self.at, self.at + 2, message, "each `(*` needs its own `*)`, also inside a comment"))
+        Err(self.error(
+            self.at,
+            self.at + 2,
+            message,
+            "each `(*` needs its own `*)`, also inside a comment",
+        ))
     }
 
     /// Returns the next token and its length, or `None` at the end of the text.
     fn next_kind(&self) -> Result<Option<(TokenKind, usize)>, Box<Diagnostic>> {
         let rest = self.rest();
-        let Some(first) = rest.as_bytes().first() else { return Ok(None) };
+        let Some(first) = rest.as_bytes().first() else {
+            return Ok(None);
+        };
         let found = match first {
             b'"' => self.string(rest)?,
             b'0'..=b'9' | b'a'..=b'z' | b'A'..=b'Z' | b'_' => self.word(rest)?,
@@ -192,25 +236,37 @@ impl<'t> Lexer<'t> {
     }
 
     fn string(&self, rest: &str) -> Result<(TokenKind, usize), Box<Diagnostic>> {
-        string_length(rest).map(|length| (TokenKind::String, length)).map_err(|error| match error {
-            StringError::Unclosed => {
-                let line = rest.lines().next().map_or(1, str::len);
-                let message = "unterminated string";
-                self.error(
-                    self.at,
-                    self.at + line,
-                    message,
-                    r#"a string ends with `"` on the same line; write `\n` for a line break"#,
-                )
-            }
-            StringError::Escape(at) => {
-                let length =
-                    rest.get(at + 1..).and_then(|after| after.chars().next()).map_or(1, |next| 1 + next.len_utf8());
-                let start = self.at + at;
-                let message = format!("unknown escape `{}` in a string", rest.get(at..at + length).unwrap_or("\\"));
-                self.error(start, start + length, &message, r#"the escapes are `\\`, `\"`, `\n`, `\t`, `\r` and `\f`"#)
-            }
-        })
+        string_length(rest)
+            .map(|length| (TokenKind::String, length))
+            .map_err(|error| match error {
+                StringError::Unclosed => {
+                    let line = rest.lines().next().map_or(1, str::len);
+                    let message = "unterminated string";
+                    self.error(
+                        self.at,
+                        self.at + line,
+                        message,
+                        r#"a string ends with `"` on the same line; write `\n` for a line break"#,
+                    )
+                }
+                StringError::Escape(at) => {
+                    let length = rest
+                        .get(at + 1..)
+                        .and_then(|after| after.chars().next())
+                        .map_or(1, |next| 1 + next.len_utf8());
+                    let start = self.at + at;
+                    let message = format!(
+                        "unknown escape `{}` in a string",
+                        rest.get(at..at + length).unwrap_or("\\")
+                    );
+                    self.error(
+                        start,
+                        start + length,
+                        &message,
+                        r#"the escapes are `\\`, `\"`, `\n`, `\t`, `\r` and `\f`"#,
+                    )
+                }
+            })
     }
 
     /// Reads a name, a reserved word, a number, `_`, `WF_` or `SF_`.
@@ -218,27 +274,57 @@ impl<'t> Lexer<'t> {
         let length = word_length(rest);
         let word = rest.get(..length).unwrap_or("");
         if !word.bytes().any(|byte| byte.is_ascii_alphabetic()) {
-            return if word.starts_with('_') { Ok((TokenKind::Underscore, 1)) } else { self.number(rest) };
+            return if word.starts_with('_') {
+                Ok((TokenKind::Underscore, 1))
+            } else {
+                self.number(rest)
+            };
         }
         if word.starts_with("WF_") || word.starts_with("SF_") {
-            return Ok((TokenKind::Fairness { strong: word.starts_with('S') }, 3));
+            return Ok((
+                TokenKind::Fairness {
+                    strong: word.starts_with('S'),
+                },
+                3,
+            ));
         }
         let reserved = || keyword(word).map(TokenKind::Keyword);
-        Ok((word_operator(word).or_else(reserved).unwrap_or(TokenKind::Name), length))
+        Ok((
+            word_operator(word)
+                .or_else(reserved)
+                .unwrap_or(TokenKind::Name),
+            length,
+        ))
     }
 
     fn number(&self, rest: &str) -> Result<(TokenKind, usize), Box<Diagnostic>> {
         let length = digits(rest);
-        let fraction = rest.get(length..).and_then(|after| after.strip_prefix('.')).map_or(0, digits);
-        if fraction > 0 { Ok((TokenKind::Decimal, length + 1 + fraction)) } else { self.checked_number(rest, length) }
+        let fraction = rest
+            .get(length..)
+            .and_then(|after| after.strip_prefix('.'))
+            .map_or(0, digits);
+        if fraction > 0 {
+            Ok((TokenKind::Decimal, length + 1 + fraction))
+        } else {
+            self.checked_number(rest, length)
+        }
     }
 
-    fn checked_number(&self, rest: &str, length: usize) -> Result<(TokenKind, usize), Box<Diagnostic>> {
+    fn checked_number(
+        &self,
+        rest: &str,
+        length: usize,
+    ) -> Result<(TokenKind, usize), Box<Diagnostic>> {
         if parse_number(rest.get(..length).unwrap_or("")).is_some() {
             return Ok((TokenKind::Number, length));
         }
         let message = "this number is too large";
-        Err(self.error(self.at, self.at + length, message, &format!("the largest number is {}", i64::MAX)))
+        Err(self.error(
+            self.at,
+            self.at + length,
+            message,
+            &format!("the largest number is {}", i64::MAX),
+        ))
     }
 
     fn symbol(&self, rest: &str) -> Result<(TokenKind, usize), Box<Diagnostic>> {
@@ -254,12 +340,21 @@ impl<'t> Lexer<'t> {
         longest.ok_or_else(|| {
             let character = rest.chars().next().unwrap_or_default();
             let message = format!("`{}` is not a character of TLA+", character.escape_debug());
-            self.error(self.at, self.at + character.len_utf8(), &message, NO_CHARACTER)
+            self.error(
+                self.at,
+                self.at + character.len_utf8(),
+                &message,
+                NO_CHARACTER,
+            )
         })
     }
 
     fn error(&self, start: usize, end: usize, message: &str, note: &str) -> Box<Diagnostic> {
-        let span = Span { file: self.file, start: start as u32, end: end as u32 };
+        let span = Span {
+            file: self.file,
+            start: start as u32,
+            end: end as u32,
+        };
         Box::new(Diagnostic::new(span, message).note(note))
     }
 }
@@ -275,16 +370,29 @@ fn digits(text: &str) -> usize {
 }
 
 fn word_length(text: &str) -> usize {
-    text.bytes().take_while(|byte| byte.is_ascii_alphanumeric() || *byte == b'_').count()
+    text.bytes()
+        .take_while(|byte| byte.is_ascii_alphanumeric() || *byte == b'_')
+        .count()
 }
 
 /// Returns the length of the number of a proof step (`<1>`, `<1>name`, `<1>2.`, `<+>`, `<*>`) at the start of `text`.
 fn step_length(text: &str) -> Option<usize> {
     let after = text.strip_prefix('<')?;
-    let level = if after.starts_with(['+', '*']) { 1 } else { digits(after) };
-    let rest = after.get(level..)?.strip_prefix('>').filter(|_| level > 0)?;
+    let level = if after.starts_with(['+', '*']) {
+        1
+    } else {
+        digits(after)
+    };
+    let rest = after
+        .get(level..)?
+        .strip_prefix('>')
+        .filter(|_| level > 0)?;
     let name = word_length(rest);
-    let name = if name == 0 && rest.starts_with(['*', '-']) { 1 } else { name };
+    let name = if name == 0 && rest.starts_with(['*', '-']) {
+        1
+    } else {
+        name
+    };
     Some(2 + level + name + run_length(rest.get(name..)?, '.'))
 }
 
@@ -344,24 +452,30 @@ impl Symbols {
         let mut by_first = vec![Vec::new(); 256];
 
         let operators = OPERATORS.iter().filter(|operator| !operator.is_word());
-        let operators =
-            operators.flat_map(|one| one.spellings().map(move |spelling| (spelling, TokenKind::Operator(one))));
+        let operators = operators.flat_map(|one| {
+            one.spellings()
+                .map(move |spelling| (spelling, TokenKind::Operator(one)))
+        });
         for entry in PUNCTUATION.iter().copied().chain(operators) {
             let first = entry.0.as_bytes().first().copied().unwrap_or_default();
             if let Some(bucket) = by_first.get_mut(usize::from(first)) {
                 bucket.push(entry);
             }
         }
-        by_first.iter_mut().for_each(|bucket: &mut Vec<(&str, TokenKind)>| {
-            bucket.sort_by_key(|entry| std::cmp::Reverse(entry.0.len()))
-        });
+        by_first
+            .iter_mut()
+            .for_each(|bucket: &mut Vec<(&str, TokenKind)>| {
+                bucket.sort_by_key(|entry| std::cmp::Reverse(entry.0.len()))
+            });
         Symbols { by_first }
     }
 
     /// Returns the longest symbol at the start of `text`, and its length in bytes.
     pub fn longest(&self, text: &str) -> Option<(TokenKind, usize)> {
         let bucket = self.by_first.get(usize::from(*text.as_bytes().first()?))?;
-        let (spelling, kind) = bucket.iter().find(|(spelling, _)| text.starts_with(spelling))?;
+        let (spelling, kind) = bucket
+            .iter()
+            .find(|(spelling, _)| text.starts_with(spelling))?;
         Some((*kind, spelling.len()))
     }
 }
@@ -377,7 +491,10 @@ fn word_operator(word: &str) -> Option<TokenKind> {
 /// Returns the length of a binary, octal or hexadecimal number (`\b101`, `\o17`, `\hFF`) at the start of `text`.
 pub(crate) fn based_number(text: &str) -> Option<usize> {
     let (radix, digits) = radix(text)?;
-    let length = digits.bytes().take_while(|byte| char::from(*byte).is_digit(radix)).count();
+    let length = digits
+        .bytes()
+        .take_while(|byte| char::from(*byte).is_digit(radix))
+        .count();
     (length > 0).then_some(length + 2)
 }
 
@@ -427,7 +544,10 @@ pub(crate) fn string_length(text: &str) -> Result<usize, StringError> {
 
 /// Returns the text of a string literal, without its quotes and with its escapes replaced.
 pub(crate) fn unescape(quoted: &str) -> String {
-    let inner = quoted.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(quoted);
+    let inner = quoted
+        .strip_prefix('"')
+        .and_then(|rest| rest.strip_suffix('"'))
+        .unwrap_or(quoted);
     let mut value = String::with_capacity(inner.len());
     let mut characters = inner.chars();
     while let Some(character) = characters.next() {
@@ -459,7 +579,11 @@ pub(crate) struct Columns<'t> {
 
 impl<'t> Columns<'t> {
     pub fn new(text: &'t str) -> Columns<'t> {
-        Columns { text, at: 0, column: 1 }
+        Columns {
+            text,
+            at: 0,
+            column: 1,
+        }
     }
 
     /// Returns the column of a byte, counted from 1. Each call must ask for a later byte than the one before.

@@ -63,7 +63,10 @@ pub struct LoadedModules {
 /// # Errors
 ///
 /// Reports missing and unreadable files, syntax errors, modules whose names differ from their file names, and cycles.
-pub fn load_modules(loader: &dyn Loader, root_file: &str) -> Result<LoadedModules, (SourceMap, Vec<Diagnostic>)> {
+pub fn load_modules(
+    loader: &dyn Loader,
+    root_file: &str,
+) -> Result<LoadedModules, (SourceMap, Vec<Diagnostic>)> {
     let mut loading = Loading::new(loader);
     loading.root(root_file);
     while loading.advance() {}
@@ -71,7 +74,12 @@ pub fn load_modules(loader: &dyn Loader, root_file: &str) -> Result<LoadedModule
         return Err((loading.sources, loading.errors));
     }
     let root = loading.modules.len().saturating_sub(1);
-    Ok(LoadedModules { sources: loading.sources, modules: loading.modules, root, standard: loading.standard })
+    Ok(LoadedModules {
+        sources: loading.sources,
+        modules: loading.modules,
+        root,
+        standard: loading.standard,
+    })
 }
 
 /// A module whose references are being loaded.
@@ -112,8 +120,14 @@ impl<'l> Loading<'l> {
 
     fn root(&mut self, root_file: &str) {
         let path = Path::new(root_file);
-        let name: Rc<str> = path.file_stem().map_or(Rc::from(root_file), |stem| Rc::from(stem.to_string_lossy()));
-        let file = if path.extension().is_some() { root_file.to_owned() } else { format!("{root_file}.tla") };
+        let name: Rc<str> = path
+            .file_stem()
+            .map_or(Rc::from(root_file), |stem| Rc::from(stem.to_string_lossy()));
+        let file = if path.extension().is_some() {
+            root_file.to_owned()
+        } else {
+            format!("{root_file}.tla")
+        };
         if !self.file(&name, &file, None) {
             let error = Diagnostic::nowhere(format!("no such file: `{file}`"));
             self.errors.push(self.searched(error, &file));
@@ -122,7 +136,9 @@ impl<'l> Loading<'l> {
 
     /// Loads the next module. Returns false when all modules are loaded.
     fn advance(&mut self) -> bool {
-        let Some(top) = self.open.last_mut() else { return false };
+        let Some(top) = self.open.last_mut() else {
+            return false;
+        };
         if let Some(reference) = top.references.next() {
             top.current = Some(reference.span);
             self.follow(&reference);
@@ -147,7 +163,8 @@ impl<'l> Loading<'l> {
             None => {
                 let file = format!("{name}.tla");
                 if !self.file(name, &file, Some(reference.span)) {
-                    let error = Diagnostic::new(reference.span, format!("there is no module `{name}`"));
+                    let error =
+                        Diagnostic::new(reference.span, format!("there is no module `{name}`"));
                     self.errors.push(self.searched(error, &file));
                 }
             }
@@ -166,7 +183,10 @@ impl<'l> Loading<'l> {
                 self.module(name, id, 0, reference, false);
             }
             Err(message) => {
-                self.errors.push(Diagnostic { span: reference, ..Diagnostic::nowhere(message) });
+                self.errors.push(Diagnostic {
+                    span: reference,
+                    ..Diagnostic::nowhere(message)
+                });
             }
         }
         true
@@ -174,8 +194,13 @@ impl<'l> Loading<'l> {
 
     /// Loads a module that follows the root module in its file. Returns false if there is no such module.
     fn module_of_root_file(&mut self, name: &Rc<str>, reference: Option<Span>) -> bool {
-        let Some((file, end)) = self.root else { return false };
-        let text = self.sources.file(file).map_or("", |file| file.text.as_str());
+        let Some((file, end)) = self.root else {
+            return false;
+        };
+        let text = self
+            .sources
+            .file(file)
+            .map_or("", |file| file.text.as_str());
         let start = named_header(text, end, name);
         if let Some(start) = start {
             self.module(name, file, start, reference, false);
@@ -186,7 +211,9 @@ impl<'l> Loading<'l> {
     /// Loads a standard module that is written in TLA+. Returns false if there is no such module. The root module is
     /// always a file of the user.
     fn library(&mut self, name: &Rc<str>, reference: Option<Span>) -> bool {
-        let Some(text) = standard::text(name).filter(|_| reference.is_some()) else { return false };
+        let Some(text) = standard::text(name).filter(|_| reference.is_some()) else {
+            return false;
+        };
         let path = PathBuf::from(format!("{name}.tla{}", crate::source::STANDARD_MODULE));
         let id = self.sources.add(&path, text.to_owned());
         self.module(name, id, 0, reference, true);
@@ -194,16 +221,32 @@ impl<'l> Loading<'l> {
     }
 
     /// Parses the first module at or after the byte `from` of a file.
-    fn module(&mut self, name: &Rc<str>, file: FileId, from: usize, reference: Option<Span>, standard: bool) {
-        let text = self.sources.file(file).map_or("", |file| file.text.as_str());
+    fn module(
+        &mut self,
+        name: &Rc<str>,
+        file: FileId,
+        from: usize,
+        reference: Option<Span>,
+        standard: bool,
+    ) {
+        let text = self
+            .sources
+            .file(file)
+            .map_or("", |file| file.text.as_str());
         match parse_with_references(file, text, from) {
             Err(error) => self.errors.push(error),
-            Ok((module, _)) if module.name.name != *name => self.errors.push(misnamed(name, &module, reference)),
+            Ok((module, _)) if module.name.name != *name => {
+                self.errors.push(misnamed(name, &module, reference))
+            }
             Ok((module, references)) => {
                 let module = Module { standard, ..module };
                 self.root.get_or_insert((file, module.span.end as usize));
                 self.met.insert(name.clone(), false);
-                self.open.push(Open { module, references: references.into_iter(), current: None });
+                self.open.push(Open {
+                    module,
+                    references: references.into_iter(),
+                    current: None,
+                });
             }
         }
     }
@@ -211,11 +254,25 @@ impl<'l> Loading<'l> {
     fn cycle(&mut self, reference: &Ident) {
         let message = format!("module `{}` depends on itself", reference.name);
         let mut error = Diagnostic::new(reference.span, message);
-        let from = self.open.iter().position(|open| open.module.name.name == reference.name).unwrap_or(0);
-        for (open, next) in self.open.iter().skip(from).zip(self.open.iter().skip(from + 1)) {
+        let from = self
+            .open
+            .iter()
+            .position(|open| open.module.name.name == reference.name)
+            .unwrap_or(0);
+        for (open, next) in self
+            .open
+            .iter()
+            .skip(from)
+            .zip(self.open.iter().skip(from + 1))
+        {
             if let Some(span) = open.current {
-                error =
-                    error.label(span, format!("`{}` depends on `{}`", open.module.name.name, next.module.name.name));
+                error = error.label(
+                    span,
+                    format!(
+                        "`{}` depends on `{}`",
+                        open.module.name.name, next.module.name.name
+                    ),
+                );
             }
         }
         self.errors.push(error);
@@ -224,8 +281,12 @@ impl<'l> Loading<'l> {
     /// Adds the places that were searched for a file, and a similar name.
     fn searched(&self, error: Diagnostic, file: &str) -> Diagnostic {
         let available = self.loader.available();
-        let files = available.iter().map(|name| name.strip_suffix(".tla").unwrap_or(name));
-        let names: Vec<&str> = files.chain(standard::names().map(|name| -> &str { name })).collect();
+        let files = available
+            .iter()
+            .map(|name| name.strip_suffix(".tla").unwrap_or(name));
+        let names: Vec<&str> = files
+            .chain(standard::names().map(|name| -> &str { name }))
+            .collect();
         let name = file.strip_suffix(".tla").unwrap_or(file);
         let near = nearest(name, names);
         let error = match near {
@@ -233,14 +294,22 @@ impl<'l> Loading<'l> {
             None => error,
         };
         let places = self.loader.places();
-        let places = if places.is_empty() { "no directory".to_owned() } else { places.join(", ") };
+        let places = if places.is_empty() {
+            "no directory".to_owned()
+        } else {
+            places.join(", ")
+        };
         error.note(format!("searched for `{file}` in {places}"))
     }
 }
 
 fn misnamed(name: &str, module: &Module, reference: Option<Span>) -> Diagnostic {
-    let message = format!("this module is named `{}`, but its file is `{name}.tla`", module.name.name);
-    let error = Diagnostic::new(module.name.span, message).note("a module must have the same name as its file");
+    let message = format!(
+        "this module is named `{}`, but its file is `{name}.tla`",
+        module.name.name
+    );
+    let error = Diagnostic::new(module.name.span, message)
+        .note("a module must have the same name as its file");
     match reference {
         Some(span) => error.label(span, "needed here"),
         None => error,
@@ -293,16 +362,27 @@ impl Directories {
 
 impl Loader for Directories {
     fn load(&self, file_name: &str) -> Option<Result<(PathBuf, String), String>> {
-        let path = self.directories.iter().map(|directory| directory.join(file_name)).find(|path| path.is_file())?;
+        let path = self
+            .directories
+            .iter()
+            .map(|directory| directory.join(file_name))
+            .find(|path| path.is_file())?;
         Some(read(&path).map(|text| (path, text)))
     }
 
     fn places(&self) -> Vec<String> {
-        self.directories.iter().map(|directory| format!("`{}`", directory.display())).collect()
+        self.directories
+            .iter()
+            .map(|directory| format!("`{}`", directory.display()))
+            .collect()
     }
 
     fn available(&self) -> Vec<String> {
-        let mut names: Vec<String> = self.directories.iter().flat_map(|directory| files_of(directory)).collect();
+        let mut names: Vec<String> = self
+            .directories
+            .iter()
+            .flat_map(|directory| files_of(directory))
+            .collect();
         names.sort();
         names.dedup();
         names
@@ -323,11 +403,21 @@ fn files_of(directory: &Path) -> Vec<String> {
 ///
 /// Fails if the file cannot be read or is not valid UTF-8. The message contains its path.
 pub fn read(path: &Path) -> Result<String, String> {
-    let bytes = std::fs::read(path).map_err(|error| format!("cannot read `{}`: {error}", path.display()))?;
+    let bytes = std::fs::read(path)
+        .map_err(|error| format!("cannot read `{}`: {error}", path.display()))?;
     String::from_utf8(bytes).map_err(|error| {
         let at = error.utf8_error().valid_up_to();
-        let line = error.as_bytes().iter().take(at).filter(|byte| **byte == b'\n').count() + 1;
-        format!("`{}` is not valid UTF-8: invalid byte in line {line}, at byte {at} of the file", path.display())
+        let line = error
+            .as_bytes()
+            .iter()
+            .take(at)
+            .filter(|byte| **byte == b'\n')
+            .count()
+            + 1;
+        format!(
+            "`{}` is not valid UTF-8: invalid byte in line {line}, at byte {at} of the file",
+            path.display()
+        )
     })
 }
 
@@ -344,14 +434,20 @@ pub struct Snapshot<L> {
 impl<L: Loader> Snapshot<L> {
     /// Wraps another loader.
     pub fn new(inner: L) -> Snapshot<L> {
-        Snapshot { inner, files: Mutex::default() }
+        Snapshot {
+            inner,
+            files: Mutex::default(),
+        }
     }
 }
 
 impl<L: Loader> Loader for Snapshot<L> {
     fn load(&self, file_name: &str) -> Answer {
         let mut files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
-        files.entry(file_name.to_owned()).or_insert_with(|| self.inner.load(file_name)).clone()
+        files
+            .entry(file_name.to_owned())
+            .or_insert_with(|| self.inner.load(file_name))
+            .clone()
     }
 
     fn places(&self) -> Vec<String> {

@@ -4,11 +4,19 @@ use super::*;
 use std::path::PathBuf;
 
 fn module(name: &str, body: &str) -> (String, String) {
-    (format!("{name}.tla"), format!("---- MODULE {name} ----\n{body}\n====\n"))
+    (
+        format!("{name}.tla"),
+        format!("---- MODULE {name} ----\n{body}\n====\n"),
+    )
 }
 
 fn memory(files: &[(&str, &str)]) -> Memory {
-    Memory::new(files.iter().map(|(name, body)| module(name, body)).collect())
+    Memory::new(
+        files
+            .iter()
+            .map(|(name, body)| module(name, body))
+            .collect(),
+    )
 }
 
 #[track_caller]
@@ -16,13 +24,23 @@ fn loaded(files: &[(&str, &str)], root: &str) -> LoadedModules {
     match load_modules(&memory(files), root) {
         Ok(loaded) => loaded,
         Err((sources, errors)) => {
-            panic!("{}", errors.iter().map(|error| error.render(&sources)).collect::<String>())
+            panic!(
+                "{}",
+                errors
+                    .iter()
+                    .map(|error| error.render(&sources))
+                    .collect::<String>()
+            )
         }
     }
 }
 
 fn order(loaded: &LoadedModules) -> Vec<&str> {
-    loaded.modules.iter().map(|module| &*module.name.name).collect()
+    loaded
+        .modules
+        .iter()
+        .map(|module| &*module.name.name)
+        .collect()
 }
 
 /// Returns the printed errors of a spec that cannot be loaded.
@@ -49,22 +67,43 @@ fn modules_follow_their_dependencies() {
 
 #[test]
 fn standard_modules_are_named_and_not_read() {
-    let files =
-        [("Root", "EXTENDS Naturals, A, TLC"), ("A", "EXTENDS Sequences, Naturals"), ("Naturals", "unreadable")];
+    let files = [
+        ("Root", "EXTENDS Naturals, A, TLC"),
+        ("A", "EXTENDS Sequences, Naturals"),
+        ("Naturals", "unreadable"),
+    ];
     let loaded = loaded(&files, "Root.tla");
     assert_eq!(order(&loaded), ["A", "Root"]);
-    assert_eq!(loaded.standard.iter().map(|name| &**name).collect::<Vec<_>>(), ["Naturals", "Sequences", "TLC"]);
+    assert_eq!(
+        loaded
+            .standard
+            .iter()
+            .map(|name| &**name)
+            .collect::<Vec<_>>(),
+        ["Naturals", "Sequences", "TLC"]
+    );
 }
 
 #[test]
 fn inner_modules_hide_files() {
-    let files = [("Root", "---- MODULE A ----\nEXTENDS B\n====\nI == INSTANCE A"), ("A", "not a module"), ("B", "")];
+    let files = [
+        (
+            "Root",
+            "---- MODULE A ----\nEXTENDS B\n====\nI == INSTANCE A",
+        ),
+        ("A", "not a module"),
+        ("B", ""),
+    ];
     assert_eq!(order(&loaded(&files, "Root.tla")), ["B", "Root"]);
 }
 
 #[test]
 fn an_inner_module_is_visible_only_in_its_outer_module() {
-    let files = [("Root", "EXTENDS B\n---- MODULE A ----\n====\n"), ("B", "EXTENDS A"), ("A", "")];
+    let files = [
+        ("Root", "EXTENDS B\n---- MODULE A ----\n====\n"),
+        ("B", "EXTENDS A"),
+        ("A", ""),
+    ];
     assert_eq!(order(&loaded(&files, "Root.tla")), ["A", "B", "Root"]);
 }
 
@@ -73,7 +112,10 @@ fn modules_may_follow_the_root_in_its_file() {
     let (name, root) = module("Root", "EXTENDS A");
     let (_, a) = module("A", "EXTENDS B");
     let (_, b) = module("B", "x == 1");
-    let loader = Memory::new(vec![(name, format!("{root}notes\n{b}\nmore notes {a}\n{a}"))]);
+    let loader = Memory::new(vec![(
+        name,
+        format!("{root}notes\n{b}\nmore notes {a}\n{a}"),
+    )]);
     let loaded = load_modules(&loader, "Root.tla").unwrap();
     assert_eq!(order(&loaded), ["B", "A", "Root"]);
     assert!(loaded.modules.iter().all(|module| module.span.file.0 == 0));
@@ -97,7 +139,10 @@ error: there is no module `Naturls`
   = note: did you mean `Naturals`?
   = note: searched for `Naturls.tla` in memory
 ";
-    let loader = memory(&[("Root", "EXTENDS Protocoll\nI == INSTANCE Naturls"), ("Protocol", "")]);
+    let loader = memory(&[
+        ("Root", "EXTENDS Protocoll\nI == INSTANCE Naturls"),
+        ("Protocol", ""),
+    ]);
     assert_eq!(errors(&loader, "Root.tla"), expected);
 }
 
@@ -114,7 +159,12 @@ error: no such file: `Rot.tla`
 #[test]
 fn a_module_that_is_missing_twice_is_reported_once() {
     let loader = memory(&[("Root", "EXTENDS A, Z"), ("A", "EXTENDS Z")]);
-    assert_eq!(errors(&loader, "Root.tla").matches("there is no module `Z`").count(), 1);
+    assert_eq!(
+        errors(&loader, "Root.tla")
+            .matches("there is no module `Z`")
+            .count(),
+        1
+    );
 }
 
 #[test]
@@ -134,17 +184,26 @@ error: module `A` depends on itself
 2 | EXTENDS C
   |         - `B` depends on `C`
 ";
-    let loader = memory(&[("Root", "EXTENDS A"), ("A", "EXTENDS B"), ("B", "EXTENDS C"), ("C", "I == INSTANCE A")]);
+    let loader = memory(&[
+        ("Root", "EXTENDS A"),
+        ("A", "EXTENDS B"),
+        ("B", "EXTENDS C"),
+        ("C", "I == INSTANCE A"),
+    ]);
     assert_eq!(errors(&loader, "Root.tla"), expected);
     assert!(
-        errors(&memory(&[("Root", "EXTENDS Root")]), "Root.tla").starts_with("error: module `Root` depends on itself")
+        errors(&memory(&[("Root", "EXTENDS Root")]), "Root.tla")
+            .starts_with("error: module `Root` depends on itself")
     );
 }
 
 #[test]
 fn a_module_has_the_name_of_its_file() {
     let (_, text) = module("Other", "");
-    let loader = Memory::new(vec![module("Root", "EXTENDS A"), ("A.tla".to_owned(), text)]);
+    let loader = Memory::new(vec![
+        module("Root", "EXTENDS A"),
+        ("A.tla".to_owned(), text),
+    ]);
     let expected = "\
 error: this module is named `Other`, but its file is `A.tla`
  --> A.tla:1:13
@@ -164,18 +223,28 @@ error: this module is named `Other`, but its file is `A.tla`
 fn syntax_errors_of_several_modules_are_reported_together() {
     let loader = memory(&[("Root", "EXTENDS A, B"), ("A", "x == )"), ("B", "y == (")]);
     let text = errors(&loader, "Root.tla");
-    assert!(text.contains("A.tla:2:6") && text.contains("B.tla:3:1"), "{text}");
+    assert!(
+        text.contains("A.tla:2:6") && text.contains("B.tla:3:1"),
+        "{text}"
+    );
 }
 
 #[test]
 fn a_long_chain_of_modules_loads() {
-    let files = (0..5_000).map(|index| module(&format!("M{index}"), &format!("EXTENDS M{}", index + 1)));
+    let files =
+        (0..5_000).map(|index| module(&format!("M{index}"), &format!("EXTENDS M{}", index + 1)));
     let files = files.chain([module("M5000", "")]).collect::<Vec<_>>();
     struct Chain(Vec<(String, String)>);
     impl super::Loader for Chain {
         fn load(&self, file_name: &str) -> Option<Result<(PathBuf, String), String>> {
-            let index: usize = file_name.strip_prefix('M')?.strip_suffix(".tla")?.parse().ok()?;
-            self.0.get(index).map(|(name, text)| Ok((PathBuf::from(name), text.clone())))
+            let index: usize = file_name
+                .strip_prefix('M')?
+                .strip_suffix(".tla")?
+                .parse()
+                .ok()?;
+            self.0
+                .get(index)
+                .map(|(name, text)| Ok((PathBuf::from(name), text.clone())))
         }
         fn places(&self) -> Vec<String> {
             Vec::new()
@@ -184,7 +253,10 @@ fn a_long_chain_of_modules_loads() {
             Vec::new()
         }
     }
-    assert_eq!(load_modules(&Chain(files), "M0").unwrap().modules.len(), 5_001);
+    assert_eq!(
+        load_modules(&Chain(files), "M0").unwrap().modules.len(),
+        5_001
+    );
 }
 
 /// A temporary directory, which is removed at the end of the test.
@@ -192,7 +264,8 @@ struct Directory(PathBuf);
 
 impl Directory {
     fn new(name: &str, files: &[(&str, &[u8])]) -> Directory {
-        let path = std::env::temp_dir().join(format!("modelfuzz-loader-{}-{name}", std::process::id()));
+        let path =
+            std::env::temp_dir().join(format!("modelfuzz-loader-{}-{name}", std::process::id()));
         std::fs::create_dir_all(&path).unwrap();
         for (file, bytes) in files {
             std::fs::write(path.join(file), bytes).unwrap();
@@ -209,17 +282,31 @@ impl Drop for Directory {
 
 #[test]
 fn directories_are_searched_in_order() {
-    let first = Directory::new("first", &[("Root.tla", b"---- MODULE Root ----\nEXTENDS A\n====")]);
+    let first = Directory::new(
+        "first",
+        &[("Root.tla", b"---- MODULE Root ----\nEXTENDS A\n====")],
+    );
     let second = Directory::new(
         "second",
-        &[("A.tla", b"---- MODULE A ----\n====\n"), ("Root.tla", b"never read"), ("Aa.txt", b"")],
+        &[
+            ("A.tla", b"---- MODULE A ----\n====\n"),
+            ("Root.tla", b"never read"),
+            ("Aa.txt", b""),
+        ],
     );
     let loader = Directories::new(vec![first.0.clone(), second.0.clone()]);
     let loaded = load_modules(&loader, "Root.tla").unwrap();
     assert_eq!(order(&loaded), ["A", "Root"]);
     let text = errors(&loader, "Rooot.tla");
     assert!(text.contains("did you mean `Root`?"), "{text}");
-    assert!(text.contains(&format!("in `{}`, `{}`", first.0.display(), second.0.display())), "{text}");
+    assert!(
+        text.contains(&format!(
+            "in `{}`, `{}`",
+            first.0.display(),
+            second.0.display()
+        )),
+        "{text}"
+    );
 }
 
 #[test]
@@ -233,7 +320,10 @@ fn files_that_are_not_utf8_are_reported() {
     );
     let text = errors(&Directories::new(vec![directory.0.clone()]), "Root.tla");
     assert!(text.starts_with("error: `"), "{text}");
-    assert!(text.contains("A.tla` is not valid UTF-8: invalid byte in line 2, at byte 25 of the file"), "{text}");
+    assert!(
+        text.contains("A.tla` is not valid UTF-8: invalid byte in line 2, at byte 25 of the file"),
+        "{text}"
+    );
     assert!(text.contains("2 | EXTENDS A\n"), "{text}");
 }
 

@@ -11,16 +11,40 @@ impl Parser<'_> {
     pub(super) fn quantified(&mut self, quantifier: Quantifier) -> Parse<Expr> {
         let start = self.here();
         self.bump();
-        let temporal = matches!(quantifier, Quantifier::TemporalAll | Quantifier::TemporalExists);
-        let bounds = if temporal { vec![self.free_bound()?] } else { self.quantifier_bounds()? };
-        self.expect(TokenKind::Colon, if temporal { "`,` or `:`" } else { "an operator, `,` or `:`" })?;
+        let temporal = matches!(
+            quantifier,
+            Quantifier::TemporalAll | Quantifier::TemporalExists
+        );
+        let bounds = if temporal {
+            vec![self.free_bound()?]
+        } else {
+            self.quantifier_bounds()?
+        };
+        self.expect(
+            TokenKind::Colon,
+            if temporal {
+                "`,` or `:`"
+            } else {
+                "an operator, `,` or `:`"
+            },
+        )?;
         let body = self.expression()?;
         let span = start.to(body.span);
-        Ok(expr(ExprKind::Quantifier { quantifier, bounds, body }, span))
+        Ok(expr(
+            ExprKind::Quantifier {
+                quantifier,
+                bounds,
+                body,
+            },
+            span,
+        ))
     }
 
     fn free_bound(&mut self) -> Parse<Bound> {
-        Ok(Bound { pattern: Pattern::Names(self.names_pattern()?), set: None })
+        Ok(Bound {
+            pattern: Pattern::Names(self.names_pattern()?),
+            set: None,
+        })
     }
 
     /// Parses names with their sets, or names without a set.
@@ -43,8 +67,19 @@ impl Parser<'_> {
             TokenKind::LeftAngle => self.tuple_pattern()?,
             _ => Pattern::Names(vec![self.expect_name("the name of a bound variable")?]),
         };
-        let bound = if self.is_in(0) { self.set_bound(pattern)? } else { Bound { pattern, set: None } };
-        self.expect(TokenKind::Colon, if bound.set.is_some() { "an operator or `:`" } else { r"`\in` or `:`" })?;
+        let bound = if self.is_in(0) {
+            self.set_bound(pattern)?
+        } else {
+            Bound { pattern, set: None }
+        };
+        self.expect(
+            TokenKind::Colon,
+            if bound.set.is_some() {
+                "an operator or `:`"
+            } else {
+                r"`\in` or `:`"
+            },
+        )?;
         let body = self.expression()?;
         let span = start.to(body.span);
         Ok(expr(ExprKind::Choose { bound, body }, span))
@@ -59,7 +94,14 @@ impl Parser<'_> {
         self.expect_keyword(Keyword::Else, "an operator or `ELSE`")?;
         let otherwise = self.expression()?;
         let span = start.to(otherwise.span);
-        Ok(expr(ExprKind::If { condition, then, otherwise }, span))
+        Ok(expr(
+            ExprKind::If {
+                condition,
+                then,
+                otherwise,
+            },
+            span,
+        ))
     }
 
     pub(super) fn case(&mut self) -> Parse<Expr> {
@@ -113,7 +155,11 @@ impl Parser<'_> {
         if self.at_definition() && !self.at_keyword(Keyword::Local) {
             return self.definition();
         }
-        let expected = if first { "a definition" } else { "an operator, a definition or `IN`" };
+        let expected = if first {
+            "a definition"
+        } else {
+            "an operator, a definition or `IN`"
+        };
         Err(self.unexpected(expected))
     }
 
@@ -128,11 +174,18 @@ impl Parser<'_> {
     /// Parses `\in S` after the names of a bound.
     fn set_bound(&mut self, pattern: Pattern) -> Parse<Bound> {
         if !self.is_in(0) {
-            let more = if matches!(pattern, Pattern::Names(_)) { r"`,` or `\in`" } else { r"`\in`" };
+            let more = if matches!(pattern, Pattern::Names(_)) {
+                r"`,` or `\in`"
+            } else {
+                r"`\in`"
+            };
             return Err(self.unexpected(more));
         }
         self.bump();
-        Ok(Bound { pattern, set: Some(self.expression()?) })
+        Ok(Bound {
+            pattern,
+            set: Some(self.expression()?),
+        })
     }
 
     /// Parses `x, y` or `<<x, y>>`.
@@ -150,7 +203,11 @@ impl Parser<'_> {
 
     fn tuple_pattern(&mut self) -> Parse<Pattern> {
         self.expect(TokenKind::LeftAngle, "`<<`")?;
-        let names = if self.peek() == TokenKind::RightAngle { Vec::new() } else { self.names_pattern()? };
+        let names = if self.peek() == TokenKind::RightAngle {
+            Vec::new()
+        } else {
+            self.names_pattern()?
+        };
         self.expect(TokenKind::RightAngle, "`,` or `>>`")?;
         Ok(Pattern::Tuple(names))
     }
@@ -165,7 +222,11 @@ impl Parser<'_> {
         match self.peek() {
             TokenKind::Name => self.is_in(if several { self.names_length(0) } else { 1 }),
             TokenKind::LeftAngle => {
-                let close = if self.ahead(1) == TokenKind::RightAngle { 1 } else { 1 + self.names_length(1) };
+                let close = if self.ahead(1) == TokenKind::RightAngle {
+                    1
+                } else {
+                    1 + self.names_length(1)
+                };
                 self.ahead(close) == TokenKind::RightAngle && self.is_in(close + 1)
             }
             _ => false,
@@ -175,7 +236,9 @@ impl Parser<'_> {
     /// Counts the tokens of a list of names that starts at distance `ahead`.
     fn names_length(&self, ahead: usize) -> usize {
         let mut length = 1;
-        while self.ahead(ahead + length) == TokenKind::Comma && self.ahead(ahead + length + 1) == TokenKind::Name {
+        while self.ahead(ahead + length) == TokenKind::Comma
+            && self.ahead(ahead + length + 1) == TokenKind::Name
+        {
             length += 2;
         }
         length

@@ -34,7 +34,10 @@ impl Parser<'_> {
             return self.after_bracket(first);
         }
         let set = items.split_off(2);
-        let mut bounds = vec![Bound { pattern: self.pattern_at(begin)?, set: Some(self.resolved(set)?) }];
+        let mut bounds = vec![Bound {
+            pattern: self.pattern_at(begin)?,
+            set: Some(self.resolved(set)?),
+        }];
         if self.eat(TokenKind::Comma) {
             bounds.extend(self.bounds()?);
         }
@@ -64,7 +67,8 @@ impl Parser<'_> {
     }
 
     fn close(&mut self) -> Parse<()> {
-        self.expect(TokenKind::RightBracket, "an operator or `]`").map(drop)
+        self.expect(TokenKind::RightBracket, "an operator or `]`")
+            .map(drop)
     }
 
     /// Parses the rest of a form that begins with an expression.
@@ -74,17 +78,26 @@ impl Parser<'_> {
                 self.bump();
                 let range = self.expression()?;
                 self.close()?;
-                Ok(ExprKind::FunctionSet { domain: first, range })
+                Ok(ExprKind::FunctionSet {
+                    domain: first,
+                    range,
+                })
             }
             TokenKind::Keyword(Keyword::Except) => {
                 self.bump();
                 let updates = self.list(Self::update)?;
                 self.expect(TokenKind::RightBracket, "an operator, `,` or `]`")?;
-                Ok(ExprKind::Except { base: first, updates })
+                Ok(ExprKind::Except {
+                    base: first,
+                    updates,
+                })
             }
             TokenKind::RightBracketSub => {
                 self.bump();
-                Ok(ExprKind::Square { action: first, subscript: self.subscript()? })
+                Ok(ExprKind::Square {
+                    action: first,
+                    subscript: self.subscript()?,
+                })
             }
             _ => Err(self.unexpected("an operator, `->`, `EXCEPT`, or `]_` with a subscript")),
         }
@@ -117,7 +130,11 @@ impl Parser<'_> {
         let start = self.here();
         self.bump();
         let empty = self.peek() == TokenKind::RightAngle;
-        let mut parts = if empty { Vec::new() } else { self.list(Self::expression)? };
+        let mut parts = if empty {
+            Vec::new()
+        } else {
+            self.list(Self::expression)?
+        };
         if self.eat(TokenKind::RightAngle) {
             return Ok(self.finished(start, ExprKind::Tuple(parts)));
         }
@@ -126,7 +143,9 @@ impl Parser<'_> {
         }
         self.bump();
         let subscript = self.subscript()?;
-        let Some(action) = parts.pop() else { return Err(self.unexpected("an action")) };
+        let Some(action) = parts.pop() else {
+            return Err(self.unexpected("an action"));
+        };
         Ok(self.finished(start, ExprKind::Angle { action, subscript }))
     }
 }
@@ -142,7 +161,11 @@ impl Parser<'_> {
     pub(super) fn braces(&mut self) -> Parse<Expr> {
         let start = self.here();
         self.bump();
-        let kind = if self.peek() == TokenKind::RightBrace { ExprKind::SetEnum(Vec::new()) } else { self.set()? };
+        let kind = if self.peek() == TokenKind::RightBrace {
+            ExprKind::SetEnum(Vec::new())
+        } else {
+            self.set()?
+        };
         self.expect(TokenKind::RightBrace, self.after_set(&kind))?;
         Ok(self.finished(start, kind))
     }
@@ -160,9 +183,15 @@ impl Parser<'_> {
         match self.first()? {
             First::Bound(bound) => {
                 self.bump();
-                Ok(ExprKind::SetFilter { bound, predicate: self.expression()? })
+                Ok(ExprKind::SetFilter {
+                    bound,
+                    predicate: self.expression()?,
+                })
             }
-            First::Value(value) if self.eat(TokenKind::Colon) => Ok(ExprKind::SetMap { value, bounds: self.bounds()? }),
+            First::Value(value) if self.eat(TokenKind::Colon) => Ok(ExprKind::SetMap {
+                value,
+                bounds: self.bounds()?,
+            }),
             First::Value(value) => {
                 let mut elements = vec![value];
                 while self.eat(TokenKind::Comma) {
@@ -187,7 +216,10 @@ impl Parser<'_> {
             return Ok(First::Value(self.resolved(items)?));
         }
         let set = items.split_off(2);
-        Ok(First::Bound(Bound { pattern: self.pattern_at(begin)?, set: Some(self.resolved(set)?) }))
+        Ok(First::Bound(Bound {
+            pattern: self.pattern_at(begin)?,
+            set: Some(self.resolved(set)?),
+        }))
     }
 
     /// Parses the subscript after `]_`, `>>_`, `WF_` and `SF_`: a name with arguments and qualifiers, or an
@@ -216,7 +248,14 @@ impl Parser<'_> {
             _ if named => self.split_action(subscript)?,
             _ => return Err(self.unexpected("`(` and an action")),
         };
-        Ok(self.finished(start, ExprKind::Fairness { strong, subscript, action }))
+        Ok(self.finished(
+            start,
+            ExprKind::Fairness {
+                strong,
+                subscript,
+                action,
+            },
+        ))
     }
 
     fn split_action(&mut self, mut subscript: Expr) -> Parse<(Expr, Expr)> {

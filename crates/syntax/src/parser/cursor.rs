@@ -7,12 +7,21 @@ use crate::lexer::token::{Keyword, Token, TokenKind};
 use crate::source::Span;
 
 /// Replaces a missing token. This never happens, because the parser never moves past the last token.
-const NO_TOKEN: Token = Token { kind: TokenKind::End, start: 0, end: 0, column: 1 };
+const NO_TOKEN: Token = Token {
+    kind: TokenKind::End,
+    start: 0,
+    end: 0,
+    column: 1,
+};
 
 impl Parser<'_> {
     /// Returns the token at distance `ahead`, whatever its column.
     pub(super) fn raw(&self, ahead: usize) -> Token {
-        self.tokens.get(self.at.saturating_add(ahead)).or(self.tokens.last()).copied().unwrap_or(NO_TOKEN)
+        self.tokens
+            .get(self.at.saturating_add(ahead))
+            .or(self.tokens.last())
+            .copied()
+            .unwrap_or(NO_TOKEN)
     }
 
     /// Returns the kind of the token at distance `ahead`. Tokens outside the current item of a junction list have the
@@ -41,7 +50,10 @@ impl Parser<'_> {
 
     /// Returns the token before the current one.
     pub(super) fn previous(&self) -> Token {
-        self.tokens.get(self.at.wrapping_sub(1)).copied().unwrap_or(NO_TOKEN)
+        self.tokens
+            .get(self.at.wrapping_sub(1))
+            .copied()
+            .unwrap_or(NO_TOKEN)
     }
 
     pub(super) fn at_keyword(&self, keyword: Keyword) -> bool {
@@ -63,7 +75,11 @@ impl Parser<'_> {
 
     /// Skips the next token, which must have this kind.
     pub(super) fn expect(&mut self, kind: TokenKind, what: &str) -> Parse<Token> {
-        if self.peek() == kind { Ok(self.bump()) } else { Err(self.unexpected(what)) }
+        if self.peek() == kind {
+            Ok(self.bump())
+        } else {
+            Err(self.unexpected(what))
+        }
     }
 
     pub(super) fn expect_keyword(&mut self, keyword: Keyword, what: &str) -> Parse<Token> {
@@ -102,7 +118,10 @@ impl Parser<'_> {
             return error;
         }
         let found = self.describe(token);
-        let error = Diagnostic::new(self.place(token), format!("expected {expected}, found {found}"));
+        let error = Diagnostic::new(
+            self.place(token),
+            format!("expected {expected}, found {found}"),
+        );
         Box::new(self.explain(token, error))
     }
 
@@ -110,14 +129,20 @@ impl Parser<'_> {
     fn place(&self, token: Token) -> Span {
         let span = self.span(token);
         match token.kind {
-            TokenKind::End if self.at > 0 => Span { start: self.previous().end, end: self.previous().end, ..span },
+            TokenKind::End if self.at > 0 => Span {
+                start: self.previous().end,
+                end: self.previous().end,
+                ..span
+            },
             _ => span,
         }
     }
 
     fn describe(&self, token: Token) -> String {
         match token.kind {
-            TokenKind::End | TokenKind::Bad if self.closes_module() => "the end of the module".to_owned(),
+            TokenKind::End | TokenKind::Bad if self.closes_module() => {
+                "the end of the module".to_owned()
+            }
             TokenKind::End | TokenKind::Bad => "the end of the file".to_owned(),
             TokenKind::String => format!("the string {}", self.text(token)),
             TokenKind::Number | TokenKind::Decimal => format!("the number {}", self.text(token)),
@@ -128,7 +153,11 @@ impl Parser<'_> {
     }
 
     fn closes_module(&self) -> bool {
-        self.tokens.iter().rev().nth(1).is_some_and(|token| token.kind == TokenKind::EndModule)
+        self.tokens
+            .iter()
+            .rev()
+            .nth(1)
+            .is_some_and(|token| token.kind == TokenKind::EndModule)
     }
 
     /// Adds a hint for a common cause of the error.
@@ -145,32 +174,40 @@ impl Parser<'_> {
             return error.label(self.span(bullet), text);
         }
         match (self.previous().kind, token.kind) {
-            (_, TokenKind::Bang) => {
-                error.note("`!` qualifies names; negation is written `~`, and inequality `#` or `/=`")
-            }
-            (TokenKind::Operator(operator), _) if operator.name == "=" && self.before_previous() == TokenKind::Bang => {
+            (_, TokenKind::Bang) => error
+                .note("`!` qualifies names; negation is written `~`, and inequality `#` or `/=`"),
+            (TokenKind::Operator(operator), _)
+                if operator.name == "=" && self.before_previous() == TokenKind::Bang =>
+            {
                 error.note("inequality is written `#` or `/=`")
             }
             (TokenKind::Operator(_), TokenKind::Operator(quote)) if quote.name == "'" => {
                 error.note("strings are written in double quotes: \"text\"")
             }
-            (_, TokenKind::Define) => error.note("`==` begins a definition; equality is written `=`"),
+            (_, TokenKind::Define) => {
+                error.note("`==` begins a definition; equality is written `=`")
+            }
             (TokenKind::Operator(_), _) => self.explain_circled(error),
             _ => error,
         }
     }
 
     fn before_previous(&self) -> TokenKind {
-        self.tokens.get(self.at.wrapping_sub(2)).map_or(TokenKind::End, |token| token.kind)
+        self.tokens
+            .get(self.at.wrapping_sub(2))
+            .map_or(TokenKind::End, |token| token.kind)
     }
 
     /// Explains that `(+)` is a single operator, so that `Op(+)` lacks an operand.
     fn explain_circled(&self, error: Diagnostic) -> Diagnostic {
         let text = self.text(self.previous());
-        match text.strip_prefix('(').and_then(|rest| rest.strip_suffix(')')) {
-            Some(inner) => {
-                error.note(format!("`{text}` is one operator; to pass the operator `{inner}`, write `( {inner} )`"))
-            }
+        match text
+            .strip_prefix('(')
+            .and_then(|rest| rest.strip_suffix(')'))
+        {
+            Some(inner) => error.note(format!(
+                "`{text}` is one operator; to pass the operator `{inner}`, write `( {inner} )`"
+            )),
             None => error,
         }
     }

@@ -34,7 +34,9 @@ impl Parser<'_> {
             }
             let operand = self.operand(&items)?;
             items.push(Item::Operand(operand));
-            let TokenKind::Operator(operator) = self.peek() else { return Ok(items) };
+            let TokenKind::Operator(operator) = self.peek() else {
+                return Ok(items);
+            };
             if operator.fixity != Fixity::Infix {
                 return Ok(items);
             }
@@ -45,7 +47,10 @@ impl Parser<'_> {
     /// Skips an operator and returns its canonical name.
     fn operator_name(&mut self, operator: &'static Operator) -> Ident {
         let token = self.bump();
-        Ident { name: self.intern(operator.name), span: self.span(token) }
+        Ident {
+            name: self.intern(operator.name),
+            span: self.span(token),
+        }
     }
 
     /// Returns the next token if it is a prefix operator.
@@ -61,7 +66,11 @@ impl Parser<'_> {
     /// Parses a primary expression with its suffixes: `'`, `[i]`, `.field` and `::`.
     fn operand(&mut self, before: &[Item]) -> Parse<Operand> {
         let (expr, inner) = self.deeper(Self::primary)?;
-        let mut operand = Operand { height: above(inner, expr.span)?, expr, chain: None };
+        let mut operand = Operand {
+            height: above(inner, expr.span)?,
+            expr,
+            chain: None,
+        };
         loop {
             operand = match self.peek() {
                 TokenKind::Operator(operator) if operator.fixity == Fixity::Postfix => {
@@ -89,9 +98,15 @@ impl Parser<'_> {
         {
             return Err(conflict((left, name.span), (operator, place)));
         }
-        let op = OpName { path: Vec::new(), name: self.ident(token) };
+        let op = OpName {
+            path: Vec::new(),
+            name: self.ident(token),
+        };
         let span = operand.expr.span.to(place);
-        let kind = ExprKind::Apply { op, args: vec![operand.expr] };
+        let kind = ExprKind::Apply {
+            op,
+            args: vec![operand.expr],
+        };
         operand_of(kind, span, operand.height)
     }
 
@@ -99,13 +114,23 @@ impl Parser<'_> {
         self.bump();
         let field = self.expect_any_name("the name of a field")?;
         let span = operand.expr.span.to(field.span);
-        operand_of(ExprKind::Field { record: operand.expr, field }, span, operand.height)
+        operand_of(
+            ExprKind::Field {
+                record: operand.expr,
+                field,
+            },
+            span,
+            operand.height,
+        )
     }
 
     fn application(&mut self, operand: Operand) -> Parse<Operand> {
         let (args, inner) = self.deeper(Self::indices)?;
         let span = operand.expr.span.to(self.span(self.previous()));
-        let kind = ExprKind::FunctionApply { function: operand.expr, args };
+        let kind = ExprKind::FunctionApply {
+            function: operand.expr,
+            args,
+        };
         operand_of(kind, span, operand.height.max(inner))
     }
 
@@ -142,7 +167,9 @@ impl Parser<'_> {
             && let Some(right) = items.iter().find(|right| !left.0.yields_to(right.0))
         {
             let error = conflict(left, *right);
-            return Err(Box::new(error.note("this label changes the meaning of the expression; add parentheses")));
+            return Err(Box::new(error.note(
+                "this label changes the meaning of the expression; add parentheses",
+            )));
         }
         let span = label.expr.span.to(body.span);
         operand_of(ExprKind::Label { name, params, body }, span, inner)
@@ -150,25 +177,40 @@ impl Parser<'_> {
 }
 
 fn operand_of(kind: ExprKind, span: Span, below: u32) -> Parse<Operand> {
-    let expr = Expr { kind: Box::new(kind), span };
-    Ok(Operand { expr, height: above(below, span)?, chain: None })
+    let expr = Expr {
+        kind: Box::new(kind),
+        span,
+    };
+    Ok(Operand {
+        expr,
+        height: above(below, span)?,
+        chain: None,
+    })
 }
 
 /// Returns the name and the parameters of a label, `lab` or `lab(x, y)`.
 fn label_name(expr: &Expr) -> Option<(Ident, Vec<Ident>)> {
     let (name, args) = plain(expr)?;
-    let params = args.iter().map(|arg| Some(plain(arg).filter(|(_, args)| args.is_empty())?.0.clone()));
+    let params = args
+        .iter()
+        .map(|arg| Some(plain(arg).filter(|(_, args)| args.is_empty())?.0.clone()));
     Some((name.clone(), params.collect::<Option<_>>()?))
 }
 
 /// Returns a name without qualifiers, and its arguments.
 fn plain(expr: &Expr) -> Option<(&Ident, &[Expr])> {
-    let ExprKind::Apply { op, args } = &*expr.kind else { return None };
+    let ExprKind::Apply { op, args } = &*expr.kind else {
+        return None;
+    };
     is_name(op).then_some((&op.name, args))
 }
 
 fn is_name(op: &OpName) -> bool {
-    op.path.is_empty() && op.name.name.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '_')
+    op.path.is_empty()
+        && op
+            .name
+            .name
+            .starts_with(|first: char| first.is_ascii_alphanumeric() || first == '_')
 }
 
 impl Parser<'_> {
@@ -176,7 +218,9 @@ impl Parser<'_> {
     fn primary(&mut self) -> Parse<Expr> {
         match self.peek() {
             TokenKind::Name => self.named(),
-            TokenKind::Number | TokenKind::Decimal | TokenKind::String | TokenKind::At => self.literal(),
+            TokenKind::Number | TokenKind::Decimal | TokenKind::String | TokenKind::At => {
+                self.literal()
+            }
             TokenKind::LeftParen => self.parenthesised(),
             TokenKind::LeftBrace => self.braces(),
             TokenKind::LeftBracket => self.brackets(),
@@ -198,7 +242,9 @@ impl Parser<'_> {
             Keyword::Choose => self.choose(),
             Keyword::Lambda => {
                 let error = self.unexpected("an expression");
-                Err(Box::new(error.note("a LAMBDA is only allowed as an argument or after `<-`")))
+                Err(Box::new(error.note(
+                    "a LAMBDA is only allowed as an argument or after `<-`",
+                )))
             }
             _ => Err(self.unexpected("an expression")),
         }
@@ -209,7 +255,8 @@ impl Parser<'_> {
         if self.is_bullet(self.raw(0)) {
             return self.junction(operator);
         }
-        if matches!(self.ahead(1), TokenKind::LeftParen | TokenKind::Bang) && operator.name != r"\X" {
+        if matches!(self.ahead(1), TokenKind::LeftParen | TokenKind::Bang) && operator.name != r"\X"
+        {
             return self.named();
         }
         Err(self.unexpected("an expression"))
@@ -248,8 +295,13 @@ impl Parser<'_> {
 
     /// Returns true if a token may begin an item of a junction list. `\land` may not.
     fn is_bullet(&self, token: Token) -> bool {
-        let TokenKind::Operator(operator) = token.kind else { return false };
-        matches!(operator.name, r"/\" | r"\/") && !self.text(token).ends_with(|last: char| last.is_ascii_alphabetic())
+        let TokenKind::Operator(operator) = token.kind else {
+            return false;
+        };
+        matches!(operator.name, r"/\" | r"\/")
+            && !self
+                .text(token)
+                .ends_with(|last: char| last.is_ascii_alphabetic())
     }
 
     /// Parses a junction list from its first bullet.
@@ -264,7 +316,11 @@ impl Parser<'_> {
         self.fence = outer;
         let start = self.span(first);
         let span = items.last().map_or(start, |item| start.to(item.span));
-        let kind = if operator.name == r"/\" { ExprKind::And(items) } else { ExprKind::Or(items) };
+        let kind = if operator.name == r"/\" {
+            ExprKind::And(items)
+        } else {
+            ExprKind::Or(items)
+        };
         Ok(expr(kind, span))
     }
 
@@ -290,7 +346,13 @@ impl Parser<'_> {
             (name, args) = self.selector()?;
         }
         let span = self.span(first).to(self.span(self.previous()));
-        Ok(expr(ExprKind::Apply { op: OpName { path, name }, args }, span))
+        Ok(expr(
+            ExprKind::Apply {
+                op: OpName { path, name },
+                args,
+            },
+            span,
+        ))
     }
 
     /// Parses the part after `!`: a name or symbol with its arguments, or a selector of a subexpression.
@@ -322,7 +384,16 @@ impl Parser<'_> {
         let token = self.bump();
         let name = self.ident(token);
         let span = name.span;
-        expr(ExprKind::Apply { op: OpName { path: Vec::new(), name }, args: Vec::new() }, span)
+        expr(
+            ExprKind::Apply {
+                op: OpName {
+                    path: Vec::new(),
+                    name,
+                },
+                args: Vec::new(),
+            },
+            span,
+        )
     }
 
     /// Parses an operator symbol that is used as a name. A prefix minus becomes `-.`.
@@ -363,7 +434,9 @@ impl Parser<'_> {
     pub(super) fn argument(&mut self) -> Parse<Expr> {
         match self.peek() {
             TokenKind::Keyword(Keyword::Lambda) => self.lambda(),
-            TokenKind::Operator(operator) if operator.name != r"\X" && self.stands_alone(operator.fixity) => {
+            TokenKind::Operator(operator)
+                if operator.name != r"\X" && self.stands_alone(operator.fixity) =>
+            {
                 // An operator symbol has the same height as a name.
                 self.count_height(1);
                 Ok(self.bare())
@@ -378,7 +451,9 @@ impl Parser<'_> {
             TokenKind::Comma | TokenKind::RightParen => true,
             TokenKind::LeftParen | TokenKind::Bang => false,
             // A substitution may end the unit. A minus sign or a bullet begins an expression.
-            _ if fixity != Fixity::Prefix && !self.is_bullet(self.raw(0)) && !self.is_sign() => true,
+            _ if fixity != Fixity::Prefix && !self.is_bullet(self.raw(0)) && !self.is_sign() => {
+                true
+            }
             next => self.begins_unit(next),
         }
     }
@@ -389,8 +464,21 @@ impl Parser<'_> {
 
     fn begins_unit(&self, next: TokenKind) -> bool {
         let word = |keyword| {
-            use Keyword::{Assume, Assumption, Constant, In, Instance, Local, Recursive, Theorem, Variable};
-            matches!(keyword, Assume | Assumption | Constant | In | Instance | Local | Recursive | Theorem | Variable)
+            use Keyword::{
+                Assume, Assumption, Constant, In, Instance, Local, Recursive, Theorem, Variable,
+            };
+            matches!(
+                keyword,
+                Assume
+                    | Assumption
+                    | Constant
+                    | In
+                    | Instance
+                    | Local
+                    | Recursive
+                    | Theorem
+                    | Variable
+            )
         };
         match next {
             TokenKind::Dashes | TokenKind::EndModule | TokenKind::End => true,
@@ -413,5 +501,8 @@ impl Parser<'_> {
 }
 
 pub(super) fn expr(kind: ExprKind, span: Span) -> Expr {
-    Expr { kind: Box::new(kind), span }
+    Expr {
+        kind: Box::new(kind),
+        span,
+    }
 }

@@ -52,7 +52,11 @@ pub fn parse_module(file: FileId, text: &str) -> Result<Module, Diagnostic> {
 ///
 /// Each of these modules is returned once, in the order of the first reference. Inner modules, and modules that only
 /// proofs refer to, are left out.
-pub(crate) fn parse_with_references(file: FileId, text: &str, from: usize) -> Result<(Module, Vec<Ident>), Diagnostic> {
+pub(crate) fn parse_with_references(
+    file: FileId,
+    text: &str,
+    from: usize,
+) -> Result<(Module, Vec<Ident>), Diagnostic> {
     check_size(text)?;
     let mut parser = Parser::new(file, text, module_tokens(file, text, from));
     let module = parser.root_module().map_err(|error| *error)?;
@@ -76,8 +80,11 @@ pub(crate) fn parse_with_references(file: FileId, text: &str, from: usize) -> Re
 pub fn parse_expression(file: FileId, text: &str) -> Result<Expr, Diagnostic> {
     check_size(text)?;
     let mut parser = Parser::new(file, text, text_tokens(file, text));
-    let parsed =
-        parser.expression().and_then(|expr| parser.expect(TokenKind::End, "the end of the text").map(|_| expr));
+    let parsed = parser.expression().and_then(|expr| {
+        parser
+            .expect(TokenKind::End, "the end of the text")
+            .map(|_| expr)
+    });
     parsed.map_err(|error| *error)
 }
 
@@ -86,7 +93,11 @@ fn check_size(text: &str) -> Result<(), Diagnostic> {
     if u32::try_from(text.len()).is_ok() {
         return Ok(());
     }
-    Err(Diagnostic::nowhere(format!("a file of {} bytes is too large; the limit is {} bytes", text.len(), u32::MAX)))
+    Err(Diagnostic::nowhere(format!(
+        "a file of {} bytes is too large; the limit is {} bytes",
+        text.len(),
+        u32::MAX
+    )))
 }
 
 struct Parser<'t> {
@@ -132,21 +143,31 @@ impl<'t> Parser<'t> {
     }
 
     fn span(&self, token: Token) -> Span {
-        Span { file: self.file, start: token.start, end: token.end }
+        Span {
+            file: self.file,
+            start: token.start,
+            end: token.end,
+        }
     }
 
     fn text(&self, token: Token) -> &'t str {
-        self.text.get(token.start as usize..token.end as usize).unwrap_or("")
+        self.text
+            .get(token.start as usize..token.end as usize)
+            .unwrap_or("")
     }
 
     fn intern(&mut self, name: &'t str) -> Rc<str> {
-        self.names.entry(name).or_insert_with(|| Rc::from(name)).clone()
+        self.names
+            .entry(name)
+            .or_insert_with(|| Rc::from(name))
+            .clone()
     }
 
     /// Records a reference to a module.
     fn refer(&mut self, module: &Ident) {
         let name = &module.name;
-        let known = self.inner_modules.contains(name) || self.references.iter().any(|known| known.name == *name);
+        let known = self.inner_modules.contains(name)
+            || self.references.iter().any(|known| known.name == *name);
         if !self.in_proof && !known {
             self.references.push(module.clone());
         }
@@ -162,7 +183,10 @@ impl<'t> Parser<'t> {
             (_, "ℝ") => "Real",
             _ => text,
         };
-        Ident { name: self.intern(name), span: self.span(token) }
+        Ident {
+            name: self.intern(name),
+            span: self.span(token),
+        }
     }
 }
 
@@ -178,7 +202,10 @@ pub const DEPTH_LIMIT: u32 = 500;
 
 impl Parser<'_> {
     /// Runs a parsing function one level deeper. Also returns the height of the tallest expression that it parsed.
-    pub(super) fn deeper<T>(&mut self, production: impl FnOnce(&mut Self) -> Parse<T>) -> Parse<(T, u32)> {
+    pub(super) fn deeper<T>(
+        &mut self,
+        production: impl FnOnce(&mut Self) -> Parse<T>,
+    ) -> Parse<(T, u32)> {
         self.check_depth()?;
         self.depth += 1;
         let outer = std::mem::take(&mut self.height);
@@ -194,7 +221,9 @@ impl Parser<'_> {
         }
         let message = format!("this is nested too deeply; the limit is {NESTING} levels");
         let error = Diagnostic::new(self.span(self.raw(0)), message);
-        Err(Box::new(error.note("move an inner part to a definition of its own")))
+        Err(Box::new(
+            error.note("move an inner part to a definition of its own"),
+        ))
     }
 
     /// Records the height of a subexpression.
@@ -209,5 +238,7 @@ pub(super) fn above(height: u32, span: Span) -> Parse<u32> {
         return Ok(height + 1);
     }
     let message = format!("this chain of operators is too long; the limit is {DEPTH_LIMIT}");
-    Err(Box::new(Diagnostic::new(span, message).note("move a part of it to a definition of its own")))
+    Err(Box::new(
+        Diagnostic::new(span, message).note("move a part of it to a definition of its own"),
+    ))
 }

@@ -14,7 +14,9 @@ impl Parser<'_> {
     pub(super) fn root_module(&mut self) -> Parse<Module> {
         if self.peek() == TokenKind::End {
             let error = Diagnostic::new(self.here(), "there is no module in this file");
-            return Err(Box::new(error.note("a module begins with `---- MODULE Name ----`")));
+            return Err(Box::new(
+                error.note("a module begins with `---- MODULE Name ----`"),
+            ));
         }
         self.module()
     }
@@ -34,7 +36,13 @@ impl Parser<'_> {
         }
         let end = self.bump();
         self.inner_modules.truncate(visible);
-        Ok(Module { name, extends, units, span: self.span(start).to(self.span(end)), standard: false })
+        Ok(Module {
+            name,
+            extends,
+            units,
+            span: self.span(start).to(self.span(end)),
+            standard: false,
+        })
     }
 
     fn extends(&mut self) -> Parse<Vec<Ident>> {
@@ -67,7 +75,9 @@ impl Parser<'_> {
             Keyword::Theorem => self.theorem().map(Some),
             Keyword::Use | Keyword::Hide => self.use_or_hide().map(|()| None),
             Keyword::Instance => self.instance().map(Some),
-            Keyword::Local if self.ahead(1) == TokenKind::Keyword(Keyword::Instance) => self.instance().map(Some),
+            Keyword::Local if self.ahead(1) == TokenKind::Keyword(Keyword::Instance) => {
+                self.instance().map(Some)
+            }
             Keyword::Local if self.at_definition() => self.definition().map(Some),
             _ => Err(self.no_unit(first)),
         }
@@ -92,10 +102,16 @@ impl Parser<'_> {
         }
         let equals = matches!(self.ahead(1), TokenKind::Operator(operator) if operator.name == "=");
         let name = self.text(self.raw(0));
-        let expected = if first { UNIT.to_owned() } else { format!("an operator, {UNIT}") };
+        let expected = if first {
+            UNIT.to_owned()
+        } else {
+            format!("an operator, {UNIT}")
+        };
         let error = self.unexpected(&expected);
         match self.peek() {
-            TokenKind::Name if equals => Box::new(error.note(format!("a definition is written `{name} == ...`"))),
+            TokenKind::Name if equals => {
+                Box::new(error.note(format!("a definition is written `{name} == ...`")))
+            }
             _ => error,
         }
     }
@@ -103,19 +119,25 @@ impl Parser<'_> {
     /// Parses `CONSTANTS a, Op(_)`.
     fn constants(&mut self) -> Parse<Unit> {
         self.bump();
-        Ok(Unit::Constants(self.list(|parser| parser.declaration("the name of a constant"))?))
+        Ok(Unit::Constants(self.list(|parser| {
+            parser.declaration("the name of a constant")
+        })?))
     }
 
     /// Parses `VARIABLES x, y`.
     fn variables(&mut self) -> Parse<Unit> {
         self.bump();
-        Ok(Unit::Variables(self.list(|parser| parser.expect_name("the name of a variable"))?))
+        Ok(Unit::Variables(self.list(|parser| {
+            parser.expect_name("the name of a variable")
+        })?))
     }
 
     /// Parses `RECURSIVE F(_)`.
     pub(super) fn recursive(&mut self) -> Parse<Unit> {
         self.bump();
-        Ok(Unit::Recursive(self.list(|parser| parser.declaration("the name of an operator"))?))
+        Ok(Unit::Recursive(self.list(|parser| {
+            parser.declaration("the name of an operator")
+        })?))
     }
 
     /// Parses a declared name with its arity: `a`, `Op(_, _)`, `_ + _`, `-. _` or `_ ^+`.
@@ -128,7 +150,10 @@ impl Parser<'_> {
             TokenKind::Operator(operator) if operator.fixity == Fixity::Prefix => {
                 let token = self.bump();
                 self.expect(TokenKind::Underscore, "`_`")?;
-                Ok(OpDecl { name: self.ident(token), arity: 1 })
+                Ok(OpDecl {
+                    name: self.ident(token),
+                    arity: 1,
+                })
             }
             _ => {
                 let name = self.expect_name(what)?;
@@ -152,11 +177,18 @@ impl Parser<'_> {
                 2
             }
         };
-        Ok(OpDecl { name: self.ident(token), arity })
+        Ok(OpDecl {
+            name: self.ident(token),
+            arity,
+        })
     }
 
     fn misplaced(&self, token: Token) -> Box<Diagnostic> {
-        let message = format!("`{}` is a prefix operator: write `{} _`", self.text(token), self.text(token));
+        let message = format!(
+            "`{}` is a prefix operator: write `{} _`",
+            self.text(token),
+            self.text(token)
+        );
         Box::new(Diagnostic::new(self.span(token), message))
     }
 
@@ -186,7 +218,9 @@ impl Parser<'_> {
             TokenKind::Name => self.defines(first),
             TokenKind::Operator(operator) => {
                 let body = self.ahead(first + 2) == TokenKind::Define;
-                operator.fixity == Fixity::Prefix && self.ahead(first + 1) == TokenKind::Name && body
+                operator.fixity == Fixity::Prefix
+                    && self.ahead(first + 1) == TokenKind::Name
+                    && body
             }
             _ => false,
         }
@@ -198,7 +232,9 @@ impl Parser<'_> {
         let define = |ahead| self.ahead(ahead) == TokenKind::Define;
         match self.ahead(ahead + 1) {
             TokenKind::Define => true,
-            TokenKind::LeftParen | TokenKind::LeftBracket => self.after_group(ahead + 1).is_some_and(define),
+            TokenKind::LeftParen | TokenKind::LeftBracket => {
+                self.after_group(ahead + 1).is_some_and(define)
+            }
             TokenKind::Operator(operator) => match operator.fixity {
                 Fixity::Postfix => define(ahead + 2),
                 Fixity::Infix => self.ahead(ahead + 2) == TokenKind::Name && define(ahead + 3),
@@ -215,7 +251,9 @@ impl Parser<'_> {
             match self.raw(ahead).kind {
                 TokenKind::LeftParen | TokenKind::LeftBracket => open += 1,
                 TokenKind::RightParen | TokenKind::RightBracket => open = open.saturating_sub(1),
-                TokenKind::End | TokenKind::Bad | TokenKind::EndModule | TokenKind::Define => return None,
+                TokenKind::End | TokenKind::Bad | TokenKind::EndModule | TokenKind::Define => {
+                    return None;
+                }
                 _ => {}
             }
             ahead += 1;
@@ -227,7 +265,10 @@ impl Parser<'_> {
 
     /// Parses a definition. [`Self::at_definition`] must be true.
     pub(super) fn definition(&mut self) -> Parse<Unit> {
-        let head = Head { start: self.here(), local: self.eat_keyword(Keyword::Local) };
+        let head = Head {
+            start: self.here(),
+            local: self.eat_keyword(Keyword::Local),
+        };
         if let TokenKind::Operator(_) = self.peek() {
             let token = self.bump();
             let name = self.ident(token);
@@ -257,7 +298,10 @@ impl Parser<'_> {
     }
 
     fn parameter_name(&mut self) -> Parse<OpDecl> {
-        Ok(OpDecl { name: self.expect_name("the name of a parameter")?, arity: 0 })
+        Ok(OpDecl {
+            name: self.expect_name("the name of a parameter")?,
+            arity: 0,
+        })
     }
 
     /// Parses `(a, F(_))`, or nothing.
@@ -270,7 +314,12 @@ impl Parser<'_> {
         Ok(params)
     }
 
-    fn operator_or_instance(&mut self, head: Head, name: Ident, params: Vec<OpDecl>) -> Parse<Unit> {
+    fn operator_or_instance(
+        &mut self,
+        head: Head,
+        name: Ident,
+        params: Vec<OpDecl>,
+    ) -> Parse<Unit> {
         if self.ahead(1) != TokenKind::Keyword(Keyword::Instance) {
             return self.operator(head, name, params);
         }
@@ -282,7 +331,13 @@ impl Parser<'_> {
         self.expect(TokenKind::Define, "`==`")?;
         let body = self.expression()?;
         let span = head.start.to(body.span);
-        Ok(Unit::Operator(OpDef { local: head.local, name, params, body, span }))
+        Ok(Unit::Operator(OpDef {
+            local: head.local,
+            name,
+            params,
+            body,
+            span,
+        }))
     }
 
     /// Parses `f[x \in S] == e`.
@@ -294,21 +349,40 @@ impl Parser<'_> {
         self.expect(TokenKind::Define, "`==`")?;
         let body = self.expression()?;
         let span = head.start.to(body.span);
-        Ok(Unit::Function(FunctionDef { local: head.local, name, bounds, body, span }))
+        Ok(Unit::Function(FunctionDef {
+            local: head.local,
+            name,
+            bounds,
+            body,
+            span,
+        }))
     }
 
     /// Parses `INSTANCE M WITH ...`, with or without `LOCAL`.
     pub(super) fn instance(&mut self) -> Parse<Unit> {
-        let head = Head { start: self.here(), local: self.eat_keyword(Keyword::Local) };
+        let head = Head {
+            start: self.here(),
+            local: self.eat_keyword(Keyword::Local),
+        };
         self.instance_of(head, None)
     }
 
     fn instance_of(&mut self, head: Head, name: Option<(Ident, Vec<OpDecl>)>) -> Parse<Unit> {
         self.expect_keyword(Keyword::Instance, "`INSTANCE`")?;
         let module = self.module_name()?;
-        let with = if self.eat_keyword(Keyword::With) { self.list(Self::substitution)? } else { Vec::new() };
+        let with = if self.eat_keyword(Keyword::With) {
+            self.list(Self::substitution)?
+        } else {
+            Vec::new()
+        };
         let span = head.start.to(self.span(self.previous()));
-        Ok(Unit::Instance(InstanceDef { local: head.local, name, module, with, span }))
+        Ok(Unit::Instance(InstanceDef {
+            local: head.local,
+            name,
+            module,
+            with,
+            span,
+        }))
     }
 
     /// Parses `name <- e`.

@@ -33,12 +33,18 @@ impl Item {
     pub fn operator(&self) -> Option<Placed> {
         match self {
             Item::Operand(_) => None,
-            Item::Prefix(operator, name) | Item::Infix(operator, name) => Some((operator, name.span)),
+            Item::Prefix(operator, name) | Item::Infix(operator, name) => {
+                Some((operator, name.span))
+            }
         }
     }
 
     pub fn infix(&self) -> Option<Placed> {
-        if let Item::Infix(operator, name) = self { Some((operator, name.span)) } else { None }
+        if let Item::Infix(operator, name) = self {
+            Some((operator, name.span))
+        } else {
+            None
+        }
     }
 }
 
@@ -57,7 +63,10 @@ impl Waiting {
 
 /// Groups `items` into one expression. They must begin with an operand or a prefix operator, and end with an operand.
 pub(super) fn resolve(items: Vec<Item>) -> Parse<Operand> {
-    let foreign = items.iter().find_map(|item| item.operator().and_then(|(operator, _)| foreign(operator.name)));
+    let foreign = items.iter().find_map(|item| {
+        item.operator()
+            .and_then(|(operator, _)| foreign(operator.name))
+    });
     resolve_items(items).map_err(|error| match foreign {
         Some(note) => Box::new(error.note(note)),
         None => error,
@@ -72,11 +81,19 @@ fn resolve_items(items: Vec<Item>) -> Parse<Operand> {
             Item::Operand(operand) => current = Some(operand),
             Item::Prefix(operator, name) => {
                 check_sign(waiting.last(), (operator, name.span))?;
-                waiting.push(Waiting { operator, name, left: None });
+                waiting.push(Waiting {
+                    operator,
+                    name,
+                    left: None,
+                });
             }
             Item::Infix(operator, name) => {
                 let left = reduce(&mut waiting, current.take(), Some((operator, name.span)))?;
-                waiting.push(Waiting { operator, name, left });
+                waiting.push(Waiting {
+                    operator,
+                    name,
+                    left,
+                });
             }
         }
     }
@@ -88,7 +105,9 @@ fn resolve_items(items: Vec<Item>) -> Parse<Operand> {
 /// none.
 fn check_sign(left: Option<&Waiting>, sign: Placed) -> Parse<()> {
     match left {
-        Some(left) if left.left.is_some() && sign.0 == NEGATION && left.operator.low > sign.0.high => {
+        Some(left)
+            if left.left.is_some() && sign.0 == NEGATION && left.operator.low > sign.0.high =>
+        {
             Err(conflict(left.placed(), sign))
         }
         _ => Ok(()),
@@ -96,7 +115,11 @@ fn check_sign(left: Option<&Waiting>, sign: Placed) -> Parse<()> {
 }
 
 /// Applies the operators on the left that bind `current` more tightly than `right`.
-fn reduce(waiting: &mut Vec<Waiting>, mut current: Option<Operand>, right: Option<Placed>) -> Parse<Option<Operand>> {
+fn reduce(
+    waiting: &mut Vec<Waiting>,
+    mut current: Option<Operand>,
+    right: Option<Placed>,
+) -> Parse<Option<Operand>> {
     while let Some(top) = waiting.last() {
         if let Some(right) = right
             && !top.operator.takes_before(right.0)
@@ -106,7 +129,9 @@ fn reduce(waiting: &mut Vec<Waiting>, mut current: Option<Operand>, right: Optio
             }
             return Err(conflict(top.placed(), right));
         }
-        let (Some(top), Some(operand)) = (waiting.pop(), current.take()) else { return Ok(None) };
+        let (Some(top), Some(operand)) = (waiting.pop(), current.take()) else {
+            return Ok(None);
+        };
         current = Some(applied(top, operand)?);
     }
     Ok(current)
@@ -114,7 +139,11 @@ fn reduce(waiting: &mut Vec<Waiting>, mut current: Option<Operand>, right: Optio
 
 /// Applies an operator to its operands.
 fn applied(waiting: Waiting, right: Operand) -> Parse<Operand> {
-    let Waiting { operator, name, left } = waiting;
+    let Waiting {
+        operator,
+        name,
+        left,
+    } = waiting;
     let Some(left) = left else {
         let span = name.span.to(right.expr.span);
         return operand(apply(name, vec![right.expr]), span, right.height, None);
@@ -138,18 +167,38 @@ fn applied(waiting: Waiting, right: Operand) -> Parse<Operand> {
 fn extended(mut chain: Operand, part: Operand) -> Parse<Operand> {
     chain.expr.span = chain.expr.span.to(part.expr.span);
     chain.height = chain.height.max(above(part.height, part.expr.span)?);
-    if let ExprKind::And(parts) | ExprKind::Or(parts) | ExprKind::Product(parts) = &mut *chain.expr.kind {
+    if let ExprKind::And(parts) | ExprKind::Or(parts) | ExprKind::Product(parts) =
+        &mut *chain.expr.kind
+    {
         parts.push(part.expr);
     }
     Ok(chain)
 }
 
-fn operand(kind: ExprKind, span: Span, below: u32, chain: Option<&'static Operator>) -> Parse<Operand> {
-    Ok(Operand { expr: Expr { kind: Box::new(kind), span }, height: above(below, span)?, chain })
+fn operand(
+    kind: ExprKind,
+    span: Span,
+    below: u32,
+    chain: Option<&'static Operator>,
+) -> Parse<Operand> {
+    Ok(Operand {
+        expr: Expr {
+            kind: Box::new(kind),
+            span,
+        },
+        height: above(below, span)?,
+        chain,
+    })
 }
 
 fn apply(name: Ident, args: Vec<Expr>) -> ExprKind {
-    ExprKind::Apply { op: OpName { path: Vec::new(), name }, args }
+    ExprKind::Apply {
+        op: OpName {
+            path: Vec::new(),
+            name,
+        },
+        args,
+    }
 }
 
 /// Reports missing parentheses between two operators.
@@ -164,5 +213,9 @@ pub(super) fn conflict(left: Placed, right: Placed) -> Box<Diagnostic> {
 }
 
 fn show(operator: &'static Operator) -> &'static str {
-    if operator == NEGATION { "-" } else { operator.name }
+    if operator == NEGATION {
+        "-"
+    } else {
+        operator.name
+    }
 }

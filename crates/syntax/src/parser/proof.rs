@@ -9,7 +9,10 @@ impl Parser<'_> {
     pub(super) fn assumption(&mut self) -> Parse<Unit> {
         self.bump();
         let name = self.statement_name()?;
-        Ok(Unit::Assume { name, expr: self.expression()? })
+        Ok(Unit::Assume {
+            name,
+            expr: self.expression()?,
+        })
     }
 
     pub(super) fn theorem(&mut self) -> Parse<Unit> {
@@ -78,7 +81,9 @@ impl Parser<'_> {
                 self.bump();
                 self.expect_name("the name of a variable").map(drop)
             }
-            TokenKind::Keyword(Keyword::Constant | Keyword::State | Keyword::Action | Keyword::Temporal) => {
+            TokenKind::Keyword(
+                Keyword::Constant | Keyword::State | Keyword::Action | Keyword::Temporal,
+            ) => {
                 self.bump();
                 self.new_name()
             }
@@ -119,7 +124,10 @@ impl Parser<'_> {
     /// Returns true before the proof of a theorem.
     fn begins_proof(&self) -> bool {
         use Keyword::{By, Obvious, Omitted, Proof};
-        matches!(self.peek(), TokenKind::Step | TokenKind::Keyword(By | Obvious | Omitted | Proof))
+        matches!(
+            self.peek(),
+            TokenKind::Step | TokenKind::Keyword(By | Obvious | Omitted | Proof)
+        )
     }
 
     /// Skips a whole proof.
@@ -142,7 +150,9 @@ impl Parser<'_> {
             let step = self.expect(TokenKind::Step, "a step of the proof, or its `QED`")?;
             self.enter(step, &mut open)?;
             if self.eat_keyword(Keyword::Qed) {
-                open.last_mut().into_iter().for_each(|top| top.closed = true);
+                open.last_mut()
+                    .into_iter()
+                    .for_each(|top| top.closed = true);
             } else {
                 self.step()?;
             }
@@ -164,7 +174,10 @@ impl Parser<'_> {
             }
             _ => {
                 if start || open.is_empty() {
-                    open.push(Open { level: None, closed: false });
+                    open.push(Open {
+                        level: None,
+                        closed: false,
+                    });
                 }
                 return Ok(false);
             }
@@ -208,8 +221,14 @@ impl Parser<'_> {
         match (self.level(step), top) {
             (Level::Is(level), Some(own)) if level == own => return Ok(()),
             (Level::Same, Some(_)) => return Ok(()),
-            (Level::Is(level), Some(own)) if level > own => open.push(Open { level: Some(level), closed: false }),
-            (Level::Deeper, Some(_)) => open.push(Open { level: Some(next), closed: false }),
+            (Level::Is(level), Some(own)) if level > own => open.push(Open {
+                level: Some(level),
+                closed: false,
+            }),
+            (Level::Deeper, Some(_)) => open.push(Open {
+                level: Some(next),
+                closed: false,
+            }),
             (Level::Is(level), None) if level >= next => begin(open, level),
             (Level::Same | Level::Deeper, None) => begin(open, next),
             (Level::Is(_), _) => return Err(self.wrong_level(step, enclosing)),
@@ -219,12 +238,16 @@ impl Parser<'_> {
 
     fn wrong_level(&self, step: Token, enclosing: Option<u64>) -> Box<Diagnostic> {
         let level = enclosing.unwrap_or(0);
-        let message = format!("this step is outside of the current proof of level {level}, which has no `QED` yet");
+        let message = format!(
+            "this step is outside of the current proof of level {level}, which has no `QED` yet"
+        );
         Box::new(Diagnostic::new(self.span(step), message))
     }
 
     fn step(&mut self) -> Parse<()> {
-        let TokenKind::Keyword(keyword) = self.peek() else { return self.definitions_or_statement() };
+        let TokenKind::Keyword(keyword) = self.peek() else {
+            return self.definitions_or_statement();
+        };
         match keyword {
             Keyword::Use | Keyword::Hide => self.use_or_hide(),
             Keyword::Instance => self.instance().map(drop),
@@ -259,7 +282,11 @@ impl Parser<'_> {
     }
 
     fn definitions_or_statement(&mut self) -> Parse<()> {
-        if self.at_definition() { self.proof_definitions() } else { self.statement().map(drop) }
+        if self.at_definition() {
+            self.proof_definitions()
+        } else {
+            self.statement().map(drop)
+        }
     }
 
     fn proof_definitions(&mut self) -> Parse<()> {
@@ -276,7 +303,11 @@ impl Parser<'_> {
 
     /// Skips `TAKE x \in S, y \in T` or `TAKE x, y`.
     fn take(&mut self) -> Parse<()> {
-        if self.at_bound(true) { self.bounds().map(drop) } else { self.names_pattern().map(drop) }
+        if self.at_bound(true) {
+            self.bounds().map(drop)
+        } else {
+            self.names_pattern().map(drop)
+        }
     }
 
     /// Skips `USE ...` or `HIDE ...`.
@@ -309,7 +340,9 @@ impl Parser<'_> {
 }
 
 fn begin(open: &mut [Open], level: u64) {
-    open.last_mut().into_iter().for_each(|top| top.level = Some(level));
+    open.last_mut()
+        .into_iter()
+        .for_each(|top| top.level = Some(level));
 }
 
 /// Closes the innermost proof after its `QED` step, and the proofs around it that this completes.

@@ -3,7 +3,8 @@
 //! Parsing the text returns the same tree, with one exception: a junction list becomes a chain of operators.
 
 use crate::ast::{
-    Bound, Expr, ExprKind, Ident, InstanceDef, OpDecl, OpDef, OpName, Pattern, Quantifier, Step, Unit, Update,
+    Bound, Expr, ExprKind, Ident, InstanceDef, OpDecl, OpDef, OpName, Pattern, Quantifier, Step,
+    Unit, Update,
 };
 use crate::operators::{Fixity, NEGATION, Operator, find};
 
@@ -29,7 +30,9 @@ fn print(expr: &Expr) -> Text {
         ExprKind::And(parts) => chain(r"/\", parts),
         ExprKind::Or(parts) => chain(r"\/", parts),
         ExprKind::Product(parts) => chain(r"\X", parts),
-        ExprKind::FunctionApply { function, args } => print(function).suffixed(&format!("[{}]", list(args))),
+        ExprKind::FunctionApply { function, args } => {
+            print(function).suffixed(&format!("[{}]", list(args)))
+        }
         ExprKind::Field { record, field } => print(record).suffixed(&format!(".{}", field.name)),
         other => form(other),
     }
@@ -75,10 +78,18 @@ fn form(kind: &ExprKind) -> Text {
 fn bracketed(kind: &ExprKind) -> String {
     match kind {
         ExprKind::SetEnum(elements) => format!("{{{}}}", list(elements)),
-        ExprKind::SetFilter { bound, predicate } => format!("{{{} : {}}}", show_bound(bound), expression(predicate)),
-        ExprKind::SetMap { value, bounds } => format!("{{{} : {}}}", no_bound(value), show_bounds(bounds)),
-        ExprKind::Function { bounds, body } => format!("[{} |-> {}]", show_bounds(bounds), expression(body)),
-        ExprKind::FunctionSet { domain, range } => format!("[{} -> {}]", expression(domain), expression(range)),
+        ExprKind::SetFilter { bound, predicate } => {
+            format!("{{{} : {}}}", show_bound(bound), expression(predicate))
+        }
+        ExprKind::SetMap { value, bounds } => {
+            format!("{{{} : {}}}", no_bound(value), show_bounds(bounds))
+        }
+        ExprKind::Function { bounds, body } => {
+            format!("[{} |-> {}]", show_bounds(bounds), expression(body))
+        }
+        ExprKind::FunctionSet { domain, range } => {
+            format!("[{} -> {}]", expression(domain), expression(range))
+        }
         ExprKind::Record(fields) => format!("[{}]", show_fields(fields, " |->")),
         ExprKind::RecordSet(fields) => format!("[{}]", show_fields(fields, ":")),
         ExprKind::Except { base, updates } => {
@@ -86,11 +97,23 @@ fn bracketed(kind: &ExprKind) -> String {
             format!("[{} EXCEPT {}]", expression(base), updates.join(", "))
         }
         ExprKind::Tuple(elements) => format!("<<{}>>", list(elements)),
-        ExprKind::Square { action, subscript } => format!("[{}]_{}", no_bound(action), action_subscript(subscript)),
-        ExprKind::Angle { action, subscript } => format!("<<{}>>_{}", expression(action), action_subscript(subscript)),
-        ExprKind::Fairness { strong, subscript, action } => {
+        ExprKind::Square { action, subscript } => {
+            format!("[{}]_{}", no_bound(action), action_subscript(subscript))
+        }
+        ExprKind::Angle { action, subscript } => {
+            format!("<<{}>>_{}", expression(action), action_subscript(subscript))
+        }
+        ExprKind::Fairness {
+            strong,
+            subscript,
+            action,
+        } => {
             let word = if *strong { "SF" } else { "WF" };
-            format!("{word}_{}({})", show_subscript(subscript), expression(action))
+            format!(
+                "{word}_{}({})",
+                show_subscript(subscript),
+                expression(action)
+            )
         }
         _ => String::new(),
     }
@@ -106,22 +129,48 @@ fn no_bound(expr: &Expr) -> String {
 
 fn construct(kind: &ExprKind) -> Text {
     match kind {
-        ExprKind::Lambda { params, body } => after(format!("LAMBDA {} : ", show_names(params)), body),
-        ExprKind::Quantifier { quantifier, bounds, body } => {
-            after(format!("{} {} : ", symbol(*quantifier), show_bounds(bounds)), body)
+        ExprKind::Lambda { params, body } => {
+            after(format!("LAMBDA {} : ", show_names(params)), body)
         }
+        ExprKind::Quantifier {
+            quantifier,
+            bounds,
+            body,
+        } => after(
+            format!("{} {} : ", symbol(*quantifier), show_bounds(bounds)),
+            body,
+        ),
         ExprKind::Choose { bound, body } => after(format!("CHOOSE {} : ", show_bound(bound)), body),
-        ExprKind::If { condition, then, otherwise } => {
-            after(format!("IF {} THEN {} ELSE ", expression(condition), expression(then)), otherwise)
-        }
-        ExprKind::Case { arms, other } => Text { open_case: true, ..Text::open(case(arms, other.as_ref())) },
+        ExprKind::If {
+            condition,
+            then,
+            otherwise,
+        } => after(
+            format!(
+                "IF {} THEN {} ELSE ",
+                expression(condition),
+                expression(then)
+            ),
+            otherwise,
+        ),
+        ExprKind::Case { arms, other } => Text {
+            open_case: true,
+            ..Text::open(case(arms, other.as_ref()))
+        },
         ExprKind::Let { definitions, body } => {
             let definitions: Vec<_> = definitions.iter().map(unit).collect();
             after(format!("LET {} IN ", definitions.join(" ")), body)
         }
         ExprKind::Label { name, params, body } => {
-            let params = if params.is_empty() { String::new() } else { format!("({})", show_names(params)) };
-            Text { loose: true, ..after(format!("{}{params} :: ", name.name), body) }
+            let params = if params.is_empty() {
+                String::new()
+            } else {
+                format!("({})", show_names(params))
+            };
+            Text {
+                loose: true,
+                ..after(format!("{}{params} :: ", name.name), body)
+            }
         }
         _ => Text::default(),
     }
@@ -131,7 +180,10 @@ fn construct(kind: &ExprKind) -> Text {
 fn after(mut head: String, body: &Expr) -> Text {
     let body = print(body);
     head.push_str(&body.string);
-    Text { open_case: body.open_case, ..Text::open(head) }
+    Text {
+        open_case: body.open_case,
+        ..Text::open(head)
+    }
 }
 
 fn case(arms: &[(Expr, Expr)], other: Option<&Expr>) -> String {
@@ -140,7 +192,11 @@ fn case(arms: &[(Expr, Expr)], other: Option<&Expr>) -> String {
         let more = index + 1 < arms.len() || other.is_some();
         let value = print(value);
         let swallows = more && value.open_case;
-        shown.push(format!("{} -> {}", expression(guard), value.wrapped(swallows).string));
+        shown.push(format!(
+            "{} -> {}",
+            expression(guard),
+            value.wrapped(swallows).string
+        ));
     }
     shown.extend(other.map(|value| format!("OTHER -> {}", expression(value))));
     format!("CASE {}", shown.join(" [] "))
@@ -156,7 +212,11 @@ fn symbol(quantifier: Quantifier) -> &'static str {
 }
 
 fn show_names(names: &[Ident]) -> String {
-    names.iter().map(|name| &*name.name).collect::<Vec<_>>().join(", ")
+    names
+        .iter()
+        .map(|name| &*name.name)
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 fn show_bounds(bounds: &[Bound]) -> String {
@@ -175,7 +235,9 @@ fn show_bound(bound: &Bound) -> String {
 }
 
 fn show_fields(fields: &[(Ident, Expr)], between: &str) -> String {
-    let fields = fields.iter().map(|(name, value)| format!("{}{between} {}", name.name, expression(value)));
+    let fields = fields
+        .iter()
+        .map(|(name, value)| format!("{}{between} {}", name.name, expression(value)));
     fields.collect::<Vec<_>>().join(", ")
 }
 
@@ -184,18 +246,28 @@ fn update(update: &Update) -> String {
         Step::Index(indices) => format!("[{}]", list(indices)),
         Step::Field(name) => format!(".{}", name.name),
     });
-    format!("!{} = {}", path.collect::<String>(), expression(&update.value))
+    format!(
+        "!{} = {}",
+        path.collect::<String>(),
+        expression(&update.value)
+    )
 }
 
 fn show_subscript(subscript: &Expr) -> String {
-    print(subscript).wrapped(!is_plain_subscript(subscript)).string
+    print(subscript)
+        .wrapped(!is_plain_subscript(subscript))
+        .string
 }
 
 /// Prints the subscript of an action. A subscript with arguments gets parentheses, because other parsers lose the
 /// arguments.
 fn action_subscript(subscript: &Expr) -> String {
     let applied = matches!(&*subscript.kind, ExprKind::Apply { args, .. } if !args.is_empty());
-    if applied { format!("({})", expression(subscript)) } else { show_subscript(subscript) }
+    if applied {
+        format!("({})", expression(subscript))
+    } else {
+        show_subscript(subscript)
+    }
 }
 
 /// Prints a name, or an operator with its arguments.
@@ -206,7 +278,12 @@ fn application(op: &OpName, args: &[Expr]) -> Text {
         return text;
     }
     let mut string = String::new();
-    for (name, args) in op.path.iter().map(|(name, args)| (name, args.as_slice())).chain([(&op.name, args)]) {
+    for (name, args) in op
+        .path
+        .iter()
+        .map(|(name, args)| (name, args.as_slice()))
+        .chain([(&op.name, args)])
+    {
         let part = applied(name, args);
         // `!!` would be another token.
         string.push_str(if string.is_empty() {
@@ -218,7 +295,10 @@ fn application(op: &OpName, args: &[Expr]) -> Text {
         });
         string.push_str(&part);
     }
-    Text { symbol: args.is_empty() && op.path.is_empty() && is_symbol(&op.name.name), ..Text::closed(string) }
+    Text {
+        symbol: args.is_empty() && op.path.is_empty() && is_symbol(&op.name.name),
+        ..Text::closed(string)
+    }
 }
 
 /// Prints an operator symbol with its operands.
@@ -228,7 +308,9 @@ fn symbolic(name: &str, args: &[Expr]) -> Option<Text> {
             Some(operator) => Some(prefix(operator, print(operand))),
             None => find(name, Fixity::Postfix).map(|operator| postfix(operator, print(operand))),
         },
-        [left, right] => find(name, Fixity::Infix).map(|operator| infix(operator, print(left), print(right))),
+        [left, right] => {
+            find(name, Fixity::Infix).map(|operator| infix(operator, print(left), print(right)))
+        }
         _ => None,
     }
 }
@@ -239,14 +321,24 @@ fn is_symbol(name: &str) -> bool {
 
 fn applied(name: &Ident, args: &[Expr]) -> String {
     let name = if &*name.name == "()" { "" } else { &name.name };
-    if args.is_empty() { name.to_owned() } else { format!("{name}{}", arguments(args)) }
+    if args.is_empty() {
+        name.to_owned()
+    } else {
+        format!("{name}{}", arguments(args))
+    }
 }
 
 /// Prints arguments in parentheses. Blanks separate operator symbols from them, because `(+)` and `(*` are other
 /// tokens.
 fn arguments(args: &[Expr]) -> String {
     let args: Vec<Text> = args.iter().map(print).collect();
-    let blank = |arg: Option<&Text>| if arg.is_some_and(|arg| arg.symbol) { " " } else { "" };
+    let blank = |arg: Option<&Text>| {
+        if arg.is_some_and(|arg| arg.symbol) {
+            " "
+        } else {
+            ""
+        }
+    };
     let (first, last) = (blank(args.first()), blank(args.last()));
     let list: Vec<String> = args.into_iter().map(|arg| arg.string).collect();
     format!("({first}{}{last})", list.join(", "))
@@ -256,11 +348,22 @@ fn prefix(operator: &'static Operator, operand: Text) -> Text {
     let clash = operand.left.iter().any(|inner| !operator.yields_to(inner));
     let needed = clash || operand.loose;
     let operand = operand.wrapped(needed);
-    let shown = if operator == NEGATION { "-" } else { operator.name };
+    let shown = if operator == NEGATION {
+        "-"
+    } else {
+        operator.name
+    };
     let blank = operator.is_word() || (operator == NEGATION && operand.string.starts_with('-'));
     let string = format!("{shown}{}{}", if blank { " " } else { "" }, operand.string);
     let right = std::iter::once(operator).chain(operand.right).collect();
-    Text { string, left: Vec::new(), right, first: Some(operator), symbol: false, ..operand }
+    Text {
+        string,
+        left: Vec::new(),
+        right,
+        first: Some(operator),
+        symbol: false,
+        ..operand
+    }
 }
 
 fn postfix(operator: &'static Operator, operand: Text) -> Text {
@@ -277,7 +380,10 @@ fn infix(operator: &'static Operator, left: Text, right: Text) -> Text {
 
 /// Adds parentheses to the left operand of an operator, if necessary.
 fn as_left(operator: &'static Operator, operand: Text) -> Text {
-    let clash = operand.right.iter().any(|inner| !inner.takes_before(operator));
+    let clash = operand
+        .right
+        .iter()
+        .any(|inner| !inner.takes_before(operator));
     let needed = operand.open || operand.loose || clash;
     operand.wrapped(needed)
 }
@@ -298,13 +404,23 @@ fn joined(operator: &'static Operator, mut left: Text, right: Text) -> Text {
     }
     left.left.push(operator);
     left.right = std::iter::once(operator).chain(right.right).collect();
-    Text { open: right.open, open_case: right.open_case, loose: false, symbol: false, ..left }
+    Text {
+        open: right.open,
+        open_case: right.open_case,
+        loose: false,
+        symbol: false,
+        ..left
+    }
 }
 
 /// Prints a flat chain. Operands that are chains of the same operator keep their parentheses.
 fn chain(name: &str, parts: &[Expr]) -> Text {
-    let Some(operator) = find(name, Fixity::Infix) else { return Text::default() };
-    let Some((last, before)) = parts.split_last() else { return Text::default() };
+    let Some(operator) = find(name, Fixity::Infix) else {
+        return Text::default();
+    };
+    let Some((last, before)) = parts.split_last() else {
+        return Text::default();
+    };
     let last = print(last);
     let mut whole: Option<Text> = None;
     for part in before {
@@ -331,8 +447,14 @@ fn is_plain_subscript(expr: &Expr) -> bool {
             let word = find(&op.name.name, Fixity::Prefix).is_some() && !args.is_empty();
             !symbol && !word
         }
-        ExprKind::SetEnum(_) | ExprKind::SetFilter { .. } | ExprKind::SetMap { .. } | ExprKind::Tuple(_) => true,
-        ExprKind::Function { .. } | ExprKind::FunctionSet { .. } | ExprKind::Record(_) | ExprKind::RecordSet(_) => true,
+        ExprKind::SetEnum(_)
+        | ExprKind::SetFilter { .. }
+        | ExprKind::SetMap { .. }
+        | ExprKind::Tuple(_) => true,
+        ExprKind::Function { .. }
+        | ExprKind::FunctionSet { .. }
+        | ExprKind::Record(_)
+        | ExprKind::RecordSet(_) => true,
         ExprKind::Except { .. } | ExprKind::Square { .. } | ExprKind::Angle { .. } => true,
         _ => false,
     }
@@ -362,17 +484,28 @@ struct Text {
 impl Text {
     /// Creates a text that never needs parentheses.
     pub fn closed(string: impl Into<String>) -> Text {
-        Text { string: string.into(), ..Text::default() }
+        Text {
+            string: string.into(),
+            ..Text::default()
+        }
     }
 
     /// Creates a text that extends as far to the right as possible.
     pub fn open(string: String) -> Text {
-        Text { string, open: true, ..Text::default() }
+        Text {
+            string,
+            open: true,
+            ..Text::default()
+        }
     }
 
     /// Adds parentheses if `needed` is true.
     pub fn wrapped(self, needed: bool) -> Text {
-        if needed { Text::closed(format!("({})", self.string)) } else { self }
+        if needed {
+            Text::closed(format!("({})", self.string))
+        } else {
+            self
+        }
     }
 
     /// Adds a suffix that binds more tightly than any operator.
@@ -389,7 +522,12 @@ fn unit(unit: &Unit) -> String {
     match unit {
         Unit::Operator(definition) => operator(definition),
         Unit::Function(function) => {
-            format!("{}[{}] == {}", function.name.name, show_bounds(&function.bounds), expression(&function.body))
+            format!(
+                "{}[{}] == {}",
+                function.name.name,
+                show_bounds(&function.bounds),
+                expression(&function.body)
+            )
         }
         Unit::Instance(definition) => instance(definition),
         Unit::Recursive(names) => format!("RECURSIVE {}", declarations(names)),
@@ -400,8 +538,12 @@ fn unit(unit: &Unit) -> String {
 fn operator(definition: &OpDef) -> String {
     let name = &definition.name.name;
     let head = match definition.params.as_slice() {
-        [operand] if find(name, Fixity::Prefix).is_some() => format!("{name} {}", operand.name.name),
-        [operand] if find(name, Fixity::Postfix).is_some() => format!("{} {name}", operand.name.name),
+        [operand] if find(name, Fixity::Prefix).is_some() => {
+            format!("{name} {}", operand.name.name)
+        }
+        [operand] if find(name, Fixity::Postfix).is_some() => {
+            format!("{} {name}", operand.name.name)
+        }
         [left, right] if find(name, Fixity::Infix).is_some() => {
             format!("{} {name} {}", left.name.name, right.name.name)
         }
@@ -411,11 +553,19 @@ fn operator(definition: &OpDef) -> String {
 }
 
 fn parameters(params: &[OpDecl]) -> String {
-    if params.is_empty() { String::new() } else { format!("({})", declarations(params)) }
+    if params.is_empty() {
+        String::new()
+    } else {
+        format!("({})", declarations(params))
+    }
 }
 
 fn declarations(declared: &[OpDecl]) -> String {
-    declared.iter().map(declaration).collect::<Vec<_>>().join(", ")
+    declared
+        .iter()
+        .map(declaration)
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 fn declaration(declared: &OpDecl) -> String {
@@ -434,8 +584,15 @@ fn instance(definition: &InstanceDef) -> String {
         Some((name, params)) => format!("{}{} == ", name.name, parameters(params)),
         None => String::new(),
     };
-    let with: Vec<_> =
-        definition.with.iter().map(|(name, expr)| format!("{} <- {}", name.name, expression(expr))).collect();
-    let with = if with.is_empty() { String::new() } else { format!(" WITH {}", with.join(", ")) };
+    let with: Vec<_> = definition
+        .with
+        .iter()
+        .map(|(name, expr)| format!("{} <- {}", name.name, expression(expr)))
+        .collect();
+    let with = if with.is_empty() {
+        String::new()
+    } else {
+        format!(" WITH {}", with.join(", "))
+    };
     format!("{head}INSTANCE {}{with}", definition.module.name)
 }

@@ -17,7 +17,11 @@ fn parse(text: &str) -> Expr {
 fn printed(text: &str) -> String {
     let expr = parse(text);
     let printed = expression(&expr);
-    assert_eq!(shape(&parse(&printed)), shape(&expr), "{text} is printed as {printed}");
+    assert_eq!(
+        shape(&parse(&printed)),
+        shape(&expr),
+        "{text} is printed as {printed}"
+    );
     printed
 }
 
@@ -96,7 +100,10 @@ const UNCHANGED: &[&str] = &[
 #[test]
 fn necessary_parentheses_are_printed() {
     for text in UNCHANGED {
-        assert_eq!(printed(text).replace("( + , x)", "( +, x)"), text.replace("( + , x)", "( +, x)"));
+        assert_eq!(
+            printed(text).replace("( + , x)", "( +, x)"),
+            text.replace("( + , x)", "( +, x)")
+        );
     }
 }
 
@@ -122,7 +129,11 @@ fn unnecessary_parentheses_are_left_out() {
 
 /// Applies an operator to operands, as text.
 fn with(operator: &'static Operator, left: &str, right: &str) -> String {
-    let name = if operator == NEGATION { "-" } else { operator.name };
+    let name = if operator == NEGATION {
+        "-"
+    } else {
+        operator.name
+    };
     match operator.fixity {
         Fixity::Prefix => format!("{name} {right}"),
         Fixity::Infix => format!("{left} {name} {right}"),
@@ -132,14 +143,28 @@ fn with(operator: &'static Operator, left: &str, right: &str) -> String {
 
 #[test]
 fn parentheses_between_two_operators_are_minimal() {
-    for (outer, inner) in OPERATORS.iter().flat_map(|outer| OPERATORS.iter().map(move |inner| (outer, inner))) {
+    for (outer, inner) in OPERATORS
+        .iter()
+        .flat_map(|outer| OPERATORS.iter().map(move |inner| (outer, inner)))
+    {
         let inside = format!("({})", with(inner, "a", "b"));
-        for text in [with(outer, &inside, "c"), with(outer, "c", &inside), with(outer, &inside, &inside)] {
-            let Ok(expr) = parse_expression(FileId(0), &text) else { panic!("{text}") };
+        for text in [
+            with(outer, &inside, "c"),
+            with(outer, "c", &inside),
+            with(outer, &inside, &inside),
+        ] {
+            let Ok(expr) = parse_expression(FileId(0), &text) else {
+                panic!("{text}")
+            };
             let printed = printed(&text);
             let bare = text.replace(['(', ')'], "");
-            let same = parse_expression(FileId(0), &bare).is_ok_and(|bare| shape(&bare) == shape(&expr));
-            assert_eq!(printed.contains('('), !same, "{text} is printed as {printed}");
+            let same =
+                parse_expression(FileId(0), &bare).is_ok_and(|bare| shape(&bare) == shape(&expr));
+            assert_eq!(
+                printed.contains('('),
+                !same,
+                "{text} is printed as {printed}"
+            );
         }
     }
 }
@@ -147,7 +172,9 @@ fn parentheses_between_two_operators_are_minimal() {
 #[test]
 fn three_operators_in_any_grouping_parse_to_the_same_tree() {
     let some: Vec<&Operator> = OPERATORS.iter().step_by(8).collect();
-    for (first, second, third) in some.iter().flat_map(|a| some.iter().flat_map(|b| some.iter().map(|c| (*a, *b, *c))))
+    for (first, second, third) in some
+        .iter()
+        .flat_map(|a| some.iter().flat_map(|b| some.iter().map(|c| (*a, *b, *c))))
     {
         let inner = format!("({})", with(third, "a", "b"));
         let middle = format!("({})", with(second, &inner, "c"));

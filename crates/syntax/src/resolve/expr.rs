@@ -5,8 +5,8 @@ use std::rc::Rc;
 use super::Resolver;
 use super::scope::{GUESSES, ModuleScope};
 use super::tree::{
-    Arg, Binder, Builtin, Callee, DefId, Entity, Expr, ExprKind, Lambda, LocalId, Operator, Param, Path, PathStep,
-    Pattern, Quantifier, Update,
+    Arg, Binder, Builtin, Callee, DefId, Entity, Expr, ExprKind, Lambda, LocalId, Operator, Param,
+    Path, PathStep, Pattern, Quantifier, Update,
 };
 use crate::ast::{self, Bound, Ident, OpName, Step};
 use crate::diagnostic::{Diagnostic, nearest};
@@ -19,7 +19,11 @@ impl Resolver {
             return self.labelled(name, params, body);
         }
         let kind = self.kind(expr);
-        Expr { kind: Box::new(kind), span: expr.span, label: None }
+        Expr {
+            kind: Box::new(kind),
+            span: expr.span,
+            label: None,
+        }
     }
 
     fn exprs(&mut self, exprs: &[ast::Expr]) -> Vec<Expr> {
@@ -38,7 +42,10 @@ impl Resolver {
             Ast::At => self.at(expr),
             Ast::Apply { op, args } => self.apply(op, args, expr.span),
             Ast::Lambda { .. } => {
-                self.report(Diagnostic::new(expr.span, "a LAMBDA can only be the argument of an operator"));
+                self.report(Diagnostic::new(
+                    expr.span,
+                    "a LAMBDA can only be the argument of an operator",
+                ));
                 ExprKind::Bool(false)
             }
             Ast::And(parts) => ExprKind::And(self.exprs(parts)),
@@ -57,7 +64,10 @@ impl Resolver {
 
     fn at(&mut self, expr: &ast::Expr) -> ExprKind {
         let Some(local) = self.at.last() else {
-            self.report(Diagnostic::new(expr.span, "`@` is only allowed in the new value of an EXCEPT"));
+            self.report(Diagnostic::new(
+                expr.span,
+                "`@` is only allowed in the new value of an EXCEPT",
+            ));
             return ExprKind::Bool(false);
         };
         ExprKind::Local(*local)
@@ -66,30 +76,43 @@ impl Resolver {
     fn binding(&mut self, expr: &ast::Expr) -> ExprKind {
         use ast::ExprKind as Ast;
         match &*expr.kind {
-            Ast::Quantifier { quantifier, bounds, body } => self.bounded(bounds, |resolver, binders| {
+            Ast::Quantifier {
+                quantifier,
+                bounds,
+                body,
+            } => self.bounded(bounds, |resolver, binders| {
                 ExprKind::Quantifier(convert(*quantifier), binders, resolver.expr(body))
             }),
-            Ast::Function { bounds, body } => {
-                self.bounded(bounds, |resolver, binders| ExprKind::Function(binders, resolver.expr(body)))
+            Ast::Function { bounds, body } => self.bounded(bounds, |resolver, binders| {
+                ExprKind::Function(binders, resolver.expr(body))
+            }),
+            Ast::SetMap { value, bounds } => self.bounded(bounds, |resolver, binders| {
+                ExprKind::SetMap(binders, resolver.expr(value))
+            }),
+            Ast::Choose { bound, body } => {
+                self.one_bounded(bound, |resolver| resolver.expr(body), ExprKind::Choose)
             }
-            Ast::SetMap { value, bounds } => {
-                self.bounded(bounds, |resolver, binders| ExprKind::SetMap(binders, resolver.expr(value)))
-            }
-            Ast::Choose { bound, body } => self.one_bounded(bound, |resolver| resolver.expr(body), ExprKind::Choose),
-            Ast::SetFilter { bound, predicate } => {
-                self.one_bounded(bound, |resolver| resolver.expr(predicate), ExprKind::SetFilter)
-            }
+            Ast::SetFilter { bound, predicate } => self.one_bounded(
+                bound,
+                |resolver| resolver.expr(predicate),
+                ExprKind::SetFilter,
+            ),
             _ => ExprKind::Bool(false),
         }
     }
 
     fn choice(&mut self, expr: &ast::Expr) -> ExprKind {
         match &*expr.kind {
-            ast::ExprKind::If { condition, then, otherwise } => {
-                ExprKind::If(self.expr(condition), self.expr(then), self.expr(otherwise))
-            }
+            ast::ExprKind::If {
+                condition,
+                then,
+                otherwise,
+            } => ExprKind::If(self.expr(condition), self.expr(then), self.expr(otherwise)),
             ast::ExprKind::Case { arms, other } => {
-                let arms = arms.iter().map(|(guard, value)| (self.expr(guard), self.expr(value))).collect();
+                let arms = arms
+                    .iter()
+                    .map(|(guard, value)| (self.expr(guard), self.expr(value)))
+                    .collect();
                 ExprKind::Case(arms, other.as_ref().map(|other| self.expr(other)))
             }
             _ => ExprKind::Bool(false),
@@ -98,11 +121,17 @@ impl Resolver {
 
     fn action(&mut self, expr: &ast::Expr) -> ExprKind {
         match &*expr.kind {
-            ast::ExprKind::Square { action, subscript } => ExprKind::Square(self.expr(action), self.expr(subscript)),
-            ast::ExprKind::Angle { action, subscript } => ExprKind::Angle(self.expr(action), self.expr(subscript)),
-            ast::ExprKind::Fairness { strong, subscript, action } => {
-                ExprKind::Fairness(*strong, self.expr(subscript), self.expr(action))
+            ast::ExprKind::Square { action, subscript } => {
+                ExprKind::Square(self.expr(action), self.expr(subscript))
             }
+            ast::ExprKind::Angle { action, subscript } => {
+                ExprKind::Angle(self.expr(action), self.expr(subscript))
+            }
+            ast::ExprKind::Fairness {
+                strong,
+                subscript,
+                action,
+            } => ExprKind::Fairness(*strong, self.expr(subscript), self.expr(action)),
             _ => ExprKind::Bool(false),
         }
     }
@@ -113,7 +142,9 @@ impl Resolver {
             Ast::SetEnum(elements) => ExprKind::SetEnum(self.exprs(elements)),
             Ast::Tuple(elements) => ExprKind::Tuple(self.exprs(elements)),
             Ast::Product(sets) => ExprKind::Product(self.exprs(sets)),
-            Ast::FunctionSet { domain, range } => ExprKind::FunctionSet(self.expr(domain), self.expr(range)),
+            Ast::FunctionSet { domain, range } => {
+                ExprKind::FunctionSet(self.expr(domain), self.expr(range))
+            }
             Ast::Record(fields) => ExprKind::Record(self.fields(fields)),
             Ast::RecordSet(fields) => ExprKind::RecordSet(self.fields(fields)),
             Ast::Field { record, field } => ExprKind::Field(self.expr(record), field.name.clone()),
@@ -123,7 +154,10 @@ impl Resolver {
             }
             Ast::Except { base, updates } => {
                 let base = self.expr(base);
-                ExprKind::Except(base, updates.iter().map(|update| self.update(update)).collect())
+                ExprKind::Except(
+                    base,
+                    updates.iter().map(|update| self.update(update)).collect(),
+                )
             }
             _ => ExprKind::Bool(false),
         }
@@ -131,11 +165,21 @@ impl Resolver {
 
     fn fields(&mut self, fields: &[(Ident, ast::Expr)]) -> Vec<(Rc<str>, Expr)> {
         for (at, (field, _)) in fields.iter().enumerate() {
-            if fields.iter().take(at).any(|(before, _)| before.name == field.name) {
-                self.report(Diagnostic::new(field.span, format!("duplicate field `{}`", field.name)));
+            if fields
+                .iter()
+                .take(at)
+                .any(|(before, _)| before.name == field.name)
+            {
+                self.report(Diagnostic::new(
+                    field.span,
+                    format!("duplicate field `{}`", field.name),
+                ));
             }
         }
-        fields.iter().map(|(field, value)| (field.name.clone(), self.expr(value))).collect()
+        fields
+            .iter()
+            .map(|(field, value)| (field.name.clone(), self.expr(value)))
+            .collect()
     }
 
     /// Resolves the argument of a function. Several arguments become a tuple.
@@ -143,27 +187,47 @@ impl Resolver {
         if let [arg] = args {
             return self.expr(arg);
         }
-        let span =
-            args.first().map_or(whole.span, |first| args.last().map_or(first.span, |last| first.span.to(last.span)));
-        Expr { kind: Box::new(ExprKind::Tuple(self.exprs(args))), span, label: None }
+        let span = args.first().map_or(whole.span, |first| {
+            args.last()
+                .map_or(first.span, |last| first.span.to(last.span))
+        });
+        Expr {
+            kind: Box::new(ExprKind::Tuple(self.exprs(args))),
+            span,
+            label: None,
+        }
     }
 
     fn update(&mut self, update: &ast::Update) -> Update {
-        let path = update.path.iter().map(|step| self.step(step, &update.value)).collect();
-        let name = Ident { name: Rc::from("@"), span: update.span };
+        let path = update
+            .path
+            .iter()
+            .map(|step| self.step(step, &update.value))
+            .collect();
+        let name = Ident {
+            name: Rc::from("@"),
+            span: update.span,
+        };
         let at = self.local(&name, 0);
         self.at.push(at);
         let value = self.expr(&update.value);
         self.at.pop();
-        Update { path, at, value, span: update.span }
+        Update {
+            path,
+            at,
+            value,
+            span: update.span,
+        }
     }
 
     fn step(&mut self, step: &Step, whole: &ast::Expr) -> Expr {
         match step {
             Step::Index(args) => self.index(args, whole),
-            Step::Field(field) => {
-                Expr { kind: Box::new(ExprKind::Str(field.name.clone())), span: field.span, label: None }
-            }
+            Step::Field(field) => Expr {
+                kind: Box::new(ExprKind::Str(field.name.clone())),
+                span: field.span,
+                label: None,
+            },
         }
     }
 }
@@ -203,19 +267,27 @@ impl Resolver {
             ast::Pattern::Names(names) => names.len(),
             ast::Pattern::Tuple(_) => 1,
         };
-        (0..copies).map(|_| bound.set.as_ref().map(|set| self.expr(set))).collect()
+        (0..copies)
+            .map(|_| bound.set.as_ref().map(|set| self.expr(set)))
+            .collect()
     }
 
     fn binders(&mut self, bound: &Bound, sets: Vec<Option<Expr>>, binders: &mut Vec<Binder>) {
         match &bound.pattern {
             ast::Pattern::Names(names) => {
                 for (name, set) in names.iter().zip(sets) {
-                    binders.push(Binder { pattern: Pattern::Name(self.bind(name, 0)), set });
+                    binders.push(Binder {
+                        pattern: Pattern::Name(self.bind(name, 0)),
+                        set,
+                    });
                 }
             }
             ast::Pattern::Tuple(names) => {
                 let pattern = Pattern::Tuple(names.iter().map(|name| self.bind(name, 0)).collect());
-                binders.push(Binder { pattern, set: sets.into_iter().next().flatten() });
+                binders.push(Binder {
+                    pattern,
+                    set: sets.into_iter().next().flatten(),
+                });
             }
         }
     }
@@ -256,14 +328,20 @@ impl Resolver {
             return self.part(op, at, args, span);
         }
         let Some(target) = self.target(op) else {
-            args.iter().filter(|arg| !is_operator(arg)).for_each(|arg| drop(self.expr(arg)));
+            args.iter()
+                .filter(|arg| !is_operator(arg))
+                .for_each(|arg| drop(self.expr(arg)));
             return ExprKind::Bool(false);
         };
         if args.len() != target.params.len() {
             self.wrong_count(&op.name, target.params.len(), args.len(), span);
             return ExprKind::Bool(false);
         }
-        let args: Vec<Arg> = args.iter().zip(&target.params).map(|(arg, arity)| self.arg(arg, *arity)).collect();
+        let args: Vec<Arg> = args
+            .iter()
+            .zip(&target.params)
+            .map(|(arg, arity)| self.arg(arg, *arity))
+            .collect();
         match target.callee {
             Callee::Local(local) if args.is_empty() => ExprKind::Local(local),
             Callee::Decl(decl, path) if args.is_empty() && path.is_empty() => ExprKind::Decl(decl),
@@ -274,15 +352,28 @@ impl Resolver {
     pub(super) fn wrong_count(&mut self, name: &Ident, params: usize, given: usize, span: Span) {
         let plural = if params == 1 { "" } else { "s" };
         let verb = if given == 1 { "was" } else { "were" };
-        let message = format!("`{}` takes {params} argument{plural}, but {given} {verb} given", name.name);
+        let message = format!(
+            "`{}` takes {params} argument{plural}, but {given} {verb} given",
+            name.name
+        );
         let mut diagnostic = Diagnostic::new(span, message);
-        if let Some(place) = self.scopes.get(&name.name).and_then(|entity| self.place(entity)) {
+        if let Some(place) = self
+            .scopes
+            .get(&name.name)
+            .and_then(|entity| self.place(entity))
+        {
             diagnostic = diagnostic.label(place, "defined here");
         }
         if params == 0 {
-            diagnostic = diagnostic.note(format!("functions are applied with brackets: `{}[...]`", name.name));
+            diagnostic = diagnostic.note(format!(
+                "functions are applied with brackets: `{}[...]`",
+                name.name
+            ));
         } else if given == 0 {
-            diagnostic = diagnostic.note(format!("operators are applied with parentheses: `{}(...)`", name.name));
+            diagnostic = diagnostic.note(format!(
+                "operators are applied with parentheses: `{}(...)`",
+                name.name
+            ));
         }
         self.report(diagnostic);
     }
@@ -298,10 +389,16 @@ impl Resolver {
     fn operator_arg(&mut self, arg: &ast::Expr, arity: usize) -> Operator {
         match &*arg.kind {
             ast::ExprKind::Lambda { params, body } => self.lambda(params, body, arity, arg.span),
-            ast::ExprKind::Apply { op, args } if args.is_empty() => self.named_operator(op, arity, arg.span),
+            ast::ExprKind::Apply { op, args } if args.is_empty() => {
+                self.named_operator(op, arity, arg.span)
+            }
             _ => {
-                let message = format!("expected an operator with {arity} parameters, found a value");
-                self.report(Diagnostic::new(arg.span, message).note("give the name of an operator, or a LAMBDA"));
+                let message =
+                    format!("expected an operator with {arity} parameters, found a value");
+                self.report(
+                    Diagnostic::new(arg.span, message)
+                        .note("give the name of an operator, or a LAMBDA"),
+                );
                 Operator::Named(Callee::Builtin(Builtin::And), arg.span)
             }
         }
@@ -309,11 +406,20 @@ impl Resolver {
 
     fn lambda(&mut self, params: &[Ident], body: &ast::Expr, arity: usize, span: Span) -> Operator {
         if params.len() != arity {
-            let message = format!("expected an operator with {arity} parameters; this one has {}", params.len());
+            let message = format!(
+                "expected an operator with {arity} parameters; this one has {}",
+                params.len()
+            );
             self.report(Diagnostic::new(span, message));
         }
         self.scopes.push();
-        let params: Vec<_> = params.iter().map(|name| Param { local: self.bind(name, 0), arity: 0 }).collect();
+        let params: Vec<_> = params
+            .iter()
+            .map(|name| Param {
+                local: self.bind(name, 0),
+                arity: 0,
+            })
+            .collect();
         let locals = params.iter().map(|param| param.local).collect();
         let body = self.labels_see(locals, |resolver| resolver.expr(body));
         self.scopes.pop();
@@ -334,7 +440,10 @@ impl Resolver {
         };
         if target.params.len() != arity {
             let given = target.params.len();
-            let message = format!("expected an operator with {arity} parameters; `{}` has {given}", op.name.name);
+            let message = format!(
+                "expected an operator with {arity} parameters; `{}` has {given}",
+                op.name.name
+            );
             self.report(Diagnostic::new(span, message));
         }
         Operator::Named(target.callee, span)
@@ -346,16 +455,36 @@ impl Resolver {
         match entity {
             Entity::Decl(id) => {
                 let arity = self.out.decls.get(id.0 as usize)?.arity;
-                Some(Target { callee: Callee::Decl(id, path), params: vec![0; arity] })
+                Some(Target {
+                    callee: Callee::Decl(id, path),
+                    params: vec![0; arity],
+                })
             }
             Entity::Def(id, inner) => {
-                let params = self.out.defs.get(id.0 as usize)?.params.iter().map(|param| param.arity).collect();
-                let path = if self.is_closed(id) { Path::from([]) } else { join(path, &inner) };
-                Some(Target { callee: Callee::Def(id, path), params })
+                let params = self
+                    .out
+                    .defs
+                    .get(id.0 as usize)?
+                    .params
+                    .iter()
+                    .map(|param| param.arity)
+                    .collect();
+                let path = if self.is_closed(id) {
+                    Path::from([])
+                } else {
+                    join(path, &inner)
+                };
+                Some(Target {
+                    callee: Callee::Def(id, path),
+                    params,
+                })
             }
             Entity::Local(local) => {
                 self.used.insert(local);
-                Some(Target { callee: Callee::Local(local), params: self.local_params(local) })
+                Some(Target {
+                    callee: Callee::Local(local),
+                    params: self.local_params(local),
+                })
             }
             Entity::Instance(..) | Entity::Module(_) => {
                 let message = format!("`{}` is a module, not an operator", op.name.name);
@@ -368,7 +497,11 @@ impl Resolver {
     /// Returns true if all instances of the module of this definition are the same, because the module declares
     /// nothing.
     pub(super) fn is_closed(&self, id: DefId) -> bool {
-        let module = self.out.defs.get(id.0 as usize).and_then(|def| self.module(def.module));
+        let module = self
+            .out
+            .defs
+            .get(id.0 as usize)
+            .and_then(|def| self.module(def.module));
         module.is_some_and(ModuleScope::is_closed)
     }
 
@@ -376,7 +509,13 @@ impl Resolver {
         if let Some(arities) = self.operator_locals.get(&local) {
             return arities.clone();
         }
-        vec![0; self.out.locals.get(local.0 as usize).map_or(0, |local| local.arity)]
+        vec![
+            0;
+            self.out
+                .locals
+                .get(local.0 as usize)
+                .map_or(0, |local| local.arity)
+        ]
     }
 
     /// Finds the meaning of a qualified name, and the instances that it goes through.
@@ -415,34 +554,63 @@ impl Resolver {
         path: Path,
     ) -> Option<(super::tree::ModuleId, Path)> {
         let Entity::Instance(instance, inner) = entity else {
-            self.report(Diagnostic::new(name.span, format!("`{}` is not an instance of a module", name.name)));
+            self.report(Diagnostic::new(
+                name.span,
+                format!("`{}` is not an instance of a module", name.name),
+            ));
             return None;
         };
         let found = self.out.instances.get(instance.0 as usize)?;
-        let (module, arities) = (found.module, found.params.iter().map(|param| param.arity).collect::<Vec<_>>());
+        let (module, arities) = (
+            found.module,
+            found
+                .params
+                .iter()
+                .map(|param| param.arity)
+                .collect::<Vec<_>>(),
+        );
         if args.len() != arities.len() {
             self.wrong_count(name, arities.len(), args.len(), name.span);
             return None;
         }
-        let args = args.iter().zip(&arities).map(|(arg, arity)| self.arg(arg, *arity)).collect();
+        let args = args
+            .iter()
+            .zip(&arities)
+            .map(|(arg, arity)| self.arg(arg, *arity))
+            .collect();
         let path = join(path, &inner);
         let closed = self.module(module).is_some_and(ModuleScope::is_closed) && arities.is_empty();
         if closed {
             return Some((module, path));
         }
-        let step: Path = Rc::from([PathStep { instance, args: Rc::new(args) }]);
+        let step: Path = Rc::from([PathStep {
+            instance,
+            args: Rc::new(args),
+        }]);
         Some((module, join(path, &step)))
     }
 
     fn member(&mut self, module: super::tree::ModuleId, name: &Ident) -> Option<Entity> {
-        let found = self.module(module).and_then(|module| module.exported(&name.name)).cloned();
+        let found = self
+            .module(module)
+            .and_then(|module| module.exported(&name.name))
+            .cloned();
         match found {
             Some(entity) if !matches!(entity, Entity::Module(_)) => Some(entity),
             _ => {
-                let title = self.out.modules.get(module.0 as usize).cloned().unwrap_or_else(|| Rc::from("?"));
-                let mut diagnostic =
-                    Diagnostic::new(name.span, format!("module `{title}` does not define `{}`", name.name));
-                let known = self.module(module).map(|module| module.names.iter().map(|(name, _, _)| &**name));
+                let title = self
+                    .out
+                    .modules
+                    .get(module.0 as usize)
+                    .cloned()
+                    .unwrap_or_else(|| Rc::from("?"));
+                let mut diagnostic = Diagnostic::new(
+                    name.span,
+                    format!("module `{title}` does not define `{}`", name.name),
+                );
+                let known = self
+                    .module(module)
+                    .map(|module| module.names.iter().map(|(name, _, _)| &**name));
                 if self.diagnostics.len() < GUESSES
                     && let Some(near) = known.and_then(|known| nearest(&name.name, known))
                 {

@@ -24,15 +24,26 @@ use tree::{LocalId, ModuleId, Resolved};
 ///
 /// Reports names that are unknown, have the wrong number of arguments, or are defined twice.
 pub fn resolve(modules: &[ast::Module], natives: Natives) -> Result<Resolved, Vec<Diagnostic>> {
-    let mut resolver = Resolver { natives, ..Resolver::default() };
+    let mut resolver = Resolver {
+        natives,
+        ..Resolver::default()
+    };
     for module in modules {
         resolver.top_level(module);
     }
     resolver.close();
-    if let Some(root) = modules.last().and_then(|root| resolver.by_name.get(&root.name.name)).copied() {
+    if let Some(root) = modules
+        .last()
+        .and_then(|root| resolver.by_name.get(&root.name.name))
+        .copied()
+    {
         resolver.publish(root);
     }
-    if resolver.diagnostics.is_empty() { Ok(resolver.out) } else { Err(resolver.diagnostics) }
+    if resolver.diagnostics.is_empty() {
+        Ok(resolver.out)
+    } else {
+        Err(resolver.diagnostics)
+    }
 }
 
 /// The state of a resolution.
@@ -70,15 +81,29 @@ impl Resolver {
     /// Marks the definitions that are the same in all instances of their module.
     fn close(&mut self) {
         for def in &mut self.out.defs {
-            let module = self.finished.get(def.module.0 as usize).and_then(Option::as_ref);
+            let module = self
+                .finished
+                .get(def.module.0 as usize)
+                .and_then(Option::as_ref);
             def.closed = module.is_some_and(ModuleScope::is_closed);
         }
     }
 
     /// Records the names of the root module in the result.
     fn publish(&mut self, root: ModuleId) {
-        let Some(scope) = self.finished.get_mut(root.0 as usize).and_then(Option::take) else { return };
-        self.out.visible = scope.names.into_list().into_iter().map(|(name, entity, _)| (name, entity)).collect();
+        let Some(scope) = self
+            .finished
+            .get_mut(root.0 as usize)
+            .and_then(Option::take)
+        else {
+            return;
+        };
+        self.out.visible = scope
+            .names
+            .into_list()
+            .into_iter()
+            .map(|(name, entity, _)| (name, entity))
+            .collect();
         self.out.checked = scope.assumptions;
         self.out.root_decls = scope.decls;
     }

@@ -6,8 +6,8 @@ use super::Resolver;
 use super::expr::join;
 use super::scope::ModuleScope;
 use super::tree::{
-    Arg, Body, Callee, DeclId, Def, DefId, Entity, Expr, ExprKind, Instance, InstanceId, Lambda, LetDef, LocalId,
-    ModuleId, Operator, Param, Path, PathStep,
+    Arg, Body, Callee, DeclId, Def, DefId, Entity, Expr, ExprKind, Instance, InstanceId, Lambda,
+    LetDef, LocalId, ModuleId, Operator, Param, Path, PathStep,
 };
 use crate::ast::{self, FunctionDef, Ident, InstanceDef, OpDecl, OpDef, Unit};
 use crate::diagnostic::{Diagnostic, nearest};
@@ -27,7 +27,11 @@ impl Resolver {
     fn contents(&mut self, module: &ast::Module) -> ModuleId {
         let id = self.new_module(module.name.name.clone());
         let nested = !self.open.is_empty();
-        self.open.push(ModuleScope { nested, standard: module.standard, ..ModuleScope::new(id) });
+        self.open.push(ModuleScope {
+            nested,
+            standard: module.standard,
+            ..ModuleScope::new(id)
+        });
         self.scopes.push();
         for extended in &module.extends {
             self.extend(extended);
@@ -61,7 +65,10 @@ impl Resolver {
         }
         let found = self.standard(&name.name);
         if found.is_none() {
-            self.report(Diagnostic::new(name.span, format!("module `{}` is not known", name.name)));
+            self.report(Diagnostic::new(
+                name.span,
+                format!("module `{}` is not known", name.name),
+            ));
         }
         found
     }
@@ -76,11 +83,17 @@ impl Resolver {
         let mut scope = ModuleScope::new(id);
         for extended in extends {
             let base = self.standard(&Rc::from(*extended))?;
-            self.module(base)?.names.iter().cloned().for_each(|named| scope.names.push(named));
+            self.module(base)?
+                .names
+                .iter()
+                .cloned()
+                .for_each(|named| scope.names.push(named));
         }
         for native in self.natives.get(&**name).cloned().unwrap_or_default() {
             let def = self.native(native, id);
-            scope.names.push((Rc::from(native.name), Entity::Def(def, Rc::from([])), false));
+            scope
+                .names
+                .push((Rc::from(native.name), Entity::Def(def, Rc::from([])), false));
         }
         *self.finished.get_mut(id.0 as usize)? = Some(scope);
         self.by_name.insert(name.clone(), id);
@@ -88,53 +101,97 @@ impl Resolver {
     }
 
     fn native(&mut self, native: Signature, module: ModuleId) -> DefId {
-        let param = |arity: &usize| Param { local: LocalId(u32::MAX), arity: *arity };
+        let param = |arity: &usize| Param {
+            local: LocalId(u32::MAX),
+            arity: *arity,
+        };
         let params = native.params.iter().map(param).collect();
         let name = Rc::from(native.name);
         let (body, span) = (Body::Native, Span::default());
-        self.out.defs.push(Def { name, params, body, span, recursive: false, closed: true, module, standard: true });
+        self.out.defs.push(Def {
+            name,
+            params,
+            body,
+            span,
+            recursive: false,
+            closed: true,
+            module,
+            standard: true,
+        });
         DefId(self.out.defs.len() as u32 - 1)
     }
 
     fn extend(&mut self, name: &Ident) {
-        let Some(id) = self.find_module(name) else { return };
+        let Some(id) = self.find_module(name) else {
+            return;
+        };
         let Some(scope) = self.module(id) else {
             let message = format!("module `{}` extends itself", name.name);
             return self.report(Diagnostic::new(name.span, message));
         };
-        let names: Vec<_> = scope.names.iter().filter(|(_, _, local)| !local).cloned().collect();
+        let names: Vec<_> = scope
+            .names
+            .iter()
+            .filter(|(_, _, local)| !local)
+            .cloned()
+            .collect();
         let (decls, assumptions) = (scope.decls.clone(), scope.assumptions.clone());
-        let foreign = |entity: &Entity| matches!(entity, Entity::Def(def, _) if !self.is_of(*def, id));
-        let is_weak = |known, entity| scope.weak.contains(known) || (scope.standard && foreign(entity));
-        let weak: Vec<bool> = names.iter().map(|(known, entity, _)| is_weak(known, entity)).collect();
+        let foreign =
+            |entity: &Entity| matches!(entity, Entity::Def(def, _) if !self.is_of(*def, id));
+        let is_weak =
+            |known, entity| scope.weak.contains(known) || (scope.standard && foreign(entity));
+        let weak: Vec<bool> = names
+            .iter()
+            .map(|(known, entity, _)| is_weak(known, entity))
+            .collect();
         for ((known, entity, _), weak) in names.into_iter().zip(weak) {
-            let ident = Ident { name: known, span: name.span };
+            let ident = Ident {
+                name: known,
+                span: name.span,
+            };
             // If two modules define the same name, the first definition counts, as in TLC.
-            let hides = |known: &Entity| matches!((known, &entity), (Entity::Def(..), Entity::Def(..)));
-            if weak || self.scopes.get(&ident.name).is_some_and(hides) && !self.is_weak(&ident.name) {
+            let hides =
+                |known: &Entity| matches!((known, &entity), (Entity::Def(..), Entity::Def(..)));
+            if weak || self.scopes.get(&ident.name).is_some_and(hides) && !self.is_weak(&ident.name)
+            {
                 self.define_weak(&ident, entity);
             } else {
                 self.define(&ident, entity, false);
             }
         }
         if let Some(module) = self.open.last_mut() {
-            module.decls.extend(decls.into_iter().filter(|id| !module.decls.contains(id)).collect::<Vec<_>>());
-            let fresh: Vec<_> = assumptions.into_iter().filter(|at| !module.assumptions.contains(at)).collect();
+            module.decls.extend(
+                decls
+                    .into_iter()
+                    .filter(|id| !module.decls.contains(id))
+                    .collect::<Vec<_>>(),
+            );
+            let fresh: Vec<_> = assumptions
+                .into_iter()
+                .filter(|at| !module.assumptions.contains(at))
+                .collect();
             module.assumptions.extend(fresh);
         }
     }
 
     /// Returns true if the definition belongs to this module itself.
     fn is_of(&self, def: DefId, module: ModuleId) -> bool {
-        self.out.defs.get(def.0 as usize).is_some_and(|def| def.module == module)
+        self.out
+            .defs
+            .get(def.0 as usize)
+            .is_some_and(|def| def.module == module)
     }
 
     fn unit(&mut self, unit: &Unit) {
         match unit {
             Unit::Constants(decls) => {
-                decls.iter().for_each(|decl| self.declaration(&decl.name, decl.arity, false));
+                decls
+                    .iter()
+                    .for_each(|decl| self.declaration(&decl.name, decl.arity, false));
             }
-            Unit::Variables(names) => names.iter().for_each(|name| self.declaration(name, 0, true)),
+            Unit::Variables(names) => names
+                .iter()
+                .for_each(|name| self.declaration(name, 0, true)),
             Unit::Recursive(decls) => decls.iter().for_each(|decl| self.recursive(decl)),
             Unit::Operator(def) => self.operator(def),
             Unit::Function(def) => self.function(def),
@@ -169,7 +226,9 @@ impl Resolver {
 
     /// Resolves an instance at the top level of a module.
     fn module_instance(&mut self, def: &InstanceDef) {
-        let Some(id) = self.instance(def, None) else { return };
+        let Some(id) = self.instance(def, None) else {
+            return;
+        };
         match &def.name {
             Some((name, _)) => self.define(name, Entity::Instance(id, Rc::from([])), def.local),
             None => self.import(id, def),
@@ -199,10 +258,19 @@ impl Resolver {
         self.scopes.push();
         let formal: &[OpDecl] = def.name.as_ref().map_or(&[], |(_, params)| params);
         let params = self.bind_params(formal);
-        let with = decls.iter().filter_map(|decl| Some((*decl, self.substitute(*decl, def)?))).collect();
+        let with = decls
+            .iter()
+            .filter_map(|decl| Some((*decl, self.substitute(*decl, def)?)))
+            .collect();
         self.unknown_substitutions(&decls, def);
         self.scopes.pop();
-        self.out.instances.push(Instance { module, params, with, local, span: def.span });
+        self.out.instances.push(Instance {
+            module,
+            params,
+            with,
+            local,
+            span: def.span,
+        });
         Some(InstanceId(self.out.instances.len() as u32 - 1))
     }
 
@@ -216,7 +284,10 @@ impl Resolver {
         }
         let Some(entity) = self.scopes.get(&name).cloned() else {
             let kind = if variable { "variable" } else { "constant" };
-            let message = format!("INSTANCE {} leaves its {kind} `{name}` without a value", def.module.name);
+            let message = format!(
+                "INSTANCE {} leaves its {kind} `{name}` without a value",
+                def.module.name
+            );
             let note = format!("no definition here has this name; add `WITH {name} <- ...`");
             self.report(Diagnostic::new(def.span, message).note(note));
             return None;
@@ -243,17 +314,27 @@ impl Resolver {
             Callee::Decl(id, _) => ExprKind::Decl(id),
             callee => ExprKind::Call(callee, Vec::new()),
         };
-        Some(Arg::Value(Expr { kind: Box::new(kind), span, label: None }))
+        Some(Arg::Value(Expr {
+            kind: Box::new(kind),
+            span,
+            label: None,
+        }))
     }
 
     fn unknown_substitutions(&mut self, decls: &[DeclId], def: &InstanceDef) {
-        let names: Vec<Rc<str>> =
-            decls.iter().filter_map(|id| self.out.decls.get(id.0 as usize)).map(|decl| decl.name.clone()).collect();
+        let names: Vec<Rc<str>> = decls
+            .iter()
+            .filter_map(|id| self.out.decls.get(id.0 as usize))
+            .map(|decl| decl.name.clone())
+            .collect();
         for (given, _) in &def.with {
             if names.contains(&given.name) {
                 continue;
             }
-            let message = format!("module `{}` declares no constant or variable `{}`", def.module.name, given.name);
+            let message = format!(
+                "module `{}` declares no constant or variable `{}`",
+                def.module.name, given.name
+            );
             let mut diagnostic = Diagnostic::new(given.span, message);
             if let Some(near) = nearest(&given.name, names.iter().map(|name| &**name)) {
                 diagnostic = diagnostic.note(format!("did you mean `{near}`?"));
@@ -264,11 +345,32 @@ impl Resolver {
 
     /// Adds the definitions of a bare `INSTANCE` to the scope.
     fn import(&mut self, id: InstanceId, def: &InstanceDef) {
-        let Some(module) = self.out.instances.get(id.0 as usize).map(|instance| instance.module) else { return };
-        let Some(scope) = self.module(module) else { return };
+        let Some(module) = self
+            .out
+            .instances
+            .get(id.0 as usize)
+            .map(|instance| instance.module)
+        else {
+            return;
+        };
+        let Some(scope) = self.module(module) else {
+            return;
+        };
         let closed = scope.is_closed();
-        let names: Vec<_> = scope.names.iter().filter(|(_, _, local)| !local).cloned().collect();
-        let step: Path = if closed { Rc::from([]) } else { Rc::from([PathStep { instance: id, args: Rc::default() }]) };
+        let names: Vec<_> = scope
+            .names
+            .iter()
+            .filter(|(_, _, local)| !local)
+            .cloned()
+            .collect();
+        let step: Path = if closed {
+            Rc::from([])
+        } else {
+            Rc::from([PathStep {
+                instance: id,
+                args: Rc::default(),
+            }])
+        };
         for (name, entity, _) in names {
             let entity = match entity {
                 Entity::Def(def, path) if self.is_closed(def) => Entity::Def(def, path),
@@ -277,9 +379,20 @@ impl Resolver {
                 Entity::Module(module) => Entity::Module(module),
                 Entity::Decl(_) | Entity::Local(_) => continue,
             };
-            let ident = Ident { name, span: def.span };
-            let in_let = self.out.instances.get(id.0 as usize).is_some_and(|instance| instance.local.is_some());
-            if in_let { self.declare(&ident, entity) } else { self.define(&ident, entity, def.local) }
+            let ident = Ident {
+                name,
+                span: def.span,
+            };
+            let in_let = self
+                .out
+                .instances
+                .get(id.0 as usize)
+                .is_some_and(|instance| instance.local.is_some());
+            if in_let {
+                self.declare(&ident, entity)
+            } else {
+                self.define(&ident, entity, def.local)
+            }
         }
     }
 
@@ -312,23 +425,42 @@ impl Resolver {
 
     /// Declares `RECURSIVE F(_)`.
     pub(super) fn recursive(&mut self, decl: &OpDecl) {
-        let params = vec![Param { local: LocalId(u32::MAX), arity: 0 }; decl.arity];
+        let params = vec![
+            Param {
+                local: LocalId(u32::MAX),
+                arity: 0
+            };
+            decl.arity
+        ];
         self.add_def(&decl.name, params, Body::Missing, false);
     }
 
     /// Returns the operator of this name if it was declared by `RECURSIVE` but is not defined yet.
     fn announced(&self, name: &str) -> Option<DefId> {
-        let Some(Entity::Def(id, path)) = self.scopes.get(name) else { return None };
+        let Some(Entity::Def(id, path)) = self.scopes.get(name) else {
+            return None;
+        };
         let def = self.out.defs.get(id.0 as usize)?;
-        let missing = path.is_empty() && matches!(def.body, Body::Missing) && def.module == self.current_module();
+        let missing = path.is_empty()
+            && matches!(def.body, Body::Missing)
+            && def.module == self.current_module();
         missing.then_some(*id)
     }
 
     fn check_recursive(&mut self, module: ModuleId) {
         let missing = |def: &&Def| def.module == module && matches!(def.body, Body::Missing);
-        let spans: Vec<_> = self.out.defs.iter().filter(missing).map(|def| (def.name.clone(), def.span)).collect();
+        let spans: Vec<_> = self
+            .out
+            .defs
+            .iter()
+            .filter(missing)
+            .map(|def| (def.name.clone(), def.span))
+            .collect();
         for (name, span) in spans {
-            self.report(Diagnostic::new(span, format!("`{name}` is declared RECURSIVE but never defined")));
+            self.report(Diagnostic::new(
+                span,
+                format!("`{name}` is declared RECURSIVE but never defined"),
+            ));
         }
     }
 
@@ -343,31 +475,57 @@ impl Resolver {
         let body = self.labels_within(|resolver| resolver.expr(&def.body));
         self.scopes.pop();
         let Some(id) = announced else {
-            let body = if self.is_native(&def.name.name) { Body::Native } else { Body::Expr(body) };
+            let body = if self.is_native(&def.name.name) {
+                Body::Native
+            } else {
+                Body::Expr(body)
+            };
             self.add_def(&def.name, params, body, def.local);
             return;
         };
         if let Some(announced) = self.out.defs.get_mut(id.0 as usize) {
-            (announced.params, announced.body, announced.span) = (params, Body::Expr(body), def.name.span);
+            (announced.params, announced.body, announced.span) =
+                (params, Body::Expr(body), def.name.span);
         }
-        self.export(def.name.name.clone(), Entity::Def(id, Rc::from([])), def.local);
+        self.export(
+            def.name.name.clone(),
+            Entity::Def(id, Rc::from([])),
+            def.local,
+        );
     }
 
     /// Returns true if the evaluator implements this operator of the current module.
     fn is_native(&self, operator: &str) -> bool {
-        let Some(module) = self.open.last().filter(|module| module.standard) else { return false };
-        let natives = self.out.modules.get(module.id.0 as usize).and_then(|name| self.natives.get(&**name));
+        let Some(module) = self.open.last().filter(|module| module.standard) else {
+            return false;
+        };
+        let natives = self
+            .out
+            .modules
+            .get(module.id.0 as usize)
+            .and_then(|name| self.natives.get(&**name));
         natives.is_some_and(|natives| natives.iter().any(|native| native.name == operator))
     }
 
     /// Compares a definition with its `RECURSIVE` declaration, and records the arities of its parameters for its
     /// body.
     fn announce_params(&mut self, id: DefId, params: &[OpDecl]) {
-        let Some(def) = self.out.defs.get_mut(id.0 as usize) else { return };
+        let Some(def) = self.out.defs.get_mut(id.0 as usize) else {
+            return;
+        };
         let (declared, span, name) = (def.params.len(), def.span, def.name.clone());
-        def.params = params.iter().map(|param| Param { local: LocalId(u32::MAX), arity: param.arity }).collect();
+        def.params = params
+            .iter()
+            .map(|param| Param {
+                local: LocalId(u32::MAX),
+                arity: param.arity,
+            })
+            .collect();
         if declared != params.len() {
-            let message = format!("`{name}` is declared with {declared} parameters but defined with {}", params.len());
+            let message = format!(
+                "`{name}` is declared with {declared} parameters but defined with {}",
+                params.len()
+            );
             let place = params.first().map_or(span, |param| param.name.span);
             self.report(Diagnostic::new(place, message).label(span, "declared here"));
         }
@@ -376,7 +534,11 @@ impl Resolver {
     /// Resolves `f[x \in S] == body`.
     pub(super) fn function(&mut self, def: &FunctionDef) {
         let (local, function) = self.function_body(def);
-        let body = if self.used.contains(&local) { Body::Function(local, function) } else { Body::Expr(function) };
+        let body = if self.used.contains(&local) {
+            Body::Function(local, function)
+        } else {
+            Body::Expr(function)
+        };
         match self.announced(&def.name.name) {
             Some(id) => {
                 if let Some(announced) = self.out.defs.get_mut(id.0 as usize) {
@@ -393,7 +555,8 @@ impl Resolver {
     fn function_body(&mut self, def: &FunctionDef) -> (LocalId, Expr) {
         self.scopes.push();
         let local = self.local(&def.name, 0);
-        self.scopes.insert(def.name.name.clone(), Entity::Local(local));
+        self.scopes
+            .insert(def.name.name.clone(), Entity::Local(local));
         self.used.remove(&local);
         let kind = self.labels_within(|resolver| {
             resolver.bounded(&def.bounds, |resolver, binders| {
@@ -402,7 +565,14 @@ impl Resolver {
             })
         });
         self.scopes.pop();
-        (local, Expr { kind: Box::new(kind), span: def.span, label: None })
+        (
+            local,
+            Expr {
+                kind: Box::new(kind),
+                span: def.span,
+                label: None,
+            },
+        )
     }
 
     /// Resolves `LET definitions IN body`.
@@ -421,7 +591,10 @@ impl Resolver {
                 Unit::Operator(def) => defs.push(self.let_operator(def, &announced)),
                 Unit::Function(def) => defs.push(self.let_function(def)),
                 Unit::Instance(def) => defs.extend(self.let_instance(def).map(LetDef::Instance)),
-                _ => self.report(Diagnostic::new(body.span, "only definitions are allowed in a LET")),
+                _ => self.report(Diagnostic::new(
+                    body.span,
+                    "only definitions are allowed in a LET",
+                )),
             }
         }
         let body = self.expr(body);
@@ -430,22 +603,42 @@ impl Resolver {
     }
 
     fn let_operator(&mut self, def: &OpDef, announced: &[(LocalId, OpDecl)]) -> LetDef {
-        let known = announced.iter().find(|(_, decl)| decl.name.name == def.name.name);
+        let known = announced
+            .iter()
+            .find(|(_, decl)| decl.name.name == def.name.name);
         if let Some((local, _)) = known {
-            self.operator_locals.insert(*local, def.params.iter().map(|param| param.arity).collect());
+            self.operator_locals
+                .insert(*local, def.params.iter().map(|param| param.arity).collect());
         }
         self.scopes.push();
         let params = self.bind_params(&def.params);
         let body = self.labels_within(|resolver| resolver.expr(&def.body));
         self.scopes.pop();
-        let lambda = Rc::new(Lambda { params, body, span: def.span });
+        let lambda = Rc::new(Lambda {
+            params,
+            body,
+            span: def.span,
+        });
         let name = def.name.name.clone();
         match known {
-            Some((local, _)) => LetDef::Operator { name, local: *local, lambda, recursive: true },
+            Some((local, _)) => LetDef::Operator {
+                name,
+                local: *local,
+                lambda,
+                recursive: true,
+            },
             None => {
                 let local = self.bind(&def.name, def.params.len());
-                self.operator_locals.insert(local, lambda.params.iter().map(|param| param.arity).collect());
-                LetDef::Operator { name, local, lambda, recursive: false }
+                self.operator_locals.insert(
+                    local,
+                    lambda.params.iter().map(|param| param.arity).collect(),
+                );
+                LetDef::Operator {
+                    name,
+                    local,
+                    lambda,
+                    recursive: false,
+                }
             }
         }
     }
@@ -453,13 +646,26 @@ impl Resolver {
     fn let_function(&mut self, def: &FunctionDef) -> LetDef {
         let (inner, function) = self.function_body(def);
         let recursive = self.used.contains(&inner);
-        let function = Rc::new(Lambda { params: Vec::new(), body: function, span: def.span });
+        let function = Rc::new(Lambda {
+            params: Vec::new(),
+            body: function,
+            span: def.span,
+        });
         self.declare(&def.name, Entity::Local(inner));
         let name = def.name.name.clone();
         if recursive {
-            LetDef::Function { name, local: inner, function }
+            LetDef::Function {
+                name,
+                local: inner,
+                function,
+            }
         } else {
-            LetDef::Operator { name, local: inner, lambda: function, recursive: false }
+            LetDef::Operator {
+                name,
+                local: inner,
+                lambda: function,
+                recursive: false,
+            }
         }
     }
 }

@@ -35,7 +35,10 @@ impl Scopes {
 
     /// Returns the meaning of a name.
     pub fn get(&self, name: &str) -> Option<&Entity> {
-        self.frames.iter().rev().find_map(|frame| frame.names.get(name))
+        self.frames
+            .iter()
+            .rev()
+            .find_map(|frame| frame.names.get(name))
     }
 
     /// Defines a name in the innermost scope.
@@ -47,7 +50,9 @@ impl Scopes {
 
     /// Returns all names in scope, in no particular order.
     pub fn names(&self) -> impl Iterator<Item = &str> {
-        self.frames.iter().flat_map(|frame| frame.names.keys().map(|name| &**name))
+        self.frames
+            .iter()
+            .flat_map(|frame| frame.names.keys().map(|name| &**name))
     }
 }
 
@@ -65,7 +70,9 @@ pub struct Names {
 impl Names {
     /// Appends a name.
     pub fn push(&mut self, named: Named) {
-        self.places.entry(named.0.clone()).or_insert(self.list.len());
+        self.places
+            .entry(named.0.clone())
+            .or_insert(self.list.len());
         self.list.push(named);
     }
 
@@ -129,14 +136,21 @@ impl ModuleScope {
 
     /// Returns the meaning of a name for other modules.
     pub fn exported(&self, name: &str) -> Option<&Entity> {
-        self.names.get(name).filter(|(_, _, local)| !local).map(|(_, entity, _)| entity)
+        self.names
+            .get(name)
+            .filter(|(_, _, local)| !local)
+            .map(|(_, entity, _)| entity)
     }
 }
 
 impl Resolver {
     /// Creates a bound name without adding it to the scope.
     pub(super) fn local(&mut self, name: &Ident, arity: usize) -> LocalId {
-        self.out.locals.push(Local { name: name.name.clone(), arity, span: name.span });
+        self.out.locals.push(Local {
+            name: name.name.clone(),
+            arity,
+            span: name.span,
+        });
         LocalId(self.out.locals.len() as u32 - 1)
     }
 
@@ -149,7 +163,13 @@ impl Resolver {
 
     /// Creates bound names for formal parameters and adds them to the scope.
     pub(super) fn bind_params(&mut self, params: &[OpDecl]) -> Vec<Param> {
-        params.iter().map(|param| Param { local: self.bind(&param.name, param.arity), arity: param.arity }).collect()
+        params
+            .iter()
+            .map(|param| Param {
+                local: self.bind(&param.name, param.arity),
+                arity: param.arity,
+            })
+            .collect()
     }
 
     /// Defines a name in the innermost scope. Reports an error if the name has another meaning already.
@@ -163,7 +183,9 @@ impl Resolver {
             if let Some(span) = self.place(known) {
                 diagnostic = diagnostic.label(span, "first defined here");
             }
-            self.report(diagnostic.note("a name in scope cannot be defined again; rename one of the two"));
+            self.report(
+                diagnostic.note("a name in scope cannot be defined again; rename one of the two"),
+            );
         }
         self.scopes.insert(name.name.clone(), entity);
     }
@@ -194,7 +216,9 @@ impl Resolver {
 
     /// Records a name of the current module.
     pub(super) fn export(&mut self, name: Rc<str>, entity: Entity, local: bool) {
-        let Some(module) = self.open.last_mut() else { return };
+        let Some(module) = self.open.last_mut() else {
+            return;
+        };
         let weak = module.weak.remove(&name);
         match module.names.get_mut(&name) {
             Some(known) if weak => *known = (name, entity, local),
@@ -206,7 +230,12 @@ impl Resolver {
     /// Declares a constant or a variable of the current module.
     pub(super) fn declaration(&mut self, name: &Ident, arity: usize, variable: bool) {
         let id = DeclId(self.out.decls.len() as u32);
-        self.out.decls.push(Decl { name: name.name.clone(), arity, variable, span: name.span });
+        self.out.decls.push(Decl {
+            name: name.name.clone(),
+            arity,
+            variable,
+            span: name.span,
+        });
         self.define(name, Entity::Decl(id), false);
         if let Some(module) = self.open.last_mut() {
             module.decls.push(id);
@@ -227,7 +256,10 @@ impl Resolver {
 
     /// Reports an unknown name.
     pub(super) fn unknown(&mut self, name: &Ident, what: &str) {
-        let mut diagnostic = Diagnostic::new(name.span, format!("{what} `{}` is not known here", name.name));
+        let mut diagnostic = Diagnostic::new(
+            name.span,
+            format!("{what} `{}` is not known here", name.name),
+        );
         if let Some(note) = crate::operators::foreign(&name.name) {
             diagnostic = diagnostic.note(note);
         } else if self.diagnostics.len() < GUESSES
@@ -235,7 +267,9 @@ impl Resolver {
         {
             diagnostic = diagnostic.note(format!("did you mean `{near}`?"));
         } else if let Some(module) = module_of(&self.natives, &name.name) {
-            diagnostic = diagnostic.note(format!("it is defined by the standard module `{module}`: EXTENDS {module}"));
+            diagnostic = diagnostic.note(format!(
+                "it is defined by the standard module `{module}`: EXTENDS {module}"
+            ));
         } else {
             diagnostic = diagnostic.note("a name must be declared or defined above its use");
         }
@@ -252,7 +286,9 @@ pub(super) fn same(left: &Entity, right: &Entity) -> bool {
         (Entity::Decl(a), Entity::Decl(b)) => a == b,
         (Entity::Def(a, p), Entity::Def(b, q)) => {
             a == b
-                && (Rc::ptr_eq(p, q) || p.len() == q.len() && p.iter().zip(&**q).all(|(x, y)| x.instance == y.instance))
+                && (Rc::ptr_eq(p, q)
+                    || p.len() == q.len()
+                        && p.iter().zip(&**q).all(|(x, y)| x.instance == y.instance))
         }
         (Entity::Local(a), Entity::Local(b)) => a == b,
         (Entity::Instance(a, _), Entity::Instance(b, _)) => a == b,

@@ -477,7 +477,10 @@ pub enum LetDef {
 impl Resolved {
     /// Returns the meaning of a name in the root module.
     pub fn entity(&self, name: &str) -> Option<&Entity> {
-        self.visible.iter().find(|(seen, _)| **seen == *name).map(|(_, entity)| entity)
+        self.visible
+            .iter()
+            .find(|(seen, _)| **seen == *name)
+            .map(|(_, entity)| entity)
     }
 }
 
@@ -506,7 +509,10 @@ impl Expr {
                 }
             }),
             ExprKind::Part(part) => {
-                let args = part.args.iter().chain(part.steps.iter().flat_map(|step| &step.args));
+                let args = part
+                    .args
+                    .iter()
+                    .chain(part.steps.iter().flat_map(|step| &step.args));
                 args.for_each(|arg| {
                     if let Arg::Value(expr) = arg {
                         visit(expr);
@@ -516,7 +522,10 @@ impl Expr {
             ExprKind::Quantifier(_, binders, body)
             | ExprKind::SetMap(binders, body)
             | ExprKind::Function(binders, body) => {
-                binders.iter().filter_map(|binder| binder.set.as_ref()).for_each(&mut *visit);
+                binders
+                    .iter()
+                    .filter_map(|binder| binder.set.as_ref())
+                    .for_each(&mut *visit);
                 visit(body);
             }
             ExprKind::Choose(binder, body) | ExprKind::SetFilter(binder, body) => {
@@ -553,7 +562,9 @@ impl Expr {
 
     /// Calls `visit` with the body of each `LAMBDA` that is an argument.
     pub fn lambdas<'e>(&'e self, visit: &mut dyn FnMut(&'e Expr)) {
-        let ExprKind::Call(_, args) = &*self.kind else { return };
+        let ExprKind::Call(_, args) = &*self.kind else {
+            return;
+        };
         for arg in args {
             if let Arg::Operator(Operator::Lambda(lambda)) = arg {
                 visit(&lambda.body);

@@ -83,21 +83,34 @@ pub fn is_standard(name: &str) -> bool {
 
 /// Returns the modules that a module with native operators extends. Returns `None` for all other modules.
 pub(crate) fn extended_by(name: &str) -> Option<&'static [&'static str]> {
-    NATIVE.iter().find(|(known, _)| *known == name).map(|(_, extends)| *extends)
+    NATIVE
+        .iter()
+        .find(|(known, _)| *known == name)
+        .map(|(_, extends)| *extends)
 }
 
 /// Returns the text of a standard module that is written in TLA+.
 pub fn text(name: &str) -> Option<&'static str> {
-    TEXTS.iter().find(|(known, _)| *known == name).map(|(_, text)| *text)
+    TEXTS
+        .iter()
+        .find(|(known, _)| *known == name)
+        .map(|(_, text)| *text)
 }
 
 /// Returns the names of all standard modules. Those with native operators come first.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    NATIVE.iter().map(|(name, _)| *name).chain(TEXTS.iter().map(|(name, _)| *name))
+    NATIVE
+        .iter()
+        .map(|(name, _)| *name)
+        .chain(TEXTS.iter().map(|(name, _)| *name))
 }
 
 /// Returns the module of native operators that defines an operator.
 pub(crate) fn module_of(natives: &Natives, operator: &str) -> Option<&'static str> {
-    let defines = |name: &&str| natives.get(name).is_some_and(|all| all.iter().any(|native| native.name == operator));
+    let defines = |name: &&str| {
+        natives
+            .get(name)
+            .is_some_and(|all| all.iter().any(|native| native.name == operator))
+    };
     NATIVE.iter().map(|(name, _)| *name).find(defines)
 }

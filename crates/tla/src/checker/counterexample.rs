@@ -54,7 +54,10 @@ pub(super) enum StopReason {
 impl StopReason {
     /// Whether the spec violates a condition. Then the search can continue.
     pub(super) fn is_violation(self) -> bool {
-        !matches!(self, StopReason::ConditionError | StopReason::SuccessorError | StopReason::Limit(_))
+        !matches!(
+            self,
+            StopReason::ConditionError | StopReason::SuccessorError | StopReason::Limit(_)
+        )
     }
 }
 
@@ -63,7 +66,9 @@ impl StopEvent {
     fn is_about_successor(&self) -> bool {
         let about_state = matches!(
             self.reason,
-            StopReason::SuccessorError | StopReason::Deadlock | StopReason::Limit(Limit::Successors)
+            StopReason::SuccessorError
+                | StopReason::Deadlock
+                | StopReason::Limit(Limit::Successors)
         );
         !about_state
     }
@@ -100,18 +105,34 @@ pub(super) fn check_result(
     let (log, actions, seen) = search.into_log();
     let coverage = actions.coverage(&log.counts);
     let mut evaluator = Evaluator::with_limits(spec, limits);
-    registers.set_possible(spec.possible().iter().map(|possible| possible.name.clone()).zip(log.possible.clone()));
+    registers.set_possible(
+        spec.possible()
+            .iter()
+            .map(|possible| possible.name.clone())
+            .zip(log.possible.clone()),
+    );
     evaluator.share_registers(registers);
     evaluator.set_progress(log.stats());
     let invariants = InvariantChecker::new(spec, symmetry, Evaluator::with_limits(spec, limits));
     let invariants = invariants.with_registers(evaluator.registers());
-    let mut replay = Replay { spec, evaluator, invariants, levels: &log.levels };
+    let mut replay = Replay {
+        spec,
+        evaluator,
+        invariants,
+        levels: &log.levels,
+    };
     let mut actual = None;
     let (verdict, actions) = match &log.outcome {
         Some(Outcome::Complete) => {
             actual = seen.closest().map(|gap| 1.0 / gap as f64);
-            let unseen = spec.possible().iter().zip(&log.possible).find(|(_, count)| **count == 0);
-            let to_verdict = |(possible, _): (&Possible, _)| Verdict::Impossible { name: possible.name.clone() };
+            let unseen = spec
+                .possible()
+                .iter()
+                .zip(&log.possible)
+                .find(|(_, count)| **count == 0);
+            let to_verdict = |(possible, _): (&Possible, _)| Verdict::Impossible {
+                name: possible.name.clone(),
+            };
             (unseen.map_or(Verdict::Ok, to_verdict), Vec::new())
         }
         Some(Outcome::Limit(limit)) => (Verdict::LimitReached(*limit), Vec::new()),
@@ -119,9 +140,17 @@ pub(super) fn check_result(
         None => (Verdict::LimitReached(Limit::InternalError), Vec::new()),
     };
     // If the search continued after violations, the first one is the verdict.
-    let mut others: Vec<_> = log.violations.iter().map(|(depth, event)| replay.violation(*depth, event)).collect();
+    let mut others: Vec<_> = log
+        .violations
+        .iter()
+        .map(|(depth, event)| replay.violation(*depth, event))
+        .collect();
     let (verdict, actions) = match verdict {
-        Verdict::Ok | Verdict::Impossible { .. } | Verdict::LimitReached(_) if !others.is_empty() => others.remove(0),
+        Verdict::Ok | Verdict::Impossible { .. } | Verdict::LimitReached(_)
+            if !others.is_empty() =>
+        {
+            others.remove(0)
+        }
         verdict => (verdict, actions),
     };
     let duplicates = log.generated.saturating_sub(log.distinct) as f64;
@@ -135,7 +164,10 @@ pub(super) fn check_result(
         others,
         behaviours: None,
         coverage,
-        collision: Collision { calculated: log.distinct as f64 * duplicates / 2.0_f64.powi(64), actual },
+        collision: Collision {
+            calculated: log.distinct as f64 * duplicates / 2.0_f64.powi(64),
+            actual,
+        },
     };
     (result, replay.evaluator)
 }
@@ -146,7 +178,12 @@ pub(super) fn check_postconditions(spec: &Spec, evaluator: &mut Evaluator) -> Ve
         match evaluator.holds(spec, *condition, &no_state) {
             Ok(true) => {}
             Ok(false) => return Verdict::Postcondition { name: name.clone() },
-            Err(error) => return Verdict::Error { error, path: Vec::new() },
+            Err(error) => {
+                return Verdict::Error {
+                    error,
+                    path: Vec::new(),
+                };
+            }
         }
     }
     Verdict::Ok
@@ -165,11 +202,17 @@ pub(super) fn violation(spec: &Spec, reason: StopReason, path: Vec<State>) -> Ve
         StopReason::ConditionError | StopReason::SuccessorError => {
             let message = "the evaluation of this state failed, but succeeded when it was repeated: \
                            the spec depends on more than the state";
-            let error = EvalError { message: message.to_owned(), span: Default::default(), chain: Vec::new() };
+            let error = EvalError {
+                message: message.to_owned(),
+                span: Default::default(),
+                chain: Vec::new(),
+            };
             return Verdict::Error { error, path };
         }
     };
-    let name = conditions.get(index).map_or_else(|| Rc::from("?"), |(name, _)| name.clone());
+    let name = conditions
+        .get(index)
+        .map_or_else(|| Rc::from("?"), |(name, _)| name.clone());
     match reason {
         StopReason::Invariant(_) => Verdict::Invariant { name, path },
         _ => Verdict::Property { name, path },
@@ -215,7 +258,10 @@ impl Replay<'_> {
             }
             trace.push((action, state));
         }
-        let Trace { states: path, actions } = trace;
+        let Trace {
+            states: path,
+            actions,
+        } = trace;
         let verdict = match error {
             Some(error) => Verdict::Error { error, path },
             None => violation(self.spec, event.reason, path),
@@ -239,15 +285,23 @@ impl Replay<'_> {
         let mut rank = event.rank;
         let first_states = first_states(self.levels);
         for (at, keys) in self.levels.iter().enumerate().rev() {
-            let Some(key) = keys.get(rank as usize) else { break };
+            let Some(key) = keys.get(rank as usize) else {
+                break;
+            };
             indices.push(key.index());
             let Some(parent) = key.parent() else { break };
-            let first = at.checked_sub(1).and_then(|at| first_states.get(at)).copied().unwrap_or_default();
+            let first = at
+                .checked_sub(1)
+                .and_then(|at| first_states.get(at))
+                .copied()
+                .unwrap_or_default();
             rank = parent.saturating_sub(first);
         }
         let mut trace = Trace::default();
         for index in indices.into_iter().rev() {
-            let Some(step) = self.successor(trace.states.last().cloned().as_ref(), index) else { break };
+            let Some(step) = self.successor(trace.states.last().cloned().as_ref(), index) else {
+                break;
+            };
             trace.push(step);
         }
         trace
@@ -256,13 +310,18 @@ impl Replay<'_> {
     /// Returns one successor of a state, or one initial state, with the name of its action.
     fn successor(&mut self, state: Option<&State>, index: u64) -> Option<(String, State)> {
         let (mut found, mut at) = (None, 0);
-        let _ = visit_successors(&mut self.evaluator, self.spec, state, &mut |action, state| {
-            if at == index {
-                found = Some((action.to_owned(), state));
-            }
-            at += 1;
-            at <= index
-        });
+        let _ = visit_successors(
+            &mut self.evaluator,
+            self.spec,
+            state,
+            &mut |action, state| {
+                if at == index {
+                    found = Some((action.to_owned(), state));
+                }
+                at += 1;
+                at <= index
+            },
+        );
         found
     }
 
@@ -279,7 +338,10 @@ impl Replay<'_> {
     /// Returns the error of the first condition that cannot be evaluated for a state, or for the step to this state.
     fn condition_error(&mut self, before: Option<&State>, state: &State) -> Option<EvalError> {
         let invariants = &mut self.invariants;
-        let successor = &mut Successor::Complete { before, state: state.clone() };
+        let successor = &mut Successor::Complete {
+            before,
+            state: state.clone(),
+        };
         let error = invariants.satisfies_constraints(successor).err();
         let error = error.or_else(|| invariants.fingerprint(successor).err());
         let error = error.or_else(|| invariants.check_state(successor).err());

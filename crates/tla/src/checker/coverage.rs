@@ -34,28 +34,36 @@ impl ActionNames {
         let mut names = vec![INIT.to_owned()];
         names.extend(next_actions(spec));
         names.truncate(MAX_ACTIONS - 1);
-        ActionNames { names: Mutex::new(names) }
+        ActionNames {
+            names: Mutex::new(names),
+        }
     }
 
     fn number(&self, name: &str) -> u8 {
         let mut names = self.names.lock().unwrap_or_else(PoisonError::into_inner);
-        let at = names.iter().position(|known| known == name).unwrap_or_else(|| {
-            if names.len() < MAX_ACTIONS - 1 {
-                names.push(name.to_owned());
-            }
-            names.len() - 1
-        });
+        let at = names
+            .iter()
+            .position(|known| known == name)
+            .unwrap_or_else(|| {
+                if names.len() < MAX_ACTIONS - 1 {
+                    names.push(name.to_owned());
+                }
+                names.len() - 1
+            });
         u8::try_from(at).unwrap_or(u8::MAX)
     }
 
     /// Returns the counts with the names of the actions.
     pub(super) fn coverage(&self, counts: &ActionCounts) -> Vec<Coverage> {
         let names = self.names.lock().unwrap_or_else(PoisonError::into_inner);
-        let coverage = names.iter().zip(counts.0.iter()).map(|(action, (distinct, generated))| Coverage {
-            action: action.clone(),
-            distinct: *distinct,
-            generated: *generated,
-        });
+        let coverage = names
+            .iter()
+            .zip(counts.0.iter())
+            .map(|(action, (distinct, generated))| Coverage {
+                action: action.clone(),
+                distinct: *distinct,
+                generated: *generated,
+            });
         coverage.collect()
     }
 }
@@ -63,7 +71,9 @@ impl ActionNames {
 /// Returns the names of the actions in the next-state relation, in order. If it has no named parts, returns its own name.
 pub fn next_actions(spec: &Spec) -> Vec<String> {
     let mut names = Vec::new();
-    let entry = spec.next().and_then(|next| spec.program().actions.get(next.0 as usize));
+    let entry = spec
+        .next()
+        .and_then(|next| spec.program().actions.get(next.0 as usize));
     if let Some(entry) = entry {
         collect_names(&entry.code, &mut names);
         if names.is_empty() {
@@ -84,7 +94,9 @@ fn collect_names(action: &Action, names: &mut Vec<String>) {
                 names.push(name.to_string());
             }
         }
-        Action::And(parts) | Action::Or(parts) => parts.iter().for_each(|part| collect_names(part, names)),
+        Action::And(parts) | Action::Or(parts) => {
+            parts.iter().for_each(|part| collect_names(part, names))
+        }
         Action::Exists(_, body) | Action::Let(_, body) => collect_names(body, names),
         Action::If(parts) => {
             collect_names(&parts.1, names);
@@ -104,14 +116,24 @@ pub(super) struct ActionNumbers<'s> {
 
 impl<'s> ActionNumbers<'s> {
     pub(super) fn new(names: &'s ActionNames) -> ActionNumbers<'s> {
-        ActionNumbers { names, by_address: Map::default(), last: (0, 0) }
+        ActionNumbers {
+            names,
+            by_address: Map::default(),
+            last: (0, 0),
+        }
     }
 
     /// Returns the number of an action. The name must belong to the worker's spec.
     pub(super) fn number(&mut self, name: &str) -> u8 {
         let address = name.as_ptr() as usize;
         if self.last.0 != address {
-            self.last = (address, *self.by_address.entry(address).or_insert_with(|| self.names.number(name)));
+            self.last = (
+                address,
+                *self
+                    .by_address
+                    .entry(address)
+                    .or_insert_with(|| self.names.number(name)),
+            );
         }
         self.last.1
     }

@@ -48,11 +48,22 @@ impl Images {
 
     /// Returns the fingerprints of the values of the least symmetric state. States are compared by the fingerprints of
     /// their values, the first value first. `permutations` is a group without the identity.
-    pub(super) fn least(&mut self, permutations: &[Permutation], evaluator: &FastEvaluator, values: &[Word]) -> &[u64] {
+    pub(super) fn least(
+        &mut self,
+        permutations: &[Permutation],
+        evaluator: &FastEvaluator,
+        values: &[Word],
+    ) -> &[u64] {
         self.start(permutations);
         self.least.clear();
         for value in values {
-            let first = match (Finder { images: self, permutations, evaluator }).image(*value) {
+            let first = match (Finder {
+                images: self,
+                permutations,
+                evaluator,
+            })
+            .image(*value)
+            {
                 Image::Same(fingerprint) => {
                     self.least.push(fingerprint);
                     continue;
@@ -74,12 +85,31 @@ impl Images {
 impl Images {
     /// Selects the permutations that lead to the first symmetric state in the order of values. With a `VIEW` that leaves
     /// out variables, the number of states depends on this order, which is that of TLC.
-    pub(super) fn select_first(&mut self, permutations: &[Permutation], evaluator: &FastEvaluator, values: &[Word]) {
+    pub(super) fn select_first(
+        &mut self,
+        permutations: &[Permutation],
+        evaluator: &FastEvaluator,
+        values: &[Word],
+    ) {
         self.start(permutations);
         for value in values {
-            let Image::Each(first) = (Finder { images: self, permutations, evaluator }).image(*value) else { continue };
-            let (is_first, fingerprint) = (self.candidates.len() > permutations.len(), evaluator.fingerprint(*value));
-            let known = self.smallest.get(&fingerprint).copied().filter(|_| is_first);
+            let Image::Each(first) = (Finder {
+                images: self,
+                permutations,
+                evaluator,
+            })
+            .image(*value) else {
+                continue;
+            };
+            let (is_first, fingerprint) = (
+                self.candidates.len() > permutations.len(),
+                evaluator.fingerprint(*value),
+            );
+            let known = self
+                .smallest
+                .get(&fingerprint)
+                .copied()
+                .filter(|_| is_first);
             let all = self.all.get(first..).unwrap_or_default();
             let of = |candidate: u32| all.get(candidate as usize).copied().unwrap_or_default();
             let smallest = known.unwrap_or_else(|| {
@@ -90,16 +120,21 @@ impl Images {
                     if !seen.contains(&of(*candidate)) {
                         seen.push(of(*candidate));
                         let permutation = permutations.get(*candidate as usize);
-                        let image = permutation.map_or_else(|| value.clone(), |permutation| permutation.apply(&value));
+                        let image = permutation
+                            .map_or_else(|| value.clone(), |permutation| permutation.apply(&value));
                         images.push((image, of(*candidate)));
                     }
                 }
-                images.into_iter().min_by(|(a, _), (b, _)| a.cmp(b)).map_or(fingerprint, |(_, image)| image)
+                images
+                    .into_iter()
+                    .min_by(|(a, _), (b, _)| a.cmp(b))
+                    .map_or(fingerprint, |(_, image)| image)
             });
             if is_first {
                 self.smallest.insert(fingerprint, smallest);
             }
-            self.candidates.retain(|candidate| of(*candidate) == smallest);
+            self.candidates
+                .retain(|candidate| of(*candidate) == smallest);
             if self.candidates.len() == 1 {
                 return;
             }
@@ -107,12 +142,26 @@ impl Images {
     }
 
     /// Returns the fingerprint of a value after the selected permutation.
-    pub(super) fn in_selected(&mut self, permutations: &[Permutation], evaluator: &FastEvaluator, value: Word) -> u64 {
-        match (Finder { images: self, permutations, evaluator }).image(value) {
+    pub(super) fn in_selected(
+        &mut self,
+        permutations: &[Permutation],
+        evaluator: &FastEvaluator,
+        value: Word,
+    ) -> u64 {
+        match (Finder {
+            images: self,
+            permutations,
+            evaluator,
+        })
+        .image(value)
+        {
             Image::Same(fingerprint) => fingerprint,
             Image::Each(first) => {
                 let permutation = self.candidates.first().copied().unwrap_or_default();
-                self.all.get(first + permutation as usize).copied().unwrap_or_default()
+                self.all
+                    .get(first + permutation as usize)
+                    .copied()
+                    .unwrap_or_default()
             }
         }
     }
@@ -128,7 +177,11 @@ impl Finder<'_> {
     fn image(&mut self, value: Word) -> Image {
         let kind = self.evaluator.kind(value);
         let fingerprint = self.evaluator.fingerprint(value);
-        if kind == Kind::Other && matches!(self.evaluator.value(value), Value::Bool(_) | Value::Int(_) | Value::Str(_))
+        if kind == Kind::Other
+            && matches!(
+                self.evaluator.value(value),
+                Value::Bool(_) | Value::Int(_) | Value::Str(_)
+            )
         {
             return Image::Same(fingerprint);
         }
@@ -137,10 +190,18 @@ impl Finder<'_> {
         }
         let image = match kind {
             Kind::Model | Kind::Other => self.permute(value),
-            Kind::Set => self.sum(fingerprint::SET, value, |_, _, element| fingerprint::element(element)),
-            Kind::Seq => self.sum(fingerprint::SEQ, value, |at, _, item| fingerprint::at(at, item)),
-            Kind::Record => self.sum(fingerprint::RECORD, value, |_, key, item| fingerprint::entry(key, item)),
-            Kind::Function => self.sum(fingerprint::FUNCTION, value, |_, key, item| fingerprint::entry(key, item)),
+            Kind::Set => self.sum(fingerprint::SET, value, |_, _, element| {
+                fingerprint::element(element)
+            }),
+            Kind::Seq => self.sum(fingerprint::SEQ, value, |at, _, item| {
+                fingerprint::at(at, item)
+            }),
+            Kind::Record => self.sum(fingerprint::RECORD, value, |_, key, item| {
+                fingerprint::entry(key, item)
+            }),
+            Kind::Function => self.sum(fingerprint::FUNCTION, value, |_, key, item| {
+                fingerprint::entry(key, item)
+            }),
         };
         self.images.known.insert(fingerprint, image);
         image
@@ -149,7 +210,10 @@ impl Finder<'_> {
     /// Returns the fingerprints of a value that is permuted as a whole.
     fn permute(&mut self, value: Word) -> Image {
         let value = self.evaluator.value(value);
-        let images = self.permutations.iter().map(|permutation| permutation.apply(&value).fingerprint());
+        let images = self
+            .permutations
+            .iter()
+            .map(|permutation| permutation.apply(&value).fingerprint());
         let images: Vec<u64> = images.chain([value.fingerprint()]).collect();
         self.add(&images)
     }
@@ -160,13 +224,22 @@ impl Finder<'_> {
         let has_keys = matches!(self.evaluator.kind(value), Kind::Record | Kind::Function);
         let mut sums = vec![start; self.permutations.len() + 1];
         for (at, part) in self.evaluator.parts(value).iter().enumerate() {
-            let key = if has_keys { self.image(self.evaluator.key(value, at)) } else { Image::Same(0) };
+            let key = if has_keys {
+                self.image(self.evaluator.key(value, at))
+            } else {
+                Image::Same(0)
+            };
             let part = self.image(*part);
             let position = at as u64 + 1;
             for (permutation, sum) in sums.iter_mut().enumerate() {
                 let of = |image| match image {
                     Image::Same(fingerprint) => fingerprint,
-                    Image::Each(first) => self.images.all.get(first + permutation).copied().unwrap_or_default(),
+                    Image::Each(first) => self
+                        .images
+                        .all
+                        .get(first + permutation)
+                        .copied()
+                        .unwrap_or_default(),
                 };
                 *sum = sum.wrapping_add(term(position, of(key), of(part)));
             }

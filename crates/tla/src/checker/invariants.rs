@@ -15,11 +15,19 @@ use super::symmetry::{Symmetry, copies_values};
 /// Returns all expressions that are evaluated for each state or step.
 fn conditions(spec: &Spec) -> impl Iterator<Item = ExprId> {
     let properties = spec.properties();
-    let states =
-        spec.constraints().iter().chain(spec.invariants()).chain(&properties.always).chain(&properties.initially);
+    let states = spec
+        .constraints()
+        .iter()
+        .chain(spec.invariants())
+        .chain(&properties.always)
+        .chain(&properties.initially);
     let steps = spec.action_constraints().iter().chain(&properties.steps);
     let possible = spec.possible().iter().map(|possible| possible.condition);
-    states.chain(steps).map(|(_, id)| *id).chain(possible).chain(spec.view())
+    states
+        .chain(steps)
+        .map(|(_, id)| *id)
+        .chain(possible)
+        .chain(spec.view())
 }
 
 /// Returns the expressions that the fast evaluator can evaluate for each state or step.
@@ -42,10 +50,22 @@ pub(super) struct InvariantChecker<'s> {
 }
 
 impl<'s> InvariantChecker<'s> {
-    pub(super) fn new(spec: &'s Spec, symmetry: Option<&'s Symmetry>, evaluator: Evaluator) -> InvariantChecker<'s> {
+    pub(super) fn new(
+        spec: &'s Spec,
+        symmetry: Option<&'s Symmetry>,
+        evaluator: Evaluator,
+    ) -> InvariantChecker<'s> {
         let is_repeatable = conditions(spec).all(|id| spec.is_repeatable(id));
         let (registers, possible) = (evaluator.registers(), vec![0; spec.possible().len()]);
-        InvariantChecker { spec, registers, evaluator, symmetry, is_repeatable, level: Cell::new(0), possible }
+        InvariantChecker {
+            spec,
+            registers,
+            evaluator,
+            symmetry,
+            is_repeatable,
+            level: Cell::new(0),
+            possible,
+        }
     }
 
     /// Returns how often each `_POSSIBLE` condition was true since the last call.
@@ -78,11 +98,16 @@ impl<'s> InvariantChecker<'s> {
     ///
     /// This requires constraints on states only, and conditions that depend on the state alone and print nothing.
     pub(super) fn can_cache_results(&self) -> bool {
-        self.spec.action_constraints().is_empty() && self.spec.possible().is_empty() && self.is_repeatable
+        self.spec.action_constraints().is_empty()
+            && self.spec.possible().is_empty()
+            && self.is_repeatable
     }
 
     /// Whether a state and the step to it satisfy the constraints. If so, the `_POSSIBLE` conditions are counted.
-    pub(super) fn satisfies_constraints(&mut self, state: &mut Successor<'_>) -> Result<bool, EvalError> {
+    pub(super) fn satisfies_constraints(
+        &mut self,
+        state: &mut Successor<'_>,
+    ) -> Result<bool, EvalError> {
         for (_, constraint) in self.spec.constraints() {
             if !self.holds(*constraint, state)? {
                 return Ok(false);
@@ -108,31 +133,51 @@ impl<'s> InvariantChecker<'s> {
     /// Returns the hash of a state or of its `VIEW`. Symmetric states have the same fingerprint.
     pub(super) fn fingerprint(&mut self, state: &mut Successor<'_>) -> Result<u64, EvalError> {
         let Some(view) = self.spec.view() else {
-            return Ok(self.symmetry.map_or_else(|| state.fingerprint(), |symmetry| symmetry.fingerprint(state)));
+            return Ok(self.symmetry.map_or_else(
+                || state.fingerprint(),
+                |symmetry| symmetry.fingerprint(state),
+            ));
         };
         let program = self.spec.program();
-        let copies_values = || program.expressions.get(view.0 as usize).is_some_and(|view| copies_values(&view.code));
+        let copies_values = || {
+            program
+                .expressions
+                .get(view.0 as usize)
+                .is_some_and(|view| copies_values(&view.code))
+        };
         if let Some(symmetry) = self.symmetry {
-            if let Successor::Fast { evaluator, state, .. } = state
+            if let Successor::Fast {
+                evaluator, state, ..
+            } = state
                 && copies_values()
             {
                 let state = *state;
-                let read = |evaluator: &FastEvaluator, view| symmetry.fingerprint_of_view(evaluator, state, view);
+                let read = |evaluator: &FastEvaluator, view| {
+                    symmetry.fingerprint_of_view(evaluator, state, view)
+                };
                 return evaluator.eval(self.spec, view, state, read);
             }
             let least = symmetry.least(&state.to_state());
             return Ok(self.evaluator.eval(self.spec, view, &least)?.fingerprint());
         }
         match state {
-            Successor::Fast { evaluator, state, .. } if self.spec.is_repeatable(view) => {
+            Successor::Fast {
+                evaluator, state, ..
+            } if self.spec.is_repeatable(view) => {
                 evaluator.eval(self.spec, view, *state, FastEvaluator::fingerprint)
             }
-            _ => Ok(self.evaluator.eval(self.spec, view, &state.to_state())?.fingerprint()),
+            _ => Ok(self
+                .evaluator
+                .eval(self.spec, view, &state.to_state())?
+                .fingerprint()),
         }
     }
 
     /// Returns the first condition that a state violates. The state before it must violate nothing.
-    pub(super) fn check_state(&mut self, state: &mut Successor<'_>) -> Result<Option<StopReason>, EvalError> {
+    pub(super) fn check_state(
+        &mut self,
+        state: &mut Successor<'_>,
+    ) -> Result<Option<StopReason>, EvalError> {
         if let Some(index) = self.first_violated(self.spec.invariants(), state)? {
             return Ok(Some(StopReason::Invariant(index)));
         }
@@ -143,7 +188,9 @@ impl<'s> InvariantChecker<'s> {
         if !state.is_initial() {
             return Ok(None);
         }
-        Ok(self.first_violated(&properties.initially, state)?.map(StopReason::InitialProperty))
+        Ok(self
+            .first_violated(&properties.initially, state)?
+            .map(StopReason::InitialProperty))
     }
 
     fn first_violated(
@@ -163,17 +210,25 @@ impl<'s> InvariantChecker<'s> {
     fn holds(&mut self, id: ExprId, state: &mut Successor<'_>) -> Result<bool, EvalError> {
         match state {
             // Other predicates print lines or use registers, which belong to the complete evaluator.
-            Successor::Fast { evaluator, state, .. } if self.spec.is_repeatable(id) => {
-                evaluator.holds(self.spec, id, *state)
-            }
-            Successor::Fast { evaluator, state, .. } => self.evaluator.holds(self.spec, id, &evaluator.export(*state)),
+            Successor::Fast {
+                evaluator, state, ..
+            } if self.spec.is_repeatable(id) => evaluator.holds(self.spec, id, *state),
+            Successor::Fast {
+                evaluator, state, ..
+            } => self
+                .evaluator
+                .holds(self.spec, id, &evaluator.export(*state)),
             Successor::Complete { state, .. } => self.evaluator.holds(self.spec, id, state),
         }
     }
 
     /// Whether a predicate is true for the step to a state that is not initial. `TLCGet("level")` is the level of the state
     /// before the step.
-    pub(super) fn holds_for_step(&mut self, id: ExprId, state: &mut Successor<'_>) -> Result<bool, EvalError> {
+    pub(super) fn holds_for_step(
+        &mut self,
+        id: ExprId,
+        state: &mut Successor<'_>,
+    ) -> Result<bool, EvalError> {
         if self.is_repeatable {
             return self.eval_step(id, state);
         }
@@ -185,30 +240,46 @@ impl<'s> InvariantChecker<'s> {
 
     fn eval_step(&mut self, id: ExprId, state: &mut Successor<'_>) -> Result<bool, EvalError> {
         match state {
-            Successor::Fast { evaluator, before: Some(before), state, .. } => {
-                let result =
-                    if self.spec.is_repeatable(id) { evaluator.holds_for_step(id, *before, *state) } else { None };
+            Successor::Fast {
+                evaluator,
+                before: Some(before),
+                state,
+                ..
+            } => {
+                let result = if self.spec.is_repeatable(id) {
+                    evaluator.holds_for_step(id, *before, *state)
+                } else {
+                    None
+                };
                 let evaluate = || {
                     let (before, state) = (evaluator.export(*before), evaluator.export(*state));
                     self.evaluator.eval_step(self.spec, id, &before, &state)
                 };
                 result.map_or_else(evaluate, Ok)
             }
-            Successor::Complete { before: Some(before), state } => {
-                self.evaluator.eval_step(self.spec, id, before, state)
+            Successor::Complete {
+                before: Some(before),
+                state,
+            } => self.evaluator.eval_step(self.spec, id, before, state),
+            Successor::Fast { before: None, .. } | Successor::Complete { before: None, .. } => {
+                Ok(true)
             }
-            Successor::Fast { before: None, .. } | Successor::Complete { before: None, .. } => Ok(true),
         }
     }
 
     /// Whether the step to a state changes no variable that an expression reads.
     fn is_unaffected(&self, id: ExprId, state: &Successor<'_>) -> bool {
         let is_unchanged = |variable: &usize| !state.has_changed(*variable);
-        !state.is_initial() && self.spec.is_repeatable(id) && self.spec.reads(id).iter().all(is_unchanged)
+        !state.is_initial()
+            && self.spec.is_repeatable(id)
+            && self.spec.reads(id).iter().all(is_unchanged)
     }
 
     /// Returns the first property that the step to a state violates.
-    pub(super) fn check_step(&mut self, state: &mut Successor<'_>) -> Result<Option<StopReason>, EvalError> {
+    pub(super) fn check_step(
+        &mut self,
+        state: &mut Successor<'_>,
+    ) -> Result<Option<StopReason>, EvalError> {
         for (index, (_, action)) in self.spec.properties().steps.iter().enumerate() {
             if !state.is_initial() && !self.holds_for_step(*action, state)? {
                 return Ok(Some(StopReason::StepProperty(index)));

@@ -301,11 +301,26 @@ impl Workers<'_> {
 /// # Ok::<(), modelfuzz_tla::LoadError>(())
 /// ```
 pub fn check(spec: &Spec, limits: CheckLimits) -> CheckResult {
-    check_with(spec, limits, &Workers { count: 1, load: &|| None, print: &|_| {}, interrupt: None }, &|_| None)
+    check_with(
+        spec,
+        limits,
+        &Workers {
+            count: 1,
+            load: &|| None,
+            print: &|_| {},
+            interrupt: None,
+        },
+        &|_| None,
+    )
 }
 
 /// Checks a spec with several workers, and reports the progress to `watch`.
-pub fn check_with(spec: &Spec, limits: CheckLimits, workers: &Workers<'_>, watch: Watch<'_>) -> CheckResult {
+pub fn check_with(
+    spec: &Spec,
+    limits: CheckLimits,
+    workers: &Workers<'_>,
+    watch: Watch<'_>,
+) -> CheckResult {
     let mut evaluator = workers.evaluator(spec, limits.evaluation);
     evaluator.set_progress(SearchStats {
         workers: workers.count as u64,
@@ -313,7 +328,10 @@ pub fn check_with(spec: &Spec, limits: CheckLimits, workers: &Workers<'_>, watch
         ..SearchStats::default()
     });
     let assumptions = check_assumptions(spec, &mut evaluator);
-    evaluator.take_output().iter().for_each(|line| (workers.print)(line));
+    evaluator
+        .take_output()
+        .iter()
+        .for_each(|line| (workers.print)(line));
     // An evaluation also fails when it is interrupted. Then the limit is the verdict.
     let interrupted = || watch(&Progress::default()).map(Verdict::LimitReached);
     if let Some(verdict) = assumptions {
@@ -326,13 +344,17 @@ pub fn check_with(spec: &Spec, limits: CheckLimits, workers: &Workers<'_>, watch
     let symmetry = match Symmetry::from_spec(spec, &mut evaluator) {
         Ok(symmetry) => symmetry,
         Err(error) => {
-            return CheckResult::without_states(interrupted().unwrap_or(Verdict::Error { error, path: Vec::new() }));
+            return CheckResult::without_states(interrupted().unwrap_or(Verdict::Error {
+                error,
+                path: Vec::new(),
+            }));
         }
     };
     let search = Search::new(ActionNames::from_spec(spec), workers, limits, watch);
     let search = search.with_registers(&evaluator.registers());
     let registers = workers::run(spec, symmetry.as_ref(), workers, &search);
-    let (mut result, mut after) = counterexample::check_result(spec, symmetry.as_ref(), search, registers);
+    let (mut result, mut after) =
+        counterexample::check_result(spec, symmetry.as_ref(), search, registers);
     if limits.liveness
         && matches!(result.verdict, Verdict::Ok | Verdict::Impossible { .. })
         && !spec.properties().liveness.is_empty()
@@ -342,14 +364,21 @@ pub fn check_with(spec: &Spec, limits: CheckLimits, workers: &Workers<'_>, watch
     }
     if matches!(result.verdict, Verdict::Ok) {
         result.verdict = counterexample::check_postconditions(spec, &mut after);
-        after.take_output().iter().for_each(|line| (workers.print)(line));
+        after
+            .take_output()
+            .iter()
+            .for_each(|line| (workers.print)(line));
     }
     result
 }
 
 /// Returns the first reason why the liveness properties of a spec cannot be checked, if there is one.
 pub fn liveness_error(spec: &Spec) -> Option<Diagnostic> {
-    if spec.properties().liveness.is_empty() { None } else { liveness::unsupported(spec) }
+    if spec.properties().liveness.is_empty() {
+        None
+    } else {
+        liveness::unsupported(spec)
+    }
 }
 
 /// Returns a verdict if an assumption is false or cannot be evaluated.
@@ -359,7 +388,12 @@ fn check_assumptions(spec: &Spec, evaluator: &mut Evaluator) -> Option<Verdict> 
         match evaluator.holds(spec, *assumption, &no_state) {
             Ok(true) => {}
             Ok(false) => return Some(Verdict::Assumption { index }),
-            Err(error) => return Some(Verdict::Error { error, path: Vec::new() }),
+            Err(error) => {
+                return Some(Verdict::Error {
+                    error,
+                    path: Vec::new(),
+                });
+            }
         }
     }
     None

@@ -138,7 +138,11 @@ impl<'w> Search<'w> {
             value.write_canonical(&mut bytes);
             bytes
         };
-        self.registers = registers.values().iter().map(|(register, value)| (*register, to_bytes(value))).collect();
+        self.registers = registers
+            .values()
+            .iter()
+            .map(|(register, value)| (*register, to_bytes(value)))
+            .collect();
         self
     }
 
@@ -153,7 +157,13 @@ impl<'w> Search<'w> {
 
     /// Returns the statistics for `TLCGet`, for a state at this depth.
     pub(super) fn stats_at(&self, depth: usize) -> SearchStats {
-        let Counters { generated, distinct, queued, depth: deepest, .. } = &self.counters;
+        let Counters {
+            generated,
+            distinct,
+            queued,
+            depth: deepest,
+            ..
+        } = &self.counters;
         SearchStats {
             level: depth as u64,
             diameter: deepest.load(Ordering::Relaxed) as u64,
@@ -171,7 +181,13 @@ impl<'w> Search<'w> {
     }
 
     pub(super) fn into_log(self) -> (SearchLog, ActionNames, SeenStates) {
-        (self.log.into_inner().unwrap_or_else(PoisonError::into_inner), self.actions, self.seen)
+        (
+            self.log
+                .into_inner()
+                .unwrap_or_else(PoisonError::into_inner),
+            self.actions,
+            self.seen,
+        )
     }
 
     /// Stops all workers at once.
@@ -189,7 +205,9 @@ impl<'w> Search<'w> {
     #[inline]
     pub(super) fn start_state(&self, rank: u64) {
         if self.limits.states != usize::MAX {
-            self.counters.highest_rank.fetch_max(rank, Ordering::Relaxed);
+            self.counters
+                .highest_rank
+                .fetch_max(rank, Ordering::Relaxed);
         }
     }
 
@@ -201,14 +219,23 @@ impl<'w> Search<'w> {
         let is_over = distinct > self.limits.states as u64;
         if is_over {
             // Finish all states up to the highest rank, so that the end does not depend on the speed of the workers.
-            self.last_rank.fetch_min(self.counters.highest_rank.load(Ordering::Relaxed), Ordering::Relaxed);
+            self.last_rank.fetch_min(
+                self.counters.highest_rank.load(Ordering::Relaxed),
+                Ordering::Relaxed,
+            );
         }
         is_over
     }
 
     /// Adds to the counts of generated successors and finished states. The caller's watch may then stop the search.
     pub(super) fn report_progress(&self, generated: u64, finished: u64) {
-        let Counters { generated: all, distinct, queued, depth, .. } = &self.counters;
+        let Counters {
+            generated: all,
+            distinct,
+            queued,
+            depth,
+            ..
+        } = &self.counters;
         all.fetch_add(generated, Ordering::Relaxed);
         if finished > 0 {
             let subtract = |queued: u64| Some(queued.saturating_sub(finished));
@@ -244,24 +271,41 @@ impl<'w> Search<'w> {
     pub(super) fn finish_level(&self) {
         let level = self.level();
         let reports = std::mem::take(&mut *lock(&self.reports));
-        let mut keys: Vec<Key> = reports.iter().flat_map(|report| &report.keys).copied().collect();
+        let mut keys: Vec<Key> = reports
+            .iter()
+            .flat_map(|report| &report.keys)
+            .copied()
+            .collect();
         keys.sort_unstable();
         let mut log = lock(&self.log);
-        let mut violations: Vec<&StopEvent> = reports.iter().flat_map(|report| &report.violations).collect();
+        let mut violations: Vec<&StopEvent> = reports
+            .iter()
+            .flat_map(|report| &report.violations)
+            .collect();
         violations.sort_unstable_by_key(|event| event.order());
         for event in violations {
-            if log.violations.iter().all(|(_, known)| known.reason != event.reason) {
+            if log
+                .violations
+                .iter()
+                .all(|(_, known)| known.reason != event.reason)
+            {
                 log.violations.push((level.depth, *event));
             }
         }
         let postponed: usize = reports.iter().map(|report| report.postponed).sum();
-        let mut events: Vec<StopEvent> = reports.iter().flat_map(|report| &report.events).copied().collect();
+        let mut events: Vec<StopEvent> = reports
+            .iter()
+            .flat_map(|report| &report.events)
+            .copied()
+            .collect();
         events.extend(self.state_limit_event(&log, &level, &keys));
         let first = events.into_iter().min_by_key(StopEvent::order);
         let halted = *lock(&self.halted);
         match (first, halted) {
             (Some(event), _)
-                if halted.is_some() || event.rank <= self.last_rank.load(Ordering::Relaxed) || postponed == 0 =>
+                if halted.is_some()
+                    || event.rank <= self.last_rank.load(Ordering::Relaxed)
+                    || postponed == 0 =>
             {
                 log.end_at_event(&level, &keys, event);
             }
@@ -271,8 +315,11 @@ impl<'w> Search<'w> {
                 if log.outcome.is_none() && level.depth + 1 >= self.limits.depth {
                     log.outcome = Some(Outcome::Limit(Limit::Depth));
                 }
-                *lock(&self.level) = Arc::new(level.next(log.levels.last().map_or(0, |keys| keys.len())));
-                self.counters.depth.store(level.depth + 1, Ordering::Relaxed);
+                *lock(&self.level) =
+                    Arc::new(level.next(log.levels.last().map_or(0, |keys| keys.len())));
+                self.counters
+                    .depth
+                    .store(level.depth + 1, Ordering::Relaxed);
             }
             _ => {}
         }
@@ -285,9 +332,16 @@ impl<'w> Search<'w> {
     fn state_limit_event(&self, log: &SearchLog, level: &Level, keys: &[Key]) -> Option<StopEvent> {
         let allowed = (self.limits.states as u64).checked_sub(log.distinct)?;
         let key = keys.get(usize::try_from(allowed).ok()?)?;
-        let rank = key.parent().map_or(0, |parent| parent.saturating_sub(level.first));
+        let rank = key
+            .parent()
+            .map_or(0, |parent| parent.saturating_sub(level.first));
         let reason = StopReason::Limit(Limit::States);
-        Some(StopEvent { rank, successor: key.index(), new_state: None, reason })
+        Some(StopEvent {
+            rank,
+            successor: key.index(),
+            new_state: None,
+            reason,
+        })
     }
 
     /// Returns the next step after the workers have finished `level`.
@@ -295,7 +349,9 @@ impl<'w> Search<'w> {
         let log = lock(&self.log);
         match (&log.outcome, log.levels.last()) {
             (Some(_), _) => NextStep::Stop,
-            (None, Some(keys)) if log.levels.len() > level.depth => NextStep::NextLevel(keys.clone()),
+            (None, Some(keys)) if log.levels.len() > level.depth => {
+                NextStep::NextLevel(keys.clone())
+            }
             _ => NextStep::ResumeLevel,
         }
     }
@@ -305,7 +361,12 @@ impl SearchLog {
     /// Returns the statistics for `TLCGet` after the search.
     pub(super) fn stats(&self) -> SearchStats {
         let depth = self.depth as u64;
-        let SearchLog { generated, distinct, left_on_queue, .. } = *self;
+        let SearchLog {
+            generated,
+            distinct,
+            left_on_queue,
+            ..
+        } = *self;
         SearchStats {
             level: depth,
             diameter: depth,
@@ -321,10 +382,15 @@ impl SearchLog {
         self.generated += level.successors_before(level.size() as u64);
         self.distinct += keys.len() as u64;
         self.left_on_queue = keys.len() as u64;
-        reports.iter().for_each(|report| self.counts.add(&report.counts));
+        reports
+            .iter()
+            .for_each(|report| self.counts.add(&report.counts));
         for report in reports {
             self.possible.resize(report.possible.len(), 0);
-            self.possible.iter_mut().zip(&report.possible).for_each(|(sum, part)| *sum += part);
+            self.possible
+                .iter_mut()
+                .zip(&report.possible)
+                .for_each(|(sum, part)| *sum += part);
         }
         if keys.is_empty() {
             // Without any state, TLC also reports depth 1.
@@ -342,7 +408,11 @@ impl SearchLog {
         self.generated += level.successors_before(event.rank) + event.generated();
         let before = keys.partition_point(|key| key.position() < position);
         let with = keys.partition_point(|key| key.position() <= position);
-        let found = if event.reason == StopReason::Limit(Limit::States) { before } else { with };
+        let found = if event.reason == StopReason::Limit(Limit::States) {
+            before
+        } else {
+            with
+        };
         self.distinct += found as u64;
         let rest = (level.size() as u64).saturating_sub(event.rank + 1);
         self.left_on_queue = rest * u64::from(level.depth > 0) + before as u64;
@@ -377,13 +447,21 @@ pub(super) struct Level {
 
 impl Level {
     fn root() -> Level {
-        Level { depth: 0, first: FIRST_PARENT - 1, successors: vec![AtomicU64::new(0)] }
+        Level {
+            depth: 0,
+            first: FIRST_PARENT - 1,
+            successors: vec![AtomicU64::new(0)],
+        }
     }
 
     /// Returns the next level, with `size` states.
     fn next(&self, size: usize) -> Level {
         let successors = (0..size).map(|_| AtomicU64::new(0)).collect();
-        Level { depth: self.depth + 1, first: self.first + self.size() as u64, successors }
+        Level {
+            depth: self.depth + 1,
+            first: self.first + self.size() as u64,
+            successors,
+        }
     }
 
     fn size(&self) -> usize {
@@ -397,7 +475,11 @@ impl Level {
 
     /// Returns the lowest key that a successor of this level can have.
     pub(super) fn lowest_key(&self) -> Key {
-        if self.depth == 0 { Key(0) } else { Key::successor(self.first, 0, 0).unwrap_or(Key(u64::MAX)) }
+        if self.depth == 0 {
+            Key(0)
+        } else {
+            Key::successor(self.first, 0, 0).unwrap_or(Key(u64::MAX))
+        }
     }
 
     /// Records the number of successors of the state with this rank.
@@ -409,6 +491,10 @@ impl Level {
 
     /// Returns the number of successors of all states of lower rank.
     fn successors_before(&self, rank: u64) -> u64 {
-        self.successors.iter().take(rank as usize).map(|count| count.load(Ordering::Relaxed)).sum()
+        self.successors
+            .iter()
+            .take(rank as usize)
+            .map(|count| count.load(Ordering::Relaxed))
+            .sum()
     }
 }

@@ -24,13 +24,16 @@ pub(super) struct Key(pub(super) u64);
 impl Key {
     /// Returns the key of an initial state, or `None` if the index is too large.
     pub(super) fn initial(index: u64, action: u8) -> Option<Key> {
-        (index < FIRST_PARENT << (INDEX_BITS - 1)).then_some(Key((index << ACTION_BITS) | u64::from(action)))
+        (index < FIRST_PARENT << (INDEX_BITS - 1))
+            .then_some(Key((index << ACTION_BITS) | u64::from(action)))
     }
 
     /// Returns the key of a successor, or `None` if a number is too large.
     pub(super) fn successor(parent: u64, index: u64, action: u8) -> Option<Key> {
         let fits = index < 1 << INDEX_BITS && parent < FIRST_PARENT << 1;
-        fits.then_some(Key((parent << (INDEX_BITS + ACTION_BITS)) | (index << ACTION_BITS) | u64::from(action)))
+        fits.then_some(Key((parent << (INDEX_BITS + ACTION_BITS))
+            | (index << ACTION_BITS)
+            | u64::from(action)))
     }
 
     /// Returns the number of the action.
@@ -51,7 +54,11 @@ impl Key {
 
     /// Returns the index among the successors of the parent, or among the initial states.
     pub(super) fn index(self) -> u64 {
-        if self.parent().is_some() { self.position() & ((1 << INDEX_BITS) - 1) } else { self.position() }
+        if self.parent().is_some() {
+            self.position() & ((1 << INDEX_BITS) - 1)
+        } else {
+            self.position()
+        }
     }
 }
 
@@ -77,7 +84,10 @@ impl Hasher for FingerprintHasher {
     }
 }
 
-#[expect(clippy::disallowed_types, reason = "the hasher has no seed, and nothing depends on the order of iteration")]
+#[expect(
+    clippy::disallowed_types,
+    reason = "the hasher has no seed, and nothing depends on the order of iteration"
+)]
 type Shard = std::collections::HashMap<u64, Key, BuildHasherDefault<FingerprintHasher>>;
 
 /// The result of inserting a state.
@@ -105,7 +115,9 @@ pub(super) struct SeenStates {
 
 impl SeenStates {
     pub(super) fn new() -> SeenStates {
-        SeenStates { shards: (0..SHARDS).map(|_| Padded::default()).collect() }
+        SeenStates {
+            shards: (0..SHARDS).map(|_| Padded::default()).collect(),
+        }
     }
 
     fn shard(&self, fingerprint: u64) -> Option<MutexGuard<'_, Shard>> {
@@ -118,7 +130,9 @@ impl SeenStates {
     /// If several workers find the state on this level, the set keeps the lowest key. The result therefore does not
     /// depend on which worker was faster.
     pub(super) fn insert(&self, fingerprint: u64, key: Key, level: Key) -> Insertion {
-        let Some(mut shard) = self.shard(fingerprint) else { return Insertion::Known };
+        let Some(mut shard) = self.shard(fingerprint) else {
+            return Insertion::Known;
+        };
         match shard.entry(fingerprint) {
             Entry::Vacant(vacant) => {
                 vacant.insert(key);
@@ -171,14 +185,17 @@ pub(super) struct CheckedStates {
 impl CheckedStates {
     pub(super) fn new() -> CheckedStates {
         // No state has a key above the highest one, so these entries match nothing.
-        CheckedStates { entries: vec![(0, Key(u64::MAX)); CACHE_SIZE].into_boxed_slice() }
+        CheckedStates {
+            entries: vec![(0, Key(u64::MAX)); CACHE_SIZE].into_boxed_slice(),
+        }
     }
 
     /// Reads the entries of several states, so that the processor has them in its own cache when they are needed. It
     /// waits for all of them at once instead of one after another.
     #[inline]
     pub(super) fn prefetch(&self, fingerprints: impl Iterator<Item = u64>) {
-        let entries = fingerprints.filter_map(|fingerprint| self.entries.get(fingerprint as usize % CACHE_SIZE));
+        let entries = fingerprints
+            .filter_map(|fingerprint| self.entries.get(fingerprint as usize % CACHE_SIZE));
         std::hint::black_box(entries.fold(0, |all, entry| all ^ entry.0));
     }
 
@@ -212,13 +229,20 @@ mod tests {
     #[test]
     fn keys_return_their_parts_and_follow_the_order_of_the_search() {
         let initial = Key::initial(5_000_000, 0).unwrap();
-        assert_eq!((initial.parent(), initial.index(), initial.action()), (None, 5_000_000, 0));
+        assert_eq!(
+            (initial.parent(), initial.index(), initial.action()),
+            (None, 5_000_000, 0)
+        );
         let key = Key::successor(FIRST_PARENT + 7, 3, 255).unwrap();
-        assert_eq!((key.parent(), key.index(), key.action()), (Some(FIRST_PARENT + 7), 3, 255));
+        assert_eq!(
+            (key.parent(), key.index(), key.action()),
+            (Some(FIRST_PARENT + 7), 3, 255)
+        );
         assert!(initial < key && key < Key::successor(FIRST_PARENT + 7, 4, 0).unwrap());
         assert!(key < Key::successor(FIRST_PARENT + 8, 0, 0).unwrap());
         assert!(
-            Key::successor(FIRST_PARENT, 1 << 22, 0).is_none() && Key::successor(FIRST_PARENT << 1, 0, 0).is_none()
+            Key::successor(FIRST_PARENT, 1 << 22, 0).is_none()
+                && Key::successor(FIRST_PARENT << 1, 0, 0).is_none()
         );
         assert!(Key::initial(u64::MAX >> 8, 0).is_none());
     }
@@ -239,9 +263,17 @@ mod tests {
     #[test]
     fn a_checked_state_is_known_at_later_positions_until_another_one_replaces_it() {
         let mut checked = CheckedStates::new();
-        assert!([0, 1, u64::MAX, CACHE_SIZE as u64].iter().all(|state| !checked.contains(*state, Key(1 << 60))));
+        assert!(
+            [0, 1, u64::MAX, CACHE_SIZE as u64]
+                .iter()
+                .all(|state| !checked.contains(*state, Key(1 << 60)))
+        );
         checked.insert(7, Key(120));
-        assert!(checked.contains(7, Key(120)) && checked.contains(7, Key(130)) && !checked.contains(7, Key(110)));
+        assert!(
+            checked.contains(7, Key(120))
+                && checked.contains(7, Key(130))
+                && !checked.contains(7, Key(110))
+        );
         assert!(!checked.contains(7 + CACHE_SIZE as u64, Key(130)));
         checked.insert_excluded(7 + CACHE_SIZE as u64);
         assert!(!checked.contains(7, Key(130)) && checked.contains(7 + CACHE_SIZE as u64, Key(1)));

@@ -17,7 +17,9 @@ use crate::state::State;
 use super::counterexample::{StopReason, violation};
 use super::invariants::InvariantChecker;
 use super::successors::{Generator, Successor};
-use super::{CheckLimits, CheckResult, Progress, Stage, Verdict, Watch, Workers, check_assumptions};
+use super::{
+    CheckLimits, CheckResult, Progress, Stage, Verdict, Watch, Workers, check_assumptions,
+};
 
 /// The random behaviours of a simulation.
 #[derive(Clone, Copy, Debug)]
@@ -77,7 +79,10 @@ pub fn simulate(
     };
     evaluator.set_progress(stats);
     let assumptions = check_assumptions(spec, &mut evaluator);
-    evaluator.take_output().iter().for_each(|line| (workers.print)(line));
+    evaluator
+        .take_output()
+        .iter()
+        .for_each(|line| (workers.print)(line));
     if let Some(verdict) = assumptions {
         return CheckResult::without_states(verdict);
     }
@@ -116,7 +121,13 @@ pub fn simulate(
         result.verdict = Verdict::LimitReached(limit);
     }
     result.generated = shared.generated.into_inner();
-    result.behaviours = Some(shared.next.into_inner().min(end.saturating_add(1)).min(simulation.behaviours));
+    result.behaviours = Some(
+        shared
+            .next
+            .into_inner()
+            .min(end.saturating_add(1))
+            .min(simulation.behaviours),
+    );
     result
 }
 
@@ -142,10 +153,16 @@ struct Walker<'s> {
 }
 
 impl<'s> Walker<'s> {
-    fn new(spec: &'s Spec, limits: CheckLimits, workers: &Workers<'s>, stats: SearchStats) -> Walker<'s> {
+    fn new(
+        spec: &'s Spec,
+        limits: CheckLimits,
+        workers: &Workers<'s>,
+        stats: SearchStats,
+    ) -> Walker<'s> {
         let evaluator = || workers.evaluator(spec, limits.evaluation);
         let generator = Generator::new(spec, evaluator(), evaluator());
-        let invariants = InvariantChecker::new(spec, None, evaluator()).with_registers(generator.evaluator.registers());
+        let invariants = InvariantChecker::new(spec, None, evaluator())
+            .with_registers(generator.evaluator.registers());
         Walker {
             spec,
             generator,
@@ -169,10 +186,22 @@ impl<'s> Walker<'s> {
                 return;
             }
             self.walk(number, &shared.simulation);
-            let output = self.generator.evaluator.take_output().into_iter().chain(self.invariants.take_output());
+            let output = self
+                .generator
+                .evaluator
+                .take_output()
+                .into_iter()
+                .chain(self.invariants.take_output());
             output.for_each(|line| (self.print)(&line));
-            let generated = shared.generated.fetch_add(std::mem::take(&mut self.generated), Ordering::Relaxed);
-            let progress = Progress { generated, distinct: number, stage: Stage::Simulation, ..Progress::default() };
+            let generated = shared
+                .generated
+                .fetch_add(std::mem::take(&mut self.generated), Ordering::Relaxed);
+            let progress = Progress {
+                generated,
+                distinct: number,
+                stage: Stage::Simulation,
+                ..Progress::default()
+            };
             if (shared.watch)(&progress).is_some() {
                 shared.is_halted.store(true, Ordering::Relaxed);
             } else if self.fault.is_some() {
@@ -183,7 +212,8 @@ impl<'s> Walker<'s> {
 
     /// Creates the behaviour with this number.
     fn walk(&mut self, number: u64, simulation: &Simulation) {
-        let seed = crate::hash::stable64(&[simulation.seed.to_le_bytes(), number.to_le_bytes()].concat());
+        let seed =
+            crate::hash::stable64(&[simulation.seed.to_le_bytes(), number.to_le_bytes()].concat());
         let mut random = Pcg64Mcg::seed_from_u64(seed);
         self.path.clear();
         self.actions.clear();
@@ -202,10 +232,20 @@ impl<'s> Walker<'s> {
 
     /// Adds a random successor to the path. Returns false if there is none.
     fn step(&mut self, random: &mut Pcg64Mcg) -> Result<bool, Fault> {
-        let Walker { spec, generator, invariants, path, .. } = self;
+        let Walker {
+            spec,
+            generator,
+            invariants,
+            path,
+            ..
+        } = self;
         let before = path.last();
         let level = path.len() as u64;
-        generator.evaluator.set_progress(SearchStats { level, diameter: level, ..self.stats });
+        generator.evaluator.set_progress(SearchStats {
+            level,
+            diameter: level,
+            ..self.stats
+        });
         invariants.set_level(path.len() + 1);
         let (mut generated, mut allowed, mut error) = (0, 0, None);
         let mut chosen: Option<(String, State)> = None;
@@ -225,7 +265,9 @@ impl<'s> Walker<'s> {
             }
             true
         };
-        generator.visit(spec, before, &mut visit).map_err(Fault::Error)?;
+        generator
+            .visit(spec, before, &mut visit)
+            .map_err(Fault::Error)?;
         self.generated += generated;
         if let Some(error) = error {
             return Err(Fault::Error(error));
@@ -233,11 +275,16 @@ impl<'s> Walker<'s> {
         if generated == 0 && before.is_some() && self.checks_deadlock {
             return Err(Fault::Violation(StopReason::Deadlock));
         }
-        let Some((action, state)) = chosen else { return Ok(false) };
+        let Some((action, state)) = chosen else {
+            return Ok(false);
+        };
         let before = path.last().cloned();
         path.push(state.clone());
         self.actions.push(action);
-        let successor = &mut Successor::Complete { before: before.as_ref(), state };
+        let successor = &mut Successor::Complete {
+            before: before.as_ref(),
+            state,
+        };
         let mut violated = invariants.check_state(successor);
         if let Ok(None) = violated {
             violated = invariants.check_step(successor);

@@ -40,31 +40,55 @@ pub fn visit_steps(
     visit: &mut dyn FnMut(&Step<'_>),
 ) -> Result<(), EvalError> {
     let mut evaluator = workers.evaluator(spec, limits.evaluation);
-    evaluator.set_progress(SearchStats { workers: 1, deadlock: limits.deadlock, ..SearchStats::default() });
+    evaluator.set_progress(SearchStats {
+        workers: 1,
+        deadlock: limits.deadlock,
+        ..SearchStats::default()
+    });
     let symmetry = Symmetry::from_spec(spec, &mut evaluator)?;
-    let conditions = InvariantChecker::new(spec, symmetry.as_ref(), workers.evaluator(spec, limits.evaluation));
+    let conditions = InvariantChecker::new(
+        spec,
+        symmetry.as_ref(),
+        workers.evaluator(spec, limits.evaluation),
+    );
     let mut conditions = conditions.with_registers(evaluator.registers());
     let mut known: Map<u64, usize> = Map::default();
     let mut open = VecDeque::from([(None, 0, None::<State>)]);
     while let Some((from, depth, before)) = open.pop_front() {
         let mut error = None;
         let mut handle = |action: &str, state: State| -> Result<(), EvalError> {
-            let successor = &mut Successor::Complete { before: before.as_ref(), state: state.clone() };
+            let successor = &mut Successor::Complete {
+                before: before.as_ref(),
+                state: state.clone(),
+            };
             if !conditions.satisfies_constraints(successor)? {
                 return Ok(());
             }
             let next = known.len();
-            let to = *known.entry(conditions.fingerprint(successor)?).or_insert(next);
-            visit(&Step { from, to, action, state: &state, is_new: to == next });
+            let to = *known
+                .entry(conditions.fingerprint(successor)?)
+                .or_insert(next);
+            visit(&Step {
+                from,
+                to,
+                action,
+                state: &state,
+                is_new: to == next,
+            });
             if to == next && depth + 1 < limits.depth {
                 open.push_back((Some(to), depth + 1, Some(state)));
             }
             Ok(())
         };
-        visit_successors(&mut evaluator, spec, before.as_ref(), &mut |action, state| {
-            error = handle(action, state).err();
-            error.is_none()
-        })?;
+        visit_successors(
+            &mut evaluator,
+            spec,
+            before.as_ref(),
+            &mut |action, state| {
+                error = handle(action, state).err();
+                error.is_none()
+            },
+        )?;
         error.map_or(Ok(()), Err)?;
     }
     Ok(())

@@ -66,7 +66,9 @@ impl Successor<'_> {
     pub(super) fn fingerprint(&self) -> u64 {
         match self {
             Successor::Fast { changes, .. } => changes.fingerprint,
-            Successor::Complete { state, .. } => fingerprint_of_values(state.values().iter().map(Value::fingerprint)),
+            Successor::Complete { state, .. } => {
+                fingerprint_of_values(state.values().iter().map(Value::fingerprint))
+            }
         }
     }
 
@@ -82,19 +84,26 @@ impl Successor<'_> {
     }
 
     pub(super) fn is_initial(&self) -> bool {
-        matches!(self, Successor::Fast { before: None, .. } | Successor::Complete { before: None, .. })
+        matches!(
+            self,
+            Successor::Fast { before: None, .. } | Successor::Complete { before: None, .. }
+        )
     }
 
     pub(super) fn to_state(&self) -> State {
         match self {
-            Successor::Fast { evaluator, state, .. } => evaluator.export(*state),
+            Successor::Fast {
+                evaluator, state, ..
+            } => evaluator.export(*state),
             Successor::Complete { state, .. } => state.clone(),
         }
     }
 
     fn into_stored(self) -> StoredState {
         match self {
-            Successor::Fast { evaluator, state, .. } => match evaluator.pack(state) {
+            Successor::Fast {
+                evaluator, state, ..
+            } => match evaluator.pack(state) {
                 Some(packed) => StoredState::Packed(packed),
                 None => StoredState::Complete(evaluator.export(state)),
             },
@@ -130,8 +139,18 @@ impl Generator {
         further: impl Iterator<Item = ExprId>,
     ) -> Generator {
         let mut fast = FastEvaluator::with_complete(spec, conditions);
-        fast.prepare(spec, spec.next(), fast_conditions(spec).chain(further.filter(|id| spec.is_repeatable(*id))));
-        Generator { evaluator, fast, found: Vec::new(), changes: Vec::new(), failures: 0 }
+        fast.prepare(
+            spec,
+            spec.next(),
+            fast_conditions(spec).chain(further.filter(|id| spec.is_repeatable(*id))),
+        );
+        Generator {
+            evaluator,
+            fast,
+            found: Vec::new(),
+            changes: Vec::new(),
+            failures: 0,
+        }
     }
 
     /// Returns a state with values of its own.
@@ -153,7 +172,9 @@ impl Generator {
         state: Option<&StoredState>,
         handler: &mut SuccessorHandler<'_>,
     ) -> Result<(), EvalError> {
-        let Some(state) = state else { return self.generate_initial(spec, origin, handler) };
+        let Some(state) = state else {
+            return self.generate_initial(spec, origin, handler);
+        };
         if self.failures < FAILURES {
             let before = match state {
                 StoredState::Packed(packed) => self.fast.load(packed),
@@ -163,15 +184,27 @@ impl Generator {
                 }
             };
             if self.find(spec, before) {
-                handler.checked.prefetch(self.changes.iter().map(|changes| changes.fingerprint));
-                self.each_found(before, &mut |name, successor| handler.handle(origin, name, successor));
+                handler
+                    .checked
+                    .prefetch(self.changes.iter().map(|changes| changes.fingerprint));
+                self.each_found(before, &mut |name, successor| {
+                    handler.handle(origin, name, successor)
+                });
                 return Ok(());
             }
         }
         let before = self.read_state(state);
-        self.evaluator.visit_successors(spec, &before, &mut |name, state| {
-            handler.handle(origin, name, Successor::Complete { before: Some(&before), state })
-        })
+        self.evaluator
+            .visit_successors(spec, &before, &mut |name, state| {
+                handler.handle(
+                    origin,
+                    name,
+                    Successor::Complete {
+                        before: Some(&before),
+                        state,
+                    },
+                )
+            })
     }
 
     /// Passes the initial states to `handler`. The fast evaluator does not find them, but it checks the conditions.
@@ -181,13 +214,20 @@ impl Generator {
         origin: &Origin<'_>,
         handler: &mut SuccessorHandler<'_>,
     ) -> Result<(), EvalError> {
-        let Generator { evaluator, fast, .. } = self;
+        let Generator {
+            evaluator, fast, ..
+        } = self;
         evaluator.visit_initial_states(spec, &mut |initial| {
             fast.reset();
             let state = fast.import(&initial);
             let changes = fast.all_changes(state);
             let known = handler.new_states.len();
-            let successor = Successor::Fast { evaluator: fast, before: None, state, changes };
+            let successor = Successor::Fast {
+                evaluator: fast,
+                before: None,
+                state,
+                changes,
+            };
             let wants_more = handler.handle(origin, INIT, successor);
             if let Some(new) = handler.new_states.get_mut(known) {
                 // There can be many initial states, and their values share memory.
@@ -220,7 +260,13 @@ impl Generator {
 
     /// Finds the successors of a state with the fast evaluator. Returns false if only the complete evaluator can.
     fn find(&mut self, spec: &Spec, before: StateRef) -> bool {
-        let Generator { fast, found, changes, failures, .. } = self;
+        let Generator {
+            fast,
+            found,
+            changes,
+            failures,
+            ..
+        } = self;
         found.clear();
         if !fast.successors(spec, before, found) {
             *failures += 1;
@@ -229,15 +275,29 @@ impl Generator {
         *failures = failures.saturating_sub(1);
         let fingerprint = fast.fingerprint_of_values(before);
         changes.clear();
-        changes.extend(found.iter().map(|(_, state)| fast.changes(before, fingerprint, *state)));
+        changes.extend(
+            found
+                .iter()
+                .map(|(_, state)| fast.changes(before, fingerprint, *state)),
+        );
         true
     }
 
     /// Calls `visit` with the successors that [`Generator::find`] has found, until `visit` returns false.
     fn each_found(&mut self, before: StateRef, visit: &mut dyn FnMut(&str, Successor<'_>) -> bool) {
-        let Generator { fast, found, changes, .. } = self;
+        let Generator {
+            fast,
+            found,
+            changes,
+            ..
+        } = self;
         for ((name, state), changes) in found.iter().zip(changes) {
-            let successor = Successor::Fast { evaluator: fast, before: Some(before), state: *state, changes: *changes };
+            let successor = Successor::Fast {
+                evaluator: fast,
+                before: Some(before),
+                state: *state,
+                changes: *changes,
+            };
             if !visit(name, successor) {
                 break;
             }
@@ -281,7 +341,10 @@ pub(super) struct SuccessorHandler<'s> {
 }
 
 impl<'s> SuccessorHandler<'s> {
-    pub(super) fn new(search: &'s Search<'s>, invariants: InvariantChecker<'s>) -> SuccessorHandler<'s> {
+    pub(super) fn new(
+        search: &'s Search<'s>,
+        invariants: InvariantChecker<'s>,
+    ) -> SuccessorHandler<'s> {
         SuccessorHandler {
             search,
             caches_results: invariants.can_cache_results(),
@@ -315,7 +378,12 @@ impl<'s> SuccessorHandler<'s> {
     }
 
     /// Handles one successor. Returns false if the other successors are not needed.
-    pub(super) fn handle(&mut self, origin: &Origin<'_>, action: &str, state: Successor<'_>) -> bool {
+    pub(super) fn handle(
+        &mut self,
+        origin: &Origin<'_>,
+        action: &str,
+        state: Successor<'_>,
+    ) -> bool {
         let action = self.actions.number(action);
         self.counts.count_generated(action);
         let key = match origin.level.parent(origin.rank) {
@@ -349,22 +417,39 @@ impl<'s> SuccessorHandler<'s> {
         };
         let new = inserted.filter(|(insertion, _)| *insertion != Insertion::Known);
         if new.is_some() || inserted.is_none() {
-            self.check_state(origin, new.map(|(_, fingerprint)| (fingerprint, key)), &mut state);
+            self.check_state(
+                origin,
+                new.map(|(_, fingerprint)| (fingerprint, key)),
+                &mut state,
+            );
         }
         if inserted.is_some() {
             self.checked.insert(values, key);
         }
         self.check_step(origin, &mut state);
-        let Some((insertion, fingerprint)) = new else { return true };
-        self.new_states.push(NewState { fingerprint, key, state: state.into_stored() });
+        let Some((insertion, fingerprint)) = new else {
+            return true;
+        };
+        self.new_states.push(NewState {
+            fingerprint,
+            key,
+            state: state.into_stored(),
+        });
         insertion != Insertion::New || self.is_within_limit()
     }
 
     /// Checks the conditions on a state. `new_state` is `None` if a constraint excludes the state.
-    fn check_state(&mut self, origin: &Origin<'_>, new_state: Option<(u64, Key)>, state: &mut Successor<'_>) {
+    fn check_state(
+        &mut self,
+        origin: &Origin<'_>,
+        new_state: Option<(u64, Key)>,
+        state: &mut Successor<'_>,
+    ) {
         match self.invariants.check_state(state) {
             // Initial states are not cached, because more conditions apply to them.
-            Ok(None) if new_state.is_none() && !state.is_initial() => self.checked.insert_excluded(state.fingerprint()),
+            Ok(None) if new_state.is_none() && !state.is_initial() => {
+                self.checked.insert_excluded(state.fingerprint())
+            }
             Ok(None) => {}
             Ok(Some(violation)) => self.add_event(origin, new_state, violation),
             Err(_) => self.add_event(origin, new_state, StopReason::ConditionError),
@@ -392,7 +477,10 @@ impl<'s> SuccessorHandler<'s> {
             return Ok(None);
         }
         let fingerprint = self.invariants.fingerprint(state)?;
-        let insertion = self.search.seen.insert(fingerprint, key, origin.level.lowest_key());
+        let insertion = self
+            .search
+            .seen
+            .insert(fingerprint, key, origin.level.lowest_key());
         Ok(Some((insertion, fingerprint)))
     }
 
@@ -402,22 +490,45 @@ impl<'s> SuccessorHandler<'s> {
         !self.search.count_new_state() || self.distinct <= self.search.limits.states as u64
     }
 
-    fn add_event(&mut self, origin: &Origin<'_>, new_state: Option<(u64, Key)>, reason: StopReason) {
-        let is_error = matches!(reason, StopReason::ConditionError | StopReason::SuccessorError);
+    fn add_event(
+        &mut self,
+        origin: &Origin<'_>,
+        new_state: Option<(u64, Key)>,
+        reason: StopReason,
+    ) {
+        let is_error = matches!(
+            reason,
+            StopReason::ConditionError | StopReason::SuccessorError
+        );
         if is_error && self.is_interrupted() {
             return;
         }
-        let event = StopEvent { rank: origin.rank, successor: self.generated, new_state, reason };
+        let event = StopEvent {
+            rank: origin.rank,
+            successor: self.generated,
+            new_state,
+            reason,
+        };
         if self.search.limits.all_violations && reason.is_violation() {
             // The first event for each condition is enough.
-            if !self.violations.iter().any(|known| known.reason == reason && known.order() < event.order()) {
+            if !self
+                .violations
+                .iter()
+                .any(|known| known.reason == reason && known.order() < event.order())
+            {
                 self.violations.push(event);
             }
             return;
         }
-        self.search.last_rank.fetch_min(origin.rank, Ordering::Relaxed);
+        self.search
+            .last_rank
+            .fetch_min(origin.rank, Ordering::Relaxed);
         // Only the first event of a state counts.
-        if self.events.last().is_none_or(|last| last.rank != event.rank || last.new_state.is_some()) {
+        if self
+            .events
+            .last()
+            .is_none_or(|last| last.rank != event.rank || last.new_state.is_some())
+        {
             self.events.push(event);
         }
     }
@@ -431,13 +542,15 @@ impl<'s> SuccessorHandler<'s> {
     /// Reports the successors and states since the last report.
     pub(super) fn report_progress(&mut self) {
         let successors = std::mem::take(&mut self.unreported_successors);
-        self.search.report_progress(successors, std::mem::take(&mut self.unreported_states));
+        self.search
+            .report_progress(successors, std::mem::take(&mut self.unreported_states));
     }
 
     /// Finishes the current state. `has_failed` says whether its successors could not be evaluated.
     pub(super) fn finish_state(&mut self, origin: &Origin<'_>, has_failed: bool) {
         origin.level.set_successors(origin.rank, self.generated);
-        let is_deadlock = self.generated == 0 && origin.level.depth > 0 && self.search.limits.deadlock;
+        let is_deadlock =
+            self.generated == 0 && origin.level.depth > 0 && self.search.limits.deadlock;
         if has_failed {
             self.add_event(origin, None, StopReason::SuccessorError);
         } else if is_deadlock {
@@ -445,7 +558,9 @@ impl<'s> SuccessorHandler<'s> {
         }
         self.unreported_successors += self.generated % SUCCESSORS_PER_REPORT;
         self.unreported_states += u64::from(origin.level.depth > 0);
-        if self.unreported_successors >= SUCCESSORS_PER_REPORT || self.unreported_states >= STATES_PER_REPORT {
+        if self.unreported_successors >= SUCCESSORS_PER_REPORT
+            || self.unreported_states >= STATES_PER_REPORT
+        {
             self.report_progress();
         }
     }

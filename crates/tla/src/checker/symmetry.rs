@@ -25,12 +25,21 @@ pub(super) struct Symmetry {
 
 impl Symmetry {
     /// Evaluates the `SYMMETRY` of the configuration. Returns `None` if there is none.
-    pub(super) fn from_spec(spec: &Spec, evaluator: &mut Evaluator) -> Result<Option<Symmetry>, EvalError> {
-        let Some(symmetry) = spec.symmetry() else { return Ok(None) };
+    pub(super) fn from_spec(
+        spec: &Spec,
+        evaluator: &mut Evaluator,
+    ) -> Result<Option<Symmetry>, EvalError> {
+        let Some(symmetry) = spec.symmetry() else {
+            return Ok(None);
+        };
         let set = evaluator.eval(spec, symmetry, &State::new(Vec::new()))?;
         let error = |message: String| {
             let (span, name) = spec.expression_place(symmetry);
-            EvalError { message: format!("SYMMETRY `{name}`: {message}"), span, chain: Vec::new() }
+            EvalError {
+                message: format!("SYMMETRY `{name}`: {message}"),
+                span,
+                chain: Vec::new(),
+            }
         };
         let set = set.as_set().map_err(|reason| error(reason.to_string()))?;
         let given: Result<Vec<Permutation>, String> = set.iter().map(Permutation::of).collect();
@@ -42,13 +51,19 @@ impl Symmetry {
     }
 
     fn new(spec: &Spec, permutations: Vec<Permutation>) -> Symmetry {
-        Symmetry { permutations, images: RefCell::default(), fast: RefCell::new(FastEvaluator::new(spec)) }
+        Symmetry {
+            permutations,
+            images: RefCell::default(),
+            fast: RefCell::new(FastEvaluator::new(spec)),
+        }
     }
 
     /// Returns a fingerprint that is the same for all symmetric states.
     pub(super) fn fingerprint(&self, state: &Successor<'_>) -> u64 {
         match state {
-            Successor::Fast { evaluator, state, .. } => self.fingerprint_of(evaluator, *state),
+            Successor::Fast {
+                evaluator, state, ..
+            } => self.fingerprint_of(evaluator, *state),
             Successor::Complete { state, .. } => {
                 let mut fast = self.fast.borrow_mut();
                 fast.reset();
@@ -66,7 +81,12 @@ impl Symmetry {
 
     /// Returns the fingerprint of the view of the first symmetric state. `view` is the view of this state, and it only
     /// [copies values](copies_values) of variables.
-    pub(super) fn fingerprint_of_view(&self, evaluator: &FastEvaluator, state: StateRef, view: Word) -> u64 {
+    pub(super) fn fingerprint_of_view(
+        &self,
+        evaluator: &FastEvaluator,
+        state: StateRef,
+        view: Word,
+    ) -> u64 {
         let mut images = self.images.borrow_mut();
         images.select_first(&self.permutations, evaluator, evaluator.values(state));
         images.in_selected(&self.permutations, evaluator, view)
@@ -76,7 +96,11 @@ impl Symmetry {
     pub(super) fn least(&self, state: &State) -> State {
         let mut least: Option<Vec<Value>> = None;
         for permutation in &self.permutations {
-            let permuted: Vec<Value> = state.values().iter().map(|value| permutation.apply(value)).collect();
+            let permuted: Vec<Value> = state
+                .values()
+                .iter()
+                .map(|value| permutation.apply(value))
+                .collect();
             if permuted.as_slice() < least.as_deref().unwrap_or(state.values()) {
                 least = Some(permuted);
             }
@@ -126,7 +150,10 @@ mod tests {
     use super::*;
 
     fn permutation(pairs: &[(&str, &str)]) -> Permutation {
-        let (keys, values) = pairs.iter().map(|(key, value)| (Value::model(key), Value::model(value))).unzip();
+        let (keys, values) = pairs
+            .iter()
+            .map(|(key, value)| (Value::model(key), Value::model(value)))
+            .unzip();
         let domain = crate::value::Set::new(keys);
         Permutation::of(&Value::function(domain, values)).unwrap()
     }
@@ -143,8 +170,15 @@ mod tests {
 
     #[test]
     fn symmetric_states_have_one_fingerprint_and_one_least_state() {
-        let files = [("M.tla", "---- MODULE M ----\nVARIABLES x, y, z\n===="), ("M.cfg", "")];
-        let files = crate::loader::Memory::new(files.map(|(name, text)| (name.to_owned(), text.to_owned())).to_vec());
+        let files = [
+            ("M.tla", "---- MODULE M ----\nVARIABLES x, y, z\n===="),
+            ("M.cfg", ""),
+        ];
+        let files = crate::loader::Memory::new(
+            files
+                .map(|(name, text)| (name.to_owned(), text.to_owned()))
+                .to_vec(),
+        );
         let spec = Spec::load(&files, "M.tla", "M.cfg").unwrap();
         let swap = permutation(&[("a", "b"), ("b", "a")]);
         let rotation = permutation(&[("a", "b"), ("b", "c"), ("c", "a")]);
@@ -152,7 +186,9 @@ mod tests {
         let [a, b, c, d] = ["a", "b", "c", "d"].map(Value::model);
         // A set, a function and a record with nested values of all kinds.
         let state = |x: &Value, y: &Value, z: &Value| {
-            let pair = |first: &Value, second: &Value| Value::seq(vec![first.clone(), Value::Int(7), second.clone()]);
+            let pair = |first: &Value, second: &Value| {
+                Value::seq(vec![first.clone(), Value::Int(7), second.clone()])
+            };
             let domain = crate::value::Set::new(vec![x.clone(), y.clone(), z.clone()]);
             let number = |key: &Value| Value::Int(i64::from(key == x) + 2 * i64::from(key == y));
             let numbers = domain.iter().map(number).collect();
@@ -163,10 +199,20 @@ mod tests {
                 Value::record(vec![field, ("g".into(), Value::string("a"))]),
             ])
         };
-        let fingerprint =
-            |state: &State| symmetry.fingerprint(&Successor::Complete { before: None, state: state.clone() });
+        let fingerprint = |state: &State| {
+            symmetry.fingerprint(&Successor::Complete {
+                before: None,
+                state: state.clone(),
+            })
+        };
         let first = state(&a, &b, &c);
-        for [x, y, z] in [[&a, &c, &b], [&b, &a, &c], [&b, &c, &a], [&c, &a, &b], [&c, &b, &a]] {
+        for [x, y, z] in [
+            [&a, &c, &b],
+            [&b, &a, &c],
+            [&b, &c, &a],
+            [&c, &a, &b],
+            [&c, &b, &a],
+        ] {
             let other = state(x, y, z);
             assert_eq!(fingerprint(&first), fingerprint(&other));
             assert!(symmetry.least(&first) == symmetry.least(&other));
@@ -174,16 +220,25 @@ mod tests {
         assert_ne!(fingerprint(&first), fingerprint(&state(&a, &a, &b)));
         assert_ne!(fingerprint(&first), fingerprint(&state(&a, &b, &d)));
         // The view of a state is permuted like the state.
-        for [x, y, z] in
-            [[&c, &b, &a], [&b, &b, &c], [&c, &b, &b], [&b, &c, &b], [&c, &c, &c], [&d, &c, &b], [&c, &d, &d]]
-        {
+        for [x, y, z] in [
+            [&c, &b, &a],
+            [&b, &b, &c],
+            [&c, &b, &b],
+            [&b, &c, &b],
+            [&c, &c, &c],
+            [&d, &c, &b],
+            [&c, &d, &d],
+        ] {
             let mut fast = symmetry.fast.borrow_mut();
             fast.reset();
             let (state, least) = (state(x, y, z), symmetry.least(&state(x, y, z)));
             let imported = fast.import(&state);
             for (variable, least) in least.values().iter().enumerate() {
                 let view = fast.values(imported)[variable];
-                assert_eq!(symmetry.fingerprint_of_view(&fast, imported, view), least.fingerprint());
+                assert_eq!(
+                    symmetry.fingerprint_of_view(&fast, imported, view),
+                    least.fingerprint()
+                );
             }
         }
     }

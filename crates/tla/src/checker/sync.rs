@@ -20,7 +20,11 @@ struct BarrierState {
 
 impl Barrier {
     pub(super) fn new(workers: usize) -> Barrier {
-        Barrier { workers, state: Mutex::default(), complete: Condvar::new() }
+        Barrier {
+            workers,
+            state: Mutex::default(),
+            complete: Condvar::new(),
+        }
     }
 
     /// Returns the number of workers.
@@ -40,14 +44,20 @@ impl Barrier {
         }
         let round = state.round;
         while state.round == round && !state.is_broken {
-            state = self.complete.wait(state).unwrap_or_else(PoisonError::into_inner);
+            state = self
+                .complete
+                .wait(state)
+                .unwrap_or_else(PoisonError::into_inner);
         }
         !state.is_broken
     }
 
     /// Releases all workers, because one of them is lost.
     pub(super) fn break_up(&self) {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner).is_broken = true;
+        self.state
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .is_broken = true;
         self.complete.notify_all();
     }
 }
@@ -87,7 +97,12 @@ struct QueueState {
 
 impl WorkQueue {
     pub(super) fn new(workers: usize) -> WorkQueue {
-        WorkQueue { workers, state: Mutex::default(), changed: Condvar::new(), wanted: AtomicUsize::new(0) }
+        WorkQueue {
+            workers,
+            state: Mutex::default(),
+            changed: Condvar::new(),
+            wanted: AtomicUsize::new(0),
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, QueueState> {
@@ -145,7 +160,10 @@ impl WorkQueue {
                 }
             }
             self.update_wanted(&state);
-            state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner);
+            state = self
+                .changed
+                .wait(state)
+                .unwrap_or_else(PoisonError::into_inner);
         }
     }
 
@@ -157,7 +175,10 @@ impl WorkQueue {
     }
 
     fn update_wanted(&self, state: &QueueState) {
-        self.wanted.store(state.idle.saturating_sub(state.batches.len()), Ordering::Relaxed);
+        self.wanted.store(
+            state.idle.saturating_sub(state.batches.len()),
+            Ordering::Relaxed,
+        );
     }
 
     /// Prepares the queue for the next level. No worker may be waiting.
@@ -244,7 +265,10 @@ mod tests {
                 }
                 end => {
                     assert_eq!(end, Work::LevelIsComplete);
-                    assert_eq!(other.join().unwrap(), (Work::Batch(vec![(7, Vec::new())]), Work::LevelIsComplete));
+                    assert_eq!(
+                        other.join().unwrap(),
+                        (Work::Batch(vec![(7, Vec::new())]), Work::LevelIsComplete)
+                    );
                 }
             }
         });

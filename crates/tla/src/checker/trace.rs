@@ -100,8 +100,20 @@ pub fn check_trace(spec: &Spec, counter: Option<LineCounter>, print: &dyn Fn(&st
         Err(verdict) => TraceVerdict::Stopped(*verdict),
     };
     search.print_output();
-    let Search { generated, nodes, depth, actions, .. } = search;
-    TraceResult { generated, distinct: nodes.len() as u64, depth, actions, verdict }
+    let Search {
+        generated,
+        nodes,
+        depth,
+        actions,
+        ..
+    } = search;
+    TraceResult {
+        generated,
+        distinct: nodes.len() as u64,
+        depth,
+        actions,
+        verdict,
+    }
 }
 
 /// A distinct state and the way to it.
@@ -131,12 +143,25 @@ struct Search<'s> {
 impl<'s> Search<'s> {
     fn new(spec: &'s Spec, counter: Option<LineCounter>, print: &'s dyn Fn(&str)) -> Search<'s> {
         let evaluator = Evaluator::with_limits(spec, Limits::default());
-        let conditions = InvariantChecker::new(spec, None, Evaluator::with_limits(spec, Limits::default()));
+        let conditions =
+            InvariantChecker::new(spec, None, Evaluator::with_limits(spec, Limits::default()));
         evaluator.registers().allow_exit();
         let conditions = conditions.with_registers(evaluator.registers());
         let reached = vec![false; spec.properties().eventually.len()];
         let (nodes, seen, actions) = (Vec::new(), Set::default(), BTreeMap::new());
-        Search { spec, counter, print, evaluator, conditions, nodes, seen, reached, generated: 0, depth: 0, actions }
+        Search {
+            spec,
+            counter,
+            print,
+            evaluator,
+            conditions,
+            nodes,
+            seen,
+            reached,
+            generated: 0,
+            depth: 0,
+            actions,
+        }
     }
 
     /// Visits all states, level by level.
@@ -172,22 +197,45 @@ impl<'s> Search<'s> {
 
     /// Generates the successors of a state, or the initial states.
     fn visit(&mut self, from: Option<usize>) -> Result<(), Box<Verdict>> {
-        let before = from.and_then(|from| self.nodes.get(from)).map(|node| node.state.clone());
+        let before = from
+            .and_then(|from| self.nodes.get(from))
+            .map(|node| node.state.clone());
         let mut successors = Vec::new();
-        let found = visit_successors(&mut self.evaluator, self.spec, before.as_ref(), &mut |action, state| {
-            successors.push((action.to_owned(), state));
-            true
-        });
-        found.map_err(|error| Box::new(Verdict::Error { error, path: self.path(from, usize::MAX) }))?;
+        let found = visit_successors(
+            &mut self.evaluator,
+            self.spec,
+            before.as_ref(),
+            &mut |action, state| {
+                successors.push((action.to_owned(), state));
+                true
+            },
+        );
+        found.map_err(|error| {
+            Box::new(Verdict::Error {
+                error,
+                path: self.path(from, usize::MAX),
+            })
+        })?;
         self.print_output();
         for (action, state) in successors {
             self.generated += 1;
             *self.actions.entry(action).or_default() += 1;
-            let path = |search: &Search<'_>| search.path(from, usize::MAX).into_iter().chain([state.clone()]).collect();
+            let path = |search: &Search<'_>| {
+                search
+                    .path(from, usize::MAX)
+                    .into_iter()
+                    .chain([state.clone()])
+                    .collect()
+            };
             match self.add(before.as_ref(), &state, from) {
                 Ok(None) => {}
                 Ok(Some(reason)) => return Err(Box::new(violation(self.spec, reason, path(self)))),
-                Err(error) => return Err(Box::new(Verdict::Error { error, path: path(self) })),
+                Err(error) => {
+                    return Err(Box::new(Verdict::Error {
+                        error,
+                        path: path(self),
+                    }));
+                }
             }
         }
         Ok(())
@@ -200,7 +248,10 @@ impl<'s> Search<'s> {
         state: &State,
         parent: Option<usize>,
     ) -> Result<Option<StopReason>, EvalError> {
-        let successor = &mut Successor::Complete { before, state: state.clone() };
+        let successor = &mut Successor::Complete {
+            before,
+            state: state.clone(),
+        };
         let is_allowed = self.conditions.satisfies_constraints(successor)?;
         let is_new = !is_allowed || self.seen.insert(self.conditions.fingerprint(successor)?);
         if is_new && let Some(violated) = self.conditions.check_state(successor)? {
@@ -210,12 +261,24 @@ impl<'s> Search<'s> {
             return Ok(Some(violated));
         }
         if is_allowed && is_new {
-            for ((_, goal), reached) in self.spec.properties().eventually.iter().zip(&mut self.reached) {
+            for ((_, goal), reached) in self
+                .spec
+                .properties()
+                .eventually
+                .iter()
+                .zip(&mut self.reached)
+            {
                 *reached = *reached || self.evaluator.holds(self.spec, *goal, state)?;
             }
-            let level = parent.and_then(|parent| self.nodes.get(parent)).map_or(1, |parent| parent.level + 1);
+            let level = parent
+                .and_then(|parent| self.nodes.get(parent))
+                .map_or(1, |parent| parent.level + 1);
             self.depth = self.depth.max(level);
-            self.nodes.push(Node { state: state.clone(), parent, level });
+            self.nodes.push(Node {
+                state: state.clone(),
+                parent,
+                level,
+            });
         }
         Ok(None)
     }
@@ -224,7 +287,10 @@ impl<'s> Search<'s> {
     fn path(&self, to: Option<usize>, max: usize) -> Vec<State> {
         let parent = |at: &usize| self.nodes.get(*at).and_then(|node| node.parent);
         let places = std::iter::successors(to, parent).take(max);
-        let mut path: Vec<State> = places.filter_map(|at| self.nodes.get(at)).map(|node| node.state.clone()).collect();
+        let mut path: Vec<State> = places
+            .filter_map(|at| self.nodes.get(at))
+            .map(|node| node.state.clone())
+            .collect();
         path.reverse();
         path
     }
@@ -234,13 +300,24 @@ impl<'s> Search<'s> {
         let goals = &self.spec.properties().eventually;
         // A spec that ends the search itself knows that the log is explained.
         let is_over = self.evaluator.registers().is_over();
-        let missed = goals.iter().zip(&self.reached).find(|(_, reached)| !is_over && !**reached);
+        let missed = goals
+            .iter()
+            .zip(&self.reached)
+            .find(|(_, reached)| !is_over && !**reached);
         if let Some(((name, _), _)) = missed {
-            return TraceVerdict::Incomplete { name: name.clone(), furthest: self.furthest() };
+            return TraceVerdict::Incomplete {
+                name: name.clone(),
+                furthest: self.furthest(),
+            };
         }
         match check_postconditions(self.spec, &mut self.evaluator) {
-            Verdict::Postcondition { name } => TraceVerdict::Incomplete { name, furthest: self.furthest() },
-            Verdict::Ok if goals.is_empty() && self.spec.postconditions().is_empty() && !is_over => {
+            Verdict::Postcondition { name } => TraceVerdict::Incomplete {
+                name,
+                furthest: self.furthest(),
+            },
+            Verdict::Ok
+                if goals.is_empty() && self.spec.postconditions().is_empty() && !is_over =>
+            {
                 self.judge_counter()
             }
             Verdict::Ok => TraceVerdict::Accepted,
@@ -250,35 +327,63 @@ impl<'s> Search<'s> {
 
     /// Decides whether the log is explained by the number of the next line.
     fn judge_counter(&mut self) -> TraceVerdict {
-        let Some(counter) = self.counter else { return TraceVerdict::NoGoal };
+        let Some(counter) = self.counter else {
+            return TraceVerdict::NoGoal;
+        };
         let is_after_log = |line: i64| usize::try_from(line).is_ok_and(|line| line > counter.lines);
-        match self.nodes.iter().filter_map(|node| counter.next_line(&node.state)).any(is_after_log) {
+        match self
+            .nodes
+            .iter()
+            .filter_map(|node| counter.next_line(&node.state))
+            .any(is_after_log)
+        {
             true => TraceVerdict::Accepted,
-            false => TraceVerdict::Incomplete { name: Rc::from("the whole log"), furthest: self.furthest() },
+            false => TraceVerdict::Incomplete {
+                name: Rc::from("the whole log"),
+                furthest: self.furthest(),
+            },
         }
     }
 
     /// Returns the states that explain the longest part of the log, the last ones first.
     fn furthest(&mut self) -> Vec<LastState> {
-        let counted = |node: &Node| self.counter.and_then(|counter| counter.next_line(&node.state));
+        let counted = |node: &Node| {
+            self.counter
+                .and_then(|counter| counter.next_line(&node.state))
+        };
         let progress = |node: &Node| counted(node).unwrap_or(node.level as i64);
         let most = self.nodes.iter().map(progress).max();
-        let furthest = (0..self.nodes.len()).rev().filter(|at| self.nodes.get(*at).map(progress) == most);
+        let furthest = (0..self.nodes.len())
+            .rev()
+            .filter(|at| self.nodes.get(*at).map(progress) == most);
         let furthest: Vec<usize> = furthest.take(MAX_FURTHEST).collect();
         let next = self.spec.next();
         let explained = furthest.into_iter().map(|at| {
             let path = self.path(Some(at), MAX_PATH);
             let level = self.nodes.get(at).map_or(0, |node| node.level);
             self.set_progress(level, 0);
-            let explain = |(next, state)| self.evaluator.explain(self.spec, next, state, &[]).ok().flatten();
+            let explain = |(next, state)| {
+                self.evaluator
+                    .explain(self.spec, next, state, &[])
+                    .ok()
+                    .flatten()
+            };
             let condition = next.zip(path.last()).and_then(explain);
-            LastState { path, level, condition }
+            LastState {
+                path,
+                level,
+                condition,
+            }
         });
         explained.collect()
     }
 
     fn print_output(&mut self) {
-        let lines = self.evaluator.take_output().into_iter().chain(self.conditions.take_output());
+        let lines = self
+            .evaluator
+            .take_output()
+            .into_iter()
+            .chain(self.conditions.take_output());
         lines.for_each(|line| (self.print)(&line));
     }
 }

@@ -28,11 +28,21 @@ const MAX_BATCH: usize = 256;
 const MIN_TO_SHARE: usize = 4;
 
 /// Runs all workers until the search ends. The first one runs on the current thread. Returns its registers.
-pub(super) fn run(spec: &Spec, symmetry: Option<&Symmetry>, workers: &Workers<'_>, search: &Search<'_>) -> Registers {
+pub(super) fn run(
+    spec: &Spec,
+    symmetry: Option<&Symmetry>,
+    workers: &Workers<'_>,
+    search: &Search<'_>,
+) -> Registers {
     thread::scope(|scope| {
         for number in 1..workers.count {
-            let builder = thread::Builder::new().name(format!("worker {number}")).stack_size(STACK_SIZE);
-            if builder.spawn_scoped(scope, || run_with_own_spec(workers, search)).is_err() {
+            let builder = thread::Builder::new()
+                .name(format!("worker {number}"))
+                .stack_size(STACK_SIZE);
+            if builder
+                .spawn_scoped(scope, || run_with_own_spec(workers, search))
+                .is_err()
+            {
                 stop_all(search);
             }
         }
@@ -46,7 +56,9 @@ pub(super) fn run(spec: &Spec, symmetry: Option<&Symmetry>, workers: &Workers<'_
 /// Runs a worker on another thread, which needs its own copy of the spec.
 fn run_with_own_spec(workers: &Workers<'_>, search: &Search<'_>) {
     let _guard = PanicGuard(search);
-    let Some(spec) = (workers.load)() else { return idle_worker(search) };
+    let Some(spec) = (workers.load)() else {
+        return idle_worker(search);
+    };
     let mut evaluator = Evaluator::with_limits(&spec, search.limits.evaluation);
     match Symmetry::from_spec(&spec, &mut evaluator) {
         Ok(symmetry) => Worker::new(&spec, symmetry.as_ref(), search, workers, false).run(),
@@ -125,7 +137,14 @@ impl<'s> Worker<'s> {
         search.fill_registers(&evaluator.registers(), &mut interner);
         let invariants = InvariantChecker::new(spec, symmetry, workers.evaluator(spec, limits));
         let invariants = invariants.with_registers(evaluator.registers());
-        let pending = if is_leader { vec![PendingState { rank: 0, state: None }] } else { Vec::new() };
+        let pending = if is_leader {
+            vec![PendingState {
+                rank: 0,
+                state: None,
+            }]
+        } else {
+            Vec::new()
+        };
         Worker {
             spec,
             search,
@@ -150,7 +169,8 @@ impl<'s> Worker<'s> {
             match self.search.next_step(&self.level) {
                 NextStep::ResumeLevel => {
                     self.pending = std::mem::take(&mut self.postponed);
-                    self.pending.sort_unstable_by_key(|pending| Reverse(pending.rank));
+                    self.pending
+                        .sort_unstable_by_key(|pending| Reverse(pending.rank));
                 }
                 NextStep::NextLevel(keys) => self.start_level(&keys),
                 NextStep::Stop => {
@@ -190,7 +210,9 @@ impl<'s> Worker<'s> {
         loop {
             while let Some(pending) = self.pending.pop() {
                 self.has_worked = true;
-                if self.search.is_halted() || pending.rank > self.search.last_rank.load(Ordering::Relaxed) {
+                if self.search.is_halted()
+                    || pending.rank > self.search.last_rank.load(Ordering::Relaxed)
+                {
                     self.postponed.push(pending);
                     continue;
                 }
@@ -212,10 +234,22 @@ impl<'s> Worker<'s> {
     }
 
     fn generate_successors(&mut self, pending: &PendingState) {
-        let Worker { spec, level, generator, successors, search, .. } = self;
+        let Worker {
+            spec,
+            level,
+            generator,
+            successors,
+            search,
+            ..
+        } = self;
         search.start_state(pending.rank);
-        let origin = Origin { level, rank: pending.rank };
-        generator.evaluator.set_progress(search.stats_at(level.depth));
+        let origin = Origin {
+            level,
+            rank: pending.rank,
+        };
+        generator
+            .evaluator
+            .set_progress(search.stats_at(level.depth));
         successors.start_state();
         let result = generator.generate(spec, &origin, pending.state.as_ref(), successors);
         successors.finish_state(&origin, result.is_err());
@@ -226,19 +260,23 @@ impl<'s> Worker<'s> {
     /// Passes up to half of the pending states to an idle worker, beginning with the highest rank.
     fn share_states(&mut self) {
         let count = (self.pending.len() / 2).min(MAX_BATCH);
-        let batch = self.pending.drain(..count).map(|PendingState { rank, state }| {
-            let state = state.map(|state| self.generator.read_state(&state));
-            (rank, state.map_or_else(Vec::new, |state| to_bytes(&state)))
-        });
+        let batch = self
+            .pending
+            .drain(..count)
+            .map(|PendingState { rank, state }| {
+                let state = state.map(|state| self.generator.read_state(&state));
+                (rank, state.map_or_else(Vec::new, |state| to_bytes(&state)))
+            });
         self.search.queue.push(batch.collect());
     }
 
     fn receive(&mut self, batch: &Batch) {
         for (rank, bytes) in batch.iter().rev() {
             match from_bytes(bytes, &mut self.interner) {
-                Some(state) => {
-                    self.pending.push(PendingState { rank: *rank, state: Some(StoredState::Complete(state)) })
-                }
+                Some(state) => self.pending.push(PendingState {
+                    rank: *rank,
+                    state: Some(StoredState::Complete(state)),
+                }),
                 None => self.search.halt(Limit::InternalError),
             }
         }
@@ -247,17 +285,30 @@ impl<'s> Worker<'s> {
 
     /// Returns the results of this level, without the states that another worker has found at an earlier position.
     fn report(&mut self) -> LevelReport {
-        let Worker { successors, search, .. } = self;
+        let Worker {
+            successors, search, ..
+        } = self;
         let is_first = |fingerprint, key: Key| search.seen.key(fingerprint) == Some(key);
-        successors.new_states.retain(|new| is_first(new.fingerprint, new.key));
+        successors
+            .new_states
+            .retain(|new| is_first(new.fingerprint, new.key));
         let keys: Vec<Key> = successors.new_states.iter().map(|new| new.key).collect();
         let events = successors.events.iter().copied();
-        let events = events.filter(|event| event.new_state.is_none_or(|(fingerprint, key)| is_first(fingerprint, key)));
+        let events = events.filter(|event| {
+            event
+                .new_state
+                .is_none_or(|(fingerprint, key)| is_first(fingerprint, key))
+        });
         let events = events.collect();
         let mut violations = std::mem::take(&mut successors.violations);
-        violations.retain(|event| event.new_state.is_none_or(|(fingerprint, key)| is_first(fingerprint, key)));
+        violations.retain(|event| {
+            event
+                .new_state
+                .is_none_or(|(fingerprint, key)| is_first(fingerprint, key))
+        });
         let mut counts = successors.counts.clone();
-        keys.iter().for_each(|key| counts.count_distinct(key.action()));
+        keys.iter()
+            .for_each(|key| counts.count_distinct(key.action()));
         LevelReport {
             keys,
             events,
@@ -272,10 +323,17 @@ impl<'s> Worker<'s> {
     fn start_level(&mut self, keys: &[Key]) {
         let to_pending = |new: NewState| {
             let rank = keys.binary_search(&new.key).unwrap_or(usize::MAX) as u64;
-            PendingState { rank, state: Some(new.state) }
+            PendingState {
+                rank,
+                state: Some(new.state),
+            }
         };
-        self.pending = std::mem::take(&mut self.successors.new_states).into_iter().map(to_pending).collect();
-        self.pending.sort_unstable_by_key(|pending| Reverse(pending.rank));
+        self.pending = std::mem::take(&mut self.successors.new_states)
+            .into_iter()
+            .map(to_pending)
+            .collect();
+        self.pending
+            .sort_unstable_by_key(|pending| Reverse(pending.rank));
         self.successors.events.clear();
         self.successors.counts = Default::default();
         self.has_worked = false;
@@ -285,7 +343,10 @@ impl<'s> Worker<'s> {
 /// Writes the values of a state, so that it can be sent to another thread.
 fn to_bytes(state: &State) -> Vec<u8> {
     let mut bytes = Vec::new();
-    state.values().iter().for_each(|value| value.write_canonical(&mut bytes));
+    state
+        .values()
+        .iter()
+        .for_each(|value| value.write_canonical(&mut bytes));
     bytes
 }
 

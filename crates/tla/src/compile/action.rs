@@ -5,7 +5,9 @@
 use std::rc::Rc;
 
 use crate::diagnostic::Diagnostic;
-use crate::resolve::tree::{self, Arg, Body, Builtin, Callee, DeclId, DefId, ExprKind, Path, Quantifier};
+use crate::resolve::tree::{
+    self, Arg, Body, Builtin, Callee, DeclId, DefId, ExprKind, Path, Quantifier,
+};
 use crate::source::Span;
 use crate::standard::Unary;
 use crate::value::Value;
@@ -35,8 +37,20 @@ impl<'t> Compiler<'t> {
             let message = format!("`{name}` takes an operator, so it cannot be run as an action");
             return Err(Diagnostic::new(definition.span, message));
         }
-        let params: Vec<SlotId> = definition.params.iter().map(|_| self.frame.slot()).collect();
-        let args: Vec<_> = params.iter().map(|slot| Rc::new(Binding::Slot { slot: *slot, depth: 0 })).collect();
+        let params: Vec<SlotId> = definition
+            .params
+            .iter()
+            .map(|_| self.frame.slot())
+            .collect();
+        let args: Vec<_> = params
+            .iter()
+            .map(|slot| {
+                Rc::new(Binding::Slot {
+                    slot: *slot,
+                    depth: 0,
+                })
+            })
+            .collect();
         let env = self.enter_instances(path, &Env::default(), &mut Vec::new())?;
         let act = self.def_action(def, env, args, definition.span)?;
         self.compile_pending()?;
@@ -48,9 +62,20 @@ impl<'t> Compiler<'t> {
     /// # Errors
     ///
     /// Fails if the relation cannot be evaluated for a step.
-    pub fn relation(mut self, name: &Rc<str>, def: DefId, path: &'t Path, init: bool) -> Result<ActionId> {
+    pub fn relation(
+        mut self,
+        name: &Rc<str>,
+        def: DefId,
+        path: &'t Path,
+        init: bool,
+    ) -> Result<ActionId> {
         let env = self.enter_instances(path, &Env::default(), &mut Vec::new())?;
-        let span = self.tree.defs.get(def.0 as usize).map(|def| def.span).unwrap_or_default();
+        let span = self
+            .tree
+            .defs
+            .get(def.0 as usize)
+            .map(|def| def.span)
+            .unwrap_or_default();
         (self.init, self.primed, self.exact) = (init, init, true);
         let act = self.named_action(def, env, Vec::new(), !init, span)?;
         self.compile_pending()?;
@@ -58,7 +83,11 @@ impl<'t> Compiler<'t> {
     }
 
     /// Compiles the conjunction of parts of a specification. See [`Compiler::relation`].
-    pub(super) fn relation_of_parts(&mut self, parts: &[(&'t tree::Expr, Env<'t>)], init: bool) -> Result<ActionCode> {
+    pub(super) fn relation_of_parts(
+        &mut self,
+        parts: &[(&'t tree::Expr, Env<'t>)],
+        init: bool,
+    ) -> Result<ActionCode> {
         let mut info = Info::from_parts(std::iter::empty());
         let mut acts = Vec::new();
         (self.init, self.primed, self.exact) = (init, init, true);
@@ -82,16 +111,32 @@ impl<'t> Compiler<'t> {
         let frame = self.frame.slots.get() as usize;
         let reads = info.reads.iter().map(|var| var as usize).collect();
         let (height, repeatable) = (info.height, !info.opaque);
-        self.program.actions.push(Entry { name: name.clone(), span, params, frame, code, height, reads, repeatable });
+        self.program.actions.push(Entry {
+            name: name.clone(),
+            span,
+            params,
+            frame,
+            code,
+            height,
+            reads,
+            repeatable,
+        });
         ActionId(self.program.actions.len() as u32 - 1)
     }
 
     /// Compiles an expression as an action. `with_names` says whether the disjuncts keep their names.
-    pub(super) fn action_code(&mut self, expr: &'t tree::Expr, env: &Env<'t>, with_names: bool) -> Result<ActionCode> {
+    pub(super) fn action_code(
+        &mut self,
+        expr: &'t tree::Expr,
+        env: &Env<'t>,
+        with_names: bool,
+    ) -> Result<ActionCode> {
         if !self.exact && !self.assigns(expr, env, &mut Vec::new()) {
             return self.guard(expr, env);
         }
-        self.nested(expr.span, |compiler| compiler.decompose(expr, env, with_names))
+        self.nested(expr.span, |compiler| {
+            compiler.decompose(expr, env, with_names)
+        })
     }
 
     pub(super) fn guard(&mut self, expr: &'t tree::Expr, env: &Env<'t>) -> Result<ActionCode> {
@@ -99,7 +144,12 @@ impl<'t> Compiler<'t> {
         Ok((Action::Guard(code.expr), code.info))
     }
 
-    fn decompose(&mut self, expr: &'t tree::Expr, env: &Env<'t>, with_names: bool) -> Result<ActionCode> {
+    fn decompose(
+        &mut self,
+        expr: &'t tree::Expr,
+        env: &Env<'t>,
+        with_names: bool,
+    ) -> Result<ActionCode> {
         let span = expr.span;
         match &*expr.kind {
             ExprKind::And(parts) => self.conjunction(parts, env),
@@ -107,10 +157,16 @@ impl<'t> Compiler<'t> {
             ExprKind::Builtin(Builtin::And, parts) => self.conjunction(parts, env),
             ExprKind::Builtin(Builtin::Or, parts) => self.disjunction(parts, env, with_names),
             ExprKind::Builtin(Builtin::Implies, args) => self.implication(args, env, span),
-            ExprKind::Builtin(Builtin::Equal, args) => self.assignment(expr, args, Action::Assign, env),
-            ExprKind::Builtin(Builtin::In, args) => self.assignment(expr, args, Action::AssignIn, env),
+            ExprKind::Builtin(Builtin::Equal, args) => {
+                self.assignment(expr, args, Action::Assign, env)
+            }
+            ExprKind::Builtin(Builtin::In, args) => {
+                self.assignment(expr, args, Action::AssignIn, env)
+            }
             // `x' \subseteq S` is `x' \in SUBSET S`.
-            ExprKind::Builtin(Builtin::SubsetEq, args) => self.assignment(expr, args, assign_subset, env),
+            ExprKind::Builtin(Builtin::SubsetEq, args) => {
+                self.assignment(expr, args, assign_subset, env)
+            }
             ExprKind::Builtin(Builtin::Unchanged, args) => self.unchanged_action(args, env, span),
             ExprKind::Builtin(Builtin::Compose, args) => self.composition(args, env, span),
             ExprKind::Quantifier(Quantifier::Exists, binders, body) => {
@@ -124,9 +180,15 @@ impl<'t> Compiler<'t> {
                 let bound = self.bound_names(binders, env)?;
                 let act = self.quantified(bound, body, false, Action::All, span)?;
                 // A condition runs faster than an action.
-                if is_condition(&act.0) { self.guard(expr, env) } else { Ok(act) }
+                if is_condition(&act.0) {
+                    self.guard(expr, env)
+                } else {
+                    Ok(act)
+                }
             }
-            ExprKind::If(condition, then, otherwise) => self.if_action([condition, then, otherwise], env),
+            ExprKind::If(condition, then, otherwise) => {
+                self.if_action([condition, then, otherwise], env)
+            }
             ExprKind::Case(arms, other) => self.case_action(arms, other.as_ref(), env, span),
             ExprKind::Let(defs, body) => {
                 let (inner, bound) = self.let_bindings(defs, env);
@@ -134,7 +196,9 @@ impl<'t> Compiler<'t> {
                 release_bindings(&bound);
                 Ok(self.reset_action(bound, act?))
             }
-            ExprKind::Square(action, subscript) => self.square_action(action, subscript, env, with_names, span),
+            ExprKind::Square(action, subscript) => {
+                self.square_action(action, subscript, env, with_names, span)
+            }
             ExprKind::Angle(action, subscript) => self.angle_action(action, subscript, env, span),
             ExprKind::Local(local) => match env.get(*local).cloned() {
                 Some(binding) => self.bound_action(&binding, expr, Vec::new(), env),
@@ -146,7 +210,11 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    pub(super) fn conjunction(&mut self, parts: &'t [tree::Expr], env: &Env<'t>) -> Result<ActionCode> {
+    pub(super) fn conjunction(
+        &mut self,
+        parts: &'t [tree::Expr],
+        env: &Env<'t>,
+    ) -> Result<ActionCode> {
         let mut info = Info::from_parts(std::iter::empty());
         let mut acts = Vec::new();
         for part in parts {
@@ -184,7 +252,13 @@ impl<'t> Compiler<'t> {
         build: fn(Box<[super::ir::Binder]>, Box<Action>) -> Action,
         span: Span,
     ) -> Result<ActionCode> {
-        let Some(Bound { binders, env, slots, mut info }) = bound else {
+        let Some(Bound {
+            binders,
+            env,
+            slots,
+            mut info,
+        }) = bound
+        else {
             let code = self.fail(UNBOUNDED, span);
             return Ok((Action::Guard(code.expr), code.info));
         };
@@ -194,21 +268,45 @@ impl<'t> Compiler<'t> {
         Ok((build(binders, Box::new(body)), info))
     }
 
-    fn if_action(&mut self, [condition, then, otherwise]: [&'t tree::Expr; 3], env: &Env<'t>) -> Result<ActionCode> {
+    fn if_action(
+        &mut self,
+        [condition, then, otherwise]: [&'t tree::Expr; 3],
+        env: &Env<'t>,
+    ) -> Result<ActionCode> {
         let condition = self.expr(condition, env)?;
-        let (then, otherwise) = (self.action_code(then, env, false)?, self.action_code(otherwise, env, false)?);
+        let (then, otherwise) = (
+            self.action_code(then, env, false)?,
+            self.action_code(otherwise, env, false)?,
+        );
         let info = Info::from_parts([&condition.info, &then.1, &otherwise.1]);
-        Ok((Action::If(Box::new((condition.expr, then.0, otherwise.0))), info))
+        Ok((
+            Action::If(Box::new((condition.expr, then.0, otherwise.0))),
+            info,
+        ))
     }
 
     /// Compiles `P => A` like TLC, as `IF P THEN A ELSE TRUE`.
-    fn implication(&mut self, args: &'t [tree::Expr], env: &Env<'t>, span: Span) -> Result<ActionCode> {
-        let [condition, then] = args else { return Err(internal(span, "an implication without two sides")) };
+    fn implication(
+        &mut self,
+        args: &'t [tree::Expr],
+        env: &Env<'t>,
+        span: Span,
+    ) -> Result<ActionCode> {
+        let [condition, then] = args else {
+            return Err(internal(span, "an implication without two sides"));
+        };
         let condition = self.expr(condition, env)?;
         let then = self.action_code(then, env, false)?;
         let otherwise = self.constant_code(Value::Bool(true), span);
         let info = Info::from_parts([&condition.info, &then.1]);
-        Ok((Action::If(Box::new((condition.expr, then.0, Action::Guard(otherwise.expr)))), info))
+        Ok((
+            Action::If(Box::new((
+                condition.expr,
+                then.0,
+                Action::Guard(otherwise.expr),
+            ))),
+            info,
+        ))
     }
 
     fn case_action(
@@ -227,12 +325,17 @@ impl<'t> Compiler<'t> {
             info.add(&of);
             acts.push((guard.expr, act));
         }
-        let other = other.map(|other| self.action_code(other, env, false)).transpose()?;
+        let other = other
+            .map(|other| self.action_code(other, env, false))
+            .transpose()?;
         let other = other.map(|(act, of)| {
             info.add(&of);
             Box::new(act)
         });
-        Ok((Action::Case(acts.into_boxed_slice(), other, self.site(span)), info))
+        Ok((
+            Action::Case(acts.into_boxed_slice(), other, self.site(span)),
+            info,
+        ))
     }
 
     fn square_action(
@@ -259,11 +362,18 @@ impl<'t> Compiler<'t> {
         let (action, mut info) = self.action_code(action, env, false)?;
         let changed = self.changed(subscript, env, span)?;
         info.add(&changed.info);
-        Ok((Action::And(Box::new([action, Action::Guard(changed.expr)])), info))
+        Ok((
+            Action::And(Box::new([action, Action::Guard(changed.expr)])),
+            info,
+        ))
     }
 
     /// Returns an action that first empties the slots of bindings.
-    pub(super) fn reset_action(&self, bindings: Vec<Rc<Binding<'t>>>, (act, mut info): ActionCode) -> ActionCode {
+    pub(super) fn reset_action(
+        &self,
+        bindings: Vec<Rc<Binding<'t>>>,
+        (act, mut info): ActionCode,
+    ) -> ActionCode {
         let slots = self.slots_of(&bindings);
         if slots.is_empty() {
             return (act, info);
@@ -275,7 +385,13 @@ impl<'t> Compiler<'t> {
 
 fn assign_subset(variable: VarId, set: super::ir::Expr) -> Action {
     let site = set.site;
-    Action::AssignIn(variable, super::ir::Expr { kind: Kind::Unary(Unary::Powerset, Box::new(set)), site })
+    Action::AssignIn(
+        variable,
+        super::ir::Expr {
+            kind: Kind::Unary(Unary::Powerset, Box::new(set)),
+            site,
+        },
+    )
 }
 
 /// Whether an action assigns nothing and can be true in one way only.
@@ -300,11 +416,15 @@ impl<'t> Compiler<'t> {
         with_names: bool,
     ) -> Result<ActionCode> {
         let mut fresh = Vec::new();
-        let bindings: Vec<_> = args.iter().map(|arg| self.bind_arg(arg, env, &mut fresh)).collect();
+        let bindings: Vec<_> = args
+            .iter()
+            .map(|arg| self.bind_arg(arg, env, &mut fresh))
+            .collect();
         let act = match callee {
             Callee::Def(def, path) => {
                 let inner = self.enter_instances(path, env, &mut fresh)?;
-                let (act, info) = self.named_action(*def, inner, bindings, with_names, expr.span)?;
+                let (act, info) =
+                    self.named_action(*def, inner, bindings, with_names, expr.span)?;
                 (act, info)
             }
             Callee::Local(local) => match env.get(*local).cloned() {
@@ -333,7 +453,9 @@ impl<'t> Compiler<'t> {
             return self.bound_action(&binding, expr, args, around);
         }
         match self.settings.constants.get(&decl).cloned() {
-            Some(Replacement::Definition(def)) => self.def_action(def, Env::default(), args, expr.span),
+            Some(Replacement::Definition(def)) => {
+                self.def_action(def, Env::default(), args, expr.span)
+            }
             _ => self.guard(expr, around),
         }
     }
@@ -349,7 +471,10 @@ impl<'t> Compiler<'t> {
     ) -> Result<ActionCode> {
         let (act, info) = self.def_action_code(def, env, args, with_names, span)?;
         match self.tree.defs.get(def.0 as usize) {
-            Some(def) if with_names => Ok((Action::Named(Box::new((def.name.clone(), def.span, act))), info)),
+            Some(def) if with_names => Ok((
+                Action::Named(Box::new((def.name.clone(), def.span, act))),
+                info,
+            )),
             _ => Ok((act, info)),
         }
     }
@@ -390,7 +515,9 @@ impl<'t> Compiler<'t> {
             Body::Expr(body) if replacement.is_none() => {
                 let inner = self.bind_params(&def.params, &env, &args, span)?;
                 self.in_inlined_call(&def.name, span, |compiler| {
-                    compiler.nested(span, |compiler| compiler.action_code(body, &inner, with_names))
+                    compiler.nested(span, |compiler| {
+                        compiler.action_code(body, &inner, with_names)
+                    })
                 })
             }
             _ => {
@@ -400,7 +527,13 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    fn action_unit(&mut self, id: DefId, def: &'t tree::Def, body: &'t tree::Expr, env: &Env<'t>) -> Result<UnitId> {
+    fn action_unit(
+        &mut self,
+        id: DefId,
+        def: &'t tree::Def,
+        body: &'t tree::Expr,
+        env: &Env<'t>,
+    ) -> Result<UnitId> {
         let unit = self.unit_of(id, def, body, env)?;
         if self.action_units.contains(&unit) {
             return Ok(unit);
@@ -410,12 +543,31 @@ impl<'t> Compiler<'t> {
         Ok(unit)
     }
 
-    fn call_action_unit(&mut self, unit: UnitId, args: &[Rc<Binding<'t>>], span: Span) -> Result<ActionCode> {
-        let mut info = Info { height: 1, primed: true, ..Info::default() };
+    fn call_action_unit(
+        &mut self,
+        unit: UnitId,
+        args: &[Rc<Binding<'t>>],
+        span: Span,
+    ) -> Result<ActionCode> {
+        let mut info = Info {
+            height: 1,
+            primed: true,
+            ..Info::default()
+        };
         let arities = self.unit_call_info(unit, &mut info);
         let args: Box<[Argument]> = self.arguments(args, &arities, span, &mut info)?;
         let site = self.site(span);
-        Ok((Action::Call(Box::new(CallExpr { unit, hops: 0, args }), site), info))
+        Ok((
+            Action::Call(
+                Box::new(CallExpr {
+                    unit,
+                    hops: 0,
+                    args,
+                }),
+                site,
+            ),
+            info,
+        ))
     }
 
     pub(super) fn bound_action(
@@ -436,13 +588,19 @@ impl<'t> Compiler<'t> {
                 let inner = self.bind_params(&lambda.params, env, &args, expr.span)?;
                 self.action_code(&lambda.body, &inner, false)
             }
-            Binding::Named { callee: Callee::Def(def, path), env } => {
+            Binding::Named {
+                callee: Callee::Def(def, path),
+                env,
+            } => {
                 let mut fresh = Vec::new();
                 let inner = self.enter_instances(path, env, &mut fresh)?;
                 let act = self.def_action(*def, inner, args, expr.span)?;
                 Ok(self.reset_action(fresh, act))
             }
-            Binding::Named { callee: Callee::Decl(decl, path), env: around } => {
+            Binding::Named {
+                callee: Callee::Decl(decl, path),
+                env: around,
+            } => {
                 let mut fresh = Vec::new();
                 let inner = self.enter_instances(path, around, &mut fresh)?;
                 let act = self.decl_action(*decl, &inner, args, (expr, env))?;

@@ -3,7 +3,9 @@
 use std::rc::Rc;
 
 use crate::diagnostic::Diagnostic;
-use crate::resolve::tree::{self, Arg, Body, Builtin, Callee, DeclId, DefId, ExprKind, LetDef, Operator};
+use crate::resolve::tree::{
+    self, Arg, Body, Builtin, Callee, DeclId, DefId, ExprKind, LetDef, Operator,
+};
 use crate::source::Span;
 
 use super::action::ActionCode;
@@ -22,32 +24,59 @@ impl<'t> Compiler<'t> {
         build: fn(u32, super::ir::Expr) -> Action,
         env: &Env<'t>,
     ) -> Result<ActionCode> {
-        let [left, right] = args else { return Err(internal(expr.span, "an equation without two sides")) };
+        let [left, right] = args else {
+            return Err(internal(expr.span, "an equation without two sides"));
+        };
         if !may_be_variable(left) {
             return self.guard(expr, env);
         }
         let target = self.expr(left, env)?;
-        let Kind::Primed(var) = target.expr.kind else { return self.guard(expr, env) };
+        let Kind::Primed(var) = target.expr.kind else {
+            return self.guard(expr, env);
+        };
         let value = self.expr(right, env)?;
         let info = Info::from_parts([&target.info, &value.info]);
         Ok((build(var, value.expr), info))
     }
 
-    pub(super) fn unchanged_action(&mut self, args: &'t [tree::Expr], env: &Env<'t>, span: Span) -> Result<ActionCode> {
-        let [arg] = args else { return Err(internal(span, "UNCHANGED without an operand")) };
+    pub(super) fn unchanged_action(
+        &mut self,
+        args: &'t [tree::Expr],
+        env: &Env<'t>,
+        span: Span,
+    ) -> Result<ActionCode> {
+        let [arg] = args else {
+            return Err(internal(span, "UNCHANGED without an operand"));
+        };
         if self.primed {
-            return Err(Diagnostic::new(span, "the initial predicate cannot contain UNCHANGED"));
+            return Err(Diagnostic::new(
+                span,
+                "the initial predicate cannot contain UNCHANGED",
+            ));
         }
         self.unchanged_act(arg, env, span)
     }
 
-    pub(super) fn unchanged_act(&mut self, arg: &'t tree::Expr, env: &Env<'t>, span: Span) -> Result<ActionCode> {
-        if self.enabled.as_ref().is_some_and(|scope| scope.instance.is_some()) {
+    pub(super) fn unchanged_act(
+        &mut self,
+        arg: &'t tree::Expr,
+        env: &Env<'t>,
+        span: Span,
+    ) -> Result<ActionCode> {
+        if self
+            .enabled
+            .as_ref()
+            .is_some_and(|scope| scope.instance.is_some())
+        {
             return self.unchanged_in_refinement(arg, env, span);
         }
         let mut vars = Vec::new();
         if self.all_variables(arg, env, &mut vars)? {
-            let mut info = Info { height: 1, primed: true, ..Info::default() };
+            let mut info = Info {
+                height: 1,
+                primed: true,
+                ..Info::default()
+            };
             vars.iter().for_each(|var| info.reads.insert(*var));
             if self.composition.is_some() {
                 vars.iter().for_each(|var| self.intermediate.insert(*var));
@@ -60,7 +89,12 @@ impl<'t> Compiler<'t> {
     }
 
     /// Compiles `UNCHANGED` in an `ENABLED` for which an instance may substitute expressions for variables.
-    fn unchanged_in_refinement(&mut self, arg: &'t tree::Expr, env: &Env<'t>, span: Span) -> Result<ActionCode> {
+    fn unchanged_in_refinement(
+        &mut self,
+        arg: &'t tree::Expr,
+        env: &Env<'t>,
+        span: Span,
+    ) -> Result<ActionCode> {
         if let ExprKind::Tuple(parts) = &*arg.kind {
             let (mut acts, mut info) = (Vec::new(), Info::from_parts(std::iter::empty()));
             for part in parts {
@@ -83,14 +117,20 @@ impl<'t> Compiler<'t> {
         match after.expr.kind {
             Kind::Primed(variable) => Ok((Action::Assign(variable, before.expr), info)),
             _ => {
-                let code = self.with_primed(false, |compiler| compiler.unchanged(arg, env, span))?;
+                let code =
+                    self.with_primed(false, |compiler| compiler.unchanged(arg, env, span))?;
                 Ok((Action::Guard(code.expr), code.info))
             }
         }
     }
 
     /// Collects the variables in an expression. Returns false if it is not a variable or a tuple of variables.
-    fn all_variables(&mut self, expr: &'t tree::Expr, env: &Env<'t>, vars: &mut Vec<u32>) -> Result<bool> {
+    fn all_variables(
+        &mut self,
+        expr: &'t tree::Expr,
+        env: &Env<'t>,
+        vars: &mut Vec<u32>,
+    ) -> Result<bool> {
         match &*expr.kind {
             ExprKind::Tuple(parts) => {
                 for part in parts {
@@ -106,13 +146,20 @@ impl<'t> Compiler<'t> {
                 if self.replacement(*id, &inner).is_some() {
                     return Ok(false);
                 }
-                match self.tree.defs.get(id.0 as usize).map(|def| (&def.body, def.recursive)) {
+                match self
+                    .tree
+                    .defs
+                    .get(id.0 as usize)
+                    .map(|def| (&def.body, def.recursive))
+                {
                     Some((Body::Expr(body), false)) => self.all_variables(body, &inner, vars),
                     _ => Ok(false),
                 }
             }
             ExprKind::Local(local) => match env.get(*local).cloned().as_deref() {
-                Some(Binding::Lazy(suspended)) => self.all_variables(suspended.expr, &suspended.env, vars),
+                Some(Binding::Lazy(suspended)) => {
+                    self.all_variables(suspended.expr, &suspended.env, vars)
+                }
                 _ => Ok(false),
             },
             ExprKind::Decl(decl) => match self.substituted(*decl, env) {
@@ -142,11 +189,16 @@ fn may_be_variable(expr: &tree::Expr) -> bool {
 /// The search for assignments.
 impl<'t> Compiler<'t> {
     /// Whether an expression may assign primed variables. `seen` contains the definitions that are being examined.
-    pub(super) fn assigns(&mut self, expr: &'t tree::Expr, env: &Env<'t>, seen: &mut Vec<DefId>) -> bool {
+    pub(super) fn assigns(
+        &mut self,
+        expr: &'t tree::Expr,
+        env: &Env<'t>,
+        seen: &mut Vec<DefId>,
+    ) -> bool {
         match &*expr.kind {
-            ExprKind::Builtin(Builtin::Prime | Builtin::Unchanged, _) | ExprKind::Square(..) | ExprKind::Angle(..) => {
-                !self.init
-            }
+            ExprKind::Builtin(Builtin::Prime | Builtin::Unchanged, _)
+            | ExprKind::Square(..)
+            | ExprKind::Angle(..) => !self.init,
             ExprKind::Builtin(Builtin::Enabled, _) => false,
             ExprKind::Decl(decl) => self.decl_assigns(*decl, env, seen),
             ExprKind::Local(local) => self.bound_assigns(env.get(*local).cloned(), seen),
@@ -154,8 +206,8 @@ impl<'t> Compiler<'t> {
             ExprKind::Part(part) => self.call_assigns(&part.callee, &part.args, env, seen),
             ExprKind::Let(defs, body) => {
                 let (inner, bound) = self.let_bindings(defs, env);
-                let found =
-                    self.assigns(body, &inner, seen) || defs.iter().any(|def| self.let_assigns(def, &inner, seen));
+                let found = self.assigns(body, &inner, seen)
+                    || defs.iter().any(|def| self.let_assigns(def, &inner, seen));
                 super::expr::release_bindings(&bound);
                 found
             }
@@ -169,9 +221,10 @@ impl<'t> Compiler<'t> {
 
     fn let_assigns(&mut self, def: &'t LetDef, env: &Env<'t>, seen: &mut Vec<DefId>) -> bool {
         match def {
-            LetDef::Operator { lambda, .. } | LetDef::Function { function: lambda, .. } => {
-                self.assigns(&lambda.body, env, seen)
-            }
+            LetDef::Operator { lambda, .. }
+            | LetDef::Function {
+                function: lambda, ..
+            } => self.assigns(&lambda.body, env, seen),
             LetDef::Instance(_) => false,
         }
     }
@@ -185,16 +238,26 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    fn call_assigns(&mut self, callee: &'t Callee, args: &'t [Arg], env: &Env<'t>, seen: &mut Vec<DefId>) -> bool {
+    fn call_assigns(
+        &mut self,
+        callee: &'t Callee,
+        args: &'t [Arg],
+        env: &Env<'t>,
+        seen: &mut Vec<DefId>,
+    ) -> bool {
         let found = match callee {
             Callee::Def(id, path) => {
-                let inner = self.enter_instances(path, env, &mut Vec::new()).unwrap_or_default();
+                let inner = self
+                    .enter_instances(path, env, &mut Vec::new())
+                    .unwrap_or_default();
                 self.def_assigns(*id, &inner, seen)
             }
             Callee::Local(local) => self.bound_assigns(env.get(*local).cloned(), seen),
             Callee::Builtin(builtin) => matches!(builtin, Builtin::Prime | Builtin::Unchanged),
             Callee::Decl(decl, path) => {
-                let inner = self.enter_instances(path, env, &mut Vec::new()).unwrap_or_default();
+                let inner = self
+                    .enter_instances(path, env, &mut Vec::new())
+                    .unwrap_or_default();
                 self.decl_assigns(*decl, &inner, seen)
             }
         };
@@ -202,7 +265,9 @@ impl<'t> Compiler<'t> {
             || args.iter().any(|arg| match arg {
                 Arg::Value(expr) => self.assigns(expr, env, seen),
                 Arg::Operator(Operator::Lambda(lambda)) => self.assigns(&lambda.body, env, seen),
-                Arg::Operator(Operator::Named(callee, _)) => self.call_assigns(callee, &[], env, seen),
+                Arg::Operator(Operator::Named(callee, _)) => {
+                    self.call_assigns(callee, &[], env, seen)
+                }
             })
     }
 
@@ -211,7 +276,9 @@ impl<'t> Compiler<'t> {
             return match arg {
                 Arg::Value(expr) => self.assigns(expr, &env, seen),
                 Arg::Operator(Operator::Lambda(lambda)) => self.assigns(&lambda.body, &env, seen),
-                Arg::Operator(Operator::Named(callee, _)) => self.call_assigns(callee, &[], &env, seen),
+                Arg::Operator(Operator::Named(callee, _)) => {
+                    self.call_assigns(callee, &[], &env, seen)
+                }
             };
         }
         match self.settings.constants.get(&decl).cloned() {

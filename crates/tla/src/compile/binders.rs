@@ -32,18 +32,34 @@ impl<'t> Compiler<'t> {
     pub(super) fn binding(&mut self, expr: &'t tree::Expr, env: &Env<'t>) -> Result<Code> {
         let span = expr.span;
         match &*expr.kind {
-            ExprKind::Quantifier(Quantifier::All, binders, body) => self.bind(binders, body, env, Kind::All, span),
-            ExprKind::Quantifier(Quantifier::Exists, binders, body) => self.exists(binders, body, env, span),
+            ExprKind::Quantifier(Quantifier::All, binders, body) => {
+                self.bind(binders, body, env, Kind::All, span)
+            }
+            ExprKind::Quantifier(Quantifier::Exists, binders, body) => {
+                self.exists(binders, body, env, span)
+            }
             ExprKind::Quantifier(..) => Err(super::expr::temporal(span)),
-            ExprKind::Choose(binder, body) => self.bind(std::slice::from_ref(binder), body, env, Kind::Choose, span),
-            ExprKind::SetFilter(binder, body) => self.bind(std::slice::from_ref(binder), body, env, Kind::Filter, span),
+            ExprKind::Choose(binder, body) => {
+                self.bind(std::slice::from_ref(binder), body, env, Kind::Choose, span)
+            }
+            ExprKind::SetFilter(binder, body) => {
+                self.bind(std::slice::from_ref(binder), body, env, Kind::Filter, span)
+            }
             ExprKind::SetMap(binders, body) => self.bind(binders, body, env, Kind::Map, span),
-            ExprKind::Function(binders, body) => self.bind(binders, body, env, Kind::Function, span),
+            ExprKind::Function(binders, body) => {
+                self.bind(binders, body, env, Kind::Function, span)
+            }
             _ => Err(super::internal(span, "an expression that binds no names")),
         }
     }
 
-    fn exists(&mut self, binders: &'t [tree::Binder], body: &'t tree::Expr, env: &Env<'t>, span: Span) -> Result<Code> {
+    fn exists(
+        &mut self,
+        binders: &'t [tree::Binder],
+        body: &'t tree::Expr,
+        env: &Env<'t>,
+        span: Span,
+    ) -> Result<Code> {
         let Some(mut bound) = self.bound_names(binders, env)? else {
             return Ok(self.fail(UNBOUNDED, span));
         };
@@ -74,11 +90,19 @@ impl<'t> Compiler<'t> {
         build: fn(Box<Bind>) -> Kind,
         span: Span,
     ) -> Result<Code> {
-        let Bound { binders, env, slots, mut info } = bound;
+        let Bound {
+            binders,
+            env,
+            slots,
+            mut info,
+        } = bound;
         let body = self.expr(body, &env)?;
         info.add(&body.info);
         info.remove_bound(slots);
-        let kind = match build(Box::new(Bind { binders, body: body.expr })) {
+        let kind = match build(Box::new(Bind {
+            binders,
+            body: body.expr,
+        })) {
             Kind::Function(bind) => function(*bind),
             kind => kind,
         };
@@ -86,7 +110,11 @@ impl<'t> Compiler<'t> {
     }
 
     /// Adds a slot for each bound name. Returns `None` if a name has no set.
-    pub(super) fn bound_names(&mut self, binders: &'t [tree::Binder], env: &Env<'t>) -> Result<Option<Bound<'t>>> {
+    pub(super) fn bound_names(
+        &mut self,
+        binders: &'t [tree::Binder],
+        env: &Env<'t>,
+    ) -> Result<Option<Bound<'t>>> {
         let mut bound = Bound {
             binders: Box::default(),
             env: env.clone(),
@@ -95,11 +123,16 @@ impl<'t> Compiler<'t> {
         };
         let mut codes = Vec::new();
         for binder in binders {
-            let Some(set) = &binder.set else { return Ok(None) };
+            let Some(set) = &binder.set else {
+                return Ok(None);
+            };
             let set = self.expr(set, env)?;
             bound.info.add(&set.info);
             let target = self.target(&binder.pattern, &mut bound);
-            codes.push(Binder { target, set: set.expr });
+            codes.push(Binder {
+                target,
+                set: set.expr,
+            });
         }
         bound.binders = codes.into_boxed_slice();
         Ok(Some(bound))
@@ -108,15 +141,21 @@ impl<'t> Compiler<'t> {
     fn target(&mut self, pattern: &Pattern, bound: &mut Bound<'t>) -> Target {
         match pattern {
             Pattern::Name(local) => Target::Slot(self.bound_name(*local, bound)),
-            Pattern::Tuple(locals) => {
-                Target::Tuple(locals.iter().map(|local| self.bound_name(*local, bound)).collect())
-            }
+            Pattern::Tuple(locals) => Target::Tuple(
+                locals
+                    .iter()
+                    .map(|local| self.bound_name(*local, bound))
+                    .collect(),
+            ),
         }
     }
 
     fn bound_name(&mut self, local: tree::LocalId, bound: &mut Bound<'t>) -> SlotId {
         let slot = self.frame.slot();
-        let binding = Binding::Slot { slot, depth: self.frame.depth };
+        let binding = Binding::Slot {
+            slot,
+            depth: self.frame.depth,
+        };
         bound.env = bound.env.with(local, Rc::new(binding));
         bound.slots.push(slot);
         slot
@@ -126,7 +165,15 @@ impl<'t> Compiler<'t> {
 /// Returns a function. `[x \in S |-> f[x]]` gets its own kind, which copies the values of `f`.
 fn function(mut bind: Bind) -> Kind {
     let part = match (&*bind.binders, &bind.body.kind) {
-        ([Binder { target: Target::Slot(slot), .. }], Kind::Path(path)) => is_element(path, *slot),
+        (
+            [
+                Binder {
+                    target: Target::Slot(slot),
+                    ..
+                },
+            ],
+            Kind::Path(path),
+        ) => is_element(path, *slot),
         _ => false,
     };
     if !part {
@@ -173,20 +220,30 @@ impl<'t> Compiler<'t> {
             let arg = self.expr(arg, env)?;
             let mut info = Info::from_parts([&arg.info]);
             let hops = self.hops_to_slot(slot, depth, &mut info);
-            return Ok(Some(self.code(Kind::Memo(slot, hops, Box::new(arg.expr)), info, span)));
+            return Ok(Some(self.code(
+                Kind::Memo(slot, hops, Box::new(arg.expr)),
+                info,
+                span,
+            )));
         }
-        let Some(defined) = self.defined(function, env) else { return Ok(None) };
+        let Some(defined) = self.defined(function, env) else {
+            return Ok(None);
+        };
         if !self.is_infinite(&defined) {
             return Ok(None);
         }
         let argument = self.expr(arg, env)?;
         let local = defined.local.unwrap_or(LocalId(u32::MAX));
-        self.recursive_function(local, defined.function, &defined.env, Some(argument)).map(Some)
+        self.recursive_function(local, defined.function, &defined.env, Some(argument))
+            .map(Some)
     }
 
     /// Compiles the domain of a recursive function in its own body.
     pub(super) fn memo_domain(&mut self, slot: SlotId, depth: u32, span: Span) -> Code {
-        let mut info = Info { height: 1, ..Info::default() };
+        let mut info = Info {
+            height: 1,
+            ..Info::default()
+        };
         let hops = self.hops_to_slot(slot, depth, &mut info);
         self.code(Kind::MemoDomain(slot, hops), info, span)
     }
@@ -205,11 +262,17 @@ impl<'t> Compiler<'t> {
     /// Returns the definition of the function that an expression refers to.
     fn defined(&self, function: &'t tree::Expr, env: &Env<'t>) -> Option<Defined<'t>> {
         match &*function.kind {
-            ExprKind::Function(..) => Some(Defined { local: None, function, env: env.clone() }),
+            ExprKind::Function(..) => Some(Defined {
+                local: None,
+                function,
+                env: env.clone(),
+            }),
             ExprKind::Local(local) => match &**env.get(*local)? {
-                Binding::Function { local, value } => {
-                    Some(Defined { local: Some(*local), function: value.expr, env: value.env.clone() })
-                }
+                Binding::Function { local, value } => Some(Defined {
+                    local: Some(*local),
+                    function: value.expr,
+                    env: value.env.clone(),
+                }),
                 Binding::Lazy(suspended) => match &*suspended.expr.kind {
                     ExprKind::Function(..) => self.defined(suspended.expr, &suspended.env),
                     _ => None,
@@ -222,9 +285,17 @@ impl<'t> Compiler<'t> {
                     return None;
                 }
                 match &self.tree.defs.get(id.0 as usize)?.body {
-                    Body::Function(local, function) => Some(Defined { local: Some(*local), function, env }),
+                    Body::Function(local, function) => Some(Defined {
+                        local: Some(*local),
+                        function,
+                        env,
+                    }),
                     Body::Expr(function) if matches!(&*function.kind, ExprKind::Function(..)) => {
-                        Some(Defined { local: None, function, env })
+                        Some(Defined {
+                            local: None,
+                            function,
+                            env,
+                        })
                     }
                     _ => None,
                 }
@@ -235,7 +306,9 @@ impl<'t> Compiler<'t> {
 
     /// Whether the domain is known to be infinite.
     fn is_infinite(&mut self, defined: &Defined<'t>) -> bool {
-        let ExprKind::Function(binders, _) = &*defined.function.kind else { return false };
+        let ExprKind::Function(binders, _) = &*defined.function.kind else {
+            return false;
+        };
         binders.iter().filter_map(|binder| binder.set.as_ref()).any(|set| {
             let code = self.expr(set, &defined.env);
             matches!(code, Ok(Code { expr: Expr { kind: Kind::Const(set), .. }, .. }) if is_infinite(&set))
@@ -261,14 +334,33 @@ impl<'t> Compiler<'t> {
             code.expr
         });
         let memo = self.frame.slot();
-        let inner = env.with(local, Rc::new(Binding::Memo { slot: memo, depth: self.frame.depth }));
+        let inner = env.with(
+            local,
+            Rc::new(Binding::Memo {
+                slot: memo,
+                depth: self.frame.depth,
+            }),
+        );
         let unit = self.function_unit(local, binders, body, &inner)?;
-        if let Some(of) = self.program.units.get(unit.0 as usize).and_then(|unit| unit.info.as_ref()) {
+        if let Some(of) = self
+            .program
+            .units
+            .get(unit.0 as usize)
+            .and_then(|unit| unit.info.as_ref())
+        {
             // The body always reads this frame for the known values. The function may still be constant.
-            info.add(&Info { outer: of.outer && !env.is_empty(), ..of.clone() });
+            info.add(&Info {
+                outer: of.outer && !env.is_empty(),
+                ..of.clone()
+            });
         }
         info.remove_bound([memo]);
-        let recursive = RecursiveExpr { domain: domain.expr, unit, memo, argument };
+        let recursive = RecursiveExpr {
+            domain: domain.expr,
+            unit,
+            memo,
+            argument,
+        };
         Ok(self.code(Kind::Recursive(Box::new(recursive)), info, span))
     }
 
@@ -298,15 +390,27 @@ impl<'t> Compiler<'t> {
         for binder in binders {
             let mut slot = |local: LocalId| -> SlotId {
                 let slot = frame.slot();
-                inner = inner.with(local, Rc::new(Binding::Slot { slot, depth: frame.depth }));
+                inner = inner.with(
+                    local,
+                    Rc::new(Binding::Slot {
+                        slot,
+                        depth: frame.depth,
+                    }),
+                );
                 slot
             };
             targets.push(match &binder.pattern {
                 Pattern::Name(local) => Target::Slot(slot(*local)),
-                Pattern::Tuple(locals) => Target::Tuple(locals.iter().map(|local| slot(*local)).collect()),
+                Pattern::Tuple(locals) => {
+                    Target::Tuple(locals.iter().map(|local| slot(*local)).collect())
+                }
             });
         }
-        let name = if local.0 == u32::MAX { Rc::from("function") } else { self.local_name(local) };
+        let name = if local.0 == u32::MAX {
+            Rc::from("function")
+        } else {
+            self.local_name(local)
+        };
         let unit = self.empty_unit(name, Vec::new());
         if let Some(unit) = self.program.units.get_mut(unit.0 as usize) {
             unit.targets = Some(targets.into_boxed_slice());
@@ -318,7 +422,9 @@ impl<'t> Compiler<'t> {
 
 /// Returns the slot and the depth of the known values, if this is the name of a recursive function in its own body.
 pub(super) fn memo(function: &tree::Expr, env: &Env<'_>) -> Option<(SlotId, u32)> {
-    let ExprKind::Local(local) = &*function.kind else { return None };
+    let ExprKind::Local(local) = &*function.kind else {
+        return None;
+    };
     match &**env.get(*local)? {
         Binding::Memo { slot, depth } => Some((*slot, *depth)),
         _ => None,

@@ -13,13 +13,20 @@ use super::info::{Code, Info};
 use super::ir::{Argument, CallExpr, Expr, Kind, Unit, UnitId};
 use super::names::same_instance;
 use super::{
-    Compiler, ConstantValue, INLINE_DEPTH, INLINE_SITES, Pending, Replacement, ReplacementScope, Result, internal,
+    Compiler, ConstantValue, INLINE_DEPTH, INLINE_SITES, Pending, Replacement, ReplacementScope,
+    Result, internal,
 };
 
 /// Calls.
 impl<'t> Compiler<'t> {
     /// Compiles a call of a definition. `env` contains the instances that lead to the definition.
-    pub(super) fn def(&mut self, id: DefId, env: Env<'t>, args: &[Rc<Binding<'t>>], span: Span) -> Result<Code> {
+    pub(super) fn def(
+        &mut self,
+        id: DefId,
+        env: Env<'t>,
+        args: &[Rc<Binding<'t>>],
+        span: Span,
+    ) -> Result<Code> {
         let env = self.env_of(id, env);
         match self.replacement(id, &env) {
             Some(Replacement::Value(value)) => return Ok(self.constant_code(value, span)),
@@ -37,27 +44,46 @@ impl<'t> Compiler<'t> {
             self.fold(&mut code);
         }
         if memorable && let Kind::Const(value) = &code.expr.kind {
-            self.constants.insert(id, ConstantValue::Known(value.clone()));
+            self.constants
+                .insert(id, ConstantValue::Known(value.clone()));
         }
-        let is_late = !code.info.varies && !matches!(code.expr.kind, Kind::Const(_) | Kind::Fail(_) | Kind::Late(..));
+        let is_late = !code.info.varies
+            && !matches!(
+                code.expr.kind,
+                Kind::Const(_) | Kind::Fail(_) | Kind::Late(..)
+            );
         if memorable && is_late && self.settings.constant_definitions.contains(&id) {
             return Ok(self.late_constant(id, code, span));
         }
-        Ok(if memorable { self.shared(id, code) } else { code })
+        Ok(if memorable {
+            self.shared(id, code)
+        } else {
+            code
+        })
     }
 
     /// Marks the value of a definition that only depends on the variables, and that takes long to compute.
     fn shared(&mut self, id: DefId, mut code: Code) -> Code {
         let info = &code.info;
-        let depends_on_more = info.primed || info.maybe_primed || info.outer || !info.free.is_empty();
-        let is_unusual = info.opaque || info.varies || info.late || info.random || self.composition.is_some();
+        let depends_on_more =
+            info.primed || info.maybe_primed || info.outer || !info.free.is_empty();
+        let is_unusual =
+            info.opaque || info.varies || info.late || info.random || self.composition.is_some();
         let is_slow = matches!(
             code.expr.kind,
-            Kind::Function(_) | Kind::Recursive(_) | Kind::Choose(_) | Kind::Map(_) | Kind::Higher(_) | Kind::Call(_)
+            Kind::Function(_)
+                | Kind::Recursive(_)
+                | Kind::Choose(_)
+                | Kind::Map(_)
+                | Kind::Higher(_)
+                | Kind::Call(_)
         );
         if is_slow && !depends_on_more && !is_unusual {
             let site = code.expr.site;
-            code.expr = Expr { kind: Kind::Shared(id.0, Box::new(code.expr)), site };
+            code.expr = Expr {
+                kind: Kind::Shared(id.0, Box::new(code.expr)),
+                site,
+            };
             code.info.height = code.info.height.saturating_add(1);
         }
         code
@@ -65,17 +91,29 @@ impl<'t> Compiler<'t> {
 
     /// Makes all uses of a constant definition share one value, which is computed when it is first needed.
     fn late_constant(&mut self, id: DefId, code: Code, span: Span) -> Code {
-        let value = match self.constants.entry(id).or_insert_with(|| ConstantValue::Late(Rc::default())) {
+        let value = match self
+            .constants
+            .entry(id)
+            .or_insert_with(|| ConstantValue::Late(Rc::default()))
+        {
             ConstantValue::Late(value) => value.clone(),
             ConstantValue::Known(_) => return code,
         };
-        let info = Info { height: code.info.height.saturating_add(1), late: true, ..Info::default() };
+        let info = Info {
+            height: code.info.height.saturating_add(1),
+            late: true,
+            ..Info::default()
+        };
         self.code(Kind::Late(value, Box::new(code.expr)), info, span)
     }
 
     /// Returns the environment of a definition. It is empty if the definition does not depend on instances.
     pub(super) fn env_of(&self, id: DefId, env: Env<'t>) -> Env<'t> {
-        let closed = self.tree.defs.get(id.0 as usize).is_some_and(|def| def.closed);
+        let closed = self
+            .tree
+            .defs
+            .get(id.0 as usize)
+            .is_some_and(|def| def.closed);
         if closed { env.closed() } else { env }
     }
 
@@ -98,11 +136,21 @@ impl<'t> Compiler<'t> {
     /// Returns the replacement of a definition for references in the file of `span`.
     pub(super) fn scoped_replacement(&self, id: DefId, span: Span) -> Option<Replacement> {
         let here = |(file, def, _): &&(_, DefId, _)| *file == span.file && *def == id;
-        self.settings.scoped.iter().find(here).map(|(_, _, replacement)| replacement.clone())
+        self.settings
+            .scoped
+            .iter()
+            .find(here)
+            .map(|(_, _, replacement)| replacement.clone())
     }
 
     #[inline(never)]
-    fn body(&mut self, id: DefId, env: &Env<'t>, args: &[Rc<Binding<'t>>], span: Span) -> Result<Code> {
+    fn body(
+        &mut self,
+        id: DefId,
+        env: &Env<'t>,
+        args: &[Rc<Binding<'t>>],
+        span: Span,
+    ) -> Result<Code> {
         let Some(def) = self.tree.defs.get(id.0 as usize) else {
             return Err(internal(span, "a definition is missing"));
         };
@@ -116,8 +164,9 @@ impl<'t> Compiler<'t> {
                 self.call_unit(unit, 0, args, span)
             }
             Body::Expr(body) => self.inline(&def.name, &def.params, body, env, args, span),
-            Body::Function(local, function) => self
-                .in_inlined_call(&def.name, span, |compiler| compiler.recursive_function(*local, function, env, None)),
+            Body::Function(local, function) => self.in_inlined_call(&def.name, span, |compiler| {
+                compiler.recursive_function(*local, function, env, None)
+            }),
             Body::Missing => Err(internal(span, "a definition is announced and missing")),
         }
     }
@@ -152,7 +201,9 @@ impl<'t> Compiler<'t> {
         if params.len() != args.len() {
             return Err(internal(span, "a call has the wrong number of arguments"));
         }
-        let bind = |env: Env<'t>, (param, arg): (&Param, &Rc<Binding<'t>>)| env.with(param.local, arg.clone());
+        let bind = |env: Env<'t>, (param, arg): (&Param, &Rc<Binding<'t>>)| {
+            env.with(param.local, arg.clone())
+        };
         Ok(params.iter().zip(args).fold(env.clone(), bind))
     }
 
@@ -166,11 +217,13 @@ impl<'t> Compiler<'t> {
         match &**binding {
             Binding::Operator { lambda, env } => {
                 let name = Rc::from("LAMBDA");
-                self.nested(span, |compiler| compiler.inline(&name, &lambda.params, &lambda.body, env, &args, span))
+                self.nested(span, |compiler| {
+                    compiler.inline(&name, &lambda.params, &lambda.body, env, &args, span)
+                })
             }
-            Binding::Named { callee, env } => {
-                self.nested(span, |compiler| compiler.call_named(callee, env, args, span))
-            }
+            Binding::Named { callee, env } => self.nested(span, |compiler| {
+                compiler.call_named(callee, env, args, span)
+            }),
             Binding::Recursive(_) if self.composition.is_some() => {
                 Err(not_in_composition(span, "a recursive operator of a LET"))
             }
@@ -187,7 +240,13 @@ impl<'t> Compiler<'t> {
 
     /// Compiles a call of an operator that is only known at run time.
     #[inline(never)]
-    fn apply_param(&mut self, slot: u32, depth: u32, args: &[Rc<Binding<'t>>], span: Span) -> Result<Code> {
+    fn apply_param(
+        &mut self,
+        slot: u32,
+        depth: u32,
+        args: &[Rc<Binding<'t>>],
+        span: Span,
+    ) -> Result<Code> {
         let mut info = Info::slot(slot);
         let args = self.arguments(args, &vec![0; args.len()], span, &mut info)?;
         let hops = self.frame.depth.saturating_sub(depth);
@@ -207,21 +266,35 @@ impl<'t> Compiler<'t> {
         info: &mut Info,
     ) -> Result<Box<[Argument]>> {
         let each = args.iter().zip(arities);
-        each.map(|(arg, arity)| self.argument(arg, *arity, span, info)).collect()
+        each.map(|(arg, arity)| self.argument(arg, *arity, span, info))
+            .collect()
     }
 
-    fn argument(&mut self, arg: &Rc<Binding<'t>>, arity: usize, span: Span, info: &mut Info) -> Result<Argument> {
+    fn argument(
+        &mut self,
+        arg: &Rc<Binding<'t>>,
+        arity: usize,
+        span: Span,
+        info: &mut Info,
+    ) -> Result<Argument> {
         if arity > 0 {
             return self.operator_argument(arg, arity, span, info);
         }
         let code = self.strict(arg, span)?;
         info.add(&code.info);
-        if matches!(code.expr.kind, Kind::Const(_) | Kind::Var(_) | Kind::Slot(_)) {
+        if matches!(
+            code.expr.kind,
+            Kind::Const(_) | Kind::Var(_) | Kind::Slot(_)
+        ) {
             return Ok(Argument::Ready(code.expr));
         }
         let eager = is_cheap(&code.expr);
         let lazy = self.delay(code.expr, code.info.height, code.info.is_volatile());
-        Ok(if eager { Argument::Eager(lazy) } else { Argument::Lazy(lazy) })
+        Ok(if eager {
+            Argument::Eager(lazy)
+        } else {
+            Argument::Lazy(lazy)
+        })
     }
 
     fn operator_argument(
@@ -255,7 +328,12 @@ impl<'t> Compiler<'t> {
     }
 
     /// Compiles a call of an operator of the language.
-    pub(super) fn call_builtin(&mut self, builtin: Builtin, args: &[Rc<Binding<'t>>], span: Span) -> Result<Code> {
+    pub(super) fn call_builtin(
+        &mut self,
+        builtin: Builtin,
+        args: &[Rc<Binding<'t>>],
+        span: Span,
+    ) -> Result<Code> {
         let mut codes = Vec::with_capacity(args.len());
         for arg in args {
             let primed = self.primed || builtin == Builtin::Prime;
@@ -268,7 +346,12 @@ impl<'t> Compiler<'t> {
 /// Whether an argument can be evaluated quickly, so that this is done before the call.
 fn is_cheap(expr: &Expr) -> bool {
     match &expr.kind {
-        Kind::Const(_) | Kind::Var(_) | Kind::Slot(_) | Kind::Param(_) | Kind::Lazy(..) | Kind::Primed(_) => true,
+        Kind::Const(_)
+        | Kind::Var(_)
+        | Kind::Slot(_)
+        | Kind::Param(_)
+        | Kind::Lazy(..)
+        | Kind::Primed(_) => true,
         Kind::Arith(_, pair) | Kind::Binary(_, pair) => pair.iter().all(is_cheap),
         Kind::Unary(Unary::Powerset | Unary::BigUnion, _) => false,
         Kind::Unary(_, operand) => is_cheap(operand),
@@ -286,16 +369,31 @@ fn is_cheap(expr: &Expr) -> bool {
 
 /// Units.
 impl<'t> Compiler<'t> {
-    pub(super) fn unit_of(&mut self, id: DefId, def: &'t Def, body: &'t tree::Expr, env: &Env<'t>) -> Result<UnitId> {
+    pub(super) fn unit_of(
+        &mut self,
+        id: DefId,
+        def: &'t Def,
+        body: &'t tree::Expr,
+        env: &Env<'t>,
+    ) -> Result<UnitId> {
         let known = self.units.iter().find(|(known, instance, prime, _)| {
-            *known == id && *prime == self.primed && same_instance(instance.as_ref(), env.instance.as_ref())
+            *known == id
+                && *prime == self.primed
+                && same_instance(instance.as_ref(), env.instance.as_ref())
         });
         if let Some((_, _, _, unit)) = known {
             return Ok(*unit);
         }
         let unit = self.new_unit(&def.name, &def.params);
-        self.units.push((id, env.instance.clone(), self.primed, unit));
-        let pending = Pending { unit, params: &def.params, body, env: env.clone(), primed: self.primed };
+        self.units
+            .push((id, env.instance.clone(), self.primed, unit));
+        let pending = Pending {
+            unit,
+            params: &def.params,
+            body,
+            env: env.clone(),
+            primed: self.primed,
+        };
         if self.nesting > INLINE_DEPTH {
             self.pending.push(pending);
         } else {
@@ -308,7 +406,9 @@ impl<'t> Compiler<'t> {
         let frame = Frame::new(0, 1);
         let inner = bind_slots(pending.params, &pending.env, &frame, pending.primed);
         self.fill_unit(pending.unit, frame, |compiler| {
-            compiler.with_primed(pending.primed, |compiler| compiler.expr(pending.body, &inner))
+            compiler.with_primed(pending.primed, |compiler| {
+                compiler.expr(pending.body, &inner)
+            })
         })
     }
 
@@ -333,11 +433,16 @@ impl<'t> Compiler<'t> {
         }
         operator.unit.set(known);
         let Some(env) = operator.env.borrow().clone() else {
-            return Err(internal(operator.lambda.span, "a recursive operator has no environment"));
+            return Err(internal(
+                operator.lambda.span,
+                "a recursive operator has no environment",
+            ));
         };
         let frame = Frame::new(operator.frame.depth + 1, 1);
         let inner = bind_slots(&operator.lambda.params, &env, &frame, self.primed);
-        self.fill_unit(unit, frame, |compiler| compiler.expr(&operator.lambda.body, &inner))?;
+        self.fill_unit(unit, frame, |compiler| {
+            compiler.expr(&operator.lambda.body, &inner)
+        })?;
         Ok(unit)
     }
 
@@ -353,10 +458,23 @@ impl<'t> Compiler<'t> {
         let frame = Frame::new(self.frame.depth + 1, 1);
         let depth = frame.depth;
         let primed = self.primed;
-        let param = |_| Rc::new(Binding::Param { slot: frame.slot(), depth, primed });
+        let param = |_| {
+            Rc::new(Binding::Param {
+                slot: frame.slot(),
+                depth,
+                primed,
+            })
+        };
         let args: Vec<_> = (0..arity).map(param).collect();
-        self.fill_unit(unit, frame, |compiler| compiler.call_bound(operator, args, span))?;
-        if let Some(of) = self.program.units.get(unit.0 as usize).and_then(|unit| unit.info.as_ref()) {
+        self.fill_unit(unit, frame, |compiler| {
+            compiler.call_bound(operator, args, span)
+        })?;
+        if let Some(of) = self
+            .program
+            .units
+            .get(unit.0 as usize)
+            .and_then(|unit| unit.info.as_ref())
+        {
             info.add(of);
         }
         Ok(unit)
@@ -370,7 +488,11 @@ impl<'t> Compiler<'t> {
         body: &'t tree::Expr,
         env: &Env<'t>,
     ) -> Result<()> {
-        let slots = self.program.units.get(unit.0 as usize).map_or(1, |unit| unit.frame as u32);
+        let slots = self
+            .program
+            .units
+            .get(unit.0 as usize)
+            .map_or(1, |unit| unit.frame as u32);
         let frame = Frame::new(0, 1);
         let inner = bind_slots(&def.params, env, &frame, self.primed);
         frame.slots.set(slots.max(frame.slots.get()));
@@ -390,11 +512,22 @@ impl<'t> Compiler<'t> {
     }
 
     fn new_unit(&mut self, name: &Rc<str>, params: &[Param]) -> UnitId {
-        self.empty_unit(name.clone(), params.iter().map(|param| param.arity).collect())
+        self.empty_unit(
+            name.clone(),
+            params.iter().map(|param| param.arity).collect(),
+        )
     }
 
     pub(super) fn empty_unit(&mut self, name: Rc<str>, params: Vec<usize>) -> UnitId {
-        let unit = Unit { name, params, targets: None, frame: 1, body: None, action: None, info: None };
+        let unit = Unit {
+            name,
+            params,
+            targets: None,
+            frame: 1,
+            body: None,
+            action: None,
+            info: None,
+        };
         self.program.units.push(unit);
         UnitId(self.program.units.len() as u32 - 1)
     }
@@ -409,7 +542,11 @@ impl<'t> Compiler<'t> {
         let outer = std::mem::replace(&mut self.frame, frame.clone());
         let call = self.call.take();
         // Operators at the top level read nothing that was evaluated before a `\cdot`.
-        let composition = if frame.depth == 0 { self.composition.take() } else { self.composition };
+        let composition = if frame.depth == 0 {
+            self.composition.take()
+        } else {
+            self.composition
+        };
         self.open_units.push(unit);
         let code = make(self);
         self.open_units.pop();
@@ -426,26 +563,45 @@ impl<'t> Compiler<'t> {
     }
 
     /// Compiles a call of a unit. `hops` is the number of links to the frame that surrounds its definition.
-    pub(super) fn call_unit(&mut self, unit: UnitId, hops: u32, args: &[Rc<Binding<'t>>], span: Span) -> Result<Code> {
-        let mut info = Info { height: 1, ..Info::default() };
+    pub(super) fn call_unit(
+        &mut self,
+        unit: UnitId,
+        hops: u32,
+        args: &[Rc<Binding<'t>>],
+        span: Span,
+    ) -> Result<Code> {
+        let mut info = Info {
+            height: 1,
+            ..Info::default()
+        };
         let arities = self.unit_call_info(unit, &mut info);
         if arities.len() != args.len() {
             return Err(internal(span, "a call has the wrong number of arguments"));
         }
         let args = self.arguments(args, &arities, span, &mut info)?;
-        Ok(self.code(Kind::Call(Box::new(CallExpr { unit, hops, args })), info, span))
+        Ok(self.code(
+            Kind::Call(Box::new(CallExpr { unit, hops, args })),
+            info,
+            span,
+        ))
     }
 
     /// Adds the dependencies of a call to `info`, and returns the arities of the parameters.
     pub(super) fn unit_call_info(&mut self, unit: UnitId, info: &mut Info) -> Vec<usize> {
-        let Some(of) = self.program.units.get(unit.0 as usize) else { return Vec::new() };
+        let Some(of) = self.program.units.get(unit.0 as usize) else {
+            return Vec::new();
+        };
         match &of.info {
             Some(of) => info.add(of),
             // A recursive call adds nothing. The dependencies of other units that are still being compiled are not
             // known yet.
             None if self.open_units.last() == Some(&unit) => info.add(&Info::default()),
             None => {
-                info.add(&Info { opaque: true, maybe_primed: true, ..Info::default() });
+                info.add(&Info {
+                    opaque: true,
+                    maybe_primed: true,
+                    ..Info::default()
+                });
                 (0..self.program.variables.len() as u32).for_each(|var| info.reads.insert(var));
             }
         }
@@ -456,7 +612,14 @@ impl<'t> Compiler<'t> {
 fn bind_slots<'t>(params: &[Param], env: &Env<'t>, frame: &Rc<Frame>, primed: bool) -> Env<'t> {
     let depth = frame.depth;
     let bind = |env: Env<'t>, param: &Param| {
-        env.with(param.local, Rc::new(Binding::Param { slot: frame.slot(), depth, primed }))
+        env.with(
+            param.local,
+            Rc::new(Binding::Param {
+                slot: frame.slot(),
+                depth,
+                primed,
+            }),
+        )
     };
     params.iter().fold(env.clone(), bind)
 }

@@ -15,8 +15,15 @@ const MAX_REPEATED_CODE: usize = 400_000;
 
 /// The composition of actions, `A \cdot B`.
 impl<'t> Compiler<'t> {
-    pub(super) fn composition(&mut self, args: &'t [tree::Expr], env: &Env<'t>, span: Span) -> Result<ActionCode> {
-        let [first, second] = args else { return Err(internal(span, "a composition without two sides")) };
+    pub(super) fn composition(
+        &mut self,
+        args: &'t [tree::Expr],
+        env: &Env<'t>,
+        span: Span,
+    ) -> Result<ActionCode> {
+        let [first, second] = args else {
+            return Err(internal(span, "a composition without two sides"));
+        };
         let first = self.action_code(first, env, false)?;
         let outer = self.composition.replace(self.frame.depth);
         let before = std::mem::take(&mut self.intermediate);
@@ -30,7 +37,11 @@ impl<'t> Compiler<'t> {
         (0..self.settings.variables.len()).for_each(|var| info.reads.insert(var as u32));
         info.height = info.height.saturating_add(1);
         let site = self.site(span);
-        let composition = Composition { first: first.0, second: second.0, read };
+        let composition = Composition {
+            first: first.0,
+            second: second.0,
+            read,
+        };
         Ok((Action::Compose(Box::new(composition), site), info))
     }
 
@@ -43,11 +54,17 @@ impl<'t> Compiler<'t> {
     /// Fails if there is too much code, because each use of a name repeats its expression.
     pub(super) fn recompile(&mut self, suspended: &Suspended<'t>) -> Result<Code> {
         if self.program.sites.len().saturating_sub(self.first_site) > MAX_REPEATED_CODE {
-            return Err(not_in_composition(suspended.expr.span, "an expression this large"));
+            return Err(not_in_composition(
+                suspended.expr.span,
+                "an expression this large",
+            ));
         }
         let code = self.compile_suspended(suspended)?;
         if suspended.recursive.is_some() && !matches!(code.expr.kind, Kind::Const(_)) {
-            return Err(not_in_composition(suspended.expr.span, "a recursive function of a LET"));
+            return Err(not_in_composition(
+                suspended.expr.span,
+                "a recursive function of a LET",
+            ));
         }
         Ok(self.read_in_outer_frame(suspended.frame.depth, code))
     }
@@ -55,6 +72,9 @@ impl<'t> Compiler<'t> {
 
 /// Returns the error for something that the second action of `\cdot` cannot contain.
 pub(super) fn not_in_composition(span: Span, what: &str) -> Diagnostic {
-    Diagnostic::new(span, format!("{what} cannot be used in the second action of `\\cdot`"))
-        .note("define it outside of the LET, or write one action that does both steps")
+    Diagnostic::new(
+        span,
+        format!("{what} cannot be used in the second action of `\\cdot`"),
+    )
+    .note("define it outside of the LET, or write one action that does both steps")
 }

@@ -45,12 +45,26 @@ struct EarlySearch<'t> {
 impl<'t> Compiler<'t> {
     /// Makes a quantifier skip its set if a condition in its body is false for every element. `reads_primed` says whether
     /// the primed variables have their values already.
-    pub(super) fn add_early_conditions(&mut self, body: &'t tree::Expr, bound: &mut Bound<'t>, reads_primed: bool) {
+    pub(super) fn add_early_conditions(
+        &mut self,
+        body: &'t tree::Expr,
+        bound: &mut Bound<'t>,
+        reads_primed: bool,
+    ) {
         if self.init || self.composition.is_some() || !has_parts(body) {
             return;
         }
-        let names = BoundSlots { slots: bound.slots.clone(), depth: self.frame.depth };
-        let mut search = EarlySearch { names, reads_primed, found: Vec::new(), fresh: Vec::new(), left: MAX_EXAMINED };
+        let names = BoundSlots {
+            slots: bound.slots.clone(),
+            depth: self.frame.depth,
+        };
+        let mut search = EarlySearch {
+            names,
+            reads_primed,
+            found: Vec::new(),
+            fresh: Vec::new(),
+            left: MAX_EXAMINED,
+        };
         self.collect_early(body, &bound.env, &mut search);
         release_bindings(&search.fresh);
         if search.found.is_empty() {
@@ -63,7 +77,13 @@ impl<'t> Compiler<'t> {
         if let Some(binder) = bound.binders.last_mut() {
             bound.info.add(&condition.info);
             let site = binder.set.site;
-            let set = std::mem::replace(&mut binder.set, Expr { kind: Kind::Const(Value::Bool(false)), site });
+            let set = std::mem::replace(
+                &mut binder.set,
+                Expr {
+                    kind: Kind::Const(Value::Bool(false)),
+                    site,
+                },
+            );
             binder.set.kind = Kind::When(Box::new([condition.expr, set]));
         }
     }
@@ -71,7 +91,9 @@ impl<'t> Compiler<'t> {
     /// Collects the conjuncts that do not depend on the names of the quantifier.
     fn collect_early(&mut self, expr: &'t tree::Expr, env: &Env<'t>, search: &mut EarlySearch<'t>) {
         if let ExprKind::And(parts) | ExprKind::Builtin(Builtin::And, parts) = &*expr.kind {
-            return parts.iter().for_each(|part| self.collect_early(part, env, search));
+            return parts
+                .iter()
+                .for_each(|part| self.collect_early(part, env, search));
         }
         if !depends(expr, env, &search.names, &mut search.left) {
             if search.reads_primed || !self.assigns(expr, env, &mut Vec::new()) {
@@ -81,15 +103,27 @@ impl<'t> Compiler<'t> {
         }
         match &*expr.kind {
             ExprKind::Call(Callee::Def(id, path), args) => {
-                let Some(def) = self.tree.defs.get(id.0 as usize).filter(|def| !def.recursive) else { return };
+                let Some(def) = self
+                    .tree
+                    .defs
+                    .get(id.0 as usize)
+                    .filter(|def| !def.recursive)
+                else {
+                    return;
+                };
                 let Body::Expr(body) = &def.body else { return };
-                let Ok(inner) = self.enter_instances(path, env, &mut search.fresh) else { return };
+                let Ok(inner) = self.enter_instances(path, env, &mut search.fresh) else {
+                    return;
+                };
                 let inner = self.env_of(*id, inner);
                 let is_replaced = self.replacement(*id, &inner).is_some();
                 if is_replaced || self.scoped_replacement(*id, expr.span).is_some() {
                     return;
                 }
-                let args: Vec<_> = args.iter().map(|arg| self.bind_arg(arg, env, &mut search.fresh)).collect();
+                let args: Vec<_> = args
+                    .iter()
+                    .map(|arg| self.bind_arg(arg, env, &mut search.fresh))
+                    .collect();
                 if let Ok(inner) = self.bind_params(&def.params, &inner, &args, expr.span) {
                     self.collect_early(body, &inner, search);
                 }
@@ -104,8 +138,12 @@ impl<'t> Compiler<'t> {
     }
 
     fn add_early(&mut self, expr: &'t tree::Expr, env: &Env<'t>, search: &mut EarlySearch<'t>) {
-        let Ok(code) = self.expr(expr, env) else { return };
-        let is_allowed = !code.info.opaque && !code.info.random && (search.reads_primed || !code.info.is_volatile());
+        let Ok(code) = self.expr(expr, env) else {
+            return;
+        };
+        let is_allowed = !code.info.opaque
+            && !code.info.random
+            && (search.reads_primed || !code.info.is_volatile());
         if is_allowed && !matches!(code.expr.kind, Kind::Const(Value::Bool(true))) {
             search.found.push(code);
         }
@@ -116,18 +154,25 @@ impl<'t> Compiler<'t> {
 fn has_parts(body: &tree::Expr) -> bool {
     matches!(
         &*body.kind,
-        ExprKind::And(_) | ExprKind::Builtin(Builtin::And, _) | ExprKind::Let(..) | ExprKind::Call(Callee::Def(..), _)
+        ExprKind::And(_)
+            | ExprKind::Builtin(Builtin::And, _)
+            | ExprKind::Let(..)
+            | ExprKind::Call(Callee::Def(..), _)
     )
 }
 
 /// Whether the value of an expression may depend on one of these names. `left` is the number of expressions that may still
 /// be examined; after that, the answer is yes.
 fn depends(expr: &tree::Expr, env: &Env<'_>, names: &BoundSlots, left: &mut usize) -> bool {
-    let Some(less) = left.checked_sub(1) else { return true };
+    let Some(less) = left.checked_sub(1) else {
+        return true;
+    };
     *left = less;
     let callee_depends = |callee: &Callee, left: &mut usize| match callee {
         Callee::Local(local) => binding_depends(*local, env, names, left),
-        Callee::Def(_, path) | Callee::Decl(_, path) => path.iter().any(|step| !step.args.is_empty()),
+        Callee::Def(_, path) | Callee::Decl(_, path) => {
+            path.iter().any(|step| !step.args.is_empty())
+        }
         Callee::Builtin(_) => false,
     };
     match &*expr.kind {

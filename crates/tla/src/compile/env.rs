@@ -46,7 +46,10 @@ pub struct Frame {
 impl Frame {
     /// Creates a frame in which some slots are already in use.
     pub fn new(depth: u32, taken: u32) -> Rc<Frame> {
-        Rc::new(Frame { depth, slots: Cell::new(taken) })
+        Rc::new(Frame {
+            depth,
+            slots: Cell::new(taken),
+        })
     }
 
     /// Adds a slot.
@@ -61,25 +64,43 @@ impl<'t> Env<'t> {
     /// Returns this environment with another binding.
     #[must_use]
     pub fn with(&self, local: LocalId, binding: Rc<Binding<'t>>) -> Env<'t> {
-        let node = Node { local, binding, next: self.locals.clone() };
-        Env { locals: Some(Rc::new(node)), ..self.clone() }
+        let node = Node {
+            local,
+            binding,
+            next: self.locals.clone(),
+        };
+        Env {
+            locals: Some(Rc::new(node)),
+            ..self.clone()
+        }
     }
 
     /// Returns the environment of a definition in an instance.
     pub fn through(instance: Rc<Substitution<'t>>) -> Env<'t> {
-        Env { locals: None, instance: Some(instance), named: true }
+        Env {
+            locals: None,
+            instance: Some(instance),
+            named: true,
+        }
     }
 
     /// Returns the same instances without any bound names.
     #[must_use]
     pub fn outside(&self) -> Env<'t> {
-        Env { locals: None, instance: self.instance.clone(), named: false }
+        Env {
+            locals: None,
+            instance: self.instance.clone(),
+            named: false,
+        }
     }
 
     /// Returns the environment of a definition that does not depend on instances.
     #[must_use]
     pub fn closed(&self) -> Env<'t> {
-        Env { named: self.named, ..Env::default() }
+        Env {
+            named: self.named,
+            ..Env::default()
+        }
     }
 
     /// Whether there are neither bound names nor instances.
@@ -197,8 +218,21 @@ pub struct Suspended<'t> {
 
 impl<'t> Suspended<'t> {
     /// Creates a binding for which no code has been compiled.
-    pub fn new(expr: &'t tree::Expr, env: Env<'t>, frame: Rc<Frame>, call: Option<u32>) -> Suspended<'t> {
-        Suspended { expr, env, frame, recursive: None, call, code: RefCell::default(), slots: RefCell::default() }
+    pub fn new(
+        expr: &'t tree::Expr,
+        env: Env<'t>,
+        frame: Rc<Frame>,
+        call: Option<u32>,
+    ) -> Suspended<'t> {
+        Suspended {
+            expr,
+            env,
+            frame,
+            recursive: None,
+            call,
+            code: RefCell::default(),
+            slots: RefCell::default(),
+        }
     }
 }
 
@@ -218,9 +252,15 @@ impl<'t> Compiler<'t> {
                 {
                     return binding.clone();
                 }
-                Rc::new(Binding::Named { callee, env: env.clone() })
+                Rc::new(Binding::Named {
+                    callee,
+                    env: env.clone(),
+                })
             }
-            Arg::Operator(Operator::Lambda(lambda)) => Rc::new(Binding::Operator { lambda, env: env.clone() }),
+            Arg::Operator(Operator::Lambda(lambda)) => Rc::new(Binding::Operator {
+                lambda,
+                env: env.clone(),
+            }),
         }
     }
 
@@ -248,12 +288,20 @@ impl<'t> Compiler<'t> {
     /// Returns the code that reads the value of a binding.
     pub(super) fn suspended(&mut self, suspended: &Suspended<'t>) -> Result<Code> {
         // Inside of `ENABLED`, a primed expression can have another meaning than outside.
-        let is_in_refinement = self.enabled.as_ref().is_some_and(|scope| scope.instance.is_some());
+        let is_in_refinement = self
+            .enabled
+            .as_ref()
+            .is_some_and(|scope| scope.instance.is_some());
         if self.composition.is_some() || (self.primed && is_in_refinement) {
             return self.recompile(suspended);
         }
         let at = usize::from(self.primed);
-        let known = suspended.code.borrow().get(at).and_then(Option::as_ref).and_then(Code::leaf);
+        let known = suspended
+            .code
+            .borrow()
+            .get(at)
+            .and_then(Option::as_ref)
+            .and_then(Code::leaf);
         let code = match known {
             Some(code) => code,
             None => {
@@ -298,18 +346,28 @@ impl<'t> Compiler<'t> {
             info.free.insert(slot);
             Kind::Lazy(slot, lazy)
         };
-        Code { expr: Expr { kind, site }, info }
+        Code {
+            expr: Expr { kind, site },
+            info,
+        }
     }
 
     pub(super) fn delay(&mut self, expr: Expr, height: u32, volatile: bool) -> LazyId {
-        self.program.lazies.push(Delayed { expr, height, volatile });
+        self.program.lazies.push(Delayed {
+            expr,
+            height,
+            volatile,
+        });
         LazyId(self.program.lazies.len() as u32 - 1)
     }
 
     /// Returns the slots of bindings, which must be emptied before the bindings are used.
     pub(super) fn slots_of(&self, bindings: &[Rc<Binding<'t>>]) -> Vec<SlotId> {
         let slots = |binding: &Rc<Binding<'t>>| match &**binding {
-            Binding::Lazy(suspended) | Binding::Function { value: suspended, .. } => suspended.slots.borrow().clone(),
+            Binding::Lazy(suspended)
+            | Binding::Function {
+                value: suspended, ..
+            } => suspended.slots.borrow().clone(),
             _ => Vec::new(),
         };
         bindings.iter().flat_map(slots).collect()
@@ -324,7 +382,11 @@ impl<'t> Compiler<'t> {
         let Code { expr, mut info } = code;
         info.remove_bound(slots.iter().copied());
         info.height = info.height.saturating_add(1);
-        self.code(Kind::Let(slots.into_boxed_slice(), Box::new(expr)), info, span)
+        self.code(
+            Kind::Let(slots.into_boxed_slice(), Box::new(expr)),
+            info,
+            span,
+        )
     }
 
     /// Returns the value of an argument that is not used anywhere else.

@@ -32,9 +32,10 @@ impl<'t> Compiler<'t> {
                 let value = Value::Str(self.program.symbols.intern(text));
                 Ok(self.constant_code(value, span))
             }
-            ExprKind::Decimal(text) => {
-                Err(Diagnostic::new(span, format!("{text} is not an integer: real numbers cannot be evaluated")))
-            }
+            ExprKind::Decimal(text) => Err(Diagnostic::new(
+                span,
+                format!("{text} is not an integer: real numbers cannot be evaluated"),
+            )),
             ExprKind::Local(local) => self.local(*local, env, span),
             ExprKind::Decl(decl) => self.decl(*decl, env, span),
             ExprKind::Call(callee, args) => self.call(callee, args, env, span),
@@ -42,9 +43,13 @@ impl<'t> Compiler<'t> {
             ExprKind::Builtin(builtin, args) => self.builtin_expr(*builtin, args, env, span),
             ExprKind::And(parts) => self.parts(parts, env, Kind::And, span),
             ExprKind::Or(parts) => self.parts(parts, env, Kind::Or, span),
-            ExprKind::If(condition, then, otherwise) => self.if_then(condition, then, otherwise, env, span),
+            ExprKind::If(condition, then, otherwise) => {
+                self.if_then(condition, then, otherwise, env, span)
+            }
             ExprKind::Case(arms, other) => self.case(arms, other.as_ref(), env, span),
-            ExprKind::Let(defs, body) => self.let_in(defs, env, |compiler, env| compiler.expr(body, env), span),
+            ExprKind::Let(defs, body) => {
+                self.let_in(defs, env, |compiler, env| compiler.expr(body, env), span)
+            }
             ExprKind::Quantifier(..)
             | ExprKind::Choose(..)
             | ExprKind::SetFilter(..)
@@ -58,9 +63,18 @@ impl<'t> Compiler<'t> {
     }
 
     #[inline(never)]
-    fn call(&mut self, callee: &'t Callee, args: &'t [Arg], env: &Env<'t>, span: Span) -> Result<Code> {
+    fn call(
+        &mut self,
+        callee: &'t Callee,
+        args: &'t [Arg],
+        env: &Env<'t>,
+        span: Span,
+    ) -> Result<Code> {
         let mut fresh = Vec::new();
-        let bindings = args.iter().map(|arg| self.bind_arg(arg, env, &mut fresh)).collect();
+        let bindings = args
+            .iter()
+            .map(|arg| self.bind_arg(arg, env, &mut fresh))
+            .collect();
         let mut code = self.call_named(callee, env, bindings, span)?;
         self.place_names(&mut code, args, span);
         Ok(self.reset(fresh, code, span))
@@ -70,7 +84,9 @@ impl<'t> Compiler<'t> {
     /// then an explanation could not print these names with their values.
     fn place_names(&mut self, code: &mut Code, args: &'t [Arg], span: Span) {
         let is_inlined = self.span(code.expr.site) != span;
-        let (Kind::Compare(_, pair) | Kind::Arith(_, pair)) = &mut code.expr.kind else { return };
+        let (Kind::Compare(_, pair) | Kind::Arith(_, pair)) = &mut code.expr.kind else {
+            return;
+        };
         for (operand, arg) in pair.iter_mut().zip(args).filter(|_| !is_inlined) {
             if let Arg::Value(expr) = arg
                 && let ExprKind::Local(_) = &*expr.kind
@@ -87,7 +103,10 @@ impl<'t> Compiler<'t> {
         exprs: impl IntoIterator<Item = &'t tree::Expr>,
         env: &Env<'t>,
     ) -> Result<(Box<[super::ir::Expr]>, Info)> {
-        let mut info = Info { height: 1, ..Info::default() };
+        let mut info = Info {
+            height: 1,
+            ..Info::default()
+        };
         let mut codes = Vec::new();
         for expr in exprs {
             let code = self.expr(expr, env)?;
@@ -127,7 +146,11 @@ impl<'t> Compiler<'t> {
         }
         let (then, otherwise) = (self.expr(then, env)?, self.expr(otherwise, env)?);
         let info = Info::from_parts([&condition.info, &then.info, &otherwise.info]);
-        Ok(self.code(Kind::If(Box::new([condition.expr, then.expr, otherwise.expr])), info, span))
+        Ok(self.code(
+            Kind::If(Box::new([condition.expr, then.expr, otherwise.expr])),
+            info,
+            span,
+        ))
     }
 
     #[inline(never)]
@@ -138,7 +161,10 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
         span: Span,
     ) -> Result<Code> {
-        let mut info = Info { height: 1, ..Info::default() };
+        let mut info = Info {
+            height: 1,
+            ..Info::default()
+        };
         let mut codes = Vec::new();
         for (guard, value) in arms {
             let (guard, value) = (self.expr(guard, env)?, self.expr(value, env)?);
@@ -151,7 +177,14 @@ impl<'t> Compiler<'t> {
             info.add(&code.info);
             code.expr
         });
-        Ok(self.code(Kind::Case(Box::new(CaseExpr { arms: codes.into_boxed_slice(), other })), info, span))
+        Ok(self.code(
+            Kind::Case(Box::new(CaseExpr {
+                arms: codes.into_boxed_slice(),
+                other,
+            })),
+            info,
+            span,
+        ))
     }
 
     #[inline(never)]
@@ -170,11 +203,21 @@ impl<'t> Compiler<'t> {
     }
 
     /// Returns the environment of the body of a `LET`, and its new bindings.
-    pub(super) fn let_bindings(&mut self, defs: &'t [LetDef], env: &Env<'t>) -> (Env<'t>, Vec<Rc<Binding<'t>>>) {
+    pub(super) fn let_bindings(
+        &mut self,
+        defs: &'t [LetDef],
+        env: &Env<'t>,
+    ) -> (Env<'t>, Vec<Rc<Binding<'t>>>) {
         let mut env = env.clone();
         let mut bound = Vec::new();
         for def in defs {
-            if let LetDef::Operator { local, lambda, recursive: true, .. } = def {
+            if let LetDef::Operator {
+                local,
+                lambda,
+                recursive: true,
+                ..
+            } = def
+            {
                 let name = self.local_name(*local);
                 let operator = RecursiveOperator {
                     lambda,
@@ -199,23 +242,45 @@ impl<'t> Compiler<'t> {
         (env, bound)
     }
 
-    fn let_binding(&mut self, def: &'t LetDef, env: Env<'t>, bound: &mut Vec<Rc<Binding<'t>>>) -> Env<'t> {
+    fn let_binding(
+        &mut self,
+        def: &'t LetDef,
+        env: Env<'t>,
+        bound: &mut Vec<Rc<Binding<'t>>>,
+    ) -> Env<'t> {
         let (local, binding) = match def {
-            LetDef::Operator { recursive: true, .. } => return env,
+            LetDef::Operator {
+                recursive: true, ..
+            } => return env,
             LetDef::Operator { local, lambda, .. } if lambda.params.is_empty() => {
                 let binding = self.bind_value(&lambda.body, &env, bound);
                 (*local, binding)
             }
-            LetDef::Operator { local, lambda, .. } => (*local, Rc::new(Binding::Operator { lambda, env: env.clone() })),
-            LetDef::Function { local, function, .. } => {
+            LetDef::Operator { local, lambda, .. } => (
+                *local,
+                Rc::new(Binding::Operator {
+                    lambda,
+                    env: env.clone(),
+                }),
+            ),
+            LetDef::Function {
+                local, function, ..
+            } => {
                 let mut value = self.suspend(&function.body, &env);
                 value.recursive = Some(*local);
-                let binding = Rc::new(Binding::Function { local: *local, value });
+                let binding = Rc::new(Binding::Function {
+                    local: *local,
+                    value,
+                });
                 bound.push(binding.clone());
                 (*local, binding)
             }
             LetDef::Instance(id) => {
-                let local = self.tree.instances.get(id.0 as usize).and_then(|instance| instance.local);
+                let local = self
+                    .tree
+                    .instances
+                    .get(id.0 as usize)
+                    .and_then(|instance| instance.local);
                 let Some(local) = local else { return env };
                 (local, Rc::new(Binding::Surroundings(env.clone())))
             }
@@ -224,11 +289,20 @@ impl<'t> Compiler<'t> {
     }
 
     pub(super) fn local_name(&self, local: tree::LocalId) -> Rc<str> {
-        self.tree.locals.get(local.0 as usize).map_or_else(|| Rc::from("?"), |local| local.name.clone())
+        self.tree
+            .locals
+            .get(local.0 as usize)
+            .map_or_else(|| Rc::from("?"), |local| local.name.clone())
     }
 
     #[inline(never)]
-    fn square(&mut self, action: &'t tree::Expr, subscript: &'t tree::Expr, env: &Env<'t>, span: Span) -> Result<Code> {
+    fn square(
+        &mut self,
+        action: &'t tree::Expr,
+        subscript: &'t tree::Expr,
+        env: &Env<'t>,
+        span: Span,
+    ) -> Result<Code> {
         let action = self.expr(action, env)?;
         let same = self.unchanged(subscript, env, span)?;
         let info = Info::from_parts([&action.info, &same.info]);
@@ -236,7 +310,13 @@ impl<'t> Compiler<'t> {
     }
 
     #[inline(never)]
-    fn angle(&mut self, action: &'t tree::Expr, subscript: &'t tree::Expr, env: &Env<'t>, span: Span) -> Result<Code> {
+    fn angle(
+        &mut self,
+        action: &'t tree::Expr,
+        subscript: &'t tree::Expr,
+        env: &Env<'t>,
+        span: Span,
+    ) -> Result<Code> {
         let action = self.expr(action, env)?;
         let changed = self.changed(subscript, env, span)?;
         let info = Info::from_parts([&action.info, &changed.info]);
@@ -244,7 +324,12 @@ impl<'t> Compiler<'t> {
     }
 
     /// Compiles `UNCHANGED e` as `e' = e`.
-    pub(super) fn unchanged(&mut self, expr: &'t tree::Expr, env: &Env<'t>, span: Span) -> Result<Code> {
+    pub(super) fn unchanged(
+        &mut self,
+        expr: &'t tree::Expr,
+        env: &Env<'t>,
+        span: Span,
+    ) -> Result<Code> {
         if self.primed {
             return Err(double_prime(span));
         }
@@ -254,7 +339,12 @@ impl<'t> Compiler<'t> {
     }
 
     /// Compiles `e' /= e`.
-    pub(super) fn changed(&mut self, expr: &'t tree::Expr, env: &Env<'t>, span: Span) -> Result<Code> {
+    pub(super) fn changed(
+        &mut self,
+        expr: &'t tree::Expr,
+        env: &Env<'t>,
+        span: Span,
+    ) -> Result<Code> {
         let same = self.unchanged(expr, env, span)?;
         self.builtin(Builtin::Not, vec![same], span)
     }
@@ -292,7 +382,11 @@ impl<'t> Compiler<'t> {
             ExprKind::FunctionSet(domain, range) => {
                 let (domain, range) = (self.expr(domain, env)?, self.expr(range, env)?);
                 let info = Info::from_parts([&domain.info, &range.info]);
-                Ok(self.code(Kind::FunctionSet(Box::new([domain.expr, range.expr])), info, span))
+                Ok(self.code(
+                    Kind::FunctionSet(Box::new([domain.expr, range.expr])),
+                    info,
+                    span,
+                ))
             }
             ExprKind::Record(fields) => self.record(fields, env, Kind::Record, span),
             ExprKind::RecordSet(fields) => self.record(fields, env, Kind::RecordSet, span),
@@ -303,7 +397,12 @@ impl<'t> Compiler<'t> {
                 let name = self.program.symbols.intern(field);
                 let site = self.site(span);
                 let info = Info::from_parts([&record.info]);
-                Ok(self.step(record.expr, Step::Field(name, Cell::new(0), site), info, span))
+                Ok(self.step(
+                    record.expr,
+                    Step::Field(name, Cell::new(0), site),
+                    info,
+                    span,
+                ))
             }
             _ => Err(internal(span, "an unknown kind of expression")),
         }
@@ -317,10 +416,16 @@ impl<'t> Compiler<'t> {
         build: fn(Rc<Shape>, Box<[Expr]>) -> Kind,
         span: Span,
     ) -> Result<Code> {
-        let names: Vec<Symbol> = fields.iter().map(|(name, _)| self.program.symbols.intern(name)).collect();
+        let names: Vec<Symbol> = fields
+            .iter()
+            .map(|(name, _)| self.program.symbols.intern(name))
+            .collect();
         let mut order: Vec<usize> = (0..fields.len()).collect();
         order.sort_by(|left, right| names.get(*left).cmp(&names.get(*right)));
-        let sorted = order.iter().filter_map(|at| fields.get(*at)).map(|(_, value)| value);
+        let sorted = order
+            .iter()
+            .filter_map(|at| fields.get(*at))
+            .map(|(_, value)| value);
         let (codes, info) = self.exprs(sorted, env)?;
         let shape = self.shape(names);
         Ok(self.code(build(shape, codes), info, span))
@@ -337,13 +442,24 @@ impl<'t> Compiler<'t> {
     }
 
     #[inline(never)]
-    fn apply(&mut self, function: &'t tree::Expr, arg: &'t tree::Expr, env: &Env<'t>, span: Span) -> Result<Code> {
+    fn apply(
+        &mut self,
+        function: &'t tree::Expr,
+        arg: &'t tree::Expr,
+        env: &Env<'t>,
+        span: Span,
+    ) -> Result<Code> {
         if let Some(code) = self.apply_defined(function, arg, env, span)? {
             return Ok(code);
         }
         let (function, arg) = (self.expr(function, env)?, self.expr(arg, env)?);
         let info = Info::from_parts([&function.info, &arg.info]);
-        Ok(self.step(function.expr, Step::Index(arg.expr, Default::default()), info, span))
+        Ok(self.step(
+            function.expr,
+            Step::Index(arg.expr, Default::default()),
+            info,
+            span,
+        ))
     }
 
     /// Adds a step to the path that leads to `root`.
@@ -355,7 +471,10 @@ impl<'t> Compiler<'t> {
                 let steps = steps.into_iter().chain([step]).collect();
                 Kind::Path(Box::new(PathExpr { root, steps }))
             }
-            kind => Kind::Path(Box::new(PathExpr { root: Expr { kind, site }, steps: Box::new([step]) })),
+            kind => Kind::Path(Box::new(PathExpr {
+                root: Expr { kind, site },
+                steps: Box::new([step]),
+            })),
         };
         self.code(kind, info, span)
     }
@@ -376,19 +495,35 @@ impl<'t> Compiler<'t> {
         for update in updates {
             codes.push(self.update(update, env, &mut info)?);
         }
-        let except = ExceptExpr { base: base.expr, updates: codes.into_boxed_slice() };
+        let except = ExceptExpr {
+            base: base.expr,
+            updates: codes.into_boxed_slice(),
+        };
         Ok(self.code(Kind::Except(Box::new(except)), info, span))
     }
 
-    fn update(&mut self, update: &'t tree::Update, env: &Env<'t>, info: &mut Info) -> Result<Update> {
+    fn update(
+        &mut self,
+        update: &'t tree::Update,
+        env: &Env<'t>,
+        info: &mut Info,
+    ) -> Result<Update> {
         let (path, of) = self.exprs(&update.path, env)?;
         info.add(&of);
         let at = self.frame.slot();
-        let binding = Rc::new(Binding::Slot { slot: at, depth: self.frame.depth });
+        let binding = Rc::new(Binding::Slot {
+            slot: at,
+            depth: self.frame.depth,
+        });
         let value = self.expr(&update.value, &env.with(update.at, binding))?;
         info.add(&value.info);
         info.remove_bound([at]);
-        Ok(Update { path, at, value: value.expr, site: self.site(update.span) })
+        Ok(Update {
+            path,
+            at,
+            value: value.expr,
+            site: self.site(update.span),
+        })
     }
 }
 
@@ -417,10 +552,20 @@ impl<'t> Compiler<'t> {
         Some(self.picked(compare, first, [a, b], span))
     }
 
-    fn picked(&mut self, compare: Compare, first: bool, [a, b]: [&Rc<Binding<'t>>; 2], span: Span) -> Result<Code> {
+    fn picked(
+        &mut self,
+        compare: Compare,
+        first: bool,
+        [a, b]: [&Rc<Binding<'t>>; 2],
+        span: Span,
+    ) -> Result<Code> {
         let (a, b) = (self.operand(a, span)?, self.operand(b, span)?);
         let info = Info::from_parts([&a.info, &b.info]);
-        Ok(self.code(Kind::Pick(compare, first, Box::new([a.expr, b.expr])), info, span))
+        Ok(self.code(
+            Kind::Pick(compare, first, Box::new([a.expr, b.expr])),
+            info,
+            span,
+        ))
     }
 
     /// Compiles an operand. An argument that is not used anywhere else is evaluated in place.
@@ -434,14 +579,24 @@ impl<'t> Compiler<'t> {
 
     /// Returns the names in a comparison of two names.
     fn comparison(&self, condition: &tree::Expr) -> Option<(Compare, LocalId, LocalId)> {
-        let ExprKind::Call(Callee::Def(def, _), args) = &*condition.kind else { return None };
-        let [Arg::Value(left), Arg::Value(right)] = &**args else { return None };
+        let ExprKind::Call(Callee::Def(def, _), args) = &*condition.kind else {
+            return None;
+        };
+        let [Arg::Value(left), Arg::Value(right)] = &**args else {
+            return None;
+        };
         let native = standard::native(self.tree, self.tree.defs.get(def.0 as usize)?)?;
-        let Form::Compare(compare) = native.form else { return None };
+        let Form::Compare(compare) = native.form else {
+            return None;
+        };
         Some((compare, local(left)?, local(right)?))
     }
 }
 
 fn local(expr: &tree::Expr) -> Option<LocalId> {
-    if let ExprKind::Local(local) = &*expr.kind { Some(*local) } else { None }
+    if let ExprKind::Local(local) = &*expr.kind {
+        Some(*local)
+    } else {
+        None
+    }
 }

@@ -90,7 +90,9 @@ impl<'t> Compiler<'t> {
             let code = self.expr(expr, env)?;
             return self.leaf(code, expr.span, around);
         }
-        self.nested(expr.span, |compiler| compiler.temporal_formula(expr, env, around))
+        self.nested(expr.span, |compiler| {
+            compiler.temporal_formula(expr, env, around)
+        })
     }
 
     fn temporal_formula(
@@ -109,15 +111,18 @@ impl<'t> Compiler<'t> {
             ExprKind::Fairness(strong, subscript, action) => {
                 self.fairness_condition(*strong, [subscript, action], env, expr.span, around)
             }
-            ExprKind::Quantifier(Quantifier::All, binders, body) => {
-                Ok(Formula::And(self.quantified_formula(binders, body, env, around)?))
-            }
-            ExprKind::Quantifier(Quantifier::Exists, binders, body) => {
-                Ok(Formula::Or(self.quantified_formula(binders, body, env, around)?))
-            }
+            ExprKind::Quantifier(Quantifier::All, binders, body) => Ok(Formula::And(
+                self.quantified_formula(binders, body, env, around)?,
+            )),
+            ExprKind::Quantifier(Quantifier::Exists, binders, body) => Ok(Formula::Or(
+                self.quantified_formula(binders, body, env, around)?,
+            )),
             ExprKind::If(condition, then, otherwise) => {
                 let condition = self.formula(condition, env, around)?;
-                let (then, otherwise) = (self.formula(then, env, around)?, self.formula(otherwise, env, around)?);
+                let (then, otherwise) = (
+                    self.formula(then, env, around)?,
+                    self.formula(otherwise, env, around)?,
+                );
                 Ok(Formula::And(vec![
                     Formula::Or(vec![condition.clone().not(), then]),
                     Formula::Or(vec![condition, otherwise]),
@@ -136,7 +141,10 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
         around: &mut Surroundings<'_, 't>,
     ) -> Result<Vec<Formula>> {
-        parts.iter().map(|part| self.formula(part, env, around)).collect()
+        parts
+            .iter()
+            .map(|part| self.formula(part, env, around))
+            .collect()
     }
 
     fn quantified_formula(
@@ -147,11 +155,17 @@ impl<'t> Compiler<'t> {
         around: &mut Surroundings<'_, 't>,
     ) -> Result<Vec<Formula>> {
         let Some(envs) = self.instances(binders, env, body.span)? else {
-            let error =
-                Diagnostic::new(body.span, "a temporal formula is quantified over a set that depends on the state");
-            return Err(error.note("the set must be constant, so that the formula can be checked for each element"));
+            let error = Diagnostic::new(
+                body.span,
+                "a temporal formula is quantified over a set that depends on the state",
+            );
+            return Err(error.note(
+                "the set must be constant, so that the formula can be checked for each element",
+            ));
         };
-        envs.iter().map(|env| self.formula(body, env, around)).collect()
+        envs.iter()
+            .map(|env| self.formula(body, env, around))
+            .collect()
     }
 
     /// Compiles `WF_v(A)` or `SF_v(A)`: if `<<A>>_v` is enabled long enough, it occurs again and again.
@@ -171,18 +185,30 @@ impl<'t> Compiler<'t> {
         let info = Info::from_parts([&changed.info, &action.info]);
         let occurs = self.code(Kind::And(Box::new([changed.expr, action.expr])), info, span);
         let occurs = self.leaf(occurs, span, around)?;
-        Ok(Formula::Fairness(Box::new(Fairness { is_strong, enabled, occurs })))
+        Ok(Formula::Fairness(Box::new(Fairness {
+            is_strong,
+            enabled,
+            occurs,
+        })))
     }
 
     /// Adds a condition to the program.
-    fn leaf(&mut self, code: Code, span: Span, around: &mut Surroundings<'_, 't>) -> Result<Formula> {
+    fn leaf(
+        &mut self,
+        code: Code,
+        span: Span,
+        around: &mut Surroundings<'_, 't>,
+    ) -> Result<Formula> {
         if let Kind::Const(Value::Bool(value)) = code.expr.kind {
             return Ok(Formula::Bool(value));
         }
         let code = self.reset(around.fresh.clone(), code, span);
         self.compile_pending()?;
         let is_step = code.info.primed || code.info.maybe_primed;
-        Ok(Formula::Condition(Condition { code: self.add_expression(around.name, code), is_step }))
+        Ok(Formula::Condition(Condition {
+            code: self.add_expression(around.name, code),
+            is_step,
+        }))
     }
 }
 
@@ -195,7 +221,9 @@ fn combine(builtin: Builtin, args: Vec<Formula>) -> Option<Formula> {
         (Builtin::And, left, Some(right)) => Formula::And(vec![left, right]),
         (Builtin::Or, left, Some(right)) => Formula::Or(vec![left, right]),
         (Builtin::Implies, left, Some(right)) => Formula::Or(vec![left.not(), right]),
-        (Builtin::LeadsTo, left, Some(right)) => Formula::Or(vec![left.not(), right.eventually()]).always(),
+        (Builtin::LeadsTo, left, Some(right)) => {
+            Formula::Or(vec![left.not(), right.eventually()]).always()
+        }
         (Builtin::Equivalent, left, Some(right)) => Formula::Or(vec![
             Formula::And(vec![left.clone(), right.clone()]),
             Formula::And(vec![left.not(), right.not()]),

@@ -71,7 +71,12 @@ impl Info {
 
     /// Whether the value never changes.
     pub fn is_constant(&self) -> bool {
-        self.free.is_empty() && self.reads.is_empty() && !self.primed && !self.outer && !self.opaque && !self.late
+        self.free.is_empty()
+            && self.reads.is_empty()
+            && !self.primed
+            && !self.outer
+            && !self.opaque
+            && !self.late
     }
 
     /// Adds the dependencies of an operand.
@@ -90,21 +95,31 @@ impl Info {
 
     /// Returns the dependencies of code with these operands.
     pub fn from_parts<'a>(parts: impl IntoIterator<Item = &'a Info>) -> Info {
-        let mut info = Info { height: 1, ..Info::default() };
+        let mut info = Info {
+            height: 1,
+            ..Info::default()
+        };
         parts.into_iter().for_each(|part| info.add(part));
         info
     }
 
     /// Returns the dependencies of code that reads a slot.
     pub fn slot(slot: SlotId) -> Info {
-        let mut info = Info { height: 1, ..Info::default() };
+        let mut info = Info {
+            height: 1,
+            ..Info::default()
+        };
         info.free.insert(slot);
         info
     }
 
     /// Returns the dependencies of code that reads a variable.
     pub fn variable(var: VarId, primed: bool) -> Info {
-        let mut info = Info { height: 1, primed, ..Info::default() };
+        let mut info = Info {
+            height: 1,
+            primed,
+            ..Info::default()
+        };
         info.reads.insert(var);
         info
     }
@@ -135,13 +150,24 @@ impl Code {
             Kind::Volatile(lazy) => Kind::Volatile(*lazy),
             Kind::Param(slot) => Kind::Param(*slot),
             Kind::Outer(hops, inner) => {
-                let inner =
-                    Code { expr: Expr { kind: leaf_kind(&inner.kind)?, site: inner.site }, info: Info::default() };
+                let inner = Code {
+                    expr: Expr {
+                        kind: leaf_kind(&inner.kind)?,
+                        site: inner.site,
+                    },
+                    info: Info::default(),
+                };
                 Kind::Outer(*hops, Box::new(inner.expr))
             }
             _ => return None,
         };
-        Some(Code { expr: Expr { kind, site: self.expr.site }, info: self.info.clone() })
+        Some(Code {
+            expr: Expr {
+                kind,
+                site: self.expr.site,
+            },
+            info: self.info.clone(),
+        })
     }
 }
 

@@ -463,8 +463,12 @@ impl Expr {
     /// Returns the only disjunct that can be true, or the expression itself if there is no such disjunct. A constant of
     /// the configuration can disable disjuncts, as in `A \/ "SomeBug" \in KnownBugs`.
     pub fn only_disjunct(&self) -> &Expr {
-        let Kind::Or(parts) = &self.kind else { return self };
-        let mut possible = parts.iter().filter(|part| !matches!(part.kind, Kind::Const(Value::Bool(false))));
+        let Kind::Or(parts) = &self.kind else {
+            return self;
+        };
+        let mut possible = parts
+            .iter()
+            .filter(|part| !matches!(part.kind, Kind::Const(Value::Bool(false))));
         match (possible.next(), possible.next()) {
             (Some(part), None) => part.only_disjunct(),
             _ => self,

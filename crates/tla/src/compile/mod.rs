@@ -103,7 +103,11 @@ pub struct Compiler<'t> {
     known_assigns: Map<DefId, bool>,
     /// Whether the bodies of definitions contain temporal operators.
     known_temporal: Map<DefId, bool>,
-    instances: Vec<(InstanceId, Option<Rc<Substitution<'t>>>, Rc<Substitution<'t>>)>,
+    instances: Vec<(
+        InstanceId,
+        Option<Rc<Substitution<'t>>>,
+        Rc<Substitution<'t>>,
+    )>,
 }
 
 /// The surroundings of an `ENABLED`.
@@ -178,7 +182,12 @@ impl<'t> Compiler<'t> {
     }
 
     fn entry(&mut self, def: DefId, path: &'t Path) -> Result<Code> {
-        let span = self.tree.defs.get(def.0 as usize).map(|def| def.span).unwrap_or_default();
+        let span = self
+            .tree
+            .defs
+            .get(def.0 as usize)
+            .map(|def| def.span)
+            .unwrap_or_default();
         let env = self.enter_instances(path, &Env::default(), &mut Vec::new())?;
         let code = self.def(def, env, &[], span)?;
         self.compile_pending()?;
@@ -200,10 +209,22 @@ impl<'t> Compiler<'t> {
         let frame = self.frame.slots.get() as usize;
         // Random values depend on the whole state.
         let all = code.info.random.then_some(0..self.program.variables.len());
-        let reads = all.map_or_else(|| code.info.reads.iter().map(|var| var as usize).collect(), Iterator::collect);
+        let reads = all.map_or_else(
+            || code.info.reads.iter().map(|var| var as usize).collect(),
+            Iterator::collect,
+        );
         let (height, repeatable) = (code.info.height, !code.info.opaque);
         let (span, params) = (self.span(code.expr.site), Vec::new());
-        let entry = Entry { name: name.clone(), span, params, frame, code: code.expr, height, reads, repeatable };
+        let entry = Entry {
+            name: name.clone(),
+            span,
+            params,
+            frame,
+            code: code.expr,
+            height,
+            reads,
+            repeatable,
+        };
         self.program.expressions.push(entry);
         ExprId(self.program.expressions.len() as u32 - 1)
     }
@@ -230,19 +251,30 @@ impl<'t> Compiler<'t> {
     }
 
     fn span(&self, site: Site) -> Span {
-        self.program.sites.get(site.0 as usize).map(|site| site.span).unwrap_or_default()
+        self.program
+            .sites
+            .get(site.0 as usize)
+            .map(|site| site.span)
+            .unwrap_or_default()
     }
 
     fn site(&mut self, span: Span) -> Site {
-        self.program.sites.push(SiteInfo { span, call: self.call });
+        self.program.sites.push(SiteInfo {
+            span,
+            call: self.call,
+        });
         Site(self.program.sites.len() as u32 - 1)
     }
 
     /// Creates code, and evaluates it at once if it is constant.
     fn code(&mut self, kind: Kind, info: Info, span: Span) -> Code {
         let site = self.site(span);
-        let mut code = Code { expr: Expr { kind, site }, info };
-        if code.info.is_constant() && !code.info.random && !matches!(code.expr.kind, Kind::Const(_)) {
+        let mut code = Code {
+            expr: Expr { kind, site },
+            info,
+        };
+        if code.info.is_constant() && !code.info.random && !matches!(code.expr.kind, Kind::Const(_))
+        {
             self.fold(&mut code);
         }
         code
@@ -254,7 +286,10 @@ impl<'t> Compiler<'t> {
         match Machine::constant(self.program, &code.expr, code.info.height, frame) {
             Some(value) => {
                 code.expr.kind = Kind::Const(value);
-                code.info = Info { height: 1, ..Info::default() };
+                code.info = Info {
+                    height: 1,
+                    ..Info::default()
+                };
             }
             // The evaluation failed. The error is reported if the value is ever needed.
             None => code.info.opaque = true,
@@ -262,11 +297,22 @@ impl<'t> Compiler<'t> {
     }
 
     fn constant_code(&mut self, value: Value, span: Span) -> Code {
-        self.code(Kind::Const(value), Info { height: 1, ..Info::default() }, span)
+        self.code(
+            Kind::Const(value),
+            Info {
+                height: 1,
+                ..Info::default()
+            },
+            span,
+        )
     }
 
     fn fail(&mut self, message: impl Into<Box<str>>, span: Span) -> Code {
-        let info = Info { height: 1, opaque: true, ..Info::default() };
+        let info = Info {
+            height: 1,
+            opaque: true,
+            ..Info::default()
+        };
         self.code(Kind::Fail(message.into()), info, span)
     }
 
@@ -277,7 +323,11 @@ impl<'t> Compiler<'t> {
         span: Span,
         make: impl FnOnce(&mut Self) -> Result<T>,
     ) -> Result<T> {
-        self.program.calls.push(InlinedCall { name: name.clone(), span, parent: self.call });
+        self.program.calls.push(InlinedCall {
+            name: name.clone(),
+            span,
+            parent: self.call,
+        });
         let outer = self.call.replace(self.program.calls.len() as u32 - 1);
         let made = make(self);
         self.call = outer;
@@ -285,7 +335,11 @@ impl<'t> Compiler<'t> {
     }
 
     /// Compiles something whose variables are read with or without a prime.
-    fn with_primed<T>(&mut self, primed: bool, make: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+    fn with_primed<T>(
+        &mut self,
+        primed: bool,
+        make: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<T> {
         let outer = std::mem::replace(&mut self.primed, primed);
         let made = make(self);
         self.primed = outer;
@@ -295,7 +349,10 @@ impl<'t> Compiler<'t> {
     /// Compiles something that is nested one level deeper.
     fn nested<T>(&mut self, span: Span, make: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         if self.nesting >= NESTING {
-            return Err(Diagnostic::new(span, format!("expressions nest deeper than {NESTING} levels")));
+            return Err(Diagnostic::new(
+                span,
+                format!("expressions nest deeper than {NESTING} levels"),
+            ));
         }
         self.nesting += 1;
         let made = make(self);
@@ -306,7 +363,8 @@ impl<'t> Compiler<'t> {
 
 /// Returns an error that earlier checks should have prevented.
 fn internal(span: Span, what: &str) -> Diagnostic {
-    Diagnostic::new(span, format!("internal error: {what}")).note("please report this bug together with the spec")
+    Diagnostic::new(span, format!("internal error: {what}"))
+        .note("please report this bug together with the spec")
 }
 
 /// The replacement for a constant or a definition.

@@ -5,7 +5,9 @@ use std::rc::Rc;
 
 use crate::diagnostic::Diagnostic;
 use crate::resolve::part::{Found, Piece};
-use crate::resolve::tree::{self, Arg, Body, Callee, DeclId, ExprKind, LocalId, Part, Path, PathStep};
+use crate::resolve::tree::{
+    self, Arg, Body, Callee, DeclId, ExprKind, LocalId, Part, Path, PathStep,
+};
 use crate::source::Span;
 
 use super::action::ActionCode;
@@ -38,7 +40,11 @@ impl<'t> Compiler<'t> {
                 let code = self.code(Kind::Slot(*slot), Info::slot(*slot), span);
                 Ok(self.read_in_outer_frame(*depth, code))
             }
-            Binding::Param { slot, depth, primed: already } => {
+            Binding::Param {
+                slot,
+                depth,
+                primed: already,
+            } => {
                 if self.primed && !already {
                     return Err(Diagnostic::new(
                         span,
@@ -46,20 +52,27 @@ impl<'t> Compiler<'t> {
                     ));
                 }
                 if self.composition.is_some_and(|outside| *depth <= outside) {
-                    return Err(not_in_composition(span, "a parameter of a recursive operator"));
+                    return Err(not_in_composition(
+                        span,
+                        "a parameter of a recursive operator",
+                    ));
                 }
                 let code = self.code(Kind::Param(*slot), Info::slot(*slot), span);
                 Ok(self.read_in_outer_frame(*depth, code))
             }
             Binding::Constant(value) => Ok(self.constant_code(value.clone(), span)),
-            Binding::Lazy(suspended) | Binding::Function { value: suspended, .. } => self.suspended(suspended),
+            Binding::Lazy(suspended)
+            | Binding::Function {
+                value: suspended, ..
+            } => self.suspended(suspended),
             Binding::Operator { .. } | Binding::Named { .. } | Binding::Recursive(_) => {
                 self.call_bound(binding, Vec::new(), span)
             }
-            Binding::Memo { .. } => {
-                Err(Diagnostic::new(span, "a recursive function can only be applied in its own definition")
-                    .note("other uses in the definition are not supported yet"))
-            }
+            Binding::Memo { .. } => Err(Diagnostic::new(
+                span,
+                "a recursive function can only be applied in its own definition",
+            )
+            .note("other uses in the definition are not supported yet")),
             Binding::Surroundings(_) => Err(internal(span, "an instance is used as a value")),
         }
     }
@@ -67,7 +80,12 @@ impl<'t> Compiler<'t> {
     /// Converts code of an outer frame to code of the current frame.
     pub(super) fn read_in_outer_frame(&mut self, depth: u32, mut code: Code) -> Code {
         let hops = self.frame.depth.saturating_sub(depth);
-        if hops == 0 || matches!(code.expr.kind, Kind::Const(_) | Kind::Var(_) | Kind::Primed(_)) {
+        if hops == 0
+            || matches!(
+                code.expr.kind,
+                Kind::Const(_) | Kind::Var(_) | Kind::Primed(_)
+            )
+        {
             return code;
         }
         let site = code.expr.site;
@@ -77,7 +95,13 @@ impl<'t> Compiler<'t> {
             *inner += hops;
             return code;
         }
-        Code { expr: Expr { kind: Kind::Outer(hops, Box::new(code.expr)), site }, info: code.info }
+        Code {
+            expr: Expr {
+                kind: Kind::Outer(hops, Box::new(code.expr)),
+                site,
+            },
+            info: code.info,
+        }
     }
 
     /// Compiles a constant or a variable.
@@ -96,7 +120,11 @@ impl<'t> Compiler<'t> {
             if self.composition.is_some() && !self.primed {
                 self.intermediate.insert(var);
             }
-            let kind = if self.primed { Kind::Primed(var) } else { Kind::Var(var) };
+            let kind = if self.primed {
+                Kind::Primed(var)
+            } else {
+                Kind::Var(var)
+            };
             return Ok(self.code(kind, Info::variable(var, self.primed), span));
         }
         match self.settings.constants.get(&decl).cloned() {
@@ -109,34 +137,63 @@ impl<'t> Compiler<'t> {
     /// Returns the code for a primed variable in `ENABLED` for which an instance outside of the `ENABLED` substitutes
     /// something. Returns `None` for all other names.
     fn substituted_in_enabled(&mut self, decl: DeclId, env: &Env<'t>, span: Span) -> Option<Code> {
-        if !self.primed || !self.tree.decls.get(decl.0 as usize).is_some_and(|decl| decl.variable) {
+        if !self.primed
+            || !self
+                .tree
+                .decls
+                .get(decl.0 as usize)
+                .is_some_and(|decl| decl.variable)
+        {
             return None;
         }
         let mut scope = self.enabled.take()?;
-        let here = self.substitution_of(decl, env).filter(|here| contains(scope.instance.as_ref(), here));
+        let here = self
+            .substitution_of(decl, env)
+            .filter(|here| contains(scope.instance.as_ref(), here));
         let place = here.map(|here| {
-            let is_same = |(known, at): &(DeclId, Rc<Substitution<'t>>)| *known == decl && Rc::ptr_eq(at, &here);
-            scope.substituted.iter().position(is_same).unwrap_or_else(|| {
-                scope.substituted.push((decl, here));
-                scope.substituted.len() - 1
-            })
+            let is_same = |(known, at): &(DeclId, Rc<Substitution<'t>>)| {
+                *known == decl && Rc::ptr_eq(at, &here)
+            };
+            scope
+                .substituted
+                .iter()
+                .position(is_same)
+                .unwrap_or_else(|| {
+                    scope.substituted.push((decl, here));
+                    scope.substituted.len() - 1
+                })
         });
         self.enabled = Some(scope);
         let variable = (self.program.variables.len() + place?) as u32;
-        Some(self.code(Kind::Primed(variable), Info { height: 1, primed: true, ..Info::default() }, span))
+        Some(self.code(
+            Kind::Primed(variable),
+            Info {
+                height: 1,
+                primed: true,
+                ..Info::default()
+            },
+            span,
+        ))
     }
 
     pub(super) fn no_value(&self, decl: DeclId, span: Span) -> Diagnostic {
-        let name = self.tree.decls.get(decl.0 as usize).map_or("?", |decl| &decl.name);
-        Diagnostic::new(span, format!("constant `{name}` has no value"))
-            .note(format!("assign a value in the configuration: CONSTANT {name} = ..."))
+        let name = self
+            .tree
+            .decls
+            .get(decl.0 as usize)
+            .map_or("?", |decl| &decl.name);
+        Diagnostic::new(span, format!("constant `{name}` has no value")).note(format!(
+            "assign a value in the configuration: CONSTANT {name} = ..."
+        ))
     }
 
     /// Returns the expression that an instance substitutes for a constant or variable, and its environment.
     pub(super) fn substituted(&self, decl: DeclId, env: &Env<'t>) -> Option<(&'t Arg, Env<'t>)> {
         let here = self.substitution_of(decl, env)?;
         let with = &self.tree.instances.get(here.instance.0 as usize)?.with;
-        with.iter().find(|(known, _)| *known == decl).map(|(_, arg)| (arg, here.env.clone()))
+        with.iter()
+            .find(|(known, _)| *known == decl)
+            .map(|(_, arg)| (arg, here.env.clone()))
     }
 
     /// Returns the innermost instance that substitutes something for a constant or variable.
@@ -185,16 +242,25 @@ impl<'t> Compiler<'t> {
         if let Some(local) = instance.local {
             match env.get(local).map(|binding| &**binding) {
                 Some(Binding::Surroundings(env)) => surroundings = env.clone(),
-                _ => return Err(internal(instance.span, "an instance of a LET has no environment")),
+                _ => {
+                    return Err(internal(
+                        instance.span,
+                        "an instance of a LET has no environment",
+                    ));
+                }
             }
         }
         for (param, arg) in instance.params.iter().zip(step.args.iter()) {
             let binding = self.bind_arg(arg, env, fresh);
             surroundings = surroundings.with(param.local, binding);
         }
-        let substitution = Rc::new(Substitution { instance: step.instance, env: surroundings });
+        let substitution = Rc::new(Substitution {
+            instance: step.instance,
+            env: surroundings,
+        });
         if plain {
-            self.instances.push((step.instance, outer.instance.clone(), substitution.clone()));
+            self.instances
+                .push((step.instance, outer.instance.clone(), substitution.clone()));
         }
         Ok(Env::through(substitution))
     }
@@ -203,7 +269,10 @@ impl<'t> Compiler<'t> {
         let known = |(instance, around, _): &&(_, Option<Rc<Substitution<'t>>>, _)| {
             *instance == step.instance && same_instance(around.as_ref(), outer.instance.as_ref())
         };
-        self.instances.iter().find(known).map(|(_, _, substitution)| substitution.clone())
+        self.instances
+            .iter()
+            .find(known)
+            .map(|(_, _, substitution)| substitution.clone())
     }
 
     /// Compiles a call of an operator.
@@ -218,7 +287,9 @@ impl<'t> Compiler<'t> {
             Callee::Def(def, path) => {
                 match self.scoped_replacement(*def, span) {
                     Some(Replacement::Value(value)) => return Ok(self.constant_code(value, span)),
-                    Some(Replacement::Definition(by)) => return self.def(by, Env::default(), &args, span),
+                    Some(Replacement::Definition(by)) => {
+                        return self.def(by, Env::default(), &args, span);
+                    }
                     None => {}
                 }
                 let mut fresh = Vec::new();
@@ -241,7 +312,13 @@ impl<'t> Compiler<'t> {
     }
 
     #[inline(never)]
-    fn call_decl(&mut self, decl: DeclId, env: &Env<'t>, args: Vec<Rc<Binding<'t>>>, span: Span) -> Result<Code> {
+    fn call_decl(
+        &mut self,
+        decl: DeclId,
+        env: &Env<'t>,
+        args: Vec<Rc<Binding<'t>>>,
+        span: Span,
+    ) -> Result<Code> {
         if args.is_empty() {
             return self.decl(decl, env, span);
         }
@@ -270,7 +347,10 @@ fn contains<'t>(inner: Option<&Rc<Substitution<'t>>>, instance: &Rc<Substitution
 }
 
 /// Whether both are the same instance, or both are none.
-pub(super) fn same_instance<'t>(left: Option<&Rc<Substitution<'t>>>, right: Option<&Rc<Substitution<'t>>>) -> bool {
+pub(super) fn same_instance<'t>(
+    left: Option<&Rc<Substitution<'t>>>,
+    right: Option<&Rc<Substitution<'t>>>,
+) -> bool {
     match (left, right) {
         (None, None) => true,
         (Some(left), Some(right)) => Rc::ptr_eq(left, right),
@@ -292,7 +372,9 @@ impl<'t> Compiler<'t> {
     pub(super) fn part(&mut self, part: &'t Part, env: &Env<'t>, span: Span) -> Result<Code> {
         let Selected { piece, env, fresh } = self.select_part(part, env, span)?;
         let code = match piece {
-            Piece::Chain(whole, parts) if is_conjunction(whole) => self.parts(parts, &env, Kind::And, span),
+            Piece::Chain(whole, parts) if is_conjunction(whole) => {
+                self.parts(parts, &env, Kind::And, span)
+            }
             Piece::Chain(_, parts) => self.parts(parts, &env, Kind::Or, span),
             piece => self.expr(piece.expr(), &env),
         };
@@ -300,7 +382,12 @@ impl<'t> Compiler<'t> {
         Ok(self.reset(fresh, code?, span))
     }
 
-    pub(super) fn part_action(&mut self, part: &'t Part, env: &Env<'t>, span: Span) -> Result<ActionCode> {
+    pub(super) fn part_action(
+        &mut self,
+        part: &'t Part,
+        env: &Env<'t>,
+        span: Span,
+    ) -> Result<ActionCode> {
         let Selected { piece, env, fresh } = self.select_part(part, env, span)?;
         let act = match piece {
             Piece::Chain(whole, parts) if is_conjunction(whole) => self.conjunction(parts, &env),
@@ -313,35 +400,57 @@ impl<'t> Compiler<'t> {
 
     fn select_part(&mut self, part: &'t Part, env: &Env<'t>, span: Span) -> Result<Selected<'t>> {
         let Callee::Def(id, path) = &part.callee else {
-            return Err(internal(span, "a part of something that is not a definition"));
+            return Err(internal(
+                span,
+                "a part of something that is not a definition",
+            ));
         };
         let Some(def) = self.tree.defs.get(id.0 as usize) else {
             return Err(internal(span, "a definition is missing"));
         };
         let (Body::Expr(body) | Body::Function(_, body)) = &def.body else {
-            let message = format!("`{}` has no subexpressions, because it is not defined in TLA+", def.name);
+            let message = format!(
+                "`{}` has no subexpressions, because it is not defined in TLA+",
+                def.name
+            );
             return Err(Diagnostic::new(span, message));
         };
         let mut fresh = Vec::new();
         let inner = self.enter_instances(path, env, &mut fresh)?;
         let inner = self.env_of(*id, inner);
-        let args: Vec<_> = part.args.iter().map(|arg| self.bind_arg(arg, env, &mut fresh)).collect();
+        let args: Vec<_> = part
+            .args
+            .iter()
+            .map(|arg| self.bind_arg(arg, env, &mut fresh))
+            .collect();
         let mut inner = self.bind_params(&def.params, &inner, &args, span)?;
         let mut piece = Piece::Whole(body);
         for step in &part.steps {
-            let Found { piece: next, lets, params } = piece
-                .select(&step.kind)
-                .map_err(|message| Diagnostic::new(step.span, message).label(piece.expr().span, "of this"))?;
+            let Found {
+                piece: next,
+                lets,
+                params,
+            } = piece.select(&step.kind).map_err(|message| {
+                Diagnostic::new(step.span, message).label(piece.expr().span, "of this")
+            })?;
             for defs in lets {
                 let (within, bound) = self.let_bindings(defs, &inner);
                 fresh.extend(bound);
                 inner = within;
             }
-            let args: Vec<_> = step.args.iter().map(|arg| self.bind_arg(arg, env, &mut fresh)).collect();
+            let args: Vec<_> = step
+                .args
+                .iter()
+                .map(|arg| self.bind_arg(arg, env, &mut fresh))
+                .collect();
             inner = self.bind_params(&params, &inner, &args, step.span)?;
             piece = next;
         }
-        Ok(Selected { piece, env: inner, fresh })
+        Ok(Selected {
+            piece,
+            env: inner,
+            fresh,
+        })
     }
 }
 

@@ -27,9 +27,10 @@ impl<'t> Compiler<'t> {
         span: Span,
     ) -> Result<Code> {
         match (builtin, args) {
-            (Builtin::Prime, [_]) if self.init => {
-                Err(Diagnostic::new(span, "the initial predicate cannot contain primed variables"))
-            }
+            (Builtin::Prime, [_]) if self.init => Err(Diagnostic::new(
+                span,
+                "the initial predicate cannot contain primed variables",
+            )),
             (Builtin::Prime, [_]) if self.primed => Err(double_prime(span)),
             (Builtin::Prime, [arg]) => self.with_primed(true, |compiler| compiler.expr(arg, env)),
             (Builtin::Unchanged, [arg]) => self.unchanged(arg, env, span),
@@ -47,7 +48,10 @@ impl<'t> Compiler<'t> {
                 }
             },
             _ => {
-                let codes = args.iter().map(|arg| self.expr(arg, env)).collect::<Result<Vec<Code>>>()?;
+                let codes = args
+                    .iter()
+                    .map(|arg| self.expr(arg, env))
+                    .collect::<Result<Vec<Code>>>()?;
                 self.builtin(builtin, codes, span)
             }
         }
@@ -56,9 +60,14 @@ impl<'t> Compiler<'t> {
     #[inline(never)]
     fn enabled(&mut self, action: &'t tree::Expr, env: &Env<'t>, span: Span) -> Result<Code> {
         if self.primed {
-            return Err(Diagnostic::new(span, "a primed ENABLED is not supported yet"));
+            return Err(Diagnostic::new(
+                span,
+                "a primed ENABLED is not supported yet",
+            ));
         }
-        self.enabled_action(env, span, |compiler| compiler.action_code(action, env, false))
+        self.enabled_action(env, span, |compiler| {
+            compiler.action_code(action, env, false)
+        })
     }
 
     /// Compiles `ENABLED` for the action that `make` compiles.
@@ -68,7 +77,10 @@ impl<'t> Compiler<'t> {
         span: Span,
         make: impl FnOnce(&mut Self) -> Result<ActionCode>,
     ) -> Result<Code> {
-        let scope = EnabledScope { instance: env.instance.clone(), substituted: Vec::new() };
+        let scope = EnabledScope {
+            instance: env.instance.clone(),
+            substituted: Vec::new(),
+        };
         let outer = self.enabled.replace(scope);
         let action = make(self);
         let scope = std::mem::replace(&mut self.enabled, outer);
@@ -81,7 +93,12 @@ impl<'t> Compiler<'t> {
     }
 
     /// Compiles an operator of the language whose operands are already compiled.
-    pub(super) fn builtin(&mut self, builtin: Builtin, args: Vec<Code>, span: Span) -> Result<Code> {
+    pub(super) fn builtin(
+        &mut self,
+        builtin: Builtin,
+        args: Vec<Code>,
+        span: Span,
+    ) -> Result<Code> {
         let info = Info::from_parts(args.iter().map(|arg| &arg.info));
         let mut args = args.into_iter().map(|code| code.expr);
         let kind = match (builtin, args.next(), args.next()) {
@@ -93,11 +110,17 @@ impl<'t> Compiler<'t> {
         match kind {
             Some(kind) => Ok(self.code(kind, info, span)),
             None => match builtin {
-                Builtin::Always | Builtin::Eventually | Builtin::LeadsTo | Builtin::Guarantees => Err(temporal(span)),
-                Builtin::Compose | Builtin::Unchanged | Builtin::Enabled => {
-                    Err(Diagnostic::new(span, "this operator cannot be passed as an argument"))
+                Builtin::Always | Builtin::Eventually | Builtin::LeadsTo | Builtin::Guarantees => {
+                    Err(temporal(span))
                 }
-                _ => Err(internal(span, "an operator has the wrong number of operands")),
+                Builtin::Compose | Builtin::Unchanged | Builtin::Enabled => Err(Diagnostic::new(
+                    span,
+                    "this operator cannot be passed as an argument",
+                )),
+                _ => Err(internal(
+                    span,
+                    "an operator has the wrong number of operands",
+                )),
             },
         }
     }
@@ -108,8 +131,11 @@ impl<'t> Compiler<'t> {
             Builtin::Equal => Kind::Equal(pair(left, right)),
             Builtin::In => self.member(left, right),
             Builtin::Unequal | Builtin::NotIn => {
-                let kind =
-                    if builtin == Builtin::Unequal { Kind::Equal(pair(left, right)) } else { self.member(left, right) };
+                let kind = if builtin == Builtin::Unequal {
+                    Kind::Equal(pair(left, right))
+                } else {
+                    self.member(left, right)
+                };
                 // The whole negation is evaluated if it is constant, so this part need not be.
                 let site = self.site(span);
                 Kind::Not(Box::new(Expr { kind, site }))
@@ -180,7 +206,13 @@ impl Compiler<'_> {
 
     fn test(&mut self, set: Expr, site: Site) -> Test {
         let slot = self.frame.slot();
-        let kind = self.member(Expr { kind: Kind::Slot(slot), site }, set);
+        let kind = self.member(
+            Expr {
+                kind: Kind::Slot(slot),
+                site,
+            },
+            set,
+        );
         (slot, Expr { kind, site })
     }
 }
@@ -199,18 +231,29 @@ fn has_filter(set: &Expr) -> bool {
 /// The operators of the standard modules.
 impl<'t> Compiler<'t> {
     /// Compiles an operator of a standard module.
-    pub(super) fn native(&mut self, native: &'static Native, args: &[Rc<Binding<'t>>], span: Span) -> Result<Code> {
+    pub(super) fn native(
+        &mut self,
+        native: &'static Native,
+        args: &[Rc<Binding<'t>>],
+        span: Span,
+    ) -> Result<Code> {
         match native.form {
             Form::Constant(make) => Ok(self.constant_code(make(), span)),
             Form::Special(special) => self.special(special, args, span),
             Form::Random(draw) => self.random(native.name, draw, args, span),
             Form::Higher(operator) => self.higher(operator, native.params, args, span),
-            Form::Refused(why) => Err(Diagnostic::new(span, format!("`{}` is not supported: {why}", native.name))),
+            Form::Refused(why) => Err(Diagnostic::new(
+                span,
+                format!("`{}` is not supported: {why}", native.name),
+            )),
             form => {
                 let (codes, info) = self.strict_args(args, span)?;
                 match strict_kind(native, form, codes) {
                     Some(kind) => Ok(self.code(kind, info, span)),
-                    None => Err(internal(span, "an operator has the wrong number of operands")),
+                    None => Err(internal(
+                        span,
+                        "an operator has the wrong number of operands",
+                    )),
                 }
             }
         }
@@ -218,7 +261,10 @@ impl<'t> Compiler<'t> {
 
     /// Compiles arguments that are always evaluated, and returns their common dependencies.
     fn strict_args(&mut self, args: &[Rc<Binding<'t>>], span: Span) -> Result<(Vec<Expr>, Info)> {
-        let mut info = Info { height: 1, ..Info::default() };
+        let mut info = Info {
+            height: 1,
+            ..Info::default()
+        };
         let mut codes = Vec::with_capacity(args.len());
         for arg in args {
             let code = self.strict(arg, span)?;
@@ -231,12 +277,18 @@ impl<'t> Compiler<'t> {
     #[inline(never)]
     fn special(&mut self, special: Special, args: &[Rc<Binding<'t>>], span: Span) -> Result<Code> {
         match (special, args) {
-            (Special::SelectSeq, [items, test]) => self.each_element(items, test, Kind::Select, span),
+            (Special::SelectSeq, [items, test]) => {
+                self.each_element(items, test, Kind::Select, span)
+            }
             (Special::SortSeq, [items, order]) => self.sort(items, order, span),
-            (Special::BagOfAll, [operator, bag]) => self.each_element(bag, operator, Kind::BagOfAll, span),
+            (Special::BagOfAll, [operator, bag]) => {
+                self.each_element(bag, operator, Kind::BagOfAll, span)
+            }
             (Special::Identity, [value]) => self.strict(value, span),
             (Special::Print, [out, value]) => self.with_effect(out, value, Kind::Print, span),
-            (Special::Assert, [condition, message]) => self.with_effect(condition, message, Kind::Assert, span),
+            (Special::Assert, [condition, message]) => {
+                self.with_effect(condition, message, Kind::Assert, span)
+            }
             (Special::SetRegister, [key, value]) => {
                 let mut code = self.with_effect(key, value, Kind::SetRegister, span)?;
                 code.info.varies = true;
@@ -252,10 +304,19 @@ impl<'t> Compiler<'t> {
                 }
                 // `TLCGet("level")'` is the level of the next state.
                 let one = self.constant_code(Value::Int(1), span);
-                let info = Info { primed: true, ..code.info };
-                Ok(self.code(Kind::Arith(Arith::Add, Box::new([code.expr, one.expr])), info, span))
+                let info = Info {
+                    primed: true,
+                    ..code.info
+                };
+                Ok(self.code(
+                    Kind::Arith(Arith::Add, Box::new([code.expr, one.expr])),
+                    info,
+                    span,
+                ))
             }
-            (Special::RegisterOrDefault, [key, default]) => self.update_register(key, default, None, span),
+            (Special::RegisterOrDefault, [key, default]) => {
+                self.update_register(key, default, None, span)
+            }
             (Special::UpdateRegister, [key, operator, value, default]) => {
                 let (slot, old) = self.element_slot();
                 let new = self.call_bound(operator, vec![old, value.clone()], span)?;
@@ -270,7 +331,10 @@ impl<'t> Compiler<'t> {
                 let out = self.strict(out, span)?;
                 Ok(self.opaque(Kind::PrintT(Box::new(out.expr)), out.info, span))
             }
-            _ => Err(internal(span, "an operator has the wrong number of operands")),
+            _ => Err(internal(
+                span,
+                "an operator has the wrong number of operands",
+            )),
         }
     }
 
@@ -289,7 +353,11 @@ impl<'t> Compiler<'t> {
             info.remove_bound([slot]);
             (slot, new.expr)
         });
-        let update = RegisterUpdate { key: key.expr, default: default.expr, update };
+        let update = RegisterUpdate {
+            key: key.expr,
+            default: default.expr,
+            update,
+        };
         Ok(self.opaque(Kind::UpdateRegister(Box::new(update)), info, span))
     }
 
@@ -314,7 +382,13 @@ impl<'t> Compiler<'t> {
     /// Adds a slot for an element to which an operator is applied.
     pub(super) fn element_slot(&mut self) -> (u32, Rc<Binding<'t>>) {
         let slot = self.frame.slot();
-        (slot, Rc::new(Binding::Slot { slot, depth: self.frame.depth }))
+        (
+            slot,
+            Rc::new(Binding::Slot {
+                slot,
+                depth: self.frame.depth,
+            }),
+        )
     }
 
     /// Compiles an operator that applies another one to each element of a sequence or bag.
@@ -330,16 +404,29 @@ impl<'t> Compiler<'t> {
         let applied = self.call_bound(operator, vec![element], span)?;
         let mut info = Info::from_parts([&items.info, &applied.info]);
         info.remove_bound([slot]);
-        Ok(self.code(build(Box::new((items.expr, slot, applied.expr))), info, span))
+        Ok(self.code(
+            build(Box::new((items.expr, slot, applied.expr))),
+            info,
+            span,
+        ))
     }
 
-    fn sort(&mut self, items: &Rc<Binding<'t>>, order: &Rc<Binding<'t>>, span: Span) -> Result<Code> {
+    fn sort(
+        &mut self,
+        items: &Rc<Binding<'t>>,
+        order: &Rc<Binding<'t>>,
+        span: Span,
+    ) -> Result<Code> {
         let items = self.strict(items, span)?;
         let ((left, first), (right, second)) = (self.element_slot(), self.element_slot());
         let order = self.call_bound(order, vec![first, second], span)?;
         let mut info = Info::from_parts([&items.info, &order.info]);
         info.remove_bound([left, right]);
-        Ok(self.code(Kind::Sort(Box::new((items.expr, [left, right], order.expr))), info, span))
+        Ok(self.code(
+            Kind::Sort(Box::new((items.expr, [left, right], order.expr))),
+            info,
+            span,
+        ))
     }
 }
 
@@ -373,7 +460,11 @@ impl<'t> Compiler<'t> {
     ) -> Result<Code> {
         let (codes, mut info) = self.strict_args(args, span)?;
         info.random = true;
-        Ok(self.code(Kind::Random(name, draw, codes.into_boxed_slice()), info, span))
+        Ok(self.code(
+            Kind::Random(name, draw, codes.into_boxed_slice()),
+            info,
+            span,
+        ))
     }
 
     #[inline(never)]
@@ -384,7 +475,10 @@ impl<'t> Compiler<'t> {
         args: &[Rc<Binding<'t>>],
         span: Span,
     ) -> Result<Code> {
-        let mut info = Info { height: 1, ..Info::default() };
+        let mut info = Info {
+            height: 1,
+            ..Info::default()
+        };
         let mut values = Vec::new();
         let mut applied = None;
         for (arg, arity) in args.iter().zip(arities) {
@@ -396,12 +490,19 @@ impl<'t> Compiler<'t> {
             info.add(&code.info);
             values.push(code.expr);
         }
-        let Some(applied) = applied else { return Err(internal(span, "a fold without an operator")) };
+        let Some(applied) = applied else {
+            return Err(internal(span, "a fold without an operator"));
+        };
         let ((left, first), (right, second)) = (self.element_slot(), self.element_slot());
         let body = self.call_bound(applied, vec![first, second], span)?;
         info.add(&body.info);
         info.remove_bound([left, right]);
-        let expr = HigherExpr { operator, args: values.into_boxed_slice(), slots: [left, right], body: body.expr };
+        let expr = HigherExpr {
+            operator,
+            args: values.into_boxed_slice(),
+            slots: [left, right],
+            body: body.expr,
+        };
         Ok(self.code(Kind::Higher(Box::new(expr)), info, span))
     }
 }

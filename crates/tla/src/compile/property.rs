@@ -68,9 +68,18 @@ impl<'t> Compiler<'t> {
     /// # Errors
     ///
     /// Fails if a part cannot be evaluated.
-    pub fn property(mut self, name: &Ident, def: DefId, path: &'t Path, properties: &mut Properties) -> Result<()> {
+    pub fn property(
+        mut self,
+        name: &Ident,
+        def: DefId,
+        path: &'t Path,
+        properties: &mut Properties,
+    ) -> Result<()> {
         let Some(Body::Expr(body)) = self.tree.defs.get(def.0 as usize).map(|def| &def.body) else {
-            return Err(Diagnostic::new(name.span, format!("`{}` is not a property", name.name)));
+            return Err(Diagnostic::new(
+                name.span,
+                format!("`{}` is not a property", name.name),
+            ));
         };
         // The bindings belong to the code of one part, so collect the parts again for each of them.
         for at in 0.. {
@@ -88,13 +97,30 @@ impl<'t> Compiler<'t> {
                 if let Some(code) = goal {
                     let code = self.reset(fresh.clone(), code, expr.span);
                     self.compile_pending()?;
-                    properties.eventually.push((name.name.clone(), self.add_expression(&name.name, code)));
+                    properties
+                        .eventually
+                        .push((name.name.clone(), self.add_expression(&name.name, code)));
                 }
                 let mut fresh = fresh;
-                let formula = self.formula(expr, &env, &mut Surroundings { name: &name.name, fresh: &mut fresh });
+                let formula = self.formula(
+                    expr,
+                    &env,
+                    &mut Surroundings {
+                        name: &name.name,
+                        fresh: &mut fresh,
+                    },
+                );
                 release_bindings(&fresh);
-                let formula = if kind == Kind::Liveness { formula } else { formula.map(Formula::always) };
-                properties.liveness.push(Liveness { name: name.clone(), span: expr.span, formula });
+                let formula = if kind == Kind::Liveness {
+                    formula
+                } else {
+                    formula.map(Formula::always)
+                };
+                properties.liveness.push(Liveness {
+                    name: name.clone(),
+                    span: expr.span,
+                    formula,
+                });
                 continue;
             }
             let code = self.expr(expr, &env);
@@ -114,17 +140,24 @@ impl<'t> Compiler<'t> {
         Ok(())
     }
 
-    fn collect_property_parts(&mut self, expr: &'t Expr, env: &Env<'t>, parts: &mut PropertyParts<'t>) -> Result<()> {
+    fn collect_property_parts(
+        &mut self,
+        expr: &'t Expr,
+        env: &Env<'t>,
+        parts: &mut PropertyParts<'t>,
+    ) -> Result<()> {
         match &*expr.kind {
-            ExprKind::And(all) | ExprKind::Builtin(Builtin::And, all) => {
-                all.iter().try_for_each(|part| self.collect_property_parts(part, env, parts))
-            }
-            ExprKind::Builtin(Builtin::Always, args) => {
-                args.iter().try_for_each(|part| self.collect_always_parts(part, env, parts))
-            }
+            ExprKind::And(all) | ExprKind::Builtin(Builtin::And, all) => all
+                .iter()
+                .try_for_each(|part| self.collect_property_parts(part, env, parts)),
+            ExprKind::Builtin(Builtin::Always, args) => args
+                .iter()
+                .try_for_each(|part| self.collect_always_parts(part, env, parts)),
             ExprKind::Quantifier(Quantifier::All, binders, body) if self.is_temporal(body, env) => {
                 match self.instances(binders, env, body.span)? {
-                    Some(envs) => envs.iter().try_for_each(|env| self.collect_property_parts(body, env, parts)),
+                    Some(envs) => envs
+                        .iter()
+                        .try_for_each(|env| self.collect_property_parts(body, env, parts)),
                     None => {
                         parts.found.push((Kind::Liveness, expr, env.clone()));
                         Ok(())
@@ -146,17 +179,28 @@ impl<'t> Compiler<'t> {
     }
 
     /// Collects the parts of `F` in `[]F`.
-    fn collect_always_parts(&mut self, expr: &'t Expr, env: &Env<'t>, parts: &mut PropertyParts<'t>) -> Result<()> {
+    fn collect_always_parts(
+        &mut self,
+        expr: &'t Expr,
+        env: &Env<'t>,
+        parts: &mut PropertyParts<'t>,
+    ) -> Result<()> {
         match &*expr.kind {
             ExprKind::And(all) | ExprKind::Builtin(Builtin::And, all) => {
-                return all.iter().try_for_each(|part| self.collect_always_parts(part, env, parts));
+                return all
+                    .iter()
+                    .try_for_each(|part| self.collect_always_parts(part, env, parts));
             }
             // `[](P /\ []Q)` is equivalent to `[]P /\ []Q`.
             ExprKind::Builtin(Builtin::Always, args) => {
-                return args.iter().try_for_each(|part| self.collect_always_parts(part, env, parts));
+                return args
+                    .iter()
+                    .try_for_each(|part| self.collect_always_parts(part, env, parts));
             }
             ExprKind::Square(..) => parts.found.push((Kind::Step, expr, env.clone())),
-            _ if !self.is_temporal(expr, env) => parts.found.push((Kind::Always, expr, env.clone())),
+            _ if !self.is_temporal(expr, env) => {
+                parts.found.push((Kind::Always, expr, env.clone()))
+            }
             _ => match self.expand_name(expr, env, &mut parts.fresh)? {
                 Some((inner, env)) => return self.collect_always_parts(inner, &env, parts),
                 None => parts.found.push((Kind::AlwaysLiveness, expr, env.clone())),
@@ -199,7 +243,10 @@ fn goal_parts(expr: &Expr) -> Option<&[Expr]> {
 }
 
 fn bare_action(name: &Ident, part: &Expr) -> Diagnostic {
-    let message = format!("the property `{}` contains an action outside of [][A]_v", name.name);
+    let message = format!(
+        "the property `{}` contains an action outside of [][A]_v",
+        name.name
+    );
     let error = Diagnostic::new(part.span, message).label(name.span, "the property");
     error.note("[][A]_v means that every step satisfies the action A or leaves v unchanged")
 }

@@ -33,9 +33,21 @@ impl<'t> Compiler<'t> {
     /// # Errors
     ///
     /// Fails if the specification has another form, or if it cannot be evaluated.
-    pub fn specification(mut self, name: &Rc<str>, def: DefId, path: &'t Path) -> Result<Option<(ActionId, ActionId)>> {
-        let span = self.tree.defs.get(def.0 as usize).map(|def| def.span).unwrap_or_default();
-        let SpecificationParts { init, next, fresh, .. } = self.specification_parts(def, path)?;
+    pub fn specification(
+        mut self,
+        name: &Rc<str>,
+        def: DefId,
+        path: &'t Path,
+    ) -> Result<Option<(ActionId, ActionId)>> {
+        let span = self
+            .tree
+            .defs
+            .get(def.0 as usize)
+            .map(|def| def.span)
+            .unwrap_or_default();
+        let SpecificationParts {
+            init, next, fresh, ..
+        } = self.specification_parts(def, path)?;
         if next.is_none() {
             return Err(Diagnostic::new(
                 span,
@@ -46,7 +58,10 @@ impl<'t> Compiler<'t> {
             if self.program.variables.is_empty() {
                 return Ok(None);
             }
-            return Err(Diagnostic::new(span, format!("the specification `{name}` has no initial predicate")));
+            return Err(Diagnostic::new(
+                span,
+                format!("the specification `{name}` has no initial predicate"),
+            ));
         }
         let init = self.relation_of_parts(&init, true);
         release_bindings(&fresh);
@@ -58,7 +73,10 @@ impl<'t> Compiler<'t> {
         let next = self.relation_of_parts(next.as_slice(), false);
         release_bindings(&fresh);
         let next = self.reset_action(fresh, next?);
-        Ok(Some((init, self.finish_action(&Rc::from("next-state relation"), span, Vec::new(), next))))
+        Ok(Some((
+            init,
+            self.finish_action(&Rc::from("next-state relation"), span, Vec::new(), next),
+        )))
     }
 
     /// Compiles the other conjuncts of a specification, which all of its behaviours satisfy. Most are fairness
@@ -68,15 +86,28 @@ impl<'t> Compiler<'t> {
     ///
     /// Fails if a conjunct cannot be checked.
     pub fn fairness(mut self, name: &Rc<str>, def: DefId, path: &'t Path) -> Result<Formula> {
-        let SpecificationParts { fairness, mut fresh, .. } = self.specification_parts(def, path)?;
-        let mut around = Surroundings { name, fresh: &mut fresh };
-        let formulas = fairness.iter().map(|(expr, env)| self.formula(expr, env, &mut around));
+        let SpecificationParts {
+            fairness,
+            mut fresh,
+            ..
+        } = self.specification_parts(def, path)?;
+        let mut around = Surroundings {
+            name,
+            fresh: &mut fresh,
+        };
+        let formulas = fairness
+            .iter()
+            .map(|(expr, env)| self.formula(expr, env, &mut around));
         let formulas: Result<Vec<Formula>> = formulas.collect();
         release_bindings(&fresh);
         Ok(Formula::And(formulas?))
     }
 
-    fn specification_parts(&mut self, def: DefId, path: &'t Path) -> Result<SpecificationParts<'t>> {
+    fn specification_parts(
+        &mut self,
+        def: DefId,
+        path: &'t Path,
+    ) -> Result<SpecificationParts<'t>> {
         let definition = self.tree.defs.get(def.0 as usize);
         let Some(Body::Expr(body)) = definition.map(|def| &def.body) else {
             return Err(no_form(definition.map(|def| def.span).unwrap_or_default()));
@@ -95,14 +126,16 @@ impl<'t> Compiler<'t> {
     ) -> Result<()> {
         match &*expr.kind {
             ExprKind::And(conjuncts) | ExprKind::Builtin(Builtin::And, conjuncts) => {
-                return conjuncts
-                    .iter()
-                    .try_for_each(|conjunct| self.collect_specification_parts(conjunct, env, parts));
+                return conjuncts.iter().try_for_each(|conjunct| {
+                    self.collect_specification_parts(conjunct, env, parts)
+                });
             }
             ExprKind::Builtin(Builtin::Always, args) => match args.first() {
                 Some(arg) if self.is_temporal(arg, env) => parts.fairness.push((expr, env.clone())),
                 Some(arg) => match &*arg.kind {
-                    ExprKind::Square(action, _) if parts.next.is_none() => parts.next = Some((action, env.clone())),
+                    ExprKind::Square(action, _) if parts.next.is_none() => {
+                        parts.next = Some((action, env.clone()))
+                    }
                     _ => return Err(no_form(expr.span)),
                 },
                 None => return Err(no_form(expr.span)),

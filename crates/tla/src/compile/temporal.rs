@@ -4,7 +4,9 @@ use std::rc::Rc;
 
 use crate::diagnostic::Diagnostic;
 use crate::eval::Machine;
-use crate::resolve::tree::{self, Arg, Binder, Body, Builtin, Callee, Expr, ExprKind, Operator, Pattern, Quantifier};
+use crate::resolve::tree::{
+    self, Arg, Binder, Body, Builtin, Callee, Expr, ExprKind, Operator, Pattern, Quantifier,
+};
 use crate::source::Span;
 use crate::standard::describe;
 use crate::value::Value;
@@ -22,10 +24,16 @@ impl<'t> Compiler<'t> {
     pub(super) fn is_temporal(&mut self, expr: &'t Expr, env: &Env<'t>) -> bool {
         match &*expr.kind {
             ExprKind::Fairness(..)
-            | ExprKind::Builtin(Builtin::Always | Builtin::Eventually | Builtin::LeadsTo | Builtin::Guarantees, _)
-            | ExprKind::Quantifier(Quantifier::TemporalAll | Quantifier::TemporalExists, _, _) => true,
+            | ExprKind::Builtin(
+                Builtin::Always | Builtin::Eventually | Builtin::LeadsTo | Builtin::Guarantees,
+                _,
+            )
+            | ExprKind::Quantifier(Quantifier::TemporalAll | Quantifier::TemporalExists, _, _) => {
+                true
+            }
             ExprKind::Call(callee, args) => {
-                self.is_temporal_operator(callee, env) || args.iter().any(|arg| self.is_temporal_arg(arg, env))
+                self.is_temporal_operator(callee, env)
+                    || args.iter().any(|arg| self.is_temporal_arg(arg, env))
             }
             ExprKind::Local(local) => self.is_temporal_operator(&Callee::Local(*local), env),
             ExprKind::Let(defs, body) => {
@@ -57,7 +65,12 @@ impl<'t> Compiler<'t> {
                 if let Some(known) = self.known_temporal.get(id) {
                     return *known;
                 }
-                let found = match self.tree.defs.get(id.0 as usize).map(|def| (&def.body, def.recursive)) {
+                let found = match self
+                    .tree
+                    .defs
+                    .get(id.0 as usize)
+                    .map(|def| (&def.body, def.recursive))
+                {
                     Some((Body::Expr(body), false)) => self.is_temporal(body, &env.outside()),
                     _ => false,
                 };
@@ -85,7 +98,10 @@ impl<'t> Compiler<'t> {
     ) -> Result<Option<(&'t Expr, Env<'t>)>> {
         match &*expr.kind {
             ExprKind::Call(callee, args) => {
-                let args: Vec<_> = args.iter().map(|arg| self.bind_arg(arg, env, fresh)).collect();
+                let args: Vec<_> = args
+                    .iter()
+                    .map(|arg| self.bind_arg(arg, env, fresh))
+                    .collect();
                 self.expand_call(callee, env, &args, fresh, expr.span)
             }
             ExprKind::Local(local) => match env.get(*local).cloned().as_deref() {
@@ -113,16 +129,31 @@ impl<'t> Compiler<'t> {
     ) -> Result<Option<(&'t Expr, Env<'t>)>> {
         match callee {
             Callee::Def(id, path) => {
-                let Some(def) = self.tree.defs.get(id.0 as usize).filter(|def| !def.recursive) else { return Ok(None) };
-                let Body::Expr(body) = &def.body else { return Ok(None) };
+                let Some(def) = self
+                    .tree
+                    .defs
+                    .get(id.0 as usize)
+                    .filter(|def| !def.recursive)
+                else {
+                    return Ok(None);
+                };
+                let Body::Expr(body) = &def.body else {
+                    return Ok(None);
+                };
                 let inner = self.enter_instances(path, env, fresh)?;
-                Ok(Some((body, self.bind_params(&def.params, &inner, args, span)?)))
+                Ok(Some((
+                    body,
+                    self.bind_params(&def.params, &inner, args, span)?,
+                )))
             }
             Callee::Local(local) => match env.get(*local).cloned().as_deref() {
-                Some(Binding::Operator { lambda, env: inner }) => {
-                    Ok(Some((&lambda.body, self.bind_params(&lambda.params, inner, args, span)?)))
+                Some(Binding::Operator { lambda, env: inner }) => Ok(Some((
+                    &lambda.body,
+                    self.bind_params(&lambda.params, inner, args, span)?,
+                ))),
+                Some(Binding::Named { callee, env }) => {
+                    self.expand_call(callee, env, args, fresh, span)
                 }
-                Some(Binding::Named { callee, env }) => self.expand_call(callee, env, args, fresh, span),
                 _ => Ok(None),
             },
             Callee::Decl(..) | Callee::Builtin(_) => Ok(None),
@@ -143,9 +174,15 @@ impl<'t> Compiler<'t> {
     ) -> Result<Option<Vec<Env<'t>>>> {
         let mut envs = vec![env.clone()];
         for binder in binders {
-            let Some(set) = &binder.set else { return Ok(None) };
-            let Some(set) = self.constant_value(set, env)? else { return Ok(None) };
-            let elements = set.as_set().map_err(|error| Diagnostic::new(span, error.to_string()))?;
+            let Some(set) = &binder.set else {
+                return Ok(None);
+            };
+            let Some(set) = self.constant_value(set, env)? else {
+                return Ok(None);
+            };
+            let elements = set
+                .as_set()
+                .map_err(|error| Diagnostic::new(span, error.to_string()))?;
             if envs.len().saturating_mul(elements.len()) > MAX_INSTANCES {
                 let message = format!("a temporal formula has more than {MAX_INSTANCES} instances");
                 return Err(Diagnostic::new(span, message));
@@ -175,16 +212,27 @@ impl<'t> Compiler<'t> {
     }
 }
 
-fn bind_element<'t>(pattern: &Pattern, element: &Value, env: &Env<'t>, span: Span) -> Result<Env<'t>> {
+fn bind_element<'t>(
+    pattern: &Pattern,
+    element: &Value,
+    env: &Env<'t>,
+    span: Span,
+) -> Result<Env<'t>> {
     let constant = |value: &Value| Rc::new(Binding::Constant(value.clone()));
     match (pattern, element) {
         (Pattern::Name(local), _) => Ok(env.with(*local, constant(element))),
         (Pattern::Tuple(locals), Value::Seq(seq)) if seq.as_slice().len() == locals.len() => {
             let pairs = locals.iter().zip(seq.as_slice());
-            Ok(pairs.fold(env.clone(), |env, (local, value)| env.with(*local, constant(value))))
+            Ok(pairs.fold(env.clone(), |env, (local, value)| {
+                env.with(*local, constant(value))
+            }))
         }
         (Pattern::Tuple(locals), _) => {
-            let message = format!("expected a tuple with {} components, found {}", locals.len(), describe(element));
+            let message = format!(
+                "expected a tuple with {} components, found {}",
+                locals.len(),
+                describe(element)
+            );
             Err(Diagnostic::new(span, message))
         }
     }

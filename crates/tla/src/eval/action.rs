@@ -35,7 +35,11 @@ impl<'r> Machine<'r> {
             Action::Exists(binders, body) => self.exists_action(binders, body, next),
             Action::If(parts) => {
                 let (condition, then, otherwise) = &**parts;
-                let chosen = if self.eval_bool(condition)? { then } else { otherwise };
+                let chosen = if self.eval_bool(condition)? {
+                    then
+                } else {
+                    otherwise
+                };
                 self.run(chosen, next)
             }
             Action::Let(slots, body) => {
@@ -59,7 +63,10 @@ impl<'r> Machine<'r> {
                 }
                 match other {
                     Some(other) => self.run(other, next),
-                    None => Err(self.error(*site, "no condition of the CASE is true, and there is no OTHER")),
+                    None => Err(self.error(
+                        *site,
+                        "no condition of the CASE is true, and there is no OTHER",
+                    )),
                 }
             }
             Action::Compose(composition, site) => self.compose(composition, *site, next),
@@ -81,7 +88,12 @@ impl<'r> Machine<'r> {
     }
 
     /// Runs conjuncts. `later` says whether other conjuncts came before them.
-    fn conjuncts_after(&mut self, parts: &'r [Action], later: bool, next: Continuation<'_, 'r>) -> Eval<bool> {
+    fn conjuncts_after(
+        &mut self,
+        parts: &'r [Action],
+        later: bool,
+        next: Continuation<'_, 'r>,
+    ) -> Eval<bool> {
         let (mark, passed) = (self.trail.len(), self.passed);
         let more = self.conjuncts_from(parts, later, next);
         self.undo(mark);
@@ -89,7 +101,12 @@ impl<'r> Machine<'r> {
         more
     }
 
-    fn conjuncts_from(&mut self, parts: &'r [Action], mut later: bool, next: Continuation<'_, 'r>) -> Eval<bool> {
+    fn conjuncts_from(
+        &mut self,
+        parts: &'r [Action],
+        mut later: bool,
+        next: Continuation<'_, 'r>,
+    ) -> Eval<bool> {
         let is_explained = self.explanation.is_some();
         let mut rest = parts;
         while let [part, after @ ..] = rest {
@@ -119,7 +136,12 @@ impl<'r> Machine<'r> {
     }
 
     /// Runs a conjunct that can be true in several ways, and the remaining conjuncts for each of them.
-    fn alternatives(&mut self, part: &'r Action, after: &'r [Action], next: Continuation<'_, 'r>) -> Eval<bool> {
+    fn alternatives(
+        &mut self,
+        part: &'r Action,
+        after: &'r [Action],
+        next: Continuation<'_, 'r>,
+    ) -> Eval<bool> {
         let depth = self.depth;
         self.add_depth(HEIGHT, Site::default())?;
         let more = if after.is_empty() {
@@ -203,7 +225,10 @@ impl<'r> Machine<'r> {
     /// Runs `x' \in S`: assigns each element in turn, or tests the value if the variable is assigned already.
     fn assign_in(&mut self, var: VarId, set: &'r Expr, next: Continuation<'_, 'r>) -> Eval<bool> {
         if let Some(known) = self.assigned(var).cloned() {
-            let found = self.eval_ref(set)?.contains(&known).map_err(|error| self.set_error(&error, set.site))?;
+            let found = self
+                .eval_ref(set)?
+                .contains(&known)
+                .map_err(|error| self.set_error(&error, set.site))?;
             if !found {
                 return Ok(true);
             }
@@ -211,7 +236,9 @@ impl<'r> Machine<'r> {
         }
         let elements = self.elements(set)?;
         for at in 0..elements.len() {
-            let Some(element) = elements.get(at) else { break };
+            let Some(element) = elements.get(at) else {
+                break;
+            };
             self.count_step(set.site)?;
             let mark = self.trail.len();
             self.assign_value(var, element, set.site)?;
@@ -225,11 +252,24 @@ impl<'r> Machine<'r> {
     }
 
     /// Runs a recursive operator. The continuation runs in the frame of the caller.
-    fn run_unit(&mut self, call: &'r CallExpr, site: Site, next: Continuation<'_, 'r>) -> Eval<bool> {
+    fn run_unit(
+        &mut self,
+        call: &'r CallExpr,
+        site: Site,
+        next: Continuation<'_, 'r>,
+    ) -> Eval<bool> {
         let unit = self.unit(call.unit, site)?;
-        let Some(body) = &unit.action else { return Err(self.internal_error(site)) };
+        let Some(body) = &unit.action else {
+            return Err(self.internal_error(site));
+        };
         let depth = self.depth;
-        self.add_depth(unit.info.as_ref().map_or(1, |info| info.height).saturating_add(HEIGHT), site)?;
+        self.add_depth(
+            unit.info
+                .as_ref()
+                .map_or(1, |info| info.height)
+                .saturating_add(HEIGHT),
+            site,
+        )?;
         let link = self.outer_frame(call.hops);
         let frame = self.push_frame(unit, link, &call.args, site)?;
         let caller = std::mem::replace(&mut self.base, frame);
@@ -259,13 +299,21 @@ impl<'r> Machine<'r> {
     #[inline(never)]
     pub fn composed(&mut self, action: &'r Action, site: Site) -> Eval<bool> {
         if self.next.iter().any(|next| matches!(next, Next::Unknown)) {
-            return Err(self.error(site, "`\\cdot` cannot be a condition before all primed variables have a value"));
+            return Err(self.error(
+                site,
+                "`\\cdot` cannot be a condition before all primed variables have a value",
+            ));
         }
         Ok(!self.run(action, &mut |_| Ok(false))?)
     }
 
     /// Runs an action with this number of variables, of which none has been assigned yet.
-    fn run_separately(&mut self, action: &'r Action, variables: usize, next: Continuation<'_, 'r>) -> Eval<bool> {
+    fn run_separately(
+        &mut self,
+        action: &'r Action,
+        variables: usize,
+        next: Continuation<'_, 'r>,
+    ) -> Eval<bool> {
         let unassigned = vec![Next::Unknown; variables];
         let assigned = std::mem::replace(self.next, unassigned);
         let trail = std::mem::take(self.trail);
@@ -299,7 +347,10 @@ impl<'r> Machine<'r> {
         for binder in binders {
             sets.push(self.elements(&binder.set)?);
         }
-        let count = sets.iter().try_fold(1_usize, |count, set| count.checked_mul(set.len())).unwrap_or(usize::MAX);
+        let count = sets
+            .iter()
+            .try_fold(1_usize, |count, set| count.checked_mul(set.len()))
+            .unwrap_or(usize::MAX);
         self.all_from(binders, &sets, (0, count), body, next)
     }
 
@@ -319,10 +370,17 @@ impl<'r> Machine<'r> {
         if at > 0 && self.trail.len() == self.next.len() {
             self.bind_at(binders, sets, at)?;
             let holds = self.is_possible(body)?;
-            return if holds { self.all_from(binders, sets, (at + 1, count), body, next) } else { Ok(true) };
+            return if holds {
+                self.all_from(binders, sets, (at + 1, count), body, next)
+            } else {
+                Ok(true)
+            };
         }
         let depth = self.depth;
-        let site = binders.first().map(|binder| binder.set.site).unwrap_or_default();
+        let site = binders
+            .first()
+            .map(|binder| binder.set.site)
+            .unwrap_or_default();
         self.count_step(site)?;
         self.add_depth(HEIGHT, site)?;
         self.bind_at(binders, sets, at)?;
@@ -360,7 +418,11 @@ impl<'r> Machine<'r> {
         site: Site,
         next: Continuation<'_, 'r>,
     ) -> Eval<bool> {
-        let Composition { first, second, read } = composition;
+        let Composition {
+            first,
+            second,
+            read,
+        } = composition;
         let depth = self.depth;
         self.add_depth(HEIGHT, site)?;
         for between in self.outcomes(first, site)? {
@@ -368,7 +430,9 @@ impl<'r> Machine<'r> {
             for outcome in self.second_outcomes(&state, second, site)? {
                 self.count_step(site)?;
                 let mark = self.trail.len();
-                let more = self.assign_all(outcome, site).and_then(|holds| if holds { next(self) } else { Ok(true) });
+                let more = self
+                    .assign_all(outcome, site)
+                    .and_then(|holds| if holds { next(self) } else { Ok(true) });
                 self.undo(mark);
                 if !more? {
                     return Ok(false);
@@ -381,13 +445,21 @@ impl<'r> Machine<'r> {
 
     /// Returns the state after the first action. Variables that it leaves open keep their values, unless the second action
     /// reads them.
-    fn intermediate_state(&self, values: Vec<Option<Value>>, read: &[VarId], site: Site) -> Eval<Vec<Value>> {
+    fn intermediate_state(
+        &self,
+        values: Vec<Option<Value>>,
+        read: &[VarId],
+        site: Site,
+    ) -> Eval<Vec<Value>> {
         let value = |(var, value): (usize, Option<Value>)| match value {
             Some(value) => Ok(value),
             None if read.contains(&(var as u32)) => {
                 let name = self.variable_name(var as u32);
                 let message = "the first action of `\\cdot` does not assign variable";
-                Err(self.error(site, format!("{message} `{name}`, which the second action reads")))
+                Err(self.error(
+                    site,
+                    format!("{message} `{name}`, which the second action reads"),
+                ))
             }
             None => self.variable(var as u32, site).cloned(),
         };
@@ -410,14 +482,23 @@ impl<'r> Machine<'r> {
         let mut found = Vec::new();
         self.run_separately(action, self.next.len(), &mut |machine| {
             machine.count_step(site)?;
-            found.push((0..machine.next.len()).map(|var| machine.assigned(var as u32).cloned()).collect());
+            found.push(
+                (0..machine.next.len())
+                    .map(|var| machine.assigned(var as u32).cloned())
+                    .collect(),
+            );
             Ok(true)
         })?;
         Ok(found)
     }
 
     /// Returns the values that each step of the second action assigns, starting from the intermediate state.
-    fn second_outcomes(&mut self, state: &[Value], action: &Action, site: Site) -> Eval<Vec<Vec<Option<Value>>>> {
+    fn second_outcomes(
+        &mut self,
+        state: &[Value],
+        action: &Action,
+        site: Site,
+    ) -> Eval<Vec<Vec<Option<Value>>>> {
         let (mut next, mut trail) = (vec![Next::Unknown; self.next.len()], Vec::new());
         let mut machine = Machine {
             program: self.program,

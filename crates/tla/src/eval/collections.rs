@@ -22,7 +22,11 @@ impl<'r> Machine<'r> {
         match &expr.kind {
             Kind::When(pair) => {
                 let [condition, set] = &**pair;
-                return if self.is_false(condition) { Ok(Elements::Interval(1, 0)) } else { self.elements(set) };
+                return if self.is_false(condition) {
+                    Ok(Elements::Interval(1, 0))
+                } else {
+                    self.elements(set)
+                };
             }
             Kind::Binary(Binary::Interval, pair) => return self.interval(pair),
             Kind::Unary(Unary::Domain, function) => {
@@ -74,7 +78,9 @@ impl<'r> Machine<'r> {
         if !set.cardinality().is_ok_and(|size| size <= WALKED as i64) {
             return Err(self.set_error(error, site));
         }
-        set.enumerate(WALKED).map(Elements::Own).map_err(|error| self.set_error(&error, site))
+        set.enumerate(WALKED)
+            .map(Elements::Own)
+            .map_err(|error| self.set_error(&error, site))
     }
 
     fn interval(&mut self, pair: &'r Pair) -> Eval<Elements<'r>> {
@@ -104,7 +110,11 @@ impl<'r> Machine<'r> {
                 Ok(())
             }
             other => {
-                let message = format!("expected a tuple with {} elements, found {}", slots.len(), describe(other));
+                let message = format!(
+                    "expected a tuple with {} elements, found {}",
+                    slots.len(),
+                    describe(other)
+                );
                 Err(self.error(site, message))
             }
         }
@@ -138,7 +148,9 @@ impl<'r> Machine<'r> {
     ) -> Eval<bool> {
         match (binders, sets) {
             ([binders @ .., binder], [sets @ .., set]) => {
-                self.for_each_element(binder, set, &mut |machine| machine.for_each_of_all(binders, sets, visit))
+                self.for_each_element(binder, set, &mut |machine| {
+                    machine.for_each_of_all(binders, sets, visit)
+                })
             }
             _ => visit(self),
         }
@@ -156,7 +168,9 @@ impl<'r> Machine<'r> {
             self.explain_empty_set(&binder.set);
         }
         for at in 0..elements.len() {
-            let Some(element) = elements.get(at) else { break };
+            let Some(element) = elements.get(at) else {
+                break;
+            };
             self.count_step(site)?;
             self.bind(&binder.target, element, site)?;
             if !visit(self)? {
@@ -180,11 +194,15 @@ impl<'r> Machine<'r> {
     /// Whether the body has this truth value for all elements.
     fn has_truth_for_all(&mut self, bind: &'r Bind, truth: bool) -> Eval<bool> {
         let [binder] = &*bind.binders else {
-            return self.for_each_binding(&bind.binders, &mut |machine| Ok(machine.eval_bool(&bind.body)? == truth));
+            return self.for_each_binding(&bind.binders, &mut |machine| {
+                Ok(machine.eval_bool(&bind.body)? == truth)
+            });
         };
         let elements = self.elements(&binder.set)?;
         for at in 0..elements.len() {
-            let Some(element) = elements.get(at) else { break };
+            let Some(element) = elements.get(at) else {
+                break;
+            };
             self.count_step(binder.set.site)?;
             self.bind(&binder.target, element, binder.set.site)?;
             if self.eval_bool(&bind.body)? != truth {
@@ -197,10 +215,14 @@ impl<'r> Machine<'r> {
     /// Returns the first element for which the body is true.
     #[inline(never)]
     pub fn choose(&mut self, bind: &'r Bind, site: Site) -> Eval<Value> {
-        let Some(binder) = bind.binders.first() else { return Err(self.internal_error(site)) };
+        let Some(binder) = bind.binders.first() else {
+            return Err(self.internal_error(site));
+        };
         let elements = self.elements(&binder.set)?;
         for at in 0..elements.len() {
-            let Some(element) = elements.get(at) else { break };
+            let Some(element) = elements.get(at) else {
+                break;
+            };
             self.count_step(site)?;
             self.bind(&binder.target, element.clone(), site)?;
             if self.eval_bool(&bind.body)? {
@@ -208,16 +230,23 @@ impl<'r> Machine<'r> {
             }
         }
         let set = Value::Set(elements.into_set());
-        Err(self.error(site, format!("CHOOSE finds no element of {set} that satisfies its condition")))
+        Err(self.error(
+            site,
+            format!("CHOOSE finds no element of {set} that satisfies its condition"),
+        ))
     }
 
     #[inline(never)]
     pub fn filter(&mut self, bind: &'r Bind, site: Site) -> Eval<Value> {
-        let Some(binder) = bind.binders.first() else { return Err(self.internal_error(site)) };
+        let Some(binder) = bind.binders.first() else {
+            return Err(self.internal_error(site));
+        };
         let elements = self.elements(&binder.set)?;
         let mut kept = Vec::new();
         for at in 0..elements.len() {
-            let Some(element) = elements.get(at) else { break };
+            let Some(element) = elements.get(at) else {
+                break;
+            };
             self.count_step(site)?;
             self.bind(&binder.target, element.clone(), site)?;
             if self.eval_bool(&bind.body)? {
@@ -234,10 +263,15 @@ impl<'r> Machine<'r> {
     /// Evaluates `element \in {x \in S : p}`, where `S` may be infinite.
     #[inline(never)]
     pub fn in_filter(&mut self, element: &'r Expr, bind: &'r Bind, site: Site) -> Eval<bool> {
-        let Some(binder) = bind.binders.first() else { return Err(self.internal_error(site)) };
+        let Some(binder) = bind.binders.first() else {
+            return Err(self.internal_error(site));
+        };
         let element = self.eval(element)?;
         let set = self.eval_ref(&binder.set)?;
-        if !set.contains(&element).map_err(|error| self.set_error(&error, site))? {
+        if !set
+            .contains(&element)
+            .map_err(|error| self.set_error(&error, site))?
+        {
             return Ok(false);
         }
         self.bind(&binder.target, element, site)?;
@@ -251,7 +285,9 @@ impl<'r> Machine<'r> {
             let elements = self.elements(&binder.set)?;
             values.reserve(elements.len().min(RESERVED));
             for at in 0..elements.len() {
-                let Some(element) = elements.get(at) else { break };
+                let Some(element) = elements.get(at) else {
+                    break;
+                };
                 self.count_step(site)?;
                 self.check_room("this set", values.len(), site)?;
                 self.bind(&binder.target, element, site)?;
@@ -290,7 +326,9 @@ impl<'r> Machine<'r> {
 
     /// Creates a set. Fails if its elements cannot be compared with each other.
     pub fn checked_set(&self, values: Vec<Value>, site: Site) -> Eval<Value> {
-        Set::checked(values).map(Value::Set).map_err(|error| self.error(site, error.to_string()))
+        Set::checked(values)
+            .map(Value::Set)
+            .map_err(|error| self.error(site, error.to_string()))
     }
 
     pub fn record(&mut self, shape: &'r Rc<Shape>, values: &'r [Expr]) -> Eval<Value> {
@@ -299,7 +337,12 @@ impl<'r> Machine<'r> {
     }
 
     #[inline(never)]
-    pub fn record_set(&mut self, shape: &'r Rc<Shape>, sets: &'r [Expr], site: Site) -> Eval<Value> {
+    pub fn record_set(
+        &mut self,
+        shape: &'r Rc<Shape>,
+        sets: &'r [Expr],
+        site: Site,
+    ) -> Eval<Value> {
         let sets = self.values(sets)?;
         Value::record_set(shape, sets).map_err(|error| self.set_error(&error, site))
     }
@@ -320,12 +363,16 @@ impl<'r> Machine<'r> {
 
     /// Evaluates `[x \in S |-> e]`.
     pub fn function(&mut self, bind: &'r Bind, site: Site) -> Eval<Value> {
-        let [binder] = &*bind.binders else { return self.function_of_tuples(bind) };
+        let [binder] = &*bind.binders else {
+            return self.function_of_tuples(bind);
+        };
         let elements = self.elements(&binder.set)?;
         self.check_size("this function", elements.len(), site)?;
         let mut values = Vec::with_capacity(elements.len());
         for at in 0..elements.len() {
-            let Some(element) = elements.get(at) else { break };
+            let Some(element) = elements.get(at) else {
+                break;
+            };
             self.count_step(site)?;
             self.bind(&binder.target, element, site)?;
             values.push(self.eval(&bind.body)?);
@@ -338,7 +385,10 @@ impl<'r> Machine<'r> {
         if len <= NORMAL_LIMIT {
             return Ok(());
         }
-        Err(self.error(site, format!("{what} would have {len} elements; {NORMAL_LIMIT} are allowed")))
+        Err(self.error(
+            site,
+            format!("{what} would have {len} elements; {NORMAL_LIMIT} are allowed"),
+        ))
     }
 
     /// Fails if a value with `len` elements cannot have another one. TLC has the same limit.
@@ -347,7 +397,10 @@ impl<'r> Machine<'r> {
         if len < NORMAL_LIMIT {
             return Ok(());
         }
-        Err(self.error(site, format!("{what} would have more than {NORMAL_LIMIT} elements, which is the limit")))
+        Err(self.error(
+            site,
+            format!("{what} would have more than {NORMAL_LIMIT} elements, which is the limit"),
+        ))
     }
 
     /// Evaluates `[x \in S |-> f[x]]`.
@@ -377,7 +430,11 @@ impl<'r> Machine<'r> {
         let mut entries: Vec<(Value, Value)> = Vec::new();
         self.for_each_binding(&bind.binders, &mut |machine| {
             machine.check_room("this function", entries.len(), bind.body.site)?;
-            let key = bind.binders.iter().map(|binder| machine.bound_value(&binder.target)).collect();
+            let key = bind
+                .binders
+                .iter()
+                .map(|binder| machine.bound_value(&binder.target))
+                .collect();
             entries.push((Value::seq(key), machine.eval(&bind.body)?));
             Ok(true)
         })?;

@@ -34,7 +34,12 @@ impl<'r> Machine<'r> {
     pub(super) fn holds_for_step(&mut self, expr: &'r Expr) -> Eval<bool> {
         let mut open = Vec::new();
         self.add_disjuncts(expr, None, &[], &mut open);
-        let age = |disjunct: &Disjunct<'r>| self.true_disjuncts.iter().rev().position(|site| *site == disjunct.origin);
+        let age = |disjunct: &Disjunct<'r>| {
+            self.true_disjuncts
+                .iter()
+                .rev()
+                .position(|site| *site == disjunct.origin)
+        };
         open.sort_by_key(|disjunct| age(disjunct).unwrap_or(usize::MAX));
         let mut budget = FIRST_ROUND;
         while open.len() > 1 && budget < self.steps {
@@ -76,7 +81,8 @@ impl<'r> Machine<'r> {
         (self.steps, self.reserve, self.seeks_witness) = (budget, 0, true);
         let result = self.holds(disjunct);
         let is_exhausted = self.steps == 0 && result.is_err();
-        (self.steps, self.reserve, self.seeks_witness) = (steps.saturating_sub(budget - self.steps), reserve, false);
+        (self.steps, self.reserve, self.seeks_witness) =
+            (steps.saturating_sub(budget - self.steps), reserve, false);
         if result.is_err() {
             (self.depth, self.base) = (depth, base);
         }
@@ -89,7 +95,9 @@ impl<'r> Machine<'r> {
     }
 
     fn bind_all(&mut self, bound: &[(&'r Binder, Value)]) -> Eval<()> {
-        bound.iter().try_for_each(|(binder, value)| self.bind(&binder.target, value.clone(), binder.set.site))
+        bound.iter().try_for_each(|(binder, value)| {
+            self.bind(&binder.target, value.clone(), binder.set.site)
+        })
     }
 
     /// Adds the disjuncts of a predicate, from left to right.
@@ -101,25 +109,40 @@ impl<'r> Machine<'r> {
         out: &mut Vec<Disjunct<'r>>,
     ) {
         match &expr.kind {
-            Kind::Or(parts) => parts.iter().for_each(|part| self.add_disjuncts(part, origin, bound, out)),
+            Kind::Or(parts) => parts
+                .iter()
+                .for_each(|part| self.add_disjuncts(part, origin, bound, out)),
             // Values that depend on bound names cannot be kept for several disjuncts.
             Kind::Let(slots, body) if bound.is_empty() && matches!(body.kind, Kind::Or(_)) => {
                 self.clear_slots(slots);
                 self.add_disjuncts(body, origin, bound, out);
             }
             _ if self.is_refuted(expr) => {}
-            _ => out.push(Disjunct { origin: origin.unwrap_or(expr.site), bound: bound.to_vec(), expr }),
+            _ => out.push(Disjunct {
+                origin: origin.unwrap_or(expr.site),
+                bound: bound.to_vec(),
+                expr,
+            }),
         }
     }
 
     /// Adds the elements of a quantifier over a small set as disjuncts, or the disjunct itself.
     fn add_elements(&mut self, disjunct: Disjunct<'r>, out: &mut Vec<Disjunct<'r>>) {
-        let Kind::Exists(bind) = &disjunct.expr.kind else { return out.push(disjunct) };
+        let Kind::Exists(bind) = &disjunct.expr.kind else {
+            return out.push(disjunct);
+        };
         if self.bind_all(&disjunct.bound).is_err() {
             return out.push(disjunct);
         }
-        let sets: Eval<Vec<Elements<'r>>> = bind.binders.iter().map(|binder| self.elements(&binder.set)).collect();
-        let size = |sets: &Vec<Elements<'r>>| sets.iter().try_fold(1_usize, |size, set| size.checked_mul(set.len()));
+        let sets: Eval<Vec<Elements<'r>>> = bind
+            .binders
+            .iter()
+            .map(|binder| self.elements(&binder.set))
+            .collect();
+        let size = |sets: &Vec<Elements<'r>>| {
+            sets.iter()
+                .try_fold(1_usize, |size, set| size.checked_mul(set.len()))
+        };
         match sets {
             Ok(sets) if size(&sets).is_some_and(|size| size <= SMALL) => {
                 let Disjunct { origin, bound, .. } = &disjunct;
@@ -163,11 +186,14 @@ impl<'r> Machine<'r> {
         match (&after.kind, &before.kind) {
             (Kind::Primed(after), Kind::Var(before)) if after == before => {
                 let value = self.state.get(*before as usize);
-                value.zip(self.assigned(*after)).is_some_and(|(old, new)| old.fingerprint() != new.fingerprint())
+                value
+                    .zip(self.assigned(*after))
+                    .is_some_and(|(old, new)| old.fingerprint() != new.fingerprint())
             }
-            (Kind::Tuple(after), Kind::Tuple(before)) if after.len() == before.len() => {
-                after.iter().zip(before).any(|(after, before)| self.has_changed(after, before))
-            }
+            (Kind::Tuple(after), Kind::Tuple(before)) if after.len() == before.len() => after
+                .iter()
+                .zip(before)
+                .any(|(after, before)| self.has_changed(after, before)),
             _ => false,
         }
     }
@@ -181,10 +207,21 @@ impl<'r> Machine<'r> {
         self.has_witness_in(&bind.binders, &sets, &bind.body)
     }
 
-    fn has_witness_in(&mut self, binders: &'r [Binder], sets: &[Elements<'r>], body: &'r Expr) -> Eval<bool> {
-        let ([binders @ .., binder], [sets @ .., set]) = (binders, sets) else { return self.eval_bool(body) };
+    fn has_witness_in(
+        &mut self,
+        binders: &'r [Binder],
+        sets: &[Elements<'r>],
+        body: &'r Expr,
+    ) -> Eval<bool> {
+        let ([binders @ .., binder], [sets @ .., set]) = (binders, sets) else {
+            return self.eval_bool(body);
+        };
         for count in 0..set.len() {
-            let at = if count % 2 == 0 { count / 2 } else { set.len() - 1 - count / 2 };
+            let at = if count % 2 == 0 {
+                count / 2
+            } else {
+                set.len() - 1 - count / 2
+            };
             let Some(element) = set.get(at) else { break };
             self.count_step(binder.set.site)?;
             self.bind(&binder.target, element, binder.set.site)?;

@@ -71,8 +71,15 @@ impl Evaluator {
     /// Creates an evaluator with other limits for each evaluation.
     pub fn with_limits(spec: &Spec, limits: Limits) -> Evaluator {
         let variables = spec.variables().len();
-        let scratch = Scratch { next: vec![Next::Unknown; variables], ..Scratch::default() };
-        Evaluator { scratch, limits, variables }
+        let scratch = Scratch {
+            next: vec![Next::Unknown; variables],
+            ..Scratch::default()
+        };
+        Evaluator {
+            scratch,
+            limits,
+            variables,
+        }
     }
 
     /// Returns the lines that the spec has printed since the last call.
@@ -125,11 +132,22 @@ impl Evaluator {
     /// # Errors
     ///
     /// See [`Evaluator::initial_states`].
-    pub fn visit_initial_states(&mut self, spec: &Spec, visit: &mut dyn FnMut(State) -> bool) -> Result<(), EvalError> {
+    pub fn visit_initial_states(
+        &mut self,
+        spec: &Spec,
+        visit: &mut dyn FnMut(State) -> bool,
+    ) -> Result<(), EvalError> {
         let Some(action) = spec.init() else {
-            return Err(without_place("the configuration has no initial predicate: add INIT or SPECIFICATION"));
+            return Err(without_place(
+                "the configuration has no initial predicate: add INIT or SPECIFICATION",
+            ));
         };
-        let run = ActionRun { action, state: &[], args: &[], explain: false };
+        let run = ActionRun {
+            action,
+            state: &[],
+            args: &[],
+            explain: false,
+        };
         self.run(spec, &run, &mut |_, state| visit(state)).map(drop)
     }
 
@@ -147,7 +165,12 @@ impl Evaluator {
         out: &mut Vec<State>,
     ) -> Result<(), EvalError> {
         let first = out.len();
-        let run = ActionRun { action, state: state.values(), args, explain: false };
+        let run = ActionRun {
+            action,
+            state: state.values(),
+            args,
+            explain: false,
+        };
         let found = self.run(spec, &run, &mut |_, state| {
             let known = out.get(first..).is_some_and(|found| found.contains(&state));
             if !known {
@@ -190,9 +213,16 @@ impl Evaluator {
         visit: &mut dyn FnMut(&str, State) -> bool,
     ) -> Result<(), EvalError> {
         let Some(action) = spec.next() else {
-            return Err(without_place("the configuration has no next-state relation: add NEXT or SPECIFICATION"));
+            return Err(without_place(
+                "the configuration has no next-state relation: add NEXT or SPECIFICATION",
+            ));
         };
-        let run = ActionRun { action, state: state.values(), args: &[], explain: false };
+        let run = ActionRun {
+            action,
+            state: state.values(),
+            args: &[],
+            explain: false,
+        };
         self.run(spec, &run, visit).map(drop)
     }
 
@@ -211,7 +241,12 @@ impl Evaluator {
         args: &[Value],
     ) -> Result<Option<FailedCondition>, EvalError> {
         let mut is_possible = false;
-        let run = ActionRun { action, state: state.values(), args, explain: true };
+        let run = ActionRun {
+            action,
+            state: state.values(),
+            args,
+            explain: true,
+        };
         let explanation = self.run(spec, &run, &mut |_, _| {
             is_possible = true;
             true
@@ -234,7 +269,12 @@ impl Evaluator {
         state: &State,
         args: &[Value],
     ) -> Result<Vec<(Span, bool)>, EvalError> {
-        let run = ActionRun { action, state: state.values(), args, explain: true };
+        let run = ActionRun {
+            action,
+            state: state.values(),
+            args,
+            explain: true,
+        };
         let explanation = self.run(spec, &run, &mut |_, _| true)?;
         Ok(explanation.unwrap_or_default().into_evaluated(spec))
     }
@@ -262,18 +302,25 @@ impl Evaluator {
         let program = spec.program();
         let mut machine = Machine::new(program, run.state, &mut self.scratch, self.limits);
         let Some(entry) = program.actions.get(run.action.0 as usize) else {
-            return Err(Box::new(without_place("the action does not belong to this spec")));
+            return Err(Box::new(without_place(
+                "the action does not belong to this spec",
+            )));
         };
         machine.start(entry.frame, entry.height, Site::default())?;
         if run.args.len() != entry.params.len() {
             let (expected, given) = (entry.params.len(), run.args.len());
-            let message = format!("`{}` takes {expected} arguments, but {given} were given", entry.name);
+            let message = format!(
+                "`{}` takes {expected} arguments, but {given} were given",
+                entry.name
+            );
             return Err(machine.error(Site::default(), message));
         }
         for (slot, arg) in entry.params.iter().zip(run.args) {
             machine.set_slot(*slot, Slot::Value(arg.clone()));
         }
-        machine.explanation = run.explain.then(|| Box::new(Explanation::new(run.args.len())));
+        machine.explanation = run
+            .explain
+            .then(|| Box::new(Explanation::new(run.args.len())));
         machine.run(&entry.code, &mut |machine| {
             let (name, span) = machine.name.unwrap_or((&entry.name, entry.span));
             let state = machine.successor(name, span)?;
@@ -336,9 +383,17 @@ impl Evaluator {
     /// # Errors
     ///
     /// Fails if the condition cannot be evaluated, or if it is neither TRUE nor FALSE.
-    pub fn eval_step(&mut self, spec: &Spec, expr: ExprId, before: &State, after: &State) -> Result<bool, EvalError> {
+    pub fn eval_step(
+        &mut self,
+        spec: &Spec,
+        expr: ExprId,
+        before: &State,
+        after: &State,
+    ) -> Result<bool, EvalError> {
         self.set_next(after);
-        let result = self.with_machine(spec, expr, before, |machine, code| machine.holds_for_step(code));
+        let result = self.with_machine(spec, expr, before, |machine, code| {
+            machine.holds_for_step(code)
+        });
         self.reset();
         result.map_err(|error| *error)
     }
@@ -364,7 +419,9 @@ impl Evaluator {
         let program = spec.program();
         let mut machine = Machine::new(program, state.values(), &mut self.scratch, self.limits);
         let Some(entry) = program.expressions.get(expr.0 as usize) else {
-            return Err(Box::new(without_place("the expression does not belong to this spec")));
+            return Err(Box::new(without_place(
+                "the expression does not belong to this spec",
+            )));
         };
         machine.start(entry.frame, entry.height, entry.code.site)?;
         eval(&mut machine, &entry.code)
@@ -376,33 +433,56 @@ fn to_bool(spec: &Spec, expr: ExprId, value: Value) -> Result<bool, EvalError> {
         Value::Bool(value) => Ok(value),
         other => {
             let (span, name) = spec.expression_place(expr);
-            let message = format!("`{name}` must be TRUE or FALSE, but it is {}", describe(&other));
-            Err(EvalError { message, span, chain: Vec::new() })
+            let message = format!(
+                "`{name}` must be TRUE or FALSE, but it is {}",
+                describe(&other)
+            );
+            Err(EvalError {
+                message,
+                span,
+                chain: Vec::new(),
+            })
         }
     }
 }
 
 #[cold]
 fn without_place(message: &str) -> EvalError {
-    EvalError { message: message.to_owned(), span: Span::default(), chain: Vec::new() }
+    EvalError {
+        message: message.to_owned(),
+        span: Span::default(),
+        chain: Vec::new(),
+    }
 }
 
 impl Machine<'_> {
     /// Returns the state that the assigned variables form.
     fn successor(&self, action: &Rc<str>, span: Span) -> Eval<State> {
-        if let Some(variable) = self.next.iter().position(|next| matches!(next, Next::Unknown)) {
+        if let Some(variable) = self
+            .next
+            .iter()
+            .position(|next| matches!(next, Next::Unknown))
+        {
             let name = self.variable_name(variable as u32);
             let message = if self.state.is_empty() {
                 format!("`{action}` does not assign a value to variable `{name}`")
             } else {
-                format!("action `{action}` does not assign variable `{name}`: add {name}' = ... or UNCHANGED {name}")
+                format!(
+                    "action `{action}` does not assign variable `{name}`: add {name}' = ... or UNCHANGED {name}"
+                )
             };
-            return Err(Box::new(EvalError { message, span, chain: Vec::new() }));
+            return Err(Box::new(EvalError {
+                message,
+                span,
+                chain: Vec::new(),
+            }));
         }
-        let values = self.next.iter().zip(0..).map(|(next, variable)| match (next, self.state.get(variable)) {
-            (Next::Value(value), _) => value.clone(),
-            (_, Some(value)) => value.clone(),
-            _ => Value::Bool(false),
+        let values = self.next.iter().zip(0..).map(|(next, variable)| {
+            match (next, self.state.get(variable)) {
+                (Next::Value(value), _) => value.clone(),
+                (_, Some(value)) => value.clone(),
+                _ => Value::Bool(false),
+            }
         });
         Ok(State::from_values(values))
     }

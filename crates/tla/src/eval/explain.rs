@@ -70,12 +70,18 @@ struct Sides {
 impl Explanation {
     /// Starts the search for an action with this number of arguments.
     pub(super) fn new(arguments: usize) -> Explanation {
-        Explanation { arguments, ..Explanation::default() }
+        Explanation {
+            arguments,
+            ..Explanation::default()
+        }
     }
 
     /// Returns the place of each condition that was evaluated, and whether it was ever false.
     pub(super) fn into_evaluated(self, spec: &Spec) -> Vec<(Span, bool)> {
-        self.evaluated.into_iter().map(|(site, was_false)| (spec.span_of(Site(site)), was_false)).collect()
+        self.evaluated
+            .into_iter()
+            .map(|(site, was_false)| (spec.span_of(Site(site)), was_false))
+            .collect()
     }
 
     /// Records that all conjuncts of a condition were true.
@@ -93,7 +99,13 @@ impl Explanation {
         let Some((site, progress)) = self.condition else {
             let (span, name) = spec.action_place(action);
             let text = format!("{name} (no assignment of the variables makes it true)");
-            return FailedCondition { span, text, progress: 0, values: Vec::new(), compared: None };
+            return FailedCondition {
+                span,
+                text,
+                progress: 0,
+                values: Vec::new(),
+                compared: None,
+            };
         };
         let span = spec.span_of(site);
         let mut values: Vec<(String, Value)> = Vec::new();
@@ -107,16 +119,36 @@ impl Explanation {
                 values.push((text, value));
             }
         }
-        let compared =
-            self.sides.map(|Sides { part, first, second }| Comparison { place: part_text(spec, part), first, second });
+        let compared = self.sides.map(
+            |Sides {
+                 part,
+                 first,
+                 second,
+             }| Comparison {
+                place: part_text(spec, part),
+                first,
+                second,
+            },
+        );
         let text = spec.sources().text(span).to_owned();
-        FailedCondition { span, text, progress: progress as usize, values, compared }
+        FailedCondition {
+            span,
+            text,
+            progress: progress as usize,
+            values,
+            compared,
+        }
     }
 }
 
 fn part_text(spec: &Spec, (site, variable): Part) -> String {
     match variable {
-        Some(variable) => format!("{}'", spec.variables().get(variable as usize).map_or("?", |name| name.as_str())),
+        Some(variable) => format!(
+            "{}'",
+            spec.variables()
+                .get(variable as usize)
+                .map_or("?", |name| name.as_str())
+        ),
         None => spec.sources().text(spec.span_of(site)).to_owned(),
     }
 }
@@ -135,7 +167,9 @@ impl<'r> Machine<'r> {
     #[cold]
     pub(super) fn explain_conjunct(&mut self, conjunct: &'r Action) {
         let depth = self.depth;
-        let Some(mut explanation) = self.explanation.take() else { return };
+        let Some(mut explanation) = self.explanation.take() else {
+            return;
+        };
         let (site, expr, more) = match conjunct {
             Action::Guard(guard) => {
                 let (expr, more) = self.find_false_conjunct(guard, &mut explanation);
@@ -164,9 +198,18 @@ impl<'r> Machine<'r> {
     /// Records an empty set that a name ranges over, unless a condition was reached after more true conjuncts.
     #[cold]
     pub(super) fn explain_empty_set(&mut self, set: &'r Expr) {
-        let Some(mut explanation) = self.explanation.take() else { return };
-        let set = if let Kind::When(pair) = &set.kind { &pair[1] } else { set };
-        if explanation.condition.is_none_or(|(_, best)| self.passed > best) {
+        let Some(mut explanation) = self.explanation.take() else {
+            return;
+        };
+        let set = if let Kind::When(pair) = &set.kind {
+            &pair[1]
+        } else {
+            set
+        };
+        if explanation
+            .condition
+            .is_none_or(|(_, best)| self.passed > best)
+        {
             explanation.values.clear();
             explanation.sides = None;
             explanation.condition = Some((set.site, self.passed));
@@ -177,7 +220,11 @@ impl<'r> Machine<'r> {
     }
 
     /// Returns the innermost false conjunct of a guard, and the number of true conjuncts before it.
-    fn find_false_conjunct(&mut self, guard: &'r Expr, explanation: &mut Explanation) -> (&'r Expr, u32) {
+    fn find_false_conjunct(
+        &mut self,
+        guard: &'r Expr,
+        explanation: &mut Explanation,
+    ) -> (&'r Expr, u32) {
         let (mut expr, mut passed) = (guard, 0_u32);
         loop {
             expr = expr.only_disjunct();
@@ -187,8 +234,16 @@ impl<'r> Machine<'r> {
                     expr = body;
                 }
                 Kind::And(parts) => {
-                    let Some(at) = parts.iter().position(|part| !self.eval_bool(part).unwrap_or(true)) else { break };
-                    let Some((part, before)) = parts.get(..=at).and_then(<[Expr]>::split_last) else { break };
+                    let Some(at) = parts
+                        .iter()
+                        .position(|part| !self.eval_bool(part).unwrap_or(true))
+                    else {
+                        break;
+                    };
+                    let Some((part, before)) = parts.get(..=at).and_then(<[Expr]>::split_last)
+                    else {
+                        break;
+                    };
                     before.iter().for_each(|part| explanation.add_true(part));
                     passed = passed.saturating_add(at as u32);
                     expr = part;
@@ -200,15 +255,29 @@ impl<'r> Machine<'r> {
     }
 
     /// Returns the two sides of a false equation. If one side comes from the event, it is the second one.
-    fn compare(&mut self, conjunct: &'r Action, expr: Option<&'r Expr>, arguments: usize) -> Option<Sides> {
+    fn compare(
+        &mut self,
+        conjunct: &'r Action,
+        expr: Option<&'r Expr>,
+        arguments: usize,
+    ) -> Option<Sides> {
         // A recursive operator has slots of its own, which are not the arguments of the action.
         let is_outermost = self.base == 0;
         let is_event = |expr: &Expr| is_outermost && is_from_arguments(expr, arguments);
         let (part, labels, first, second) = match (conjunct, &expr?.kind) {
             (Action::Assign(variable, value), _) => {
-                let labels = if is_event(value) { STATE_AND_EVENT } else { FIRST_AND_SECOND };
+                let labels = if is_event(value) {
+                    STATE_AND_EVENT
+                } else {
+                    FIRST_AND_SECOND
+                };
                 let assigned = self.assigned(*variable)?.clone();
-                ((value.site, Some(*variable)), labels, assigned, self.eval(value).ok()?)
+                (
+                    (value.site, Some(*variable)),
+                    labels,
+                    assigned,
+                    self.eval(value).ok()?,
+                )
             }
             (_, Kind::Equal(sides)) => {
                 let [left, right] = &**sides;
@@ -217,15 +286,29 @@ impl<'r> Machine<'r> {
                     (true, false) if depends_on_state(right) => (right, left, STATE_AND_EVENT),
                     _ => (left, right, LEFT_AND_RIGHT),
                 };
-                ((first.site, None), labels, self.eval(first).ok()?, self.eval(second).ok()?)
+                (
+                    (first.site, None),
+                    labels,
+                    self.eval(first).ok()?,
+                    self.eval(second).ok()?,
+                )
             }
             _ => return None,
         };
-        Some(Sides { part, first: (labels[0], first), second: (labels[1], second) })
+        Some(Sides {
+            part,
+            first: (labels[0], first),
+            second: (labels[1], second),
+        })
     }
 
     /// Records the values that explain why a conjunct is false.
-    fn record_values(&mut self, conjunct: &'r Action, expr: Option<&'r Expr>, explanation: &mut Explanation) {
+    fn record_values(
+        &mut self,
+        conjunct: &'r Action,
+        expr: Option<&'r Expr>,
+        explanation: &mut Explanation,
+    ) {
         match conjunct {
             Action::Assign(variable, value) => {
                 self.record_variable(*variable, value.site, explanation);
@@ -251,7 +334,9 @@ impl<'r> Machine<'r> {
     /// Records the value that a primed variable already has.
     fn record_variable(&self, variable: VarId, site: Site, explanation: &mut Explanation) {
         if let Some(value) = self.assigned(variable) {
-            explanation.values.push(((site, Some(variable)), value.clone()));
+            explanation
+                .values
+                .push(((site, Some(variable)), value.clone()));
         }
     }
 

@@ -26,7 +26,11 @@ impl<'r> Machine<'r> {
             Kind::Arith(..) | Kind::Pick(..) => self.eval_int(expr).map(Value::Int),
             Kind::If(parts) => {
                 let [condition, then, otherwise] = &**parts;
-                let chosen = if self.eval_bool(condition)? { then } else { otherwise };
+                let chosen = if self.eval_bool(condition)? {
+                    then
+                } else {
+                    otherwise
+                };
                 self.eval(chosen)
             }
             Kind::Let(slots, body) => {
@@ -58,7 +62,10 @@ impl<'r> Machine<'r> {
                 }
                 match &case.other {
                     Some(other) => self.eval(other),
-                    None => Err(self.error(site, "no condition of the CASE is true, and there is no OTHER")),
+                    None => Err(self.error(
+                        site,
+                        "no condition of the CASE is true, and there is no OTHER",
+                    )),
                 }
             }
             Kind::SetEnum(items) => self.set_enum(items, site),
@@ -129,8 +136,12 @@ impl<'r> Machine<'r> {
                 Value::Seq(seq) => Some(seq.len() as i64),
                 _ => None,
             },
-            Kind::Arith(Arith::Add, pair) => self.peek_int(&pair[0])?.checked_add(self.peek_int(&pair[1])?),
-            Kind::Arith(Arith::Subtract, pair) => self.peek_int(&pair[0])?.checked_sub(self.peek_int(&pair[1])?),
+            Kind::Arith(Arith::Add, pair) => self
+                .peek_int(&pair[0])?
+                .checked_add(self.peek_int(&pair[1])?),
+            Kind::Arith(Arith::Subtract, pair) => self
+                .peek_int(&pair[0])?
+                .checked_sub(self.peek_int(&pair[1])?),
             _ => match self.peek(expr)? {
                 Value::Int(value) => Some(*value),
                 _ => None,
@@ -142,7 +153,10 @@ impl<'r> Machine<'r> {
     pub fn variable(&self, var: u32, site: Site) -> Eval<&'r Value> {
         match self.state.get(var as usize) {
             Some(value) => Ok(value),
-            None => Err(self.error(site, format!("variable `{}` has no value here", self.variable_name(var)))),
+            None => Err(self.error(
+                site,
+                format!("variable `{}` has no value here", self.variable_name(var)),
+            )),
         }
     }
 
@@ -169,11 +183,17 @@ impl<'r> Machine<'r> {
         let name = self.variable_name(var);
         // The initial predicate runs without a state, and its variables are not written with a prime.
         let prime = if self.state.is_empty() { "" } else { "'" };
-        self.error(site, format!("`{name}{prime}` is read before it is assigned"))
+        self.error(
+            site,
+            format!("`{name}{prime}` is read before it is assigned"),
+        )
     }
 
     pub fn variable_name(&self, var: u32) -> &'r str {
-        self.program.variables.get(var as usize).map_or("?", |name| name.as_str())
+        self.program
+            .variables
+            .get(var as usize)
+            .map_or("?", |name| name.as_str())
     }
 
     #[inline]
@@ -206,7 +226,9 @@ impl<'r> Machine<'r> {
     /// Evaluates a delayed expression in its frame.
     #[inline(never)]
     pub fn eval_delayed(&mut self, lazy: LazyId, base: u32, site: Site) -> Eval<Value> {
-        let Some(delayed) = self.program.lazies.get(lazy.0 as usize) else { return Err(self.internal_error(site)) };
+        let Some(delayed) = self.program.lazies.get(lazy.0 as usize) else {
+            return Err(self.internal_error(site));
+        };
         let (outer, depth) = (self.base, self.depth);
         self.count_step(site)?;
         self.add_depth(delayed.height, site)?;
@@ -223,7 +245,12 @@ impl<'r> Machine<'r> {
             Slot::Delayed(lazy, base) => {
                 let (lazy, base) = (*lazy, *base);
                 let value = self.eval_delayed(lazy, base, site)?;
-                if self.program.lazies.get(lazy.0 as usize).is_some_and(|delayed| !delayed.volatile) {
+                if self
+                    .program
+                    .lazies
+                    .get(lazy.0 as usize)
+                    .is_some_and(|delayed| !delayed.volatile)
+                {
                     self.set_slot(slot, Slot::Value(value.clone()));
                 }
                 Ok(value)
@@ -247,16 +274,26 @@ impl<'r> Machine<'r> {
             Kind::Arith(operator, pair) => {
                 let [left, right] = &**pair;
                 let (left, right) = (self.eval_int(left)?, self.eval_int(right)?);
-                operator.apply(left, right).map_err(|message| self.error(expr.site, message))
+                operator
+                    .apply(left, right)
+                    .map_err(|message| self.error(expr.site, message))
             }
             Kind::Pick(compare, first, pair) => {
                 let [left, right] = &**pair;
                 let (left, right) = (self.eval_int(left)?, self.eval_int(right)?);
-                Ok(if compare.holds(left, right) == *first { left } else { right })
+                Ok(if compare.holds(left, right) == *first {
+                    left
+                } else {
+                    right
+                })
             }
             Kind::If(parts) => {
                 let [condition, then, otherwise] = &**parts;
-                let chosen = if self.eval_bool(condition)? { then } else { otherwise };
+                let chosen = if self.eval_bool(condition)? {
+                    then
+                } else {
+                    otherwise
+                };
                 self.eval_int(chosen)
             }
             Kind::Unary(Unary::Len, _) => match self.peek_int(expr) {
@@ -280,7 +317,10 @@ impl<'r> Machine<'r> {
 
     #[cold]
     fn not_int(&self, value: &Value, site: Site) -> Box<EvalError> {
-        self.error(site, format!("expected an integer, found {}", describe(value)))
+        self.error(
+            site,
+            format!("expected an integer, found {}", describe(value)),
+        )
     }
 }
 
@@ -320,7 +360,12 @@ impl<'r> Machine<'r> {
     }
 
     #[inline]
-    fn peek_index<'v>(&self, value: &'v Value, index: &'r Expr, hint: &Cell<usize>) -> Option<&'v Value> {
+    fn peek_index<'v>(
+        &self,
+        value: &'v Value,
+        index: &'r Expr,
+        hint: &Cell<usize>,
+    ) -> Option<&'v Value> {
         match value {
             Value::Function(function) => function.get_near(self.peek(index)?, hint),
             Value::Seq(seq) => seq.get(self.peek_int(index)?),
@@ -346,7 +391,13 @@ impl<'r> Machine<'r> {
     }
 
     #[inline]
-    fn field<'v>(&self, value: &'v Value, name: &Symbol, hint: &Cell<usize>, site: Site) -> Eval<&'v Value> {
+    fn field<'v>(
+        &self,
+        value: &'v Value,
+        name: &Symbol,
+        hint: &Cell<usize>,
+        site: Site,
+    ) -> Eval<&'v Value> {
         field_near(value, name, hint).ok_or_else(|| self.no_field(value, name, site))
     }
 
@@ -355,20 +406,35 @@ impl<'r> Machine<'r> {
         if value.is_function() {
             return self.no_value_at(value, &Value::Str(name.clone()), site);
         }
-        self.error(site, format!("expected a record with the field `{name}`, found {}", describe(value)))
+        self.error(
+            site,
+            format!(
+                "expected a record with the field `{name}`, found {}",
+                describe(value)
+            ),
+        )
     }
 
     /// Returns the error for a function that is applied outside its domain, or for a value that is not a function.
     #[cold]
     pub fn no_value_at(&self, value: &Value, key: &Value, site: Site) -> Box<EvalError> {
         let message = match value {
-            Value::Seq(seq) => format!("{key} is not an index of {value}, which has {} elements", seq.len()),
+            Value::Seq(seq) => format!(
+                "{key} is not an index of {value}, which has {} elements",
+                seq.len()
+            ),
             Value::Record(record) => {
                 let names: Vec<&str> = record.shape().names().iter().map(Symbol::as_str).collect();
-                format!("the record {value} has no field {key}; its fields are {}", names.join(", "))
+                format!(
+                    "the record {value} has no field {key}; its fields are {}",
+                    names.join(", ")
+                )
             }
             Value::Function(function) => {
-                format!("{key} is not in the domain {} of the function {value}", function.domain())
+                format!(
+                    "{key} is not in the domain {} of the function {value}",
+                    function.domain()
+                )
             }
             other => format!("expected a function, found {}", describe(other)),
         };
@@ -379,7 +445,9 @@ impl<'r> Machine<'r> {
 /// Returns a field of a record. `hint` is the position of the field in the last record.
 #[inline]
 fn field_near<'v>(value: &'v Value, name: &Symbol, hint: &Cell<usize>) -> Option<&'v Value> {
-    let Value::Record(record) = value else { return None };
+    let Value::Record(record) = value else {
+        return None;
+    };
     let at = match record.shape().names().get(hint.get()) {
         Some(known) if known.same(name) => hint.get(),
         _ => {
@@ -394,7 +462,9 @@ fn field_near<'v>(value: &'v Value, name: &Symbol, hint: &Cell<usize>) -> Option
 /// `EXCEPT`.
 impl<'r> Machine<'r> {
     pub fn except(&mut self, except: &'r ExceptExpr) -> Eval<Value> {
-        let [first, rest @ ..] = &*except.updates else { return self.eval(&except.base) };
+        let [first, rest @ ..] = &*except.updates else {
+            return self.eval(&except.base);
+        };
         let base = self.eval_ref(&except.base)?;
         let mut value = self.updated(&base, &first.path, first)?;
         for update in rest {
@@ -405,7 +475,9 @@ impl<'r> Machine<'r> {
 
     /// Returns a copy of a value in which one part is replaced. A path outside the domain changes nothing.
     fn updated(&mut self, value: &Value, path: &'r [Expr], update: &'r Update) -> Eval<Value> {
-        let [step, rest @ ..] = path else { return Err(self.internal_error(update.site)) };
+        let [step, rest @ ..] = path else {
+            return Err(self.internal_error(update.site));
+        };
         let place = match self.peek(step) {
             Some(key) => place_of(value, key),
             None => place_of(value, &*self.eval_ref(step)?),
@@ -414,7 +486,10 @@ impl<'r> Machine<'r> {
             Place::At(place) => place,
             Place::Outside => return Ok(value.clone()),
             Place::NoFunction => {
-                let message = format!("EXCEPT: expected a function or a record, found {}", describe(value));
+                let message = format!(
+                    "EXCEPT: expected a function or a record, found {}",
+                    describe(value)
+                );
                 return Err(self.error(update.site, message));
             }
         };
@@ -459,9 +534,10 @@ fn place_of(value: &Value, key: &Value) -> Place {
     let found = match (value, key) {
         (Value::Function(function), key) => function.domain().position(key),
         (Value::Record(record), Value::Str(name)) => record.position(name),
-        (Value::Seq(seq), Value::Int(index)) => {
-            usize::try_from(*index).ok().and_then(|index| index.checked_sub(1)).filter(|at| *at < seq.len())
-        }
+        (Value::Seq(seq), Value::Int(index)) => usize::try_from(*index)
+            .ok()
+            .and_then(|index| index.checked_sub(1))
+            .filter(|at| *at < seq.len()),
         (Value::Record(_) | Value::Seq(_), _) => None,
         _ => return Place::NoFunction,
     };

@@ -4,7 +4,9 @@ use std::cell::RefCell;
 use std::ops::Deref;
 use std::rc::Rc;
 
-use crate::compile::ir::{Argument, CallExpr, Expr, LazyId, RecursiveExpr, Site, SlotId, Target, Unit, UnitId};
+use crate::compile::ir::{
+    Argument, CallExpr, Expr, LazyId, RecursiveExpr, Site, SlotId, Target, Unit, UnitId,
+};
 use crate::hash::Map;
 use crate::standard::describe;
 use crate::value::{Set, Value};
@@ -97,7 +99,9 @@ impl Elements<'_> {
         match self {
             Elements::Ref(set) => set.len(),
             Elements::Own(set) => set.len(),
-            Elements::Interval(low, high) => usize::try_from(high.saturating_sub(*low).saturating_add(1)).unwrap_or(0),
+            Elements::Interval(low, high) => {
+                usize::try_from(high.saturating_sub(*low).saturating_add(1)).unwrap_or(0)
+            }
         }
     }
 
@@ -130,7 +134,13 @@ impl<'r> Machine<'r> {
 
     /// Calls an operator that was passed as an argument.
     #[inline(never)]
-    pub fn apply(&mut self, slot: SlotId, hops: u32, args: &'r [Argument], site: Site) -> Eval<Value> {
+    pub fn apply(
+        &mut self,
+        slot: SlotId,
+        hops: u32,
+        args: &'r [Argument],
+        site: Site,
+    ) -> Eval<Value> {
         match self.slots.get(self.outer_frame(hops) + slot as usize) {
             Some(Slot::Operator(unit, link)) => {
                 let (unit, link) = (*unit, *link as usize);
@@ -140,9 +150,17 @@ impl<'r> Machine<'r> {
         }
     }
 
-    fn call_unit(&mut self, id: UnitId, link: usize, args: &'r [Argument], site: Site) -> Eval<Value> {
+    fn call_unit(
+        &mut self,
+        id: UnitId,
+        link: usize,
+        args: &'r [Argument],
+        site: Site,
+    ) -> Eval<Value> {
         let unit = self.unit(id, site)?;
-        let Some(body) = &unit.body else { return Err(self.internal_error(site)) };
+        let Some(body) = &unit.body else {
+            return Err(self.internal_error(site));
+        };
         let height = unit.info.as_ref().map_or(1, |info| info.height);
         let frame = self.push_frame(unit, link, args, site)?;
         let (base, depth) = (std::mem::replace(&mut self.base, frame), self.depth);
@@ -163,10 +181,17 @@ impl<'r> Machine<'r> {
     }
 
     /// Adds a frame with the arguments of a unit, and returns its first slot.
-    pub fn push_frame(&mut self, unit: &'r Unit, link: usize, args: &'r [Argument], site: Site) -> Eval<usize> {
+    pub fn push_frame(
+        &mut self,
+        unit: &'r Unit,
+        link: usize,
+        args: &'r [Argument],
+        site: Site,
+    ) -> Eval<usize> {
         self.count_step(site)?;
         let frame = self.slots.len();
-        self.slots.resize(frame + unit.frame.max(args.len() + 1), Slot::Empty);
+        self.slots
+            .resize(frame + unit.frame.max(args.len() + 1), Slot::Empty);
         self.put(frame, Slot::Link(link as u32));
         for (at, arg) in args.iter().enumerate() {
             let slot = self.argument(arg, site)?;
@@ -193,11 +218,15 @@ impl<'r> Machine<'r> {
                 // An argument that fails is evaluated again when it is needed. Only then does the error count.
                 Ok(value.map_or(Slot::Delayed(*lazy, base), Slot::Value))
             }
-            Argument::Operator(unit, hops) => Ok(Slot::Operator(*unit, self.outer_frame(*hops) as u32)),
-            Argument::Received(slot, hops) => match self.slots.get(self.outer_frame(*hops) + *slot as usize) {
-                Some(slot @ Slot::Operator(..)) => Ok(slot.clone()),
-                _ => Err(self.internal_error(site)),
-            },
+            Argument::Operator(unit, hops) => {
+                Ok(Slot::Operator(*unit, self.outer_frame(*hops) as u32))
+            }
+            Argument::Received(slot, hops) => {
+                match self.slots.get(self.outer_frame(*hops) + *slot as usize) {
+                    Some(slot @ Slot::Operator(..)) => Ok(slot.clone()),
+                    _ => Err(self.internal_error(site)),
+                }
+            }
         }
     }
 }
@@ -210,13 +239,21 @@ impl<'r> Machine<'r> {
         let domain = self.eval(&recursive.domain)?;
         let link = self.base as u32;
         let known = RefCell::new(Map::default());
-        let memo = Rc::new(Memo { domain, unit: recursive.unit, link, known });
+        let memo = Rc::new(Memo {
+            domain,
+            unit: recursive.unit,
+            link,
+            known,
+        });
         self.set_slot(recursive.memo, Slot::Memo(memo.clone()));
         if let Some(argument) = &recursive.argument {
             let argument = self.eval(argument)?;
             return self.value_at(&memo, argument, site);
         }
-        let domain = memo.domain.as_set().map_err(|error| self.set_error(&error, site))?;
+        let domain = memo
+            .domain
+            .as_set()
+            .map_err(|error| self.set_error(&error, site))?;
         let mut values = Vec::with_capacity(domain.len());
         for argument in domain {
             values.push(self.value_at(&memo, argument.clone(), site)?);
@@ -249,8 +286,15 @@ impl<'r> Machine<'r> {
         if let Some(value) = memo.known.borrow().get(&argument) {
             return Ok(value.clone());
         }
-        if !memo.domain.contains(&argument).map_err(|error| self.set_error(&error, site))? {
-            let message = format!("{argument} is not in the domain {} of the function", memo.domain);
+        if !memo
+            .domain
+            .contains(&argument)
+            .map_err(|error| self.set_error(&error, site))?
+        {
+            let message = format!(
+                "{argument} is not in the domain {} of the function",
+                memo.domain
+            );
             return Err(self.error(site, message));
         }
         let value = self.body_at(memo, argument.clone(), site)?;
@@ -260,7 +304,9 @@ impl<'r> Machine<'r> {
 
     fn body_at(&mut self, memo: &Memo, argument: Value, site: Site) -> Eval<Value> {
         let unit = self.unit(memo.unit, site)?;
-        let (Some(body), Some(targets)) = (&unit.body, &unit.targets) else { return Err(self.internal_error(site)) };
+        let (Some(body), Some(targets)) = (&unit.body, &unit.targets) else {
+            return Err(self.internal_error(site));
+        };
         let height = unit.info.as_ref().map_or(1, |info| info.height);
         let frame = self.push_frame(unit, memo.link as usize, &[], site)?;
         let (base, depth) = (std::mem::replace(&mut self.base, frame), self.depth);
@@ -278,11 +324,16 @@ impl<'r> Machine<'r> {
             return self.bind(target, argument, site);
         }
         match &argument {
-            Value::Seq(parts) if parts.len() == targets.len() => {
-                targets.iter().zip(parts.iter()).try_for_each(|(target, part)| self.bind(target, part.clone(), site))
-            }
+            Value::Seq(parts) if parts.len() == targets.len() => targets
+                .iter()
+                .zip(parts.iter())
+                .try_for_each(|(target, part)| self.bind(target, part.clone(), site)),
             other => {
-                let message = format!("expected {} arguments, found {}", targets.len(), describe(other));
+                let message = format!(
+                    "expected {} arguments, found {}",
+                    targets.len(),
+                    describe(other)
+                );
                 Err(self.error(site, message))
             }
         }

@@ -39,11 +39,14 @@ impl<'r> Machine<'r> {
             Kind::In(pair) => {
                 let [element, set] = &**pair;
                 if let (Some(element), Some(set)) = (self.peek(element), self.peek(set)) {
-                    return set.contains(element).map_err(|error| self.set_error(&error, expr.site));
+                    return set
+                        .contains(element)
+                        .map_err(|error| self.set_error(&error, expr.site));
                 }
                 let element = self.eval_ref(element)?;
                 let set = self.eval_ref(set)?;
-                set.contains(&element).map_err(|error| self.set_error(&error, expr.site))
+                set.contains(&element)
+                    .map_err(|error| self.set_error(&error, expr.site))
             }
             Kind::Path(path) => match self.peek_path(path) {
                 Some(Value::Bool(value)) => Ok(*value),
@@ -51,7 +54,11 @@ impl<'r> Machine<'r> {
             },
             Kind::If(parts) => {
                 let [condition, then, otherwise] = &**parts;
-                let chosen = if self.eval_bool(condition)? { then } else { otherwise };
+                let chosen = if self.eval_bool(condition)? {
+                    then
+                } else {
+                    otherwise
+                };
                 self.eval_bool(chosen)
             }
             Kind::Let(slots, body) => {
@@ -83,7 +90,8 @@ impl<'r> Machine<'r> {
                 let [left, right] = &**pair;
                 let left = self.eval_ref(left)?;
                 let right = self.eval_ref(right)?;
-                left.is_subset_of(&right).map_err(|error| self.set_error(&error, site))
+                left.is_subset_of(&right)
+                    .map_err(|error| self.set_error(&error, site))
             }
             Kind::All(bind) => self.for_all(bind),
             Kind::Exists(bind) => self.exists(bind),
@@ -98,7 +106,10 @@ impl<'r> Machine<'r> {
 
     #[cold]
     fn not_bool(&self, value: &Value, site: Site) -> Box<EvalError> {
-        self.error(site, format!("expected TRUE or FALSE, found {}", describe(value)))
+        self.error(
+            site,
+            format!("expected TRUE or FALSE, found {}", describe(value)),
+        )
     }
 
     #[cold]
@@ -111,7 +122,8 @@ impl<'r> Machine<'r> {
         if let (Some(left), Some(right)) = (self.peek(left), self.peek(right)) {
             return self.equal(left, right, site);
         }
-        if let (Kind::Strict("SubSeq", _, left), Kind::Strict("SubSeq", _, right)) = (&left.kind, &right.kind)
+        if let (Kind::Strict("SubSeq", _, left), Kind::Strict("SubSeq", _, right)) =
+            (&left.kind, &right.kind)
             && self.has_equal_part(left, right)?
         {
             return Ok(true);
@@ -127,10 +139,14 @@ impl<'r> Machine<'r> {
     /// Whether `SubSeq(s, a, b) = SubSeq(t, c, d)` is true, without creating these sequences. The result is also false if the
     /// operands have other types.
     fn has_equal_part(&mut self, left: &'r [Expr], right: &'r [Expr]) -> Eval<bool> {
-        let ([first, from, to], [second, from_other, to_other]) = (left, right) else { return Ok(false) };
+        let ([first, from, to], [second, from_other, to_other]) = (left, right) else {
+            return Ok(false);
+        };
         let (from, to) = (self.eval_int(from)?, self.eval_int(to)?);
         let (from_other, to_other) = (self.eval_int(from_other)?, self.eval_int(to_other)?);
-        let (Some(Value::Seq(first)), Some(Value::Seq(second))) = (self.peek(first), self.peek(second)) else {
+        let (Some(Value::Seq(first)), Some(Value::Seq(second))) =
+            (self.peek(first), self.peek(second))
+        else {
             return Ok(false);
         };
         let (first, second) = (slice(first, from, to), slice(second, from_other, to_other));
@@ -139,7 +155,8 @@ impl<'r> Machine<'r> {
 
     #[inline]
     pub fn equal(&self, left: &Value, right: &Value, site: Site) -> Eval<bool> {
-        left.try_eq(right).map_err(|error| self.error(site, error.to_string()))
+        left.try_eq(right)
+            .map_err(|error| self.error(site, error.to_string()))
     }
 
     #[inline(never)]
@@ -177,7 +194,10 @@ impl<'r> Machine<'r> {
 
     #[cold]
     pub fn no_domain(&self, value: &Value, site: Site) -> Box<EvalError> {
-        self.error(site, format!("DOMAIN: expected a function, found {}", describe(value)))
+        self.error(
+            site,
+            format!("DOMAIN: expected a function, found {}", describe(value)),
+        )
     }
 
     #[inline(never)]
@@ -189,7 +209,10 @@ impl<'r> Machine<'r> {
             Value::Int(value) => Ok(low <= *value && *value <= high),
             Value::Model(_) => Ok(false),
             _ if low > high => Ok(false),
-            other => Err(self.error(site, format!("cannot compare {} with integers", describe(other)))),
+            other => Err(self.error(
+                site,
+                format!("cannot compare {} with integers", describe(other)),
+            )),
         }
     }
 }
@@ -202,16 +225,22 @@ impl<'r> Machine<'r> {
         match members {
             Members::Functions(domain, test) => {
                 let domain = self.eval(domain)?;
-                let Some(own) = element.domain() else { return Ok(false) };
+                let Some(own) = element.domain() else {
+                    return Ok(false);
+                };
                 let same = self.equal(&Value::Set(own), &domain, site)?;
                 Ok(same && self.all_pass(element.range().unwrap_or(&[]), test, site)?)
             }
             Members::Records(shape, tests) => match &element {
-                Value::Record(record) if **record.shape() == **shape => self.each_passes(record.values(), tests, site),
+                Value::Record(record) if **record.shape() == **shape => {
+                    self.each_passes(record.values(), tests, site)
+                }
                 _ => Ok(false),
             },
             Members::Tuples(tests) => match &element {
-                Value::Seq(seq) if seq.len() == tests.len() => self.each_passes(seq.as_slice(), tests, site),
+                Value::Seq(seq) if seq.len() == tests.len() => {
+                    self.each_passes(seq.as_slice(), tests, site)
+                }
                 _ => Ok(false),
             },
             Members::Subsets(test) => match element.as_set() {
@@ -254,5 +283,6 @@ impl<'r> Machine<'r> {
 
 /// Returns the elements of a sequence from one index to another, if all of them exist.
 fn slice(seq: &Seq, from: i64, to: i64) -> Option<&[Value]> {
-    seq.as_slice().get(usize::try_from(from).ok()?.checked_sub(1)?..usize::try_from(to).ok()?)
+    seq.as_slice()
+        .get(usize::try_from(from).ok()?.checked_sub(1)?..usize::try_from(to).ok()?)
 }

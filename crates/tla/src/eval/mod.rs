@@ -43,7 +43,10 @@ pub struct Limits {
 impl Default for Limits {
     /// Allows 100 million steps, and a depth that fits into a stack of 2 MiB.
     fn default() -> Limits {
-        Limits { steps: 100_000_000, depth: 2_500 }
+        Limits {
+            steps: 100_000_000,
+            depth: 2_500,
+        }
     }
 }
 
@@ -55,7 +58,10 @@ const SLICE: u64 = 1 << 20;
 
 /// Bounds on the evaluation of constants during compilation. A constant that exceeds them is evaluated when it is
 /// needed.
-const CONSTANT: Limits = Limits { steps: 4_000_000, depth: 1_500 };
+const CONSTANT: Limits = Limits {
+    steps: 4_000_000,
+    depth: 1_500,
+};
 
 /// The size above which a value counts sixteen times. TLC rejects sets with more elements.
 const HUGE: u64 = 1_000_000;
@@ -110,9 +116,26 @@ pub(crate) struct Machine<'r> {
 
 impl<'r> Machine<'r> {
     /// Prepares an evaluation in a state.
-    pub fn new(program: &'r Program, state: &'r [Value], scratch: &'r mut Scratch, limits: Limits) -> Machine<'r> {
-        let Scratch { slots, next, trail, output, registers, interrupt, true_disjuncts } = scratch;
-        let steps = if interrupt.is_some() { limits.steps.min(SLICE) } else { limits.steps };
+    pub fn new(
+        program: &'r Program,
+        state: &'r [Value],
+        scratch: &'r mut Scratch,
+        limits: Limits,
+    ) -> Machine<'r> {
+        let Scratch {
+            slots,
+            next,
+            trail,
+            output,
+            registers,
+            interrupt,
+            true_disjuncts,
+        } = scratch;
+        let steps = if interrupt.is_some() {
+            limits.steps.min(SLICE)
+        } else {
+            limits.steps
+        };
         Machine {
             program,
             state,
@@ -170,7 +193,10 @@ impl<'r> Machine<'r> {
         let left = self.steps.saturating_add(self.reserve).checked_sub(needed);
         (self.steps, self.reserve) = (0, 0);
         let Some(left) = left else {
-            return Err(self.error(site, format!("the evaluation takes more than {} steps", self.limits.steps)));
+            return Err(self.error(
+                site,
+                format!("the evaluation takes more than {} steps", self.limits.steps),
+            ));
         };
         if self.interrupt.is_some_and(|interrupt| interrupt()) {
             return Err(self.error(site, "the evaluation was interrupted"));
@@ -182,7 +208,10 @@ impl<'r> Machine<'r> {
 
     /// Returns the number of steps so far. An [`Interrupt`] does not change it.
     pub fn steps_taken(&self) -> u64 {
-        self.limits.steps.saturating_sub(self.steps).saturating_sub(self.reserve)
+        self.limits
+            .steps
+            .saturating_sub(self.steps)
+            .saturating_sub(self.reserve)
     }
 
     /// Counts one step for each part of a new value. This bounds both the time and the memory of an evaluation.
@@ -190,7 +219,11 @@ impl<'r> Machine<'r> {
     pub fn count_size(&mut self, value: &Value, site: Site) -> Eval<()> {
         let parts = value.parts_count() as u64;
         // Few values are this large, and only a few of them fit into memory.
-        let steps = if parts > HUGE { parts.saturating_mul(16) } else { parts };
+        let steps = if parts > HUGE {
+            parts.saturating_mul(16)
+        } else {
+            parts
+        };
         match self.steps.checked_sub(steps) {
             Some(left) if left > 0 => self.steps = left,
             _ => {
@@ -216,7 +249,10 @@ impl<'r> Machine<'r> {
     #[cold]
     fn too_deep(&self, site: Site) -> Box<EvalError> {
         let limit = self.limits.depth;
-        self.error(site, format!("evaluation nests deeper than {limit} levels: the recursion may be infinite"))
+        self.error(
+            site,
+            format!("evaluation nests deeper than {limit} levels: the recursion may be infinite"),
+        )
     }
 
     /// Returns an error at a place in the source, with the inlined calls that contain it.
@@ -224,7 +260,11 @@ impl<'r> Machine<'r> {
     #[inline(never)]
     pub fn error(&self, site: Site, message: impl Into<String>) -> Box<EvalError> {
         let message = shorten_message(message.into());
-        let mut error = EvalError { message, span: Default::default(), chain: Vec::new() };
+        let mut error = EvalError {
+            message,
+            span: Default::default(),
+            chain: Vec::new(),
+        };
         if let Some(info) = self.program.sites.get(site.0 as usize) {
             error.span = info.span;
             self.add_inlined_calls(info.call, &mut error);
@@ -242,7 +282,12 @@ impl<'r> Machine<'r> {
 
     /// Adds the call of a unit to an error that passes through it.
     #[cold]
-    pub fn add_caller(&self, mut error: Box<EvalError>, name: &Rc<str>, site: Site) -> Box<EvalError> {
+    pub fn add_caller(
+        &self,
+        mut error: Box<EvalError>,
+        name: &Rc<str>,
+        site: Site,
+    ) -> Box<EvalError> {
         if let Some(info) = self.program.sites.get(site.0 as usize) {
             error.called(name, info.span);
             self.add_inlined_calls(info.call, &mut error);
@@ -252,7 +297,9 @@ impl<'r> Machine<'r> {
 
     #[inline]
     pub fn slot(&self, slot: SlotId) -> &Slot {
-        self.slots.get(self.base + slot as usize).unwrap_or(&Slot::Empty)
+        self.slots
+            .get(self.base + slot as usize)
+            .unwrap_or(&Slot::Empty)
     }
 
     #[inline]

@@ -40,10 +40,20 @@ impl<'r> Machine<'r> {
                 Value::Str(text) => Ok(Value::Int(text.as_str().chars().count() as i64)),
                 other => Ok(Value::Int(self.seq(other, "Len", site)?.len() as i64)),
             },
-            Unary::Domain => value.domain().map(Value::Set).ok_or_else(|| self.no_domain(value, site)),
-            Unary::Cardinality => value.cardinality().map(Value::Int).map_err(|error| self.set_error(&error, site)),
+            Unary::Domain => value
+                .domain()
+                .map(Value::Set)
+                .ok_or_else(|| self.no_domain(value, site)),
+            Unary::Cardinality => value
+                .cardinality()
+                .map(Value::Int)
+                .map_err(|error| self.set_error(&error, site)),
             Unary::Head | Unary::Tail if matches!(value, Value::Str(_)) => {
-                let part = if operator == Unary::Head { text::head(value) } else { text::tail(value) };
+                let part = if operator == Unary::Head {
+                    text::head(value)
+                } else {
+                    text::tail(value)
+                };
                 part.ok_or_else(|| self.error(site, "the empty string has no first character"))
             }
             Unary::Head => match self.seq(value, "Head", site)?.head() {
@@ -54,9 +64,15 @@ impl<'r> Machine<'r> {
                 Some(tail) => Ok(Value::Seq(tail)),
                 None => Err(self.error(site, "Tail of the empty sequence")),
             },
-            Unary::Powerset => value.powerset().map_err(|error| self.set_error(&error, site)),
-            Unary::BigUnion => value.big_union().map_err(|error| self.set_error(&error, site)),
-            Unary::Seq => value.sequences().map_err(|error| self.set_error(&error, site)),
+            Unary::Powerset => value
+                .powerset()
+                .map_err(|error| self.set_error(&error, site)),
+            Unary::BigUnion => value
+                .big_union()
+                .map_err(|error| self.set_error(&error, site)),
+            Unary::Seq => value
+                .sequences()
+                .map_err(|error| self.set_error(&error, site)),
             Unary::Negate => Err(self.internal_error(site)),
         }
     }
@@ -90,36 +106,58 @@ impl<'r> Machine<'r> {
         }
         let right = self.eval_ref(right)?;
         match operator {
-            Binary::Union => left.union(&right).map_err(|error| self.set_error(&error, site)),
-            Binary::Intersection => left.intersect(&right).map_err(|error| self.set_error(&error, site)),
-            Binary::Difference => left.difference(&right).map_err(|error| self.set_error(&error, site)),
+            Binary::Union => left
+                .union(&right)
+                .map_err(|error| self.set_error(&error, site)),
+            Binary::Intersection => left
+                .intersect(&right)
+                .map_err(|error| self.set_error(&error, site)),
+            Binary::Difference => left
+                .difference(&right)
+                .map_err(|error| self.set_error(&error, site)),
             Binary::Append => {
                 if let (Value::Str(left), Value::Str(right)) = (&*left, &*right) {
                     return Ok(Value::string(&format!("{left}{right}")));
                 }
-                Ok(Value::Seq(self.seq(&left, "Append", site)?.append(right.into_value())))
+                Ok(Value::Seq(
+                    self.seq(&left, "Append", site)?.append(right.into_value()),
+                ))
             }
             Binary::Concat => {
                 if let (Value::Str(left), Value::Str(right)) = (&*left, &*right) {
                     return Ok(Value::string(&format!("{left}{right}")));
                 }
-                let joined = self.seq(&left, "\\o", site)?.concat(self.seq(&right, "\\o", site)?);
+                let joined = self
+                    .seq(&left, "\\o", site)?
+                    .concat(self.seq(&right, "\\o", site)?);
                 Ok(Value::Seq(joined))
             }
             Binary::MapsTo => Ok(Value::single(left.into_value(), right.into_value())),
-            Binary::Merge => left.merge(&right).ok_or_else(|| self.no_merge(&left, &right, site)),
+            Binary::Merge => left
+                .merge(&right)
+                .ok_or_else(|| self.no_merge(&left, &right, site)),
             Binary::Interval => Err(self.internal_error(site)),
         }
     }
 
     /// Evaluates `S \cup {x}` or `S \ {x}`.
-    fn with_element(&mut self, operator: Binary, set: &Set, item: &'r Expr, site: Site) -> Eval<Value> {
+    fn with_element(
+        &mut self,
+        operator: Binary,
+        set: &Set,
+        item: &'r Expr,
+        site: Site,
+    ) -> Eval<Value> {
         let item = self.eval(item)?;
         let changed = if operator == Binary::Union {
             let set = set.insert(item);
-            set.check_uniform().map_err(|error| self.error(site, error.to_string()))?;
+            set.check_uniform()
+                .map_err(|error| self.error(site, error.to_string()))?;
             set
-        } else if Value::Set(set.clone()).contains(&item).map_err(|error| self.set_error(&error, site))? {
+        } else if Value::Set(set.clone())
+            .contains(&item)
+            .map_err(|error| self.set_error(&error, site))?
+        {
             set.remove(&item)
         } else {
             set.clone()
@@ -130,24 +168,37 @@ impl<'r> Machine<'r> {
     #[cold]
     fn no_merge(&self, left: &Value, right: &Value, site: Site) -> Box<EvalError> {
         let wrong = if left.is_function() { right } else { left };
-        self.error(site, format!("@@: expected two functions, found {}", describe(wrong)))
+        self.error(
+            site,
+            format!("@@: expected two functions, found {}", describe(wrong)),
+        )
     }
 
     #[inline]
     pub fn seq<'v>(&self, value: &'v Value, operator: &str, site: Site) -> Eval<&'v Seq> {
         match value {
             Value::Seq(seq) => Ok(seq),
-            other => Err(self.error(site, format!("{operator}: expected a sequence, found {}", describe(other)))),
+            other => Err(self.error(
+                site,
+                format!("{operator}: expected a sequence, found {}", describe(other)),
+            )),
         }
     }
 
     #[inline(never)]
-    pub fn strict(&mut self, name: &str, function: StrictFn, args: &'r [Expr], site: Site) -> Eval<Value> {
+    pub fn strict(
+        &mut self,
+        name: &str,
+        function: StrictFn,
+        args: &'r [Expr],
+        site: Site,
+    ) -> Eval<Value> {
         let mut values = Vec::with_capacity(args.len());
         for arg in args {
             values.push(self.eval(arg)?);
         }
-        let value = function(&values).map_err(|message| self.error(site, format!("{name}: {message}")))?;
+        let value =
+            function(&values).map_err(|message| self.error(site, format!("{name}: {message}")))?;
         self.count_size(&value, site)?;
         Ok(value)
     }
@@ -159,7 +210,10 @@ impl<'r> Machine<'r> {
         if let Some(value) = value.get() {
             return Ok(value.clone());
         }
-        let (steps, reserve) = (self.steps, std::mem::replace(&mut self.reserve, u64::MAX / 2));
+        let (steps, reserve) = (
+            self.steps,
+            std::mem::replace(&mut self.reserve, u64::MAX / 2),
+        );
         let found = self.eval(code);
         (self.steps, self.reserve) = (steps, reserve);
         let found = found?;
@@ -168,9 +222,19 @@ impl<'r> Machine<'r> {
 
     /// Calls an operator that reads the inputs of the spec.
     #[inline(never)]
-    pub fn input(&mut self, name: &str, function: InputFn, args: &'r [Expr], site: Site) -> Eval<Value> {
-        let values = args.iter().map(|arg| self.eval(arg)).collect::<Eval<Vec<Value>>>()?;
-        function(&values, self.program).map_err(|message| self.error(site, format!("{name}: {message}")))
+    pub fn input(
+        &mut self,
+        name: &str,
+        function: InputFn,
+        args: &'r [Expr],
+        site: Site,
+    ) -> Eval<Value> {
+        let values = args
+            .iter()
+            .map(|arg| self.eval(arg))
+            .collect::<Eval<Vec<Value>>>()?;
+        function(&values, self.program)
+            .map_err(|message| self.error(site, format!("{name}: {message}")))
     }
 
     /// Evaluates `Print(out, value)`.
@@ -206,7 +270,13 @@ impl<'r> Machine<'r> {
             return Ok(Value::Bool(true));
         }
         let message = self.eval(message)?;
-        Err(self.error(site, format!("an assertion of the spec failed: {}", message.brief(ASSERTED))))
+        Err(self.error(
+            site,
+            format!(
+                "an assertion of the spec failed: {}",
+                message.brief(ASSERTED)
+            ),
+        ))
     }
 }
 
@@ -232,7 +302,13 @@ impl<'r> Machine<'r> {
             }
             (Higher::FoldFunction, [base, function]) => {
                 let values = self.values_of(function, site)?;
-                self.fold(higher, ResultSide::Second, base, values.iter().cloned(), site)?
+                self.fold(
+                    higher,
+                    ResultSide::Second,
+                    base,
+                    values.iter().cloned(),
+                    site,
+                )?
             }
             (Higher::FoldFunctionOnSet, [base, function, set]) => {
                 let values = self.values_on(function, set, site)?;
@@ -241,19 +317,37 @@ impl<'r> Machine<'r> {
             (Higher::FoldLeft | Higher::FoldLeftDomain, [base, items]) => {
                 let items = self.seq(items, "FoldLeft", site)?;
                 let indices = higher.operator == Higher::FoldLeftDomain;
-                let each = items.iter().zip(1..).map(|(item, at)| if indices { Value::Int(at) } else { item.clone() });
+                let each = items.iter().zip(1..).map(|(item, at)| {
+                    if indices {
+                        Value::Int(at)
+                    } else {
+                        item.clone()
+                    }
+                });
                 self.fold(higher, ResultSide::First, base, each, site)?
             }
             (Higher::FoldRight | Higher::FoldRightDomain, [items, base]) => {
                 let items = self.seq(items, "FoldRight", site)?;
                 let indices = higher.operator == Higher::FoldRightDomain;
-                let each =
-                    (1..).zip(items.iter()).map(|(at, item)| if indices { Value::Int(at) } else { item.clone() });
+                let each = (1..).zip(items.iter()).map(|(at, item)| {
+                    if indices {
+                        Value::Int(at)
+                    } else {
+                        item.clone()
+                    }
+                });
                 let each: Vec<Value> = each.collect();
-                self.fold(higher, ResultSide::Second, base, each.into_iter().rev(), site)?
+                self.fold(
+                    higher,
+                    ResultSide::Second,
+                    base,
+                    each.into_iter().rev(),
+                    site,
+                )?
             }
             (Higher::FoldBag, [base, bag]) => {
-                let entries = bags::entries(bag).map_err(|message| self.error(site, format!("FoldBag: {message}")))?;
+                let entries = bags::entries(bag)
+                    .map_err(|message| self.error(site, format!("FoldBag: {message}")))?;
                 let each = entries.into_iter();
                 let each = each.flat_map(|(item, count)| (0..count).map(move |_| item.clone()));
                 self.fold(higher, ResultSide::First, base, each, site)?
@@ -295,8 +389,12 @@ impl<'r> Machine<'r> {
         self.values_of(function, site)?;
         let set = set.as_set().map_err(|error| self.set_error(&error, site))?;
         let at = |argument: &Value| {
-            let message = || format!("{argument} is not in the domain of the function that is folded");
-            function.apply(argument).cloned().ok_or_else(|| self.error(site, message()))
+            let message =
+                || format!("{argument} is not in the domain of the function that is folded");
+            function
+                .apply(argument)
+                .cloned()
+                .ok_or_else(|| self.error(site, message()))
         };
         set.iter().map(at).collect()
     }
@@ -318,7 +416,11 @@ impl<'r> Machine<'r> {
                 kept.push(item.clone());
             }
         }
-        Ok(if kept.len() == items.len() { Value::Seq(items) } else { Value::seq(kept) })
+        Ok(if kept.len() == items.len() {
+            Value::Seq(items)
+        } else {
+            Value::seq(kept)
+        })
     }
 
     /// Evaluates `BagOfAll(F, b)`.
@@ -326,7 +428,8 @@ impl<'r> Machine<'r> {
     pub fn bag_of_all(&mut self, both: &'r (Expr, SlotId, Expr), site: Site) -> Eval<Value> {
         let (bag, slot, value) = both;
         let bag = self.eval(bag)?;
-        let entries = bags::entries(&bag).map_err(|message| self.error(site, format!("BagOfAll: {message}")))?;
+        let entries = bags::entries(&bag)
+            .map_err(|message| self.error(site, format!("BagOfAll: {message}")))?;
         let mut mapped = Vec::with_capacity(entries.len());
         for (element, count) in entries {
             self.count_step(site)?;
@@ -343,8 +446,11 @@ impl<'r> Machine<'r> {
     pub fn sort(&mut self, sort: &'r (Expr, [SlotId; 2], Expr), site: Site) -> Eval<Value> {
         let (items, slots, order) = sort;
         let items = self.eval_ref(items)?;
-        let mut runs: Vec<Vec<Value>> =
-            self.seq(&items, "SortSeq", site)?.iter().map(|item| vec![item.clone()]).collect();
+        let mut runs: Vec<Vec<Value>> = self
+            .seq(&items, "SortSeq", site)?
+            .iter()
+            .map(|item| vec![item.clone()])
+            .collect();
         while runs.len() > 1 {
             let mut merged = Vec::with_capacity(runs.len().div_ceil(2));
             let mut rest = runs.into_iter();
@@ -374,7 +480,11 @@ impl<'r> Machine<'r> {
             // The right element only comes first if it must, so that the sort is stable.
             self.set_slot(*first, Slot::Value(b.clone()));
             self.set_slot(*second, Slot::Value(a.clone()));
-            let next = if self.eval_bool(order)? { right.next() } else { left.next() };
+            let next = if self.eval_bool(order)? {
+                right.next()
+            } else {
+                left.next()
+            };
             merged.extend(next);
         }
         merged.extend(left);
@@ -386,7 +496,13 @@ impl<'r> Machine<'r> {
 /// Random values. They depend on the state and on the progress of the evaluation, so each run gets the same ones.
 impl<'r> Machine<'r> {
     #[inline(never)]
-    pub fn random(&mut self, name: &str, draw: RandomFn, args: &'r [Expr], site: Site) -> Eval<Value> {
+    pub fn random(
+        &mut self,
+        name: &str,
+        draw: RandomFn,
+        args: &'r [Expr],
+        site: Site,
+    ) -> Eval<Value> {
         let mut values = Vec::with_capacity(args.len());
         for arg in args {
             values.push(self.eval(arg)?);
@@ -399,9 +515,15 @@ impl<'r> Machine<'r> {
         let mut bytes = Vec::new();
         let mut take = |number: u64| bytes.extend_from_slice(&number.to_le_bytes());
         take(self.steps_taken());
-        self.state.iter().for_each(|value| take(value.fingerprint()));
+        self.state
+            .iter()
+            .for_each(|value| take(value.fingerprint()));
         for next in self.next.iter() {
-            take(if let Next::Value(value) = next { value.fingerprint() } else { 0 });
+            take(if let Next::Value(value) = next {
+                value.fingerprint()
+            } else {
+                0
+            });
         }
         stable64(&bytes)
     }

@@ -56,7 +56,9 @@ impl Registers {
     /// Sets how often each `_POSSIBLE` condition was true.
     pub fn set_possible(&self, counts: impl Iterator<Item = (Rc<str>, u64)>) {
         let to_value = |count| Value::Int(i64::try_from(count).unwrap_or(i64::MAX));
-        *self.possible.borrow_mut() = counts.map(|(name, count)| (Symbol::new(&name), to_value(count))).collect();
+        *self.possible.borrow_mut() = counts
+            .map(|(name, count)| (Symbol::new(&name), to_value(count)))
+            .collect();
     }
 
     /// Returns whether the spec has ended the search.
@@ -71,12 +73,21 @@ impl Registers {
 
     /// Sets the level of the current state.
     pub fn set_level(&self, level: u64) {
-        self.progress.set(self.progress.get().map(|progress| SearchStats { level, ..progress }));
+        self.progress.set(
+            self.progress
+                .get()
+                .map(|progress| SearchStats { level, ..progress }),
+        );
     }
 
     /// Returns the registers and their values, in the order of their numbers.
     pub fn values(&self) -> Vec<(i64, Value)> {
-        let mut values: Vec<_> = self.values.borrow().iter().map(|(at, value)| (*at, value.clone())).collect();
+        let mut values: Vec<_> = self
+            .values
+            .borrow()
+            .iter()
+            .map(|(at, value)| (*at, value.clone()))
+            .collect();
         values.sort_unstable_by_key(|(at, _)| *at);
         values
     }
@@ -86,8 +97,7 @@ impl Registers {
     }
 }
 
-const ONLY_IN_CHECK: &str =
-    "TLCGet and TLCSet can only be used with `modelfuzz check`, because they depend on more than the state";
+const ONLY_IN_CHECK: &str = "TLCGet and TLCSet can only be used with `modelfuzz check`, because they depend on more than the state";
 
 impl SearchStats {
     fn number(&self, name: &str) -> Option<u64> {
@@ -104,7 +114,10 @@ impl SearchStats {
     /// Returns the value of `TLCGet("config")`.
     fn config(&self) -> Value {
         let number = |number: u64| Value::Int(i64::try_from(number).unwrap_or(-1));
-        let mut fields = vec![("worker", number(self.workers)), ("deadlock", Value::Bool(self.deadlock))];
+        let mut fields = vec![
+            ("worker", number(self.workers)),
+            ("deadlock", Value::Bool(self.deadlock)),
+        ];
         match self.simulation {
             None => fields.push(("mode", Value::string("bfs"))),
             Some((traces, depth)) => fields.extend([
@@ -113,16 +126,28 @@ impl SearchStats {
                 ("depth", number(depth)),
             ]),
         }
-        Value::record(fields.into_iter().map(|(name, value)| (Symbol::new(name), value)).collect())
+        Value::record(
+            fields
+                .into_iter()
+                .map(|(name, value)| (Symbol::new(name), value))
+                .collect(),
+        )
     }
 
     /// Returns the value of `TLCGet("stats")`.
     fn all(&self) -> Value {
         let number = |name: &str| {
             let number = self.number(name).unwrap_or_default();
-            (Symbol::new(name), Value::Int(i64::try_from(number).unwrap_or(i64::MAX)))
+            (
+                Symbol::new(name),
+                Value::Int(i64::try_from(number).unwrap_or(i64::MAX)),
+            )
         };
-        Value::record(["diameter", "distinct", "generated", "level", "queue"].map(number).to_vec())
+        Value::record(
+            ["diameter", "distinct", "generated", "level", "queue"]
+                .map(number)
+                .to_vec(),
+        )
     }
 }
 
@@ -131,7 +156,9 @@ impl<'r> Machine<'r> {
     #[inline(never)]
     pub fn register(&mut self, key: &'r Expr, site: Site) -> Eval<Value> {
         let key = self.eval(key)?;
-        let Some(progress) = self.registers.progress.get() else { return Err(self.error(site, ONLY_IN_CHECK)) };
+        let Some(progress) = self.registers.progress.get() else {
+            return Err(self.error(site, ONLY_IN_CHECK));
+        };
         match &key {
             Value::Int(register) => match self.registers.values.borrow().get(register) {
                 Some(value) => Ok(value.clone()),
@@ -142,13 +169,15 @@ impl<'r> Machine<'r> {
             // The module `_Possible` reads the counts here.
             Value::Str(name) if name.as_str() == "all:named" => {
                 let counts = Value::record(self.registers.possible.borrow().clone());
-                Ok(Value::record(vec![(Symbol::new("s:_possible"), Value::seq(vec![counts]))]))
+                Ok(Value::record(vec![(
+                    Symbol::new("s:_possible"),
+                    Value::seq(vec![counts]),
+                )]))
             }
             Value::Str(name) => match progress.number(name.as_str()) {
                 Some(number) => Ok(Value::Int(i64::try_from(number).unwrap_or(i64::MAX))),
                 None => {
-                    let known =
-                        "\"level\", \"diameter\", \"generated\", \"distinct\", \"queue\", \"stats\" or \"config\"";
+                    let known = "\"level\", \"diameter\", \"generated\", \"distinct\", \"queue\", \"stats\" or \"config\"";
                     Err(self.error(
                         site,
                         format!("TLCGet(\"{name}\") is not supported: use the number of a register, or {known}"),
@@ -156,7 +185,10 @@ impl<'r> Machine<'r> {
                 }
             },
             other => {
-                let message = format!("TLCGet: expected the number of a register or a name, found {}", describe(other));
+                let message = format!(
+                    "TLCGet: expected the number of a register or a name, found {}",
+                    describe(other)
+                );
                 Err(self.error(site, message))
             }
         }
@@ -170,7 +202,13 @@ impl<'r> Machine<'r> {
             return Err(self.error(site, ONLY_IN_CHECK));
         }
         let Value::Int(register) = key else {
-            return Err(self.error(site, format!("expected the number of a register, found {}", describe(&key))));
+            return Err(self.error(
+                site,
+                format!(
+                    "expected the number of a register, found {}",
+                    describe(&key)
+                ),
+            ));
         };
         let known = self.registers.values.borrow().get(&register).cloned();
         let old = match known {
@@ -203,7 +241,10 @@ impl<'r> Machine<'r> {
                 Ok(Value::Bool(true))
             }
             other => {
-                let message = format!("TLCSet: expected the number of a register, found {}", describe(&other));
+                let message = format!(
+                    "TLCSet: expected the number of a register, found {}",
+                    describe(&other)
+                );
                 Err(self.error(site, message))
             }
         }

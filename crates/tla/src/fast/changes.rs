@@ -27,38 +27,64 @@ pub fn bit(variable: usize) -> u64 {
 
 /// Returns the fingerprint of a state from those of its values. It is the fingerprint of a sequence of these values.
 pub(crate) fn fingerprint_of_values(values: impl Iterator<Item = u64>) -> u64 {
-    let terms = values.enumerate().map(|(at, value)| fingerprint::at(at as u64 + 1, value));
+    let terms = values
+        .enumerate()
+        .map(|(at, value)| fingerprint::at(at as u64 + 1, value));
     terms.fold(fingerprint::SEQ, u64::wrapping_add)
 }
 
 impl FastEvaluator {
     /// Returns the variables whose values differ in two states, as a set of [bits](bit).
     pub fn changed_variables(&self, before: StateRef, after: StateRef) -> u64 {
-        let pairs = self.values(before).iter().zip(self.values(after)).enumerate();
-        pairs.filter(|(_, (before, after))| !self.same(**before, **after)).fold(0, |bits, (at, _)| bits | bit(at))
+        let pairs = self
+            .values(before)
+            .iter()
+            .zip(self.values(after))
+            .enumerate();
+        pairs
+            .filter(|(_, (before, after))| !self.same(**before, **after))
+            .fold(0, |bits, (at, _)| bits | bit(at))
     }
 
     /// Returns the [fingerprint of all values](fingerprint_of_values) of a state.
     pub(crate) fn fingerprint_of_values(&self, state: StateRef) -> u64 {
-        fingerprint_of_values(self.values(state).iter().map(|value| self.fingerprint(*value)))
+        fingerprint_of_values(
+            self.values(state)
+                .iter()
+                .map(|value| self.fingerprint(*value)),
+        )
     }
 
     /// Returns the changes that lead to an initial state, which are changes of all variables.
     pub(crate) fn all_changes(&self, state: StateRef) -> Changes {
-        Changes { fingerprint: self.fingerprint_of_values(state), variables: u64::MAX }
+        Changes {
+            fingerprint: self.fingerprint_of_values(state),
+            variables: u64::MAX,
+        }
     }
 
     /// Returns the changes by a step. `fingerprint` is that of all values before the step.
     pub(crate) fn changes(&self, before: StateRef, fingerprint: u64, after: StateRef) -> Changes {
-        let mut changes = Changes { fingerprint, variables: 0 };
-        for (at, (old, new)) in self.values(before).iter().zip(self.values(after)).enumerate() {
+        let mut changes = Changes {
+            fingerprint,
+            variables: 0,
+        };
+        for (at, (old, new)) in self
+            .values(before)
+            .iter()
+            .zip(self.values(after))
+            .enumerate()
+        {
             if old == new {
                 continue;
             }
             let (old, new) = (self.fingerprint(*old), self.fingerprint(*new));
             if old != new {
                 let term = |value| fingerprint::at(at as u64 + 1, value);
-                changes.fingerprint = changes.fingerprint.wrapping_sub(term(old)).wrapping_add(term(new));
+                changes.fingerprint = changes
+                    .fingerprint
+                    .wrapping_sub(term(old))
+                    .wrapping_add(term(new));
                 changes.variables |= bit(at);
             }
         }

@@ -417,7 +417,9 @@ impl Op {
     /// Returns the label to which the operation may jump.
     pub fn label(&mut self) -> Option<&mut Label> {
         match self {
-            Op::Jump(label) | Op::Call(label) | Op::Attempt(label) | Op::Choice(label) => Some(label),
+            Op::Jump(label) | Op::Call(label) | Op::Attempt(label) | Op::Choice(label) => {
+                Some(label)
+            }
             Op::Force { code: then, .. }
             | Op::If { then, .. }
             | Op::IfEqual { then, .. }

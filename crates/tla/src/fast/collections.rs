@@ -30,7 +30,8 @@ impl Heap {
 
     /// Returns the position of an element, or the position at which it would be inserted.
     pub fn search(&self, set: Word, element: Word) -> Result<usize, usize> {
-        self.items(set).binary_search_by(|item| self.compare(*item, element))
+        self.items(set)
+            .binary_search_by(|item| self.compare(*item, element))
     }
 
     /// Returns `element \in set`.
@@ -56,7 +57,10 @@ impl Heap {
 
     /// Returns whether a value is of the same kind as the elements of a set.
     fn fits(&self, set: Word, value: Word) -> bool {
-        let last = self.items(set).last().map_or(tag::MODEL, |last| last.class());
+        let last = self
+            .items(set)
+            .last()
+            .map_or(tag::MODEL, |last| last.class());
         last == tag::MODEL || value.tag() == tag::MODEL || last == value.class()
     }
 
@@ -83,7 +87,11 @@ impl Heap {
         }
         // The elements of a set from outside can be of several kinds.
         let first = self.items(set).iter().find(|item| item.tag() != tag::MODEL);
-        if first.is_some_and(|first| self.items(set).last().is_some_and(|last| first.class() != last.class())) {
+        if first.is_some_and(|first| {
+            self.items(set)
+                .last()
+                .is_some_and(|last| first.class() != last.class())
+        }) {
             return None;
         }
         match self.search(set, element) {
@@ -96,12 +104,21 @@ impl Heap {
     }
 
     /// Returns `set \ {element}`.
-    pub fn without_element(&mut self, set: Word, element: Word, kept: &mut Vec<Word>) -> Option<Word> {
+    pub fn without_element(
+        &mut self,
+        set: Word,
+        element: Word,
+        kept: &mut Vec<Word>,
+    ) -> Option<Word> {
         if !self.contains(set, element)? {
             return Some(set);
         }
         kept.clear();
-        kept.extend(self.items(set).iter().filter(|item| !self.same(**item, element)));
+        kept.extend(
+            self.items(set)
+                .iter()
+                .filter(|item| !self.same(**item, element)),
+        );
         let hash = self.fingerprint(set).wrapping_sub(self.set_term(element));
         self.add(tag::SET, hash, Word::NONE, kept)
     }
@@ -133,22 +150,46 @@ impl Heap {
             }
         }
         merged.extend_from_slice(rest);
-        if merged.len() == large.len() { Some(large) } else { self.add(tag::SET, hash, Word::NONE, merged) }
+        if merged.len() == large.len() {
+            Some(large)
+        } else {
+            self.add(tag::SET, hash, Word::NONE, merged)
+        }
     }
 
     /// Returns the elements of `a` that `b` contains, or those that it does not contain.
-    pub fn select(&mut self, a: Word, b: Word, is_common: bool, kept: &mut Vec<Word>) -> Option<Word> {
+    pub fn select(
+        &mut self,
+        a: Word,
+        b: Word,
+        is_common: bool,
+        kept: &mut Vec<Word>,
+    ) -> Option<Word> {
         if a.tag() != tag::SET || b.tag() != tag::SET {
             return None;
         }
         kept.clear();
-        kept.extend(self.items(a).iter().filter(|item| self.position(b, **item).is_some() == is_common));
-        if kept.len() == a.len() { Some(a) } else { self.add_set(kept) }
+        kept.extend(
+            self.items(a)
+                .iter()
+                .filter(|item| self.position(b, **item).is_some() == is_common),
+        );
+        if kept.len() == a.len() {
+            Some(a)
+        } else {
+            self.add_set(kept)
+        }
     }
 
     /// Returns `a \subseteq b`.
     pub fn is_subset(&self, a: Word, b: Word) -> Option<bool> {
-        let is_subset = || a.len() <= b.len() && self.items(a).iter().all(|item| self.position(b, *item).is_some());
+        let is_subset = || {
+            a.len() <= b.len()
+                && self
+                    .items(a)
+                    .iter()
+                    .all(|item| self.position(b, *item).is_some())
+        };
         (a.tag() == tag::SET && b.tag() == tag::SET).then(|| a == b || is_subset())
     }
 }
@@ -160,7 +201,9 @@ impl Heap {
         if seq.tag() != tag::SEQ {
             return None;
         }
-        let hash = self.fingerprint(seq).wrapping_add(self.seq_term(seq.len(), element));
+        let hash = self
+            .fingerprint(seq)
+            .wrapping_add(self.seq_term(seq.len(), element));
         self.inserted(seq, hash, seq.len(), element)
     }
 
@@ -177,7 +220,11 @@ impl Heap {
         joined.clear();
         joined.extend_from_slice(self.items(a));
         joined.extend_from_slice(self.items(b));
-        let terms = self.items(b).iter().zip(a.len()..).map(|(item, at)| self.seq_term(at, *item));
+        let terms = self
+            .items(b)
+            .iter()
+            .zip(a.len()..)
+            .map(|(item, at)| self.seq_term(at, *item));
         let hash = terms.fold(self.fingerprint(a), u64::wrapping_add);
         self.add(tag::SEQ, hash, Word::NONE, joined)
     }
@@ -190,7 +237,10 @@ impl Heap {
         if from > to {
             return self.add_seq(&[]);
         }
-        let (first, after) = (usize::try_from(from).ok()?.checked_sub(1)?, usize::try_from(to).ok()?);
+        let (first, after) = (
+            usize::try_from(from).ok()?.checked_sub(1)?,
+            usize::try_from(to).ok()?,
+        );
         if first == 0 && after == seq.len() {
             return Some(seq);
         }
@@ -214,8 +264,14 @@ impl Heap {
     /// Returns the first element of a set if the numbers of its elements follow each other, or [`Word::NONE`].
     pub fn first_of_row(&self, set: Word) -> Word {
         let items = self.items(set);
-        let is_row = items.windows(2).all(|pair| matches!(pair, [one, next] if one.successor() == *next));
-        items.first().copied().filter(|first| is_row && !first.is_placed()).unwrap_or_default()
+        let is_row = items
+            .windows(2)
+            .all(|pair| matches!(pair, [one, next] if one.successor() == *next));
+        items
+            .first()
+            .copied()
+            .filter(|first| is_row && !first.is_placed())
+            .unwrap_or_default()
     }
 
     /// Returns the position of an argument of a function.
@@ -227,13 +283,20 @@ impl Heap {
                 if key.tag() == tag::FOREIGN {
                     return None;
                 }
-                self.near_position(domain, key).or_else(|| self.position(domain, key))
+                self.near_position(domain, key)
+                    .or_else(|| self.position(domain, key))
             }
             tag::SEQ => {
-                let index = key.to_int().and_then(|index| usize::try_from(index).ok()).and_then(|i| i.checked_sub(1));
+                let index = key
+                    .to_int()
+                    .and_then(|index| usize::try_from(index).ok())
+                    .and_then(|i| i.checked_sub(1));
                 index.filter(|at| *at < function.len())
             }
-            tag::RECORD => self.field_names(self.head(function).0 as u32).iter().position(|name| *name == key),
+            tag::RECORD => self
+                .field_names(self.head(function).0 as u32)
+                .iter()
+                .position(|name| *name == key),
             _ => return None,
         };
         Some(found.map_or(Position::Outside, Position::At))
@@ -244,7 +307,9 @@ impl Heap {
         match function.tag() {
             tag::FUNCTION => Some(self.head(function)),
             tag::SEQ | tag::RECORD => {
-                let keys: Vec<Word> = (0..function.len()).map(|at| self.key(function, at)).collect();
+                let keys: Vec<Word> = (0..function.len())
+                    .map(|at| self.key(function, at))
+                    .collect();
                 self.add_set(&keys)
             }
             _ => None,
@@ -262,9 +327,17 @@ impl Heap {
             return Some(function);
         }
         let key = self.key(function, at);
-        let term =
-            |value| if function.tag() == tag::SEQ { self.seq_term(at, value) } else { self.entry_term(key, value) };
-        let hash = self.fingerprint(function).wrapping_sub(term(old)).wrapping_add(term(value));
+        let term = |value| {
+            if function.tag() == tag::SEQ {
+                self.seq_term(at, value)
+            } else {
+                self.entry_term(key, value)
+            }
+        };
+        let hash = self
+            .fingerprint(function)
+            .wrapping_sub(term(old))
+            .wrapping_add(term(value));
         self.replaced(function, hash, at, value)
     }
 }

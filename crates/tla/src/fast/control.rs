@@ -69,18 +69,34 @@ impl Control {
 
     /// Enters a recursive operator. The operator can be active already, so its registers are saved.
     #[inline(never)]
-    pub fn enter(&mut self, registers: &mut Registers, pc: Label, to: Reg, (number, unit): (u16, Unit)) -> Option<()> {
+    pub fn enter(
+        &mut self,
+        registers: &mut Registers,
+        pc: Label,
+        to: Reg,
+        (number, unit): (u16, Unit),
+    ) -> Option<()> {
         if self.frames.len() >= DEPTH {
             return None;
         }
-        self.frames.push(Frame { pc, to, unit: number });
-        self.saved.extend_from_slice(registers.block(unit.first, unit.count)?);
+        self.frames.push(Frame {
+            pc,
+            to,
+            unit: number,
+        });
+        self.saved
+            .extend_from_slice(registers.block(unit.first, unit.count)?);
         Some(())
     }
 
     /// Leaves a recursive operator. Returns the position of its caller.
     #[inline(never)]
-    pub fn leave(&mut self, registers: &mut Registers, units: &[Unit], value: Word) -> Option<Label> {
+    pub fn leave(
+        &mut self,
+        registers: &mut Registers,
+        units: &[Unit],
+        value: Word,
+    ) -> Option<Label> {
         let frame = self.frames.pop()?;
         let unit = units.get(usize::from(frame.unit))?;
         let first = self.saved.len().checked_sub(usize::from(unit.count))?;
@@ -94,7 +110,12 @@ impl Control {
     #[inline(never)]
     pub fn attempt(&mut self, handler: Label, items: usize) {
         let (calls, frames) = (self.calls.len(), self.frames.len());
-        self.attempts.push(Attempt { handler, items, calls, frames });
+        self.attempts.push(Attempt {
+            handler,
+            items,
+            calls,
+            frames,
+        });
     }
 
     #[inline(never)]
@@ -136,7 +157,12 @@ impl Control {
     #[inline(never)]
     pub fn choose(&mut self, pc: Label) {
         let (trail, saved) = (self.trail.len() as u32, self.saved.len() as u32);
-        self.choices.push(Choice { pc, trail, saved, name: self.name });
+        self.choices.push(Choice {
+            pc,
+            trail,
+            saved,
+            name: self.name,
+        });
     }
 
     /// Forgets all choices after the first ones.
@@ -147,12 +173,18 @@ impl Control {
 
     /// Saves the registers of the current action, unless no choice was added since the registers were saved last.
     pub fn keep(&mut self, registers: &Registers, height: usize) {
-        if self.choices.len() <= height || self.choices.last().is_some_and(|choice| choice.pc == BACKTRACK) {
+        if self.choices.len() <= height
+            || self
+                .choices
+                .last()
+                .is_some_and(|choice| choice.pc == BACKTRACK)
+        {
             return;
         }
         self.choose(BACKTRACK);
         let (first, count) = self.window;
-        self.saved.extend_from_slice(registers.block(first, count).unwrap_or_default());
+        self.saved
+            .extend_from_slice(registers.block(first, count).unwrap_or_default());
     }
 
     /// Undoes everything since the last choice and returns the position of the next alternative. Returns `None` if there

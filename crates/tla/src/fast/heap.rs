@@ -60,7 +60,10 @@ impl Heap {
         self.kept = (self.words.len(), self.foreign.len());
         let mut order: Vec<&mut Name> = self.names.iter_mut().collect();
         order.sort_by(|a, b| a.symbol.cmp(&b.symbol));
-        order.into_iter().zip(0..).for_each(|(name, rank)| name.rank = rank);
+        order
+            .into_iter()
+            .zip(0..)
+            .for_each(|(name, rank)| name.rank = rank);
     }
 
     /// Forgets all values that were added since the last call of [`Heap::keep`].
@@ -120,7 +123,9 @@ impl Heap {
     #[inline]
     pub fn items(&self, value: Word) -> &[Word] {
         let first = value.place() + HEADER;
-        self.words.get(first..first + value.len()).unwrap_or_default()
+        self.words
+            .get(first..first + value.len())
+            .unwrap_or_default()
     }
 
     /// Returns the fingerprint, the domain or shape, and the items of a value in the heap.
@@ -131,7 +136,11 @@ impl Heap {
 
     #[inline]
     pub fn item(&self, value: Word, at: usize) -> Option<Word> {
-        if at < value.len() { self.word(value.place() + HEADER + at) } else { None }
+        if at < value.len() {
+            self.word(value.place() + HEADER + at)
+        } else {
+            None
+        }
     }
 
     /// Returns the domain of a function, or the number of a record's shape.
@@ -143,8 +152,15 @@ impl Heap {
     /// Adds a value with known fingerprint. Returns `None` if it is too large.
     #[inline]
     pub fn add(&mut self, tag: u64, hash: u64, head: Word, items: &[Word]) -> Option<Word> {
-        let above = if tag == tag::FUNCTION { head.depth() } else { 0 };
-        let depth = items.iter().fold(above, |depth, item| depth.max(item.depth())) + 1;
+        let above = if tag == tag::FUNCTION {
+            head.depth()
+        } else {
+            0
+        };
+        let depth = items
+            .iter()
+            .fold(above, |depth, item| depth.max(item.depth()))
+            + 1;
         let word = Word::placed(tag, depth, items.len(), self.words.len())?;
         self.words.reserve(HEADER + items.len());
         self.words.push(Word(hash));
@@ -157,9 +173,15 @@ impl Heap {
     #[inline]
     pub fn replaced(&mut self, value: Word, hash: u64, at: usize, item: Word) -> Option<Word> {
         let place = self.words.len();
-        let word = Word::placed(value.tag(), value.depth().max(item.depth() + 1), value.len(), place)?;
+        let word = Word::placed(
+            value.tag(),
+            value.depth().max(item.depth() + 1),
+            value.len(),
+            place,
+        )?;
         let first = value.place();
-        self.words.extend_from_within(first..first + HEADER + value.len());
+        self.words
+            .extend_from_within(first..first + HEADER + value.len());
         *self.words.get_mut(place)? = Word(hash);
         *self.words.get_mut(place + HEADER + at)? = item;
         Some(word)
@@ -177,7 +199,8 @@ impl Heap {
         self.words.push(Word::NONE);
         self.words.extend_from_within(first..first + at);
         self.words.push(item);
-        self.words.extend_from_within(first + at..first + value.len());
+        self.words
+            .extend_from_within(first + at..first + value.len());
         Some(word)
     }
 }
@@ -192,7 +215,10 @@ impl Heap {
             tag::BOOL => fingerprint::of_bool(value == Word::TRUE),
             tag::STRING => self.names.get(value.number()).map_or(0, |name| name.string),
             tag::MODEL => self.names.get(value.number()).map_or(0, |name| name.model),
-            tag::FOREIGN => self.foreign.get(value.number()).map_or(0, Value::fingerprint),
+            tag::FOREIGN => self
+                .foreign
+                .get(value.number())
+                .map_or(0, Value::fingerprint),
             _ => self.word(value.place()).unwrap_or_default().0,
         }
     }
@@ -214,7 +240,9 @@ impl Heap {
 
     /// Returns the type of a model value, if it has one.
     pub fn model_type(&self, value: Word) -> Option<u8> {
-        self.names.get(value.number()).and_then(|name| name.model_type)
+        self.names
+            .get(value.number())
+            .and_then(|name| name.model_type)
     }
 
     pub fn set_term(&self, element: Word) -> u64 {
@@ -234,12 +262,17 @@ impl Heap {
 impl Heap {
     /// Adds a set with elements in strictly ascending order.
     pub fn add_set(&mut self, elements: &[Word]) -> Option<Word> {
-        let hash = elements.iter().fold(fingerprint::SET, |sum, item| sum.wrapping_add(self.set_term(*item)));
+        let hash = elements.iter().fold(fingerprint::SET, |sum, item| {
+            sum.wrapping_add(self.set_term(*item))
+        });
         self.add(tag::SET, hash, Word::NONE, elements)
     }
 
     pub fn add_seq(&mut self, elements: &[Word]) -> Option<Word> {
-        let terms = elements.iter().enumerate().map(|(at, item)| self.seq_term(at, *item));
+        let terms = elements
+            .iter()
+            .enumerate()
+            .map(|(at, item)| self.seq_term(at, *item));
         let hash = terms.fold(fingerprint::SEQ, u64::wrapping_add);
         self.add(tag::SEQ, hash, Word::NONE, elements)
     }
@@ -248,7 +281,10 @@ impl Heap {
     #[inline(never)]
     pub fn add_record(&mut self, shape: u32, values: &[Word]) -> Option<Word> {
         let hashes = self.shapes.get(shape as usize)?.shape.hashes();
-        let terms = hashes.iter().zip(values).map(|(key, value)| fingerprint::entry(*key, self.fingerprint(*value)));
+        let terms = hashes
+            .iter()
+            .zip(values)
+            .map(|(key, value)| fingerprint::entry(*key, self.fingerprint(*value)));
         let hash = terms.fold(fingerprint::RECORD, u64::wrapping_add);
         self.add(tag::RECORD, hash, Word(u64::from(shape)), values)
     }
@@ -258,17 +294,27 @@ impl Heap {
         let keys = self.items(domain);
         match (keys.first(), keys.last()) {
             (None, _) => return self.add_seq(&[]),
-            (Some(first), Some(last)) if first.to_int() == Some(1) && last.to_int() == Some(keys.len() as i64) => {
+            (Some(first), Some(last))
+                if first.to_int() == Some(1) && last.to_int() == Some(keys.len() as i64) =>
+            {
                 return self.add_seq(values);
             }
-            (Some(first), Some(last)) if first.tag() == tag::STRING && last.tag() == tag::STRING => {
-                let names = keys.iter().filter_map(|key| self.symbol(*key).cloned()).collect();
+            (Some(first), Some(last))
+                if first.tag() == tag::STRING && last.tag() == tag::STRING =>
+            {
+                let names = keys
+                    .iter()
+                    .filter_map(|key| self.symbol(*key).cloned())
+                    .collect();
                 let shape = self.shape(&Shape::new(names));
                 return self.add_record(shape, values);
             }
             _ => {}
         }
-        let terms = keys.iter().zip(values).map(|(key, value)| self.entry_term(*key, *value));
+        let terms = keys
+            .iter()
+            .zip(values)
+            .map(|(key, value)| self.entry_term(*key, *value));
         let hash = terms.fold(fingerprint::FUNCTION, u64::wrapping_add);
         self.add(tag::FUNCTION, hash, domain, values)
     }
@@ -283,27 +329,50 @@ impl Heap {
             [letter, b'_', _, ..] => Some(*letter),
             _ => None,
         };
-        let (string, model) = (fingerprint::of_string(symbol.hash()), fingerprint::of_model(symbol.hash()));
-        self.names.push(Name { symbol: symbol.clone(), string, model, model_type, rank: UNRANKED });
+        let (string, model) = (
+            fingerprint::of_string(symbol.hash()),
+            fingerprint::of_model(symbol.hash()),
+        );
+        self.names.push(Name {
+            symbol: symbol.clone(),
+            string,
+            model,
+            model_type,
+            rank: UNRANKED,
+        });
         self.numbers.insert(symbol.clone(), number);
         Word::name(tag, number)
     }
 
     /// Returns the number of a shape.
     pub fn shape(&mut self, shape: &Rc<Shape>) -> u32 {
-        let known = self.shapes.iter().position(|known| Rc::ptr_eq(&known.shape, shape));
-        if let Some(at) = known.or_else(|| self.shapes.iter().position(|known| *known.shape == **shape)) {
+        let known = self
+            .shapes
+            .iter()
+            .position(|known| Rc::ptr_eq(&known.shape, shape));
+        if let Some(at) =
+            known.or_else(|| self.shapes.iter().position(|known| *known.shape == **shape))
+        {
             return at as u32;
         }
-        let names = shape.names().iter().map(|name| self.name(tag::STRING, name)).collect();
-        self.shapes.push(Fields { shape: shape.clone(), names });
+        let names = shape
+            .names()
+            .iter()
+            .map(|name| self.name(tag::STRING, name))
+            .collect();
+        self.shapes.push(Fields {
+            shape: shape.clone(),
+            names,
+        });
         self.shapes.len() as u32 - 1
     }
 
     /// Returns the names of the fields of a shape, in the order of the values.
     #[inline]
     pub fn field_names(&self, shape: u32) -> &[Word] {
-        self.shapes.get(shape as usize).map_or(&[], |fields| &fields.names)
+        self.shapes
+            .get(shape as usize)
+            .map_or(&[], |fields| &fields.names)
     }
 }
 
@@ -313,7 +382,11 @@ impl Heap {
     pub fn import(&mut self, value: &Value) -> Word {
         let len = self.words.len();
         let mut items = std::mem::take(&mut self.imported);
-        let word = if value.depth() < 60 { self.import_part(value, &mut items) } else { None };
+        let word = if value.depth() < 60 {
+            self.import_part(value, &mut items)
+        } else {
+            None
+        };
         items.clear();
         self.imported = items;
         word.unwrap_or_else(|| {
@@ -333,10 +406,16 @@ impl Heap {
             Value::Set(set) => return self.import_set(set, items),
             Value::Lazy(_) => return self.import_set(&value.enumerate(ENUMERATED).ok()?, items),
             Value::Seq(seq) => (tag::SEQ, Word::NONE, seq.as_slice()),
-            Value::Record(record) => (tag::RECORD, Word(u64::from(self.shape(record.shape()))), record.values()),
-            Value::Function(function) => {
-                (tag::FUNCTION, self.import_domain(function.domain(), items)?, function.values())
-            }
+            Value::Record(record) => (
+                tag::RECORD,
+                Word(u64::from(self.shape(record.shape()))),
+                record.values(),
+            ),
+            Value::Function(function) => (
+                tag::FUNCTION,
+                self.import_domain(function.domain(), items)?,
+                function.values(),
+            ),
         };
         let first = self.import_all(parts, items)?;
         let word = self.add(tag, value.fingerprint(), head, items.get(first..)?);
@@ -376,8 +455,17 @@ impl Heap {
 
     /// Returns the value of a word.
     pub fn export(&self, word: Word) -> Value {
-        let symbol = || self.symbol(word).cloned().unwrap_or_else(|| Symbol::new(""));
-        let items = || self.items(word).iter().map(|item| self.export(*item)).collect::<Vec<Value>>();
+        let symbol = || {
+            self.symbol(word)
+                .cloned()
+                .unwrap_or_else(|| Symbol::new(""))
+        };
+        let items = || {
+            self.items(word)
+                .iter()
+                .map(|item| self.export(*item))
+                .collect::<Vec<Value>>()
+        };
         match word.tag() {
             tag::INT => Value::Int(word.0 as i64 >> 4),
             tag::STRING => Value::Str(symbol()),
@@ -392,7 +480,11 @@ impl Heap {
                 Value::Set(domain) => Value::function(domain, items()),
                 other => other,
             },
-            tag::FOREIGN => self.foreign.get(word.number()).cloned().unwrap_or(Value::Bool(false)),
+            tag::FOREIGN => self
+                .foreign
+                .get(word.number())
+                .cloned()
+                .unwrap_or(Value::Bool(false)),
             _ => Value::Bool(word == Word::TRUE),
         }
     }

@@ -26,14 +26,20 @@ pub fn next_element(heap: &Heap, r: &mut Registers, iter: Reg) -> Option<Word> {
 #[inline]
 pub fn has_more(r: &Registers, iter: Reg) -> bool {
     let (source, next) = (r[iter], r[iter + 1]);
-    if source.tag() == tag::INT { next.0 as i64 <= source.0 as i64 } else { next.number() < source.len() }
+    if source.tag() == tag::INT {
+        next.0 as i64 <= source.0 as i64
+    } else {
+        next.number() < source.len()
+    }
 }
 
 impl Scratch {
     /// Starts a loop, or creates a collection after a loop.
     pub fn collect(&mut self, op: &Op, r: &mut Registers, heap: &mut Heap) -> Option<()> {
         match *op {
-            Op::Start { iter, set } => start(r, iter, (r[set].tag() == tag::SET).then_some(r[set])?),
+            Op::Start { iter, set } => {
+                start(r, iter, (r[set].tag() == tag::SET).then_some(r[set])?)
+            }
             Op::StartInterval { iter, low, high } => {
                 // The integer after the last one must exist, too.
                 Word::int(r[high].to_int()?.checked_add(1)?)?;
@@ -62,7 +68,12 @@ impl Scratch {
                 (r[iter], r[iter + 1], r[iter + 2]) = (last, first, first);
             }
             Op::Mark(to) => r[to] = Word::int(self.items.len() as i64)?,
-            Op::Collect { kind, to, mark, iter } => {
+            Op::Collect {
+                kind,
+                to,
+                mark,
+                iter,
+            } => {
                 let first = r[mark].to_int()? as usize;
                 r[to] = self.collected(kind, first, (r[iter], r[iter + 2]), heap)?;
                 self.items.truncate(first);
@@ -88,17 +99,24 @@ impl Scratch {
                 heap.set_of(&mut self.values)
             }
             Collection::Pairs => {
-                let mut pairs: Vec<(Word, Word)> = items.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect();
+                let mut pairs: Vec<(Word, Word)> = items
+                    .chunks_exact(2)
+                    .map(|pair| (pair[0], pair[1]))
+                    .collect();
                 pairs.sort_by(|(a, _), (b, _)| heap.compare(*a, *b));
                 let (keys, values): (Vec<Word>, Vec<Word>) = pairs.into_iter().unzip();
                 let domain = heap.add_set(&keys)?;
                 heap.add_function(domain, &values)
             }
-            Collection::Subset if source.tag() == tag::SET && items.len() == source.len() => Some(source),
+            Collection::Subset if source.tag() == tag::SET && items.len() == source.len() => {
+                Some(source)
+            }
             Collection::Subset => heap.add_set(items),
             Collection::Seq => heap.add_seq(items),
             Collection::Function if source.tag() != tag::INT => heap.add_function(source, items),
-            Collection::Function if items.is_empty() || low.to_int() == Some(1) => heap.add_seq(items),
+            Collection::Function if items.is_empty() || low.to_int() == Some(1) => {
+                heap.add_seq(items)
+            }
             Collection::Function => {
                 let domain = self.interval(low.to_int()?, source.to_int()?, heap)?;
                 heap.add_function(domain, self.items.get(first..)?)

@@ -43,7 +43,9 @@ impl Machine {
 
     /// Returns the name of the part of the next-state relation that is running.
     pub fn name(&self) -> Option<&Rc<str>> {
-        self.code.names.get((self.control.name as usize).checked_sub(1)?)
+        self.code
+            .names
+            .get((self.control.name as usize).checked_sub(1)?)
     }
 
     /// Returns the primed variables. Those without a value are [`Word::NONE`].
@@ -73,16 +75,36 @@ impl Machine {
             if let Some(is_found) = self.run_until_failure(pc) {
                 return Some(is_found);
             }
-            let (handler, items) = self.control.recover(&mut self.registers, &self.code.units)?;
+            let (handler, items) = self
+                .control
+                .recover(&mut self.registers, &self.code.units)?;
             self.scratch.items.truncate(items);
             pc = handler;
         }
     }
 
-    #[expect(clippy::too_many_lines, reason = "one match is the fastest way to select the next operation")]
+    #[expect(
+        clippy::too_many_lines,
+        reason = "one match is the fastest way to select the next operation"
+    )]
     fn run_until_failure(&mut self, start: Label) -> Option<bool> {
-        let Machine { code, registers: r, heap, control, scratch, steps, variables } = self;
-        let Code { ops, fields, domains, functions, units, .. } = code;
+        let Machine {
+            code,
+            registers: r,
+            heap,
+            control,
+            scratch,
+            steps,
+            variables,
+        } = self;
+        let Code {
+            ops,
+            fields,
+            domains,
+            functions,
+            units,
+            ..
+        } = code;
         let mut pc = start as usize;
         loop {
             let op = ops.get(pc)?;
@@ -100,7 +122,11 @@ impl Machine {
                         pc = code as usize;
                     }
                 }
-                Op::Unary { operator: Unary::Len, to, of } if r[of].tag() == tag::SEQ => {
+                Op::Unary {
+                    operator: Unary::Len,
+                    to,
+                    of,
+                } if r[of].tag() == tag::SEQ => {
                     r[to] = Word::int(r[of].len() as i64)?;
                 }
                 Op::Minimum { to, a, b } => r[to] = Word::int(r[a].to_int()?.min(r[b].to_int()?))?,
@@ -119,17 +145,33 @@ impl Machine {
                         pc = then as usize;
                     }
                 }
-                Op::IfCompare { operator, is, a, b, then } => {
+                Op::IfCompare {
+                    operator,
+                    is,
+                    a,
+                    b,
+                    then,
+                } => {
                     if operator.holds(r[a].to_int()?, r[b].to_int()?) == is {
                         pc = then as usize;
                     }
                 }
-                Op::IfIn { is, element, set, then } => {
+                Op::IfIn {
+                    is,
+                    element,
+                    set,
+                    then,
+                } => {
                     if heap.has_element(r[set], r[element])? == is {
                         pc = then as usize;
                     }
                 }
-                Op::Unless { kind, value, count, then } => {
+                Op::Unless {
+                    kind,
+                    value,
+                    count,
+                    then,
+                } => {
                     if !has_form(heap, r[value], kind, count)? {
                         pc = then as usize;
                     }
@@ -137,22 +179,55 @@ impl Machine {
                 Op::Field { to, record, field } => {
                     r[to] = read_field(heap, r[record], fields.get_mut(field as usize)?)?;
                 }
-                Op::Apply { to, function, key, domain } => {
+                Op::Apply {
+                    to,
+                    function,
+                    key,
+                    domain,
+                } => {
                     r[to] = apply(heap, r[function], r[key], domains.get_mut(domain as usize)?)?;
                 }
-                Op::Arith { operator: Arith::Add, to, a, b } => {
+                Op::Arith {
+                    operator: Arith::Add,
+                    to,
+                    a,
+                    b,
+                } => {
                     r[to] = Word::int(r[a].to_int()?.checked_add(r[b].to_int()?)?)?;
                 }
-                Op::Arith { operator: Arith::Subtract, to, a, b } => {
+                Op::Arith {
+                    operator: Arith::Subtract,
+                    to,
+                    a,
+                    b,
+                } => {
                     r[to] = Word::int(r[a].to_int()?.checked_sub(r[b].to_int()?)?)?;
                 }
-                Op::Record { to, items, count, shape } => r[to] = heap.add_record(shape, r.block(items, count)?)?,
-                Op::Part { to, position, function, key } => {
-                    let Position::At(at) = heap.position_of(r[function], r[key])? else { return None };
+                Op::Record {
+                    to,
+                    items,
+                    count,
+                    shape,
+                } => r[to] = heap.add_record(shape, r.block(items, count)?)?,
+                Op::Part {
+                    to,
+                    position,
+                    function,
+                    key,
+                } => {
+                    let Position::At(at) = heap.position_of(r[function], r[key])? else {
+                        return None;
+                    };
                     (r[to], r[position]) = (heap.item(r[function], at)?, Word::int(at as i64)?);
                 }
-                Op::Replace { to, function, position, value } => {
-                    r[to] = heap.with_value(r[function], r[position].to_int()? as usize, r[value])?;
+                Op::Replace {
+                    to,
+                    function,
+                    position,
+                    value,
+                } => {
+                    r[to] =
+                        heap.with_value(r[function], r[position].to_int()? as usize, r[value])?;
                 }
                 Op::Next { iter, name, again } => {
                     if let Some(element) = next_element(heap, r, iter) {
@@ -190,7 +265,12 @@ impl Machine {
                     Some(next) => pc = next as usize,
                     None => return Some(false),
                 },
-                Op::Enter { to, args, unit: number, count } => {
+                Op::Enter {
+                    to,
+                    args,
+                    unit: number,
+                    count,
+                } => {
                     *steps = steps.checked_sub(1)?;
                     let unit = *units.get(usize::from(number))?;
                     scratch.set_values(r.block(args, count)?);
@@ -198,7 +278,12 @@ impl Machine {
                     r.set_block(unit.first + 1, &scratch.values);
                     pc = unit.start as usize;
                 }
-                Op::Recall { to, memo, key, then } => {
+                Op::Recall {
+                    to,
+                    memo,
+                    key,
+                    then,
+                } => {
                     if let Some(known) = scratch.memos.recall(r[memo], r[key], heap)? {
                         r[to] = known;
                         pc = then as usize;
@@ -233,7 +318,10 @@ fn read_field(heap: &Heap, record: Word, field: &mut Field) -> Option<Word> {
     }
     let shape = heap.head(record).0;
     if shape != field.shape {
-        field.at = heap.field_names(shape as u32).iter().position(|name| *name == field.name)?;
+        field.at = heap
+            .field_names(shape as u32)
+            .iter()
+            .position(|name| *name == field.name)?;
         field.shape = shape;
     }
     heap.item(record, field.at)
@@ -244,13 +332,20 @@ fn read_field(heap: &Heap, record: Word, field: &mut Field) -> Option<Word> {
 #[inline(never)]
 fn apply(heap: &Heap, function: Word, key: Word, last: &mut Domain) -> Option<Word> {
     if function.tag() == tag::SEQ {
-        return heap.item(function, usize::try_from(key.to_int()?).ok()?.checked_sub(1)?);
+        return heap.item(
+            function,
+            usize::try_from(key.to_int()?).ok()?.checked_sub(1)?,
+        );
     }
     if function.tag() == tag::FUNCTION {
         let domain = heap.head(function);
         if domain != last.domain {
             // Another set can later have the place of a set that is not kept.
-            let first = if heap.is_kept(domain) { heap.first_of_row(domain) } else { Word::NONE };
+            let first = if heap.is_kept(domain) {
+                heap.first_of_row(domain)
+            } else {
+                Word::NONE
+            };
             *last = Domain { domain, first };
         }
         let at = key.0.wrapping_sub(last.first.0);
@@ -267,7 +362,13 @@ fn apply(heap: &Heap, function: Word, key: Word, last: &mut Domain) -> Option<Wo
 
 /// Assigns a primed variable, or compares the value if the variable is assigned already.
 #[inline(never)]
-fn assign(heap: &Heap, r: &mut Registers, control: &mut Control, variable: Reg, value: Word) -> Option<bool> {
+fn assign(
+    heap: &Heap,
+    r: &mut Registers,
+    control: &mut Control,
+    variable: Reg,
+    value: Word,
+) -> Option<bool> {
     let known = r[variable];
     if !known.is_none() {
         return heap.equal(known, value);
@@ -311,11 +412,20 @@ fn has_form(heap: &Heap, value: Word, form: Form, count: u16) -> Option<bool> {
 }
 
 #[inline(never)]
-fn change_choices(op: &Op, r: &mut Registers, control: &mut Control, variables: usize) -> Option<()> {
+fn change_choices(
+    op: &Op,
+    r: &mut Registers,
+    control: &mut Control,
+    variables: usize,
+) -> Option<()> {
     match *op {
         Op::Once { height, is_later } => {
             let is_once = r[is_later] == Word::TRUE && control.trail.len() == variables;
-            r[height] = if is_once { Word::int(control.height() as i64)? } else { Word::FALSE };
+            r[height] = if is_once {
+                Word::int(control.height() as i64)?
+            } else {
+                Word::FALSE
+            };
         }
         Op::Cut(height) => {
             if let Some(height) = r[height].to_int() {

@@ -22,13 +22,21 @@ impl FastEvaluator {
 
     /// Adds a state.
     pub fn import(&mut self, state: &State) -> StateRef {
-        let words: Vec<Word> = state.values().iter().map(|value| self.machine.heap.import(value)).collect();
+        let words: Vec<Word> = state
+            .values()
+            .iter()
+            .map(|value| self.machine.heap.import(value))
+            .collect();
         StateRef(self.machine.heap.add_words(&words) as u32)
     }
 
     /// Returns a copy of a state that is independent of this evaluator.
     pub fn export(&self, state: StateRef) -> State {
-        State::from_values(self.values(state).iter().map(|value| self.machine.heap.export(*value)))
+        State::from_values(
+            self.values(state)
+                .iter()
+                .map(|value| self.machine.heap.export(*value)),
+        )
     }
 
     /// Returns the values of the variables in a state.
@@ -51,12 +59,19 @@ impl FastEvaluator {
 
     /// Returns the [fingerprint](State::fingerprint) of a state.
     pub fn state_fingerprint(&self, state: StateRef) -> u64 {
-        State::fingerprint_of(self.values(state).iter().map(|value| self.fingerprint(*value)))
+        State::fingerprint_of(
+            self.values(state)
+                .iter()
+                .map(|value| self.fingerprint(*value)),
+        )
     }
 
     /// Returns whether two states have the same values.
     pub fn is_same_state(&self, one: StateRef, other: StateRef) -> bool {
-        self.values(one).iter().zip(self.values(other)).all(|(one, other)| self.same(*one, *other))
+        self.values(one)
+            .iter()
+            .zip(self.values(other))
+            .all(|(one, other)| self.same(*one, *other))
     }
 
     /// Returns a copy of a value that is independent of this evaluator.
@@ -84,7 +99,11 @@ impl FastEvaluator {
 
     /// Returns the parts of a sequence, set, record or function.
     pub fn parts(&self, value: Word) -> &[Word] {
-        if value.is_placed() && value.tag() != tag::FOREIGN { self.machine.heap.items(value) } else { &[] }
+        if value.is_placed() && value.tag() != tag::FOREIGN {
+            self.machine.heap.items(value)
+        } else {
+            &[]
+        }
     }
 
     /// Adds a value.

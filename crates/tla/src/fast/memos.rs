@@ -22,7 +22,10 @@ impl Memos {
 
     /// Adds a function and returns its number.
     pub fn add(&mut self, domain: Word) -> Option<Word> {
-        self.0.push(Memo { domain, known: Map::default() });
+        self.0.push(Memo {
+            domain,
+            known: Map::default(),
+        });
         Word::int(self.0.len() as i64 - 1)
     }
 
@@ -36,7 +39,10 @@ impl Memos {
     }
 
     pub fn remember(&mut self, memo: Word, key: Word, value: Word, heap: &Heap) -> Option<()> {
-        self.0.get_mut(memo.to_int()? as usize)?.known.insert(heap.fingerprint(key), (key, value));
+        self.0
+            .get_mut(memo.to_int()? as usize)?
+            .known
+            .insert(heap.fingerprint(key), (key, value));
         Some(())
     }
 }

@@ -125,20 +125,29 @@ impl FastEvaluator {
         let Machine { heap, code, .. } = &mut self.machine;
         let mut translator = Translator::new(program, heap, code, &mut self.constants);
         for id in actions {
-            let source = program.actions.get(id.0 as usize).filter(|source| source.height <= HIGHEST);
+            let source = program
+                .actions
+                .get(id.0 as usize)
+                .filter(|source| source.height <= HIGHEST);
             if let Some(entry) = source.and_then(|source| translator.action(source)) {
                 self.actions.insert(id.0, entry);
             }
         }
         for id in expressions {
-            let source = program.expressions.get(id.0 as usize).filter(|source| source.height <= HIGHEST);
+            let source = program
+                .expressions
+                .get(id.0 as usize)
+                .filter(|source| source.height <= HIGHEST);
             if let Some(entry) = source.and_then(|source| translator.expression(source)) {
                 self.expressions.insert(id.0, entry);
             }
         }
         self.others.extend(translator.finish());
         self.constants.load(&mut self.machine.registers);
-        self.constants.values.iter().for_each(|value| self.machine.heap.share_domain(*value));
+        self.constants
+            .values
+            .iter()
+            .for_each(|value| self.machine.heap.share_domain(*value));
         self.machine.heap.keep();
     }
 
@@ -183,7 +192,13 @@ impl FastEvaluator {
         let (first, len) = (out.len(), self.machine.heap.len());
         if self.try_step(action, state, args, out).is_some() {
             if self.is_compared {
-                self.compare_step(spec, action, state, args, out.get(first..).unwrap_or_default())?;
+                self.compare_step(
+                    spec,
+                    action,
+                    state,
+                    args,
+                    out.get(first..).unwrap_or_default(),
+                )?;
             }
             if out.len() == first {
                 self.machine.heap.truncate(len);
@@ -193,18 +208,29 @@ impl FastEvaluator {
         self.fallbacks += 1;
         self.machine.clear();
         out.truncate(first);
-        let args: Vec<Value> = args.iter().map(|arg| self.machine.heap.export(*arg)).collect();
+        let args: Vec<Value> = args
+            .iter()
+            .map(|arg| self.machine.heap.export(*arg))
+            .collect();
         let state = self.last_exported(state);
         let mut found = Vec::new();
-        self.complete.step(spec, action, &state, &args, &mut found)?;
+        self.complete
+            .step(spec, action, &state, &args, &mut found)?;
         out.extend(found.iter().map(|state| self.import(state)));
         Ok(())
     }
 
     /// Finds the successors of a state by the next-state relation, including duplicates, with the names of their actions.
     /// The order is that of [`Evaluator::successors`]. Returns false if only the complete evaluator can find them.
-    pub fn successors(&mut self, spec: &Spec, state: StateRef, out: &mut Vec<(Rc<str>, StateRef)>) -> bool {
-        let Some(next) = spec.next() else { return false };
+    pub fn successors(
+        &mut self,
+        spec: &Spec,
+        state: StateRef,
+        out: &mut Vec<(Rc<str>, StateRef)>,
+    ) -> bool {
+        let Some(next) = spec.next() else {
+            return false;
+        };
         let (_, relation) = spec.action_place(next);
         let is_complete = self.try_successors(next, state, &relation, out).is_some();
         if !is_complete {
@@ -233,7 +259,13 @@ impl FastEvaluator {
         (!is_found).then_some(())
     }
 
-    fn try_step(&mut self, action: ActionId, state: StateRef, args: &[Word], out: &mut Vec<StateRef>) -> Option<()> {
+    fn try_step(
+        &mut self,
+        action: ActionId,
+        state: StateRef,
+        args: &[Word],
+        out: &mut Vec<StateRef>,
+    ) -> Option<()> {
         let entry = self.actions.get(&action.0)?;
         if args.len() != entry.params.len() {
             return None;
@@ -245,7 +277,10 @@ impl FastEvaluator {
         let first = out.len();
         let mut is_found = self.machine.run(entry.start)?;
         while is_found {
-            let is_known = out.get(first..)?.iter().any(|known| self.machine.is_next(*known));
+            let is_known = out
+                .get(first..)?
+                .iter()
+                .any(|known| self.machine.is_next(*known));
             if !is_known {
                 out.push(self.machine.keep_next_state()?);
             }
@@ -346,31 +381,51 @@ impl FastEvaluator {
         let args: Vec<Value> = args.iter().map(|arg| self.value(*arg)).collect();
         let mut expected = Vec::new();
         let state = self.last_exported(state);
-        let result = self.complete.step(spec, action, &state, &args, &mut expected);
-        let found: Vec<State> = found.iter().map(|state| self.last_exported(*state)).collect();
+        let result = self
+            .complete
+            .step(spec, action, &state, &args, &mut expected);
+        let found: Vec<State> = found
+            .iter()
+            .map(|state| self.last_exported(*state))
+            .collect();
         if result.is_ok() && found == expected {
             return Ok(());
         }
         let (span, name) = spec.action_place(action);
         Err(different(
             span,
-            format!("`{name}` leads to {found:?}, but the complete evaluator finds {expected:?} {result:?}"),
+            format!(
+                "`{name}` leads to {found:?}, but the complete evaluator finds {expected:?} {result:?}"
+            ),
         ))
     }
 }
 
 /// Fails if the complete evaluator found another value.
-fn compared(spec: &Spec, expr: ExprId, value: &Value, complete: &Result<Value, EvalError>) -> Result<(), EvalError> {
+fn compared(
+    spec: &Spec,
+    expr: ExprId,
+    value: &Value,
+    complete: &Result<Value, EvalError>,
+) -> Result<(), EvalError> {
     if complete.as_ref() == Ok(value) {
         return Ok(());
     }
     let (span, name) = spec.expression_place(expr);
-    Err(different(span, format!("`{name}` is {value}, but the complete evaluator returns {complete:?}")))
+    Err(different(
+        span,
+        format!("`{name}` is {value}, but the complete evaluator returns {complete:?}"),
+    ))
 }
 
 fn different(span: Span, difference: String) -> EvalError {
-    let message = format!("internal error: {difference}; please report this bug together with the spec");
-    EvalError { message, span, chain: Vec::new() }
+    let message =
+        format!("internal error: {difference}; please report this bug together with the spec");
+    EvalError {
+        message,
+        span,
+        chain: Vec::new(),
+    }
 }
 
 impl Machine {
@@ -379,12 +434,15 @@ impl Machine {
         self.steps = STEPS;
         self.control.window = window;
         self.scratch.memos.clear();
-        self.registers.set_block(0, self.heap.words(state.0 as usize, self.variables));
+        self.registers
+            .set_block(0, self.heap.words(state.0 as usize, self.variables));
     }
 
     /// Adds the state that the primed variables describe.
     fn keep_next_state(&mut self) -> Option<StateRef> {
-        let next = self.registers.block(self.variables as u16, self.variables as u16)?;
+        let next = self
+            .registers
+            .block(self.variables as u16, self.variables as u16)?;
         Some(StateRef(u32::try_from(self.heap.add_words(next)).ok()?))
     }
 
@@ -392,6 +450,9 @@ impl Machine {
     fn is_next(&self, state: StateRef) -> bool {
         let next = self.next_state();
         let known = self.heap.words(state.0 as usize, next.len());
-        known.iter().zip(next).all(|(known, next)| self.heap.same(*known, *next))
+        known
+            .iter()
+            .zip(next)
+            .all(|(known, next)| self.heap.same(*known, *next))
     }
 }

@@ -26,12 +26,27 @@ pub struct Scratch {
 #[inline(never)]
 pub fn jumps(op: &Op, r: &Registers, heap: &Heap) -> Option<Option<Label>> {
     let (holds, then) = match *op {
-        Op::IfInDomain { is, element, function, then } => {
-            (matches!(heap.position_of(r[function], r[element])?, Position::At(_)) == is, then)
-        }
+        Op::IfInDomain {
+            is,
+            element,
+            function,
+            then,
+        } => (
+            matches!(heap.position_of(r[function], r[element])?, Position::At(_)) == is,
+            then,
+        ),
         Op::IfSubset { is, a, b, then } => (heap.is_subset(r[a], r[b])? == is, then),
-        Op::IfInInterval { is, element, bounds, then } => {
-            let (value, low, high) = (r[element].to_int()?, r[bounds].to_int()?, r[bounds + 1].to_int()?);
+        Op::IfInInterval {
+            is,
+            element,
+            bounds,
+            then,
+        } => {
+            let (value, low, high) = (
+                r[element].to_int()?,
+                r[bounds].to_int()?,
+                r[bounds + 1].to_int()?,
+            );
             ((low <= value && value <= high) == is, then)
         }
         Op::IfEmpty { iter, then } => (!has_more(r, iter), then),
@@ -49,7 +64,13 @@ impl Scratch {
 
     /// Applies an operator or starts a loop.
     #[inline(never)]
-    pub fn apply(&mut self, op: &Op, r: &mut Registers, heap: &mut Heap, functions: &[StrictFn]) -> Option<()> {
+    pub fn apply(
+        &mut self,
+        op: &Op,
+        r: &mut Registers,
+        heap: &mut Heap,
+        functions: &[StrictFn],
+    ) -> Option<()> {
         match *op {
             Op::Item { to, seq, at } => r[to] = heap.item(r[seq], usize::from(at))?,
             Op::Arith { operator, to, a, b } => {
@@ -59,18 +80,36 @@ impl Scratch {
             Op::Unary { operator, to, of } => r[to] = self.unary(operator, r[of], heap)?,
             Op::Binary { operator, to, a, b } => r[to] = self.binary(operator, r[a], r[b], heap)?,
             Op::With { to, set, element } => r[to] = heap.with_element(r[set], r[element])?,
-            Op::Without { to, set, element } => r[to] = heap.without_element(r[set], r[element], &mut self.values)?,
+            Op::Without { to, set, element } => {
+                r[to] = heap.without_element(r[set], r[element], &mut self.values)?
+            }
             Op::SubSeq { to, args } => {
                 let (from, last) = (r[args + 1].to_int()?, r[args + 2].to_int()?);
                 r[to] = heap.sub_seq(r[args], from, last, &mut self.values)?;
             }
-            Op::Standard { to, args, count, function } => {
-                let args: Vec<Value> = r.block(args, count)?.iter().map(|arg| heap.export(*arg)).collect();
+            Op::Standard {
+                to,
+                args,
+                count,
+                function,
+            } => {
+                let args: Vec<Value> = r
+                    .block(args, count)?
+                    .iter()
+                    .map(|arg| heap.export(*arg))
+                    .collect();
                 r[to] = heap.import(&functions.get(function as usize)?(&args).ok()?);
             }
             Op::NewMemo { to, domain } => r[to] = self.memos.add(r[domain])?,
-            Op::Remember { memo, key, value } => self.memos.remember(r[memo], r[key], r[value], heap)?,
-            Op::Function { to, items, count, domain } => {
+            Op::Remember { memo, key, value } => {
+                self.memos.remember(r[memo], r[key], r[value], heap)?
+            }
+            Op::Function {
+                to,
+                items,
+                count,
+                domain,
+            } => {
                 r[to] = heap.add_function(r[domain], r.block(items, count)?)?;
             }
             Op::Reverse { to, seq } => {
@@ -79,7 +118,8 @@ impl Scratch {
                 r[to] = (r[seq].tag() == tag::SEQ).then(|| heap.add_seq(&self.values))??;
             }
             Op::CheckTuple { value, count } => {
-                (r[value].tag() == tag::SEQ && r[value].len() == usize::from(count)).then_some(())?;
+                (r[value].tag() == tag::SEQ && r[value].len() == usize::from(count))
+                    .then_some(())?;
             }
             Op::Tuple { to, items, count } => r[to] = heap.add_seq(r.block(items, count)?)?,
             Op::SetEnum { to, items, count } => {
@@ -93,11 +133,15 @@ impl Scratch {
 
     fn unary(&mut self, operator: Unary, value: Word, heap: &mut Heap) -> Option<Word> {
         match (operator, value.tag()) {
-            (Unary::Len, tag::SEQ) | (Unary::Cardinality, tag::SET) => Word::int(value.len() as i64),
+            (Unary::Len, tag::SEQ) | (Unary::Cardinality, tag::SET) => {
+                Word::int(value.len() as i64)
+            }
             (Unary::Negate, tag::INT) => Word::int(value.to_int()?.checked_neg()?),
             (Unary::Domain, tag::SEQ | tag::RECORD | tag::FUNCTION) => heap.domain(value),
             (Unary::Head, tag::SEQ) => heap.item(value, 0),
-            (Unary::Tail, tag::SEQ) if value.len() > 0 => heap.sub_seq(value, 2, value.len() as i64, &mut self.values),
+            (Unary::Tail, tag::SEQ) if value.len() > 0 => {
+                heap.sub_seq(value, 2, value.len() as i64, &mut self.values)
+            }
             (Unary::Head | Unary::Tail, _) => None,
             _ => {
                 let value = heap.export(value);

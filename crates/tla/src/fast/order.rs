@@ -23,7 +23,9 @@ impl Heap {
             return Some(true);
         }
         match (a.tag(), b.tag()) {
-            (tag::INT, tag::INT) | (tag::BOOL, tag::BOOL) | (tag::STRING, tag::STRING) => Some(false),
+            (tag::INT, tag::INT) | (tag::BOOL, tag::BOOL) | (tag::STRING, tag::STRING) => {
+                Some(false)
+            }
             _ => self.equal_others(a, b),
         }
     }
@@ -33,13 +35,18 @@ impl Heap {
         if a.tag() == tag::FOREIGN || b.tag() == tag::FOREIGN {
             return None;
         }
-        if self.same(a, b) { Some(true) } else { self.differ(a, b) }
+        if self.same(a, b) {
+            Some(true)
+        } else {
+            self.differ(a, b)
+        }
     }
 
     /// Returns whether two values are the same. Unlike `=`, this is defined for all values.
     #[inline]
     pub fn same(&self, a: Word, b: Word) -> bool {
-        a == b || (a.is_placed() && a.tag() == b.tag() && a.len() == b.len() && self.same_parts(a, b))
+        a == b
+            || (a.is_placed() && a.tag() == b.tag() && a.len() == b.len() && self.same_parts(a, b))
     }
 
     /// Compares values with the same kind and length. The nesting depth of values in the heap is limited, so recursion
@@ -53,14 +60,20 @@ impl Heap {
         };
         self.fingerprint(a) == self.fingerprint(b)
             && is_same_head
-            && self.items(a).iter().zip(self.items(b)).all(|(a, b)| self.same(*a, *b))
+            && self
+                .items(a)
+                .iter()
+                .zip(self.items(b))
+                .all(|(a, b)| self.same(*a, *b))
     }
 
     /// Returns `Some(false)` for two values that differ, or `None` if they cannot be compared.
     fn differ(&self, mut a: Word, mut b: Word) -> Option<bool> {
         loop {
             match (a.class(), b.class()) {
-                (tag::MODEL, _) | (_, tag::MODEL) => return self.are_comparable_models(a, b).then_some(false),
+                (tag::MODEL, _) | (_, tag::MODEL) => {
+                    return self.are_comparable_models(a, b).then_some(false);
+                }
                 (first, second) if first != second => return None,
                 _ => match self.difference(a, b) {
                     Difference::Decided(_) => return Some(false),
@@ -72,7 +85,13 @@ impl Heap {
 
     /// Returns whether two values can be compared of which at least one is a model value.
     fn are_comparable_models(&self, a: Word, b: Word) -> bool {
-        let model_type = |word: Word| if word.tag() == tag::MODEL { self.model_type(word) } else { None };
+        let model_type = |word: Word| {
+            if word.tag() == tag::MODEL {
+                self.model_type(word)
+            } else {
+                None
+            }
+        };
         match (model_type(a), model_type(b)) {
             (Some(first), Some(second)) => first == second,
             (Some(_), None) => b.tag() == tag::MODEL,
@@ -117,8 +136,14 @@ impl Heap {
         if a.len() != b.len() {
             return Difference::Decided(a.len().cmp(&b.len()));
         }
-        let differing = self.items(a).iter().zip(self.items(b)).find(|(a, b)| !self.same(**a, **b));
-        differing.map_or(Difference::Decided(Ordering::Equal), |(a, b)| Difference::At(*a, *b))
+        let differing = self
+            .items(a)
+            .iter()
+            .zip(self.items(b))
+            .find(|(a, b)| !self.same(**a, **b));
+        differing.map_or(Difference::Decided(Ordering::Equal), |(a, b)| {
+            Difference::At(*a, *b)
+        })
     }
 
     /// Compares two functions by size, then by the first pair of argument and value that differs.
@@ -141,7 +166,11 @@ impl Heap {
     /// Returns an element of the domain of a function.
     pub fn key(&self, function: Word, at: usize) -> Word {
         match function.tag() {
-            tag::RECORD => self.field_names(self.head(function).0 as u32).get(at).copied().unwrap_or_default(),
+            tag::RECORD => self
+                .field_names(self.head(function).0 as u32)
+                .get(at)
+                .copied()
+                .unwrap_or_default(),
             tag::FUNCTION => self.item(self.head(function), at).unwrap_or_default(),
             _ => Word::int(at as i64 + 1).unwrap_or_default(),
         }

@@ -14,7 +14,11 @@ pub struct Registers(Box<[Word; COUNT]>);
 impl Registers {
     pub fn new() -> Registers {
         let words = vec![Word::NONE; COUNT].into_boxed_slice();
-        Registers(words.try_into().unwrap_or_else(|_| unreachable!("the number of registers is constant")))
+        Registers(
+            words
+                .try_into()
+                .unwrap_or_else(|_| unreachable!("the number of registers is constant")),
+        )
     }
 
     /// Returns neighbouring registers.
@@ -27,12 +31,20 @@ impl Registers {
     /// Forgets the values of neighbouring registers.
     #[inline(never)]
     pub fn clear(&mut self, first: Reg, count: u16) {
-        self.0.iter_mut().skip(usize::from(first)).take(usize::from(count)).for_each(|register| *register = Word::NONE);
+        self.0
+            .iter_mut()
+            .skip(usize::from(first))
+            .take(usize::from(count))
+            .for_each(|register| *register = Word::NONE);
     }
 
     /// Sets neighbouring registers.
     pub fn set_block(&mut self, first: Reg, values: &[Word]) {
-        self.0.iter_mut().skip(usize::from(first)).zip(values).for_each(|(register, value)| *register = *value);
+        self.0
+            .iter_mut()
+            .skip(usize::from(first))
+            .zip(values)
+            .for_each(|(register, value)| *register = *value);
     }
 }
 

@@ -11,7 +11,12 @@ const STEPS: u64 = 10_000;
 impl FastEvaluator {
     /// Returns whether a condition is true for the step from `before` to `after`. Returns `None` if only the complete
     /// evaluator can decide this.
-    pub(crate) fn holds_for_step(&mut self, condition: ExprId, before: StateRef, after: StateRef) -> Option<bool> {
+    pub(crate) fn holds_for_step(
+        &mut self,
+        condition: ExprId,
+        before: StateRef,
+        after: StateRef,
+    ) -> Option<bool> {
         let len = self.machine.heap.len();
         let result = self.try_step_condition(condition, before, after);
         self.machine.clear_next_state();
@@ -23,13 +28,21 @@ impl FastEvaluator {
         result
     }
 
-    fn try_step_condition(&mut self, condition: ExprId, before: StateRef, after: StateRef) -> Option<bool> {
+    fn try_step_condition(
+        &mut self,
+        condition: ExprId,
+        before: StateRef,
+        after: StateRef,
+    ) -> Option<bool> {
         let entry = self.expressions.get(&condition.0)?;
         let machine = &mut self.machine;
         machine.start(before, entry.window);
         machine.steps = STEPS;
         let first = machine.variables as Reg;
-        machine.registers.set_block(first, machine.heap.words(after.0 as usize, machine.variables));
+        machine.registers.set_block(
+            first,
+            machine.heap.words(after.0 as usize, machine.variables),
+        );
         machine.run(entry.start)?;
         machine.registers[entry.result].to_bool()
     }

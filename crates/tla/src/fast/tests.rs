@@ -221,7 +221,11 @@ struct Loaded {
 
 fn load() -> Loaded {
     let define = |name: &str, codes: &[&str]| -> String {
-        codes.iter().enumerate().map(|(at, code)| format!("{name}{at} == {code}\n")).collect()
+        codes
+            .iter()
+            .enumerate()
+            .map(|(at, code)| format!("{name}{at} == {code}\n"))
+            .collect()
     };
     let body = format!(
         "---- MODULE M ----\nEXTENDS Integers, Sequences, SequencesExt, FiniteSetsExt, Functions, TLC\n\
@@ -231,12 +235,29 @@ fn load() -> Loaded {
     );
     let names: String = (0..ACTIONS.len()).map(|at| format!(" A{at}")).collect();
     let config = format!("ACTION_CONSTRAINTS{names}");
-    let files = Memory::new(vec![("M.tla".to_owned(), body), ("M.cfg".to_owned(), config)]);
-    let mut spec = Spec::load(&files, "M.tla", "M.cfg").unwrap_or_else(|error| panic!("{}", error.render()));
-    let expressions = (0..EXPRESSIONS.len()).map(|at| spec.expression(&format!("E{at}")).unwrap()).collect();
-    let actions = (0..ACTIONS.len()).map(|at| spec.action(&format!("A{at}")).unwrap()).collect();
-    let steps = spec.action_constraints().iter().map(|(_, id)| *id).collect();
-    Loaded { spec, expressions, actions, steps }
+    let files = Memory::new(vec![
+        ("M.tla".to_owned(), body),
+        ("M.cfg".to_owned(), config),
+    ]);
+    let mut spec =
+        Spec::load(&files, "M.tla", "M.cfg").unwrap_or_else(|error| panic!("{}", error.render()));
+    let expressions = (0..EXPRESSIONS.len())
+        .map(|at| spec.expression(&format!("E{at}")).unwrap())
+        .collect();
+    let actions = (0..ACTIONS.len())
+        .map(|at| spec.action(&format!("A{at}")).unwrap())
+        .collect();
+    let steps = spec
+        .action_constraints()
+        .iter()
+        .map(|(_, id)| *id)
+        .collect();
+    Loaded {
+        spec,
+        expressions,
+        actions,
+        steps,
+    }
 }
 
 proptest! {
@@ -342,27 +363,50 @@ fn deep_code_and_endless_recursion_need_little_stack() {
     let run = || {
         // Definitions are inlined, so their depths add up.
         let (open, close) = ("(1 + ".repeat(200), ")".repeat(200));
-        let nested: String = (1..=4).map(|at| format!("D{at} == {open}D{}{close}\n", at - 1)).collect();
+        let nested: String = (1..=4)
+            .map(|at| format!("D{at} == {open}D{}{close}\n", at - 1))
+            .collect();
         let body = format!(
             "---- MODULE M ----\nEXTENDS Naturals\nVARIABLE x\nRECURSIVE F(_)\nF(n) == {{F(n + x)}}\n\
              Endless == F(1)\nD0 == x\n{nested}====\n"
         );
-        let files = Memory::new(vec![("M.tla".to_owned(), body), ("M.cfg".to_owned(), String::new())]);
-        let mut spec = Spec::load(&files, "M.tla", "M.cfg").unwrap_or_else(|error| panic!("{}", error.render()));
+        let files = Memory::new(vec![
+            ("M.tla".to_owned(), body),
+            ("M.cfg".to_owned(), String::new()),
+        ]);
+        let mut spec = Spec::load(&files, "M.tla", "M.cfg")
+            .unwrap_or_else(|error| panic!("{}", error.render()));
         let [endless, deep] = ["Endless", "D4"].map(|name| spec.expression(name).unwrap());
         let mut evaluator = FastEvaluator::new(&spec);
         evaluator.prepare(&spec, [], [endless, deep]);
         let state = evaluator.import(&State::new(vec![Value::Int(1)]));
-        let error = evaluator.eval(&spec, endless, state, |_, _| ()).unwrap_err();
+        let error = evaluator
+            .eval(&spec, endless, state, |_, _| ())
+            .unwrap_err();
         assert!(error.message.contains("nests deeper"), "{}", error.message);
-        assert_eq!(evaluator.eval(&spec, deep, state, FastEvaluator::value).unwrap(), Value::Int(801));
+        assert_eq!(
+            evaluator
+                .eval(&spec, deep, state, FastEvaluator::value)
+                .unwrap(),
+            Value::Int(801)
+        );
     };
-    std::thread::Builder::new().stack_size(2 << 20).spawn(run).unwrap().join().unwrap();
+    std::thread::Builder::new()
+        .stack_size(2 << 20)
+        .spawn(run)
+        .unwrap()
+        .join()
+        .unwrap();
 }
 
 /// Expressions that the complete evaluator evaluates for some of the states below: sets of functions as values, values
 /// of different kinds, and changes outside the domain of a function.
-const RARE: &[&str] = &["[a -> b]", "a \\in b..c", "a \\in [x : Nat, y : {b, c}]", "a \\in (Nat \\X {b, c})"];
+const RARE: &[&str] = &[
+    "[a -> b]",
+    "a \\in b..c",
+    "a \\in [x : Nat, y : {b, c}]",
+    "a \\in (Nat \\X {b, c})",
+];
 
 #[test]
 fn the_fast_evaluator_supports_common_expressions() {
@@ -375,20 +419,35 @@ fn the_fast_evaluator_supports_common_expressions() {
         [seq(&[4, 5, 6]), Value::Int(1), Value::Int(2)],
         [seq(&[4, 5]), seq(&[6]), Value::Int(2)],
         [Value::Bool(true), Value::Bool(false), Value::Int(0)],
-        [Value::record(vec![(Symbol::new("x"), Value::Int(1))]), Value::string("x"), Value::Int(2)],
+        [
+            Value::record(vec![(Symbol::new("x"), Value::Int(1))]),
+            Value::string("x"),
+            Value::Int(2),
+        ],
     ];
-    SPEC.with(|Loaded { spec, expressions, actions, .. }| {
-        let mut evaluator = FastEvaluator::new(spec);
-        evaluator.prepare(spec, actions.iter().copied(), expressions.iter().copied());
-        for state in states {
-            let state = evaluator.import(&State::new(state.to_vec()));
-            for (id, code) in expressions.iter().zip(EXPRESSIONS) {
-                let before = evaluator.fallbacks();
-                let is_defined = evaluator.eval(spec, *id, state, |_, _| ()).is_ok();
-                let is_fast = evaluator.fallbacks() == before;
-                let is_rare = RARE.contains(code) || code.contains("EXCEPT");
-                assert!(is_fast || is_rare || !is_defined, "{code} in {:?}", evaluator.export(state));
+    SPEC.with(
+        |Loaded {
+             spec,
+             expressions,
+             actions,
+             ..
+         }| {
+            let mut evaluator = FastEvaluator::new(spec);
+            evaluator.prepare(spec, actions.iter().copied(), expressions.iter().copied());
+            for state in states {
+                let state = evaluator.import(&State::new(state.to_vec()));
+                for (id, code) in expressions.iter().zip(EXPRESSIONS) {
+                    let before = evaluator.fallbacks();
+                    let is_defined = evaluator.eval(spec, *id, state, |_, _| ()).is_ok();
+                    let is_fast = evaluator.fallbacks() == before;
+                    let is_rare = RARE.contains(code) || code.contains("EXCEPT");
+                    assert!(
+                        is_fast || is_rare || !is_defined,
+                        "{code} in {:?}",
+                        evaluator.export(state)
+                    );
+                }
             }
-        }
-    });
+        },
+    );
 }

@@ -58,7 +58,9 @@ impl Word {
     pub(super) fn placed(tag: u64, depth: u64, length: usize, place: usize) -> Option<Word> {
         let place = u32::try_from(place).ok()?;
         let fits = depth <= DEEPEST && length <= LONGEST;
-        fits.then_some(Word(tag | depth << 4 | (length as u64) << 10 | u64::from(place) << 32))
+        fits.then_some(Word(
+            tag | depth << 4 | (length as u64) << 10 | u64::from(place) << 32,
+        ))
     }
 
     /// Returns the word of the same value at another place in the heap.
@@ -154,7 +156,10 @@ mod tests {
     #[test]
     fn places_are_read_back() {
         let word = Word::placed(tag::RECORD, 63, 4_000_000, 4_000_000_000).unwrap();
-        assert_eq!((word.tag(), word.depth(), word.len(), word.place()), (tag::RECORD, 63, 4_000_000, 4_000_000_000));
+        assert_eq!(
+            (word.tag(), word.depth(), word.len(), word.place()),
+            (tag::RECORD, 63, 4_000_000, 4_000_000_000)
+        );
         assert_eq!(Word::placed(tag::SEQ, 64, 0, 0), None);
         assert_eq!(Word::placed(tag::SEQ, 0, 1 << 22, 0), None);
         assert_eq!(Word::placed(tag::SEQ, 0, 0, 1 << 32), None);

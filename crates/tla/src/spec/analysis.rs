@@ -10,7 +10,8 @@ use crate::compile::ir;
 use crate::hash::{Map, Set};
 use crate::level::Level;
 use crate::resolve::tree::{
-    Arg, Body, Builtin, Callee, Def, DefId, Entity, Expr, ExprKind, LetDef, LocalId, Operator, Pattern, Quantifier,
+    Arg, Body, Builtin, Callee, Def, DefId, Entity, Expr, ExprKind, LetDef, LocalId, Operator,
+    Pattern, Quantifier,
 };
 use crate::source::Span;
 
@@ -23,23 +24,38 @@ pub struct Definitions {
 
 impl Definitions {
     /// Collects the operators of `modules`, except standard modules and those that `hidden` accepts.
-    pub fn new(modules: &[Module], config: &Config, hidden: impl Fn(&OpDef) -> bool) -> Definitions {
+    pub fn new(
+        modules: &[Module],
+        config: &Config,
+        hidden: impl Fn(&OpDef) -> bool,
+    ) -> Definitions {
         let mut by_name = Map::default();
-        for unit in modules.iter().filter(|module| !module.standard).flat_map(|module| &module.units) {
+        for unit in modules
+            .iter()
+            .filter(|module| !module.standard)
+            .flat_map(|module| &module.units)
+        {
             if let Unit::Operator(def) = unit
                 && !hidden(def)
             {
-                by_name.entry(def.name.name.clone()).or_insert_with(|| def.clone());
+                by_name
+                    .entry(def.name.name.clone())
+                    .or_insert_with(|| def.clone());
             }
         }
         let pairs = config.substitutions.iter();
-        let replaced = pairs.map(|pair| (pair.name.name.clone(), pair.replacement.name.clone())).collect();
+        let replaced = pairs
+            .map(|pair| (pair.name.name.clone(), pair.replacement.name.clone()))
+            .collect();
         Definitions { by_name, replaced }
     }
 
     /// Returns the operator of this name, or the operator that replaces it in the configuration.
     pub fn get(&self, name: &str) -> Option<&OpDef> {
-        let replacement = self.replaced.get(name).and_then(|other| self.by_name.get(other));
+        let replacement = self
+            .replaced
+            .get(name)
+            .and_then(|other| self.by_name.get(other));
         replacement.or_else(|| self.by_name.get(name))
     }
 }
@@ -69,7 +85,8 @@ impl Spec {
                 self.conjuncts_of(&parts.2, spans);
             }
             ir::Action::Case(arms, other, _) => {
-                arms.iter().for_each(|(_, body)| self.conjuncts_of(body, spans));
+                arms.iter()
+                    .for_each(|(_, body)| self.conjuncts_of(body, spans));
                 other.iter().for_each(|body| self.conjuncts_of(body, spans));
             }
             ir::Action::Compose(both, _) => {
@@ -77,7 +94,10 @@ impl Spec {
                 self.conjuncts_of(&both.second, spans);
             }
             ir::Action::Named(piece) => self.conjuncts_of(&piece.2, spans),
-            ir::Action::Assign(..) | ir::Action::AssignIn(..) | ir::Action::Unchanged(..) | ir::Action::Call(..) => {}
+            ir::Action::Assign(..)
+            | ir::Action::AssignIn(..)
+            | ir::Action::Unchanged(..)
+            | ir::Action::Call(..) => {}
         }
     }
 
@@ -108,7 +128,9 @@ impl Spec {
         let mut conjuncts = Vec::new();
         match self.tree.entity(name)? {
             Entity::Def(def, path) if path.is_empty() => {
-                let Body::Expr(body) = &self.tree.defs.get(def.0 as usize)?.body else { return None };
+                let Body::Expr(body) = &self.tree.defs.get(def.0 as usize)?.body else {
+                    return None;
+                };
                 self.initial_conjuncts(body, &mut conjuncts)?;
             }
             _ => return None,
@@ -118,11 +140,15 @@ impl Spec {
 
     fn initial_conjuncts(&self, expr: &Expr, conjuncts: &mut Vec<String>) -> Option<()> {
         match &*expr.kind {
-            ExprKind::And(parts) | ExprKind::Builtin(Builtin::And, parts) => {
-                parts.iter().try_for_each(|part| self.initial_conjuncts(part, conjuncts))
-            }
-            ExprKind::Call(Callee::Def(def, path), args) if self.levels.of(*def) > Level::Action => {
-                let Body::Expr(body) = &self.tree.defs.get(def.0 as usize)?.body else { return None };
+            ExprKind::And(parts) | ExprKind::Builtin(Builtin::And, parts) => parts
+                .iter()
+                .try_for_each(|part| self.initial_conjuncts(part, conjuncts)),
+            ExprKind::Call(Callee::Def(def, path), args)
+                if self.levels.of(*def) > Level::Action =>
+            {
+                let Body::Expr(body) = &self.tree.defs.get(def.0 as usize)?.body else {
+                    return None;
+                };
                 (path.is_empty() && args.is_empty()).then_some(())?;
                 self.initial_conjuncts(body, conjuncts)
             }
@@ -130,7 +156,11 @@ impl Spec {
             _ => {
                 // A list of conjuncts depends on its columns, so it cannot be copied if it has several lines.
                 let text = self.sources.text(expr.span);
-                conjuncts.push(if text.contains('\n') { return None } else { format!("({text})") });
+                conjuncts.push(if text.contains('\n') {
+                    return None;
+                } else {
+                    format!("({text})")
+                });
                 Some(())
             }
         }
@@ -150,7 +180,9 @@ impl Spec {
     /// Returns the definitions visible in the root module that `name` uses, directly or through other definitions.
     pub fn uses(&self, name: &str) -> BTreeSet<Rc<str>> {
         let mut used = BTreeSet::new();
-        let Some(Entity::Def(def, _)) = self.tree.entity(name) else { return BTreeSet::new() };
+        let Some(Entity::Def(def, _)) = self.tree.entity(name) else {
+            return BTreeSet::new();
+        };
         self.collect(*def, &mut used);
         used.remove(def);
         let named = self.tree.visible.iter().filter(|(_, entity)| match entity {
@@ -178,7 +210,11 @@ impl Spec {
             }
             ExprKind::Let(definitions, _) => {
                 for definition in definitions {
-                    if let LetDef::Operator { lambda, .. } | LetDef::Function { function: lambda, .. } = definition {
+                    if let LetDef::Operator { lambda, .. }
+                    | LetDef::Function {
+                        function: lambda, ..
+                    } = definition
+                    {
                         self.collect_of(&lambda.body, used);
                     }
                 }
@@ -223,9 +259,17 @@ impl Spec {
     ///
     /// Sets such as `1..Len(log)` and `{leader, Nil}` are left out, because actions usually compare such values.
     pub fn unchecked_parameters(&self) -> Vec<UncheckedParameter> {
-        let mut finder =
-            ParameterFinder { spec: self, sets: Map::default(), visited: Set::default(), found: Vec::new() };
-        let relation = self.config.next.as_ref().or(self.config.specification.as_ref());
+        let mut finder = ParameterFinder {
+            spec: self,
+            sets: Map::default(),
+            visited: Set::default(),
+            found: Vec::new(),
+        };
+        let relation = self
+            .config
+            .next
+            .as_ref()
+            .or(self.config.specification.as_ref());
         if let Some(Entity::Def(def, _)) = relation.and_then(|name| self.tree.entity(&name.name)) {
             finder.visit_call(*def, &[]);
         }
@@ -234,7 +278,12 @@ impl Spec {
 
     fn def(&self, id: DefId) -> Option<(&Def, &Expr)> {
         match self.tree.defs.get(id.0 as usize) {
-            Some(def @ Def { body: Body::Expr(body), .. }) => Some((def, body)),
+            Some(
+                def @ Def {
+                    body: Body::Expr(body),
+                    ..
+                },
+            ) => Some((def, body)),
             _ => None,
         }
     }
@@ -242,7 +291,11 @@ impl Spec {
     /// Returns whether an expression refers to a variable, directly or through definitions.
     fn reads_state(&self, expr: &Expr) -> bool {
         let itself = match &*expr.kind {
-            ExprKind::Decl(id) => self.tree.decls.get(id.0 as usize).is_some_and(|decl| decl.variable),
+            ExprKind::Decl(id) => self
+                .tree
+                .decls
+                .get(id.0 as usize)
+                .is_some_and(|decl| decl.variable),
             ExprKind::Call(Callee::Def(def, _), _) => self.levels.of(*def) >= Level::State,
             _ => false,
         };
@@ -255,15 +308,25 @@ impl Spec {
     fn checks_membership(&self, expr: &Expr, local: LocalId) -> bool {
         let checks = |part: &Expr| self.checks_membership(part, local);
         match &*expr.kind {
-            ExprKind::And(parts) | ExprKind::Builtin(Builtin::And, parts) => parts.iter().any(checks),
+            ExprKind::And(parts) | ExprKind::Builtin(Builtin::And, parts) => {
+                parts.iter().any(checks)
+            }
             ExprKind::Or(parts) | ExprKind::Builtin(Builtin::Or, parts) => parts.iter().all(checks),
-            ExprKind::Quantifier(Quantifier::Exists, _, body) | ExprKind::Let(_, body) => checks(body),
-            ExprKind::If(condition, then, otherwise) => checks(condition) || (checks(then) && checks(otherwise)),
+            ExprKind::Quantifier(Quantifier::Exists, _, body) | ExprKind::Let(_, body) => {
+                checks(body)
+            }
+            ExprKind::If(condition, then, otherwise) => {
+                checks(condition) || (checks(then) && checks(otherwise))
+            }
             ExprKind::Builtin(Builtin::In, parts) => {
                 matches!(parts.as_slice(), [element, set] if local_of(element) == Some(local) && self.reads_state(set))
             }
             ExprKind::Call(Callee::Def(id, _), args) => self.def(*id).is_some_and(|(def, body)| {
-                let mut passed = def.params.iter().zip(args).filter(|(_, arg)| argument_local(arg) == Some(local));
+                let mut passed = def
+                    .params
+                    .iter()
+                    .zip(args)
+                    .filter(|(_, arg)| argument_local(arg) == Some(local));
                 !def.recursive && passed.any(|(param, _)| self.checks_membership(body, param.local))
             }),
             _ => false,
@@ -273,11 +336,19 @@ impl Spec {
 
 /// Returns the bound name that an expression consists of.
 fn local_of(expr: &Expr) -> Option<LocalId> {
-    if let ExprKind::Local(local) = &*expr.kind { Some(*local) } else { None }
+    if let ExprKind::Local(local) = &*expr.kind {
+        Some(*local)
+    } else {
+        None
+    }
 }
 
 fn argument_local(arg: &Arg) -> Option<LocalId> {
-    if let Arg::Value(expr) = arg { local_of(expr) } else { None }
+    if let Arg::Value(expr) = arg {
+        local_of(expr)
+    } else {
+        None
+    }
 }
 
 /// Follows bound names from the quantifiers of the next-state relation to the parameters of actions.
@@ -295,7 +366,10 @@ impl<'s> ParameterFinder<'s> {
         match &*expr.kind {
             ExprKind::Quantifier(Quantifier::Exists, binders, body) => {
                 for binder in binders {
-                    let set = binder.set.as_ref().filter(|set| !self.is_listed(set) && self.spec.reads_state(set));
+                    let set = binder
+                        .set
+                        .as_ref()
+                        .filter(|set| !self.is_listed(set) && self.spec.reads_state(set));
                     if let (Pattern::Name(local), Some(set)) = (&binder.pattern, set) {
                         self.sets.insert(*local, set.span);
                     }
@@ -310,9 +384,12 @@ impl<'s> ParameterFinder<'s> {
     /// Returns whether a set is a range or an enumeration: `a..b` or `{a, b}`.
     fn is_listed(&self, set: &Expr) -> bool {
         match &*set.kind {
-            ExprKind::Call(Callee::Def(def, _), _) => {
-                self.spec.tree.defs.get(def.0 as usize).is_some_and(|def| &*def.name == "..")
-            }
+            ExprKind::Call(Callee::Def(def, _), _) => self
+                .spec
+                .tree
+                .defs
+                .get(def.0 as usize)
+                .is_some_and(|def| &*def.name == ".."),
             ExprKind::SetEnum(_) => true,
             _ => false,
         }
@@ -321,9 +398,13 @@ impl<'s> ParameterFinder<'s> {
     fn visit_call(&mut self, id: DefId, args: &[Arg]) {
         let spec = self.spec;
         let id = spec.in_place_of(id);
-        let Some((def, body)) = spec.def(id).filter(|_| spec.levels.of(id) >= Level::Action) else { return };
-        let sets: Vec<Option<Span>> =
-            args.iter().map(|arg| argument_local(arg).and_then(|local| self.sets.get(&local).copied())).collect();
+        let Some((def, body)) = spec.def(id).filter(|_| spec.levels.of(id) >= Level::Action) else {
+            return;
+        };
+        let sets: Vec<Option<Span>> = args
+            .iter()
+            .map(|arg| argument_local(arg).and_then(|local| self.sets.get(&local).copied()))
+            .collect();
         if !self.visited.insert((id, sets.clone())) {
             return;
         }
@@ -334,9 +415,17 @@ impl<'s> ParameterFinder<'s> {
             };
             self.sets.insert(param.local, set);
             if !spec.checks_membership(body, param.local) {
-                let parameter = spec.tree.locals.get(param.local.0 as usize).map(|local| local.name.clone());
+                let parameter = spec
+                    .tree
+                    .locals
+                    .get(param.local.0 as usize)
+                    .map(|local| local.name.clone());
                 let parameter = parameter.unwrap_or_else(|| Rc::from("?"));
-                self.found.push(UncheckedParameter { action: def.name.clone(), parameter, set });
+                self.found.push(UncheckedParameter {
+                    action: def.name.clone(),
+                    parameter,
+                    set,
+                });
             }
         }
         self.visit(body);

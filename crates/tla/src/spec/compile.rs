@@ -24,22 +24,40 @@ impl Spec {
             take(self.compile_specification(name));
         }
         if let Some(name) = &config.init {
-            take(self.compile_relation(name, true).map(|id| self.init = Some(id)));
+            take(
+                self.compile_relation(name, true)
+                    .map(|id| self.init = Some(id)),
+            );
         }
         if let Some(name) = &config.next {
-            take(self.compile_relation(name, false).map(|id| self.next = Some(id)));
+            take(
+                self.compile_relation(name, false)
+                    .map(|id| self.next = Some(id)),
+            );
         }
         for name in &config.invariants {
-            take(self.compile_predicate(name, "an invariant").map(|id| self.invariants.push((name.name.clone(), id))));
+            take(
+                self.compile_predicate(name, "an invariant")
+                    .map(|id| self.invariants.push((name.name.clone(), id))),
+            );
         }
         for name in &config.constraints {
-            take(self.compile_predicate(name, "a constraint").map(|id| self.constraints.push((name.name.clone(), id))));
+            take(
+                self.compile_predicate(name, "a constraint")
+                    .map(|id| self.constraints.push((name.name.clone(), id))),
+            );
         }
         for name in &config.action_constraints {
-            take(self.compile_condition(name).map(|id| self.action_constraints.push((name.name.clone(), id))));
+            take(
+                self.compile_condition(name)
+                    .map(|id| self.action_constraints.push((name.name.clone(), id))),
+            );
         }
         if let Some(name) = &config.view {
-            take(self.compile_predicate(name, "a view").map(|id| self.view = Some(id)));
+            take(
+                self.compile_predicate(name, "a view")
+                    .map(|id| self.view = Some(id)),
+            );
         }
         take(self.compile_assumptions());
         self.compile_checks(&config, &mut errors);
@@ -47,22 +65,42 @@ impl Spec {
     }
 
     fn compile_specification(&mut self, name: &Ident) -> Result<(), Diagnostic> {
-        let Spec { tree, settings, program, constants, .. } = self;
+        let Spec {
+            tree,
+            settings,
+            program,
+            constants,
+            ..
+        } = self;
         let (def, path) = plain_def(tree, name)?;
-        let relations = Compiler::new(tree, settings, program, constants).specification(&name.name, def, path)?;
+        let relations = Compiler::new(tree, settings, program, constants)
+            .specification(&name.name, def, path)?;
         (self.init, self.next) = relations.unzip();
         Ok(())
     }
 
     /// Compiles the fairness conditions of a specification.
     fn compile_fairness(&mut self, name: &Ident) -> Result<Formula, Diagnostic> {
-        let Spec { tree, settings, program, constants, .. } = self;
+        let Spec {
+            tree,
+            settings,
+            program,
+            constants,
+            ..
+        } = self;
         let (def, path) = plain_def(tree, name)?;
         Compiler::new(tree, settings, program, constants).fairness(&name.name, def, path)
     }
 
     fn compile_relation(&mut self, name: &Ident, init: bool) -> Result<ActionId, Diagnostic> {
-        let Spec { tree, settings, program, constants, levels, .. } = self;
+        let Spec {
+            tree,
+            settings,
+            program,
+            constants,
+            levels,
+            ..
+        } = self;
         let (def, path) = plain_def(tree, name)?;
         if init {
             check_level(levels, name, def, Level::State, "the initial predicate")?;
@@ -73,24 +111,49 @@ impl Spec {
     }
 
     fn compile_predicate(&mut self, name: &Ident, what: &str) -> Result<ExprId, Diagnostic> {
-        let Spec { tree, settings, program, constants, levels, .. } = self;
+        let Spec {
+            tree,
+            settings,
+            program,
+            constants,
+            levels,
+            ..
+        } = self;
         let (def, path) = plain_def(tree, name)?;
         check_level(levels, name, def, Level::State, what)?;
         Compiler::new(tree, settings, program, constants).expression(&name.name, def, path)
     }
 
     fn compile_condition(&mut self, name: &Ident) -> Result<ExprId, Diagnostic> {
-        let Spec { tree, settings, program, constants, levels, .. } = self;
+        let Spec {
+            tree,
+            settings,
+            program,
+            constants,
+            levels,
+            ..
+        } = self;
         let (def, path) = plain_def(tree, name)?;
         check_level(levels, name, def, Level::Action, "an action constraint")?;
         Compiler::new(tree, settings, program, constants).condition(&name.name, def, path)
     }
 
     fn compile_assumptions(&mut self) -> Result<(), Diagnostic> {
-        let Spec { tree, settings, program, constants, .. } = self;
+        let Spec {
+            tree,
+            settings,
+            program,
+            constants,
+            ..
+        } = self;
         let name: Rc<str> = Rc::from("ASSUME");
-        for assumption in tree.checked.iter().filter_map(|at| tree.assumptions.get(*at)) {
-            let id = Compiler::new(tree, settings, program, constants).statement(&name, assumption)?;
+        for assumption in tree
+            .checked
+            .iter()
+            .filter_map(|at| tree.assumptions.get(*at))
+        {
+            let id =
+                Compiler::new(tree, settings, program, constants).statement(&name, assumption)?;
             self.assumptions.push((name.clone(), id));
         }
         Ok(())
@@ -101,7 +164,11 @@ impl Spec {
         for name in &config.properties {
             errors.extend(self.compile_property(name).err());
         }
-        if let Some(name) = config.specification.as_ref().filter(|_| !self.properties.liveness.is_empty()) {
+        if let Some(name) = config
+            .specification
+            .as_ref()
+            .filter(|_| !self.properties.liveness.is_empty())
+        {
             self.fairness = Some(self.compile_fairness(name));
         }
         if let Some(name) = &config.symmetry {
@@ -122,7 +189,11 @@ impl Spec {
             match self.compile_at(name, Level::Action, "a _POSSIBLE condition") {
                 Ok(condition) => {
                     let (name, is_step) = (name.name.clone(), self.is_action(name));
-                    self.possible.push(Possible { name, condition, is_step });
+                    self.possible.push(Possible {
+                        name,
+                        condition,
+                        is_step,
+                    });
                 }
                 Err(error) => errors.push(error),
             }
@@ -134,13 +205,27 @@ impl Spec {
     }
 
     fn compile_property(&mut self, name: &Ident) -> Result<(), Diagnostic> {
-        let Spec { tree, settings, program, constants, properties, .. } = self;
+        let Spec {
+            tree,
+            settings,
+            program,
+            constants,
+            properties,
+            ..
+        } = self;
         let (def, path) = plain_def(tree, name)?;
         Compiler::new(tree, settings, program, constants).property(name, def, path, properties)
     }
 
     fn compile_at(&mut self, name: &Ident, most: Level, what: &str) -> Result<ExprId, Diagnostic> {
-        let Spec { tree, settings, program, constants, levels, .. } = self;
+        let Spec {
+            tree,
+            settings,
+            program,
+            constants,
+            levels,
+            ..
+        } = self;
         let (def, path) = plain_def(tree, name)?;
         check_level(levels, name, def, most, what)?;
         Compiler::new(tree, settings, program, constants).condition(&name.name, def, path)
@@ -156,8 +241,19 @@ impl Spec {
         let ident = nowhere(name);
         let (named, path) = find_def(&self.tree, &ident).map_err(without_place)?;
         let def = self.in_place_of(named);
-        let path = if def == named { path.clone() } else { Path::from([]) };
-        let Spec { tree, settings, program, constants, levels, .. } = self;
+        let path = if def == named {
+            path.clone()
+        } else {
+            Path::from([])
+        };
+        let Spec {
+            tree,
+            settings,
+            program,
+            constants,
+            levels,
+            ..
+        } = self;
         check_level(levels, &ident, def, Level::Action, "an action").map_err(without_place)?;
         Compiler::new(tree, settings, program, constants).action_entry(&ident.name, def, &path)
     }
@@ -168,7 +264,8 @@ impl Spec {
     ///
     /// Fails if the operator does not exist, has parameters, or refers to the next state.
     pub fn expression(&mut self, name: &str) -> Result<ExprId, Diagnostic> {
-        self.compile_predicate(&nowhere(name), "a state function").map_err(without_place)
+        self.compile_predicate(&nowhere(name), "a state function")
+            .map_err(without_place)
     }
 
     /// Returns the value of a constant, a constant definition or a model value.
@@ -177,22 +274,38 @@ impl Spec {
         // The compiled code is dropped after this evaluation.
         let symbols = self.program.symbols.clone();
         let (variables, inputs) = (self.program.variables.clone(), self.program.inputs.clone());
-        let program = &mut Program { variables, inputs, symbols, ..Program::default() };
+        let program = &mut Program {
+            variables,
+            inputs,
+            symbols,
+            ..Program::default()
+        };
         let constants = &mut self.constants.clone();
         let value = match tree.entity(name) {
             Some(Entity::Decl(id)) => match settings.constants.get(id) {
                 Some(Replacement::Value(value)) => Some(value.clone()),
                 Some(Replacement::Definition(def)) => {
-                    Compiler::new(tree, settings, program, constants).constant(*def, &Path::from([]))
+                    Compiler::new(tree, settings, program, constants)
+                        .constant(*def, &Path::from([]))
                 }
                 None => None,
             },
-            Some(Entity::Def(def, path)) if tree.defs.get(def.0 as usize).is_some_and(|def| def.params.is_empty()) => {
+            Some(Entity::Def(def, path))
+                if tree
+                    .defs
+                    .get(def.0 as usize)
+                    .is_some_and(|def| def.params.is_empty()) =>
+            {
                 Compiler::new(tree, settings, program, constants).constant(*def, path)
             }
             _ => None,
         };
-        value.or_else(|| self.models.iter().find(|(known, _)| **known == *name).map(|(_, value)| value.clone()))
+        value.or_else(|| {
+            self.models
+                .iter()
+                .find(|(known, _)| **known == *name)
+                .map(|(_, value)| value.clone())
+        })
     }
 }
 
@@ -201,24 +314,44 @@ fn plain_def<'t>(tree: &'t Resolved, name: &Ident) -> Result<(DefId, &'t Path), 
     let (def, path) = find_def(tree, name)?;
     match tree.defs.get(def.0 as usize) {
         Some(found) if !found.params.is_empty() => {
-            let message = format!("`{}` takes {} arguments; it must take none here", name.name, found.params.len());
+            let message = format!(
+                "`{}` takes {} arguments; it must take none here",
+                name.name,
+                found.params.len()
+            );
             Err(Diagnostic::new(name.span, message).label(found.span, "defined here"))
         }
         _ => Ok((def, path)),
     }
 }
 
-fn check_level(levels: &Levels, name: &Ident, def: DefId, most: Level, what: &str) -> Result<(), Diagnostic> {
+fn check_level(
+    levels: &Levels,
+    name: &Ident,
+    def: DefId,
+    most: Level,
+    what: &str,
+) -> Result<(), Diagnostic> {
     let level = levels.of(def);
     if level <= most {
         return Ok(());
     }
-    Err(Diagnostic::new(name.span, format!("{what} must be {most}, but `{}` is {level}", name.name)))
+    Err(Diagnostic::new(
+        name.span,
+        format!("{what} must be {most}, but `{}` is {level}", name.name),
+    ))
 }
 
 /// Makes an identifier for a name that does not come from a file.
 fn nowhere(name: &str) -> Ident {
-    Ident { name: Rc::from(name), span: Span { file: FileId(u32::MAX), start: 0, end: 0 } }
+    Ident {
+        name: Rc::from(name),
+        span: Span {
+            file: FileId(u32::MAX),
+            start: 0,
+            end: 0,
+        },
+    }
 }
 
 /// Removes the place of an error that is about such an identifier.

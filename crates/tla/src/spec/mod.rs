@@ -77,7 +77,11 @@ pub struct LoadError {
 impl LoadError {
     /// Prints the errors with their source lines. If there are very many, only the first are printed.
     pub fn render(&self) -> String {
-        let told = self.diagnostics.iter().take(TOLD).map(|diagnostic| diagnostic.render(&self.sources));
+        let told = self
+            .diagnostics
+            .iter()
+            .take(TOLD)
+            .map(|diagnostic| diagnostic.render(&self.sources));
         let more = self.diagnostics.len().saturating_sub(TOLD);
         let more = (more > 0).then(|| format!("error: {more} more errors are not shown\n"));
         told.chain(more).collect()
@@ -139,7 +143,11 @@ impl Spec {
     /// # Errors
     ///
     /// Reports all errors in the modules and in the configuration.
-    pub fn load(loader: &dyn Loader, root_file: &str, config_file: &str) -> Result<Spec, LoadError> {
+    pub fn load(
+        loader: &dyn Loader,
+        root_file: &str,
+        config_file: &str,
+    ) -> Result<Spec, LoadError> {
         Spec::load_with_inputs(loader, root_file, config_file, Inputs::default())
     }
 
@@ -157,17 +165,45 @@ impl Spec {
         let loaded = read(loader, root_file, config_file)?;
         let mut spec = Spec::configured(loaded, inputs)?;
         let errors = spec.compile();
-        if errors.is_empty() { Ok(spec) } else { Err(LoadError { sources: spec.sources, diagnostics: errors }) }
+        if errors.is_empty() {
+            Ok(spec)
+        } else {
+            Err(LoadError {
+                sources: spec.sources,
+                diagnostics: errors,
+            })
+        }
     }
 
     fn configured(loaded: Loaded, inputs: Inputs) -> Result<Spec, LoadError> {
-        let Loaded { sources, config, tree, levels } = loaded;
-        let mut program = Program { inputs, ..Program::default() };
-        let variables = tree.root_decls.iter().filter_map(|id| tree.decls.get(id.0 as usize));
-        let names: Vec<_> = variables.filter(|decl| decl.variable).map(|decl| decl.name.clone()).collect();
-        program.variables = names.iter().map(|name| program.symbols.intern(name)).collect();
+        let Loaded {
+            sources,
+            config,
+            tree,
+            levels,
+        } = loaded;
+        let mut program = Program {
+            inputs,
+            ..Program::default()
+        };
+        let variables = tree
+            .root_decls
+            .iter()
+            .filter_map(|id| tree.decls.get(id.0 as usize));
+        let names: Vec<_> = variables
+            .filter(|decl| decl.variable)
+            .map(|decl| decl.name.clone())
+            .collect();
+        program.variables = names
+            .iter()
+            .map(|name| program.symbols.intern(name))
+            .collect();
         match configure(&tree, &levels, &config, &mut program.symbols) {
-            Ok(Configured { settings, models, warnings }) => Ok(Spec {
+            Ok(Configured {
+                settings,
+                models,
+                warnings,
+            }) => Ok(Spec {
                 sources,
                 config,
                 tree,
@@ -191,7 +227,10 @@ impl Spec {
                 possible: Vec::new(),
                 warnings,
             }),
-            Err(diagnostics) => Err(LoadError { sources, diagnostics }),
+            Err(diagnostics) => Err(LoadError {
+                sources,
+                diagnostics,
+            }),
         }
     }
 
@@ -282,12 +321,21 @@ impl Spec {
                 .note("remove it from this configuration; a condition on single states can be an INVARIANT")
         };
         let properties = config.properties.iter().map(|name| error(name, "PROPERTY"));
-        let postconditions = config.postconditions.iter().map(|name| error(name, "POSTCONDITION"));
+        let postconditions = config
+            .postconditions
+            .iter()
+            .map(|name| error(name, "POSTCONDITION"));
         let symmetry = config.symmetry.iter().map(|name| error(name, "SYMMETRY"));
         let alias = config.alias.iter().map(|name| error(name, "ALIAS"));
         let possible = config.possible.iter().map(|name| error(name, "_POSSIBLE"));
         let warnings = self.warnings.iter().cloned();
-        properties.chain(postconditions).chain(symmetry).chain(alias).chain(possible).chain(warnings).collect()
+        properties
+            .chain(postconditions)
+            .chain(symmetry)
+            .chain(alias)
+            .chain(possible)
+            .chain(warnings)
+            .collect()
     }
 
     /// Returns an interner for reading values from bytes. Values read with it compare quickly with the values of the
@@ -306,10 +354,14 @@ impl Spec {
 
     /// Returns the definitions that the root module sees, in order, except those of standard modules.
     pub fn definitions(&self) -> Vec<Definition> {
-        let each = self.tree.visible.iter().filter_map(|(name, entity)| match entity {
-            Entity::Def(def, _) => self.describe(name, *def),
-            _ => None,
-        });
+        let each = self
+            .tree
+            .visible
+            .iter()
+            .filter_map(|(name, entity)| match entity {
+                Entity::Def(def, _) => self.describe(name, *def),
+                _ => None,
+            });
         each.collect()
     }
 
@@ -327,9 +379,19 @@ impl Spec {
         if def.standard {
             return None;
         }
-        let local = |param: &Param| self.tree.locals.get(param.local.0 as usize).map(|local| local.name.clone());
+        let local = |param: &Param| {
+            self.tree
+                .locals
+                .get(param.local.0 as usize)
+                .map(|local| local.name.clone())
+        };
         let params = def.params.iter().filter_map(local).collect();
-        Some(Definition { name: Rc::from(name), params, level: self.levels.of(id), span: def.span })
+        Some(Definition {
+            name: Rc::from(name),
+            params,
+            level: self.levels.of(id),
+            span: def.span,
+        })
     }
 
     /// Converts JSON to a value, as `JsonDeserialize` does.
@@ -343,7 +405,11 @@ impl Spec {
 
     /// Returns the symbol of a text. If the spec has this symbol already, it is shared, which makes comparisons fast.
     pub fn symbol(&self, text: &str) -> Symbol {
-        self.program.symbols.get(text).cloned().unwrap_or_else(|| Symbol::new(text))
+        self.program
+            .symbols
+            .get(text)
+            .cloned()
+            .unwrap_or_else(|| Symbol::new(text))
     }
 
     /// Returns the shape of records with these fields. If the spec has this shape already, it is shared.
@@ -355,13 +421,19 @@ impl Spec {
 
     /// Returns the indices of the variables that an expression may read, in ascending order.
     pub fn reads(&self, id: ExprId) -> &[usize] {
-        self.program.expressions.get(id.0 as usize).map_or(&[], |entry| &entry.reads)
+        self.program
+            .expressions
+            .get(id.0 as usize)
+            .map_or(&[], |entry| &entry.reads)
     }
 
     /// Returns true if the value of an expression in a state never needs to be evaluated twice. Expressions that
     /// print or use registers are not repeatable.
     pub fn is_repeatable(&self, id: ExprId) -> bool {
-        self.program.expressions.get(id.0 as usize).is_some_and(|entry| entry.repeatable)
+        self.program
+            .expressions
+            .get(id.0 as usize)
+            .is_some_and(|entry| entry.repeatable)
     }
 
     /// Checks that the configuration defines a behaviour. A spec without variables needs none.
@@ -374,8 +446,12 @@ impl Spec {
             return Ok(());
         }
         let start = self.sources.start_of_last();
-        let error = Diagnostic::new(start, "the configuration names neither INIT and NEXT nor a SPECIFICATION");
-        Err(error.note("name the spec's initial predicate and next-state relation: INIT Init NEXT Next"))
+        let error = Diagnostic::new(
+            start,
+            "the configuration names neither INIT and NEXT nor a SPECIFICATION",
+        );
+        Err(error
+            .note("name the spec's initial predicate and next-state relation: INIT Init NEXT Next"))
     }
 
     /// Returns the initial predicate, if the configuration names one.
@@ -393,19 +469,29 @@ impl Spec {
     }
 
     pub(crate) fn span_of(&self, site: Site) -> Span {
-        self.program.sites.get(site.0 as usize).map(|site| site.span).unwrap_or_default()
+        self.program
+            .sites
+            .get(site.0 as usize)
+            .map(|site| site.span)
+            .unwrap_or_default()
     }
 
     /// Returns the place of an action in the spec, and its name.
     pub fn action_place(&self, id: ActionId) -> (Span, Rc<str>) {
         let entry = self.program.actions.get(id.0 as usize);
-        entry.map_or_else(|| (Span::default(), Rc::from("?")), |entry| (entry.span, entry.name.clone()))
+        entry.map_or_else(
+            || (Span::default(), Rc::from("?")),
+            |entry| (entry.span, entry.name.clone()),
+        )
     }
 
     /// Returns the place of an expression in the spec, and its name.
     pub fn expression_place(&self, id: ExprId) -> (Span, Rc<str>) {
         let entry = self.program.expressions.get(id.0 as usize);
-        entry.map_or_else(|| (Span::default(), Rc::from("?")), |entry| (entry.span, entry.name.clone()))
+        entry.map_or_else(
+            || (Span::default(), Rc::from("?")),
+            |entry| (entry.span, entry.name.clone()),
+        )
     }
 }
 
@@ -420,21 +506,50 @@ pub fn check_modules(modules: &[Module]) -> Result<(), Vec<Diagnostic>> {
 
 /// Loads and resolves the modules, checks their levels and reads the configuration.
 fn read(loader: &dyn Loader, root_file: &str, config_file: &str) -> Result<Loaded, LoadError> {
-    let LoadedModules { mut sources, modules, .. } = match load_modules(loader, root_file) {
+    let LoadedModules {
+        mut sources,
+        modules,
+        ..
+    } = match load_modules(loader, root_file) {
         Ok(loaded) => loaded,
-        Err((sources, diagnostics)) => return Err(LoadError { sources, diagnostics }),
+        Err((sources, diagnostics)) => {
+            return Err(LoadError {
+                sources,
+                diagnostics,
+            });
+        }
     };
     let mut diagnostics = Vec::new();
-    let config = read_config(loader, config_file, &mut sources).map_err(|error| diagnostics.push(error)).ok();
-    let tree = resolve(&modules, standard::signatures()).map_err(|errors| diagnostics.extend(errors)).ok();
-    let levels = tree.as_ref().and_then(|tree| Levels::check(tree).map_err(|errors| diagnostics.extend(errors)).ok());
+    let config = read_config(loader, config_file, &mut sources)
+        .map_err(|error| diagnostics.push(error))
+        .ok();
+    let tree = resolve(&modules, standard::signatures())
+        .map_err(|errors| diagnostics.extend(errors))
+        .ok();
+    let levels = tree.as_ref().and_then(|tree| {
+        Levels::check(tree)
+            .map_err(|errors| diagnostics.extend(errors))
+            .ok()
+    });
     match (config, tree, levels) {
-        (Some(config), Some(tree), Some(levels)) => Ok(Loaded { sources, config, tree, levels }),
-        _ => Err(LoadError { sources, diagnostics }),
+        (Some(config), Some(tree), Some(levels)) => Ok(Loaded {
+            sources,
+            config,
+            tree,
+            levels,
+        }),
+        _ => Err(LoadError {
+            sources,
+            diagnostics,
+        }),
     }
 }
 
-fn read_config(loader: &dyn Loader, file: &str, sources: &mut SourceMap) -> Result<Config, Diagnostic> {
+fn read_config(
+    loader: &dyn Loader,
+    file: &str,
+    sources: &mut SourceMap,
+) -> Result<Config, Diagnostic> {
     let (path, text) = match loader.load(file) {
         Some(Ok(found)) => found,
         Some(Err(message)) => return Err(Diagnostic::nowhere(message)),
@@ -445,7 +560,10 @@ fn read_config(loader: &dyn Loader, file: &str, sources: &mut SourceMap) -> Resu
         }
     };
     let id = sources.add(&path, text.clone());
-    let Some(name) = Path::new(file).file_name().and_then(|name| name.to_str()?.strip_suffix(".tla")) else {
+    let Some(name) = Path::new(file)
+        .file_name()
+        .and_then(|name| name.to_str()?.strip_suffix(".tla"))
+    else {
         return parse_config(id, &text);
     };
     let error = || {

@@ -11,7 +11,11 @@ pub(super) static BAGS: &[Native] = &[
     strict("BagToSet", &[0], bag_to_set),
     strict("SetToBag", &[0], set_to_bag),
     strict("BagIn", &[0, 0], bag_in),
-    Native { name: "EmptyBag", params: &[], form: Form::Constant(empty) },
+    Native {
+        name: "EmptyBag",
+        params: &[],
+        form: Form::Constant(empty),
+    },
     strict("(+)", &[0, 0], plus),
     strict("\\oplus", &[0, 0], plus),
     strict("(-)", &[0, 0], minus),
@@ -21,7 +25,11 @@ pub(super) static BAGS: &[Native] = &[
     strict("BagCardinality", &[0], cardinality),
     strict("CopiesIn", &[0, 0], copies_in),
     strict("SubBag", &[0], sub_bags),
-    Native { name: "BagOfAll", params: &[1, 0], form: Form::Special(Special::BagOfAll) },
+    Native {
+        name: "BagOfAll",
+        params: &[1, 0],
+        form: Form::Special(Special::BagOfAll),
+    },
 ];
 
 /// The largest number of bags that `SubBag` returns.
@@ -34,7 +42,9 @@ fn empty() -> Value {
 /// Returns the elements of a bag and their numbers of copies.
 pub fn entries(bag: &Value) -> Result<Vec<(Value, i64)>, String> {
     let wrong = || format!("expected a bag, found {}", describe(bag));
-    let (Some(domain), Some(range)) = (bag.domain(), bag.range()) else { return Err(wrong()) };
+    let (Some(domain), Some(range)) = (bag.domain(), bag.range()) else {
+        return Err(wrong());
+    };
     let entry = |(element, count): (&Value, &Value)| match count {
         Value::Int(count) if *count > 0 => Ok((element.clone(), *count)),
         _ => Err(wrong()),
@@ -60,13 +70,15 @@ pub fn sum(mut entries: Vec<(Value, i64)>) -> Result<Value, String> {
 }
 
 fn add(left: i64, right: i64) -> Result<i64, String> {
-    left.checked_add(right).ok_or_else(|| format!("{left} + {right} does not fit into 64 bits"))
+    left.checked_add(right)
+        .ok_or_else(|| format!("{left} + {right} does not fit into 64 bits"))
 }
 
 /// Builds a bag from elements in ascending order, without duplicates, and leaves out those without copies.
 fn bag(entries: Vec<(Value, i64)>) -> Value {
     let kept = entries.into_iter().filter(|(_, count)| *count > 0);
-    let (elements, counts): (Vec<Value>, Vec<Value>) = kept.map(|(element, n)| (element, Value::Int(n))).unzip();
+    let (elements, counts): (Vec<Value>, Vec<Value>) =
+        kept.map(|(element, n)| (element, Value::Int(n))).unzip();
     Value::function(Set::from_sorted(elements), counts)
 }
 
@@ -86,7 +98,9 @@ fn is_a_bag(args: &[Value]) -> Result<Value, String> {
 fn bag_to_set(args: &[Value]) -> Result<Value, String> {
     let bag = one(args)?;
     entries(bag)?;
-    bag.domain().map(Value::Set).ok_or_else(|| "expected a bag".to_owned())
+    bag.domain()
+        .map(Value::Set)
+        .ok_or_else(|| "expected a bag".to_owned())
 }
 
 fn set_to_bag(args: &[Value]) -> Result<Value, String> {
@@ -111,15 +125,24 @@ fn aligned(args: &[Value]) -> Result<Vec<(Value, i64, i64)>, String> {
     let (left, right) = two(args)?;
     let (left, right) = (entries(left)?, entries(right)?);
     let is_left_larger = left.len() >= right.len();
-    let (mut large, small) = if is_left_larger { (left.as_slice(), &right) } else { (right.as_slice(), &left) };
+    let (mut large, small) = if is_left_larger {
+        (left.as_slice(), &right)
+    } else {
+        (right.as_slice(), &left)
+    };
     let mut all = Vec::with_capacity(left.len() + right.len());
     let mut push = |element: &Value, in_large, in_small| {
-        let (left, right) = if is_left_larger { (in_large, in_small) } else { (in_small, in_large) };
+        let (left, right) = if is_left_larger {
+            (in_large, in_small)
+        } else {
+            (in_small, in_large)
+        };
         all.push((element.clone(), left, right));
     };
     for (element, copies) in small {
         let (less, rest) = large.split_at(large.partition_point(|(other, _)| other < element));
-        less.iter().for_each(|(other, count)| push(other, *count, 0));
+        less.iter()
+            .for_each(|(other, count)| push(other, *count, 0));
         large = match rest {
             [(other, count), rest @ ..] if other == element => {
                 push(element, *count, *copies);
@@ -131,44 +154,62 @@ fn aligned(args: &[Value]) -> Result<Vec<(Value, i64, i64)>, String> {
             }
         };
     }
-    large.iter().for_each(|(other, count)| push(other, *count, 0));
+    large
+        .iter()
+        .for_each(|(other, count)| push(other, *count, 0));
     Ok(all)
 }
 
 fn plus(args: &[Value]) -> Result<Value, String> {
     let sum = |(element, left, right): (Value, i64, i64)| Ok((element, add(left, right)?));
-    Ok(bag(aligned(args)?.into_iter().map(sum).collect::<Result<_, String>>()?))
+    Ok(bag(aligned(args)?
+        .into_iter()
+        .map(sum)
+        .collect::<Result<_, String>>()?))
 }
 
 fn minus(args: &[Value]) -> Result<Value, String> {
-    Ok(bag(aligned(args)?.into_iter().map(|(element, left, right)| (element, left.saturating_sub(right))).collect()))
+    Ok(bag(aligned(args)?
+        .into_iter()
+        .map(|(element, left, right)| (element, left.saturating_sub(right)))
+        .collect()))
 }
 
 fn sub_bag_of(args: &[Value]) -> Result<Value, String> {
-    Ok(Value::Bool(aligned(args)?.iter().all(|(_, left, right)| left <= right)))
+    Ok(Value::Bool(
+        aligned(args)?.iter().all(|(_, left, right)| left <= right),
+    ))
 }
 
 fn bag_union(args: &[Value]) -> Result<Value, String> {
     let bags = one(args)?.as_set().map_err(|error| error.to_string())?;
-    bags.iter().try_fold(empty(), |sum, bag| plus(&[sum, bag.clone()]))
+    bags.iter()
+        .try_fold(empty(), |sum, bag| plus(&[sum, bag.clone()]))
 }
 
 fn cardinality(args: &[Value]) -> Result<Value, String> {
     let mut counts = entries(one(args)?)?.into_iter().map(|(_, count)| count);
     let sum = counts.try_fold(0_i64, i64::checked_add);
-    sum.map(Value::Int).ok_or_else(|| "the size of the bag does not fit into 64 bits".to_owned())
+    sum.map(Value::Int)
+        .ok_or_else(|| "the size of the bag does not fit into 64 bits".to_owned())
 }
 
 fn sub_bags(args: &[Value]) -> Result<Value, String> {
     let entries = entries(one(args)?)?;
-    let size = entries.iter().try_fold(1_usize, |size, (_, count)| size.checked_mul(usize::try_from(*count).ok()? + 1));
+    let size = entries.iter().try_fold(1_usize, |size, (_, count)| {
+        size.checked_mul(usize::try_from(*count).ok()? + 1)
+    });
     if size.is_none_or(|size| size > SUB_BAGS) {
-        return Err(format!("the bag has too many sub-bags: at most {SUB_BAGS} are allowed"));
+        return Err(format!(
+            "the bag has too many sub-bags: at most {SUB_BAGS} are allowed"
+        ));
     }
     let mut all: Vec<Vec<(Value, i64)>> = vec![Vec::new()];
     for (element, most) in &entries {
         let longer = |some: &Vec<(Value, i64)>| {
-            (0..=*most).map(|n| some.iter().cloned().chain([(element.clone(), n)]).collect()).collect::<Vec<_>>()
+            (0..=*most)
+                .map(|n| some.iter().cloned().chain([(element.clone(), n)]).collect())
+                .collect::<Vec<_>>()
         };
         all = all.iter().flat_map(longer).collect();
     }
@@ -176,34 +217,60 @@ fn sub_bags(args: &[Value]) -> Result<Value, String> {
 }
 
 /// The built-in operators of `BagsExt`.
-pub(super) static BAGS_EXT: &[Native] =
-    &[Native { name: "FoldBag", params: &[2, 0, 0], form: Form::Higher(Higher::FoldBag) }];
+pub(super) static BAGS_EXT: &[Native] = &[Native {
+    name: "FoldBag",
+    params: &[2, 0, 0],
+    form: Form::Higher(Higher::FoldBag),
+}];
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn bag_of(entries: &[(i64, i64)]) -> Value {
-        bag(entries.iter().map(|(element, count)| (Value::Int(*element), *count)).collect())
+        bag(entries
+            .iter()
+            .map(|(element, count)| (Value::Int(*element), *count))
+            .collect())
     }
 
     #[test]
     fn sums_and_differences_count() {
         let (a, b) = (bag_of(&[(1, 2), (5, 1)]), bag_of(&[(1, 1), (7, 3)]));
-        assert_eq!(plus(&[a.clone(), b.clone()]), Ok(bag_of(&[(1, 3), (5, 1), (7, 3)])));
-        assert_eq!(minus(&[a.clone(), b.clone()]), Ok(bag_of(&[(1, 1), (5, 1)])));
-        assert_eq!(sub_bag_of(&[bag_of(&[(1, 1)]), a.clone()]), Ok(Value::Bool(true)));
+        assert_eq!(
+            plus(&[a.clone(), b.clone()]),
+            Ok(bag_of(&[(1, 3), (5, 1), (7, 3)]))
+        );
+        assert_eq!(
+            minus(&[a.clone(), b.clone()]),
+            Ok(bag_of(&[(1, 1), (5, 1)]))
+        );
+        assert_eq!(
+            sub_bag_of(&[bag_of(&[(1, 1)]), a.clone()]),
+            Ok(Value::Bool(true))
+        );
         assert_eq!(cardinality(&[b]), Ok(Value::Int(4)));
         assert_eq!(sub_bags(&[a]).unwrap().as_set().unwrap().len(), 6);
     }
 
     #[test]
     fn all_elements_of_both_bags_are_counted() {
-        let bags: Vec<Value> =
-            (0_i64..64).map(|bits| bag_of(&[(1, bits & 3), (2, bits >> 2 & 3), (4, bits >> 4)])).collect();
-        for (left, right) in bags.iter().flat_map(|left| bags.iter().map(move |right| (left, right))) {
-            let (sum, difference) = (plus(&[left.clone(), right.clone()]), minus(&[left.clone(), right.clone()]));
-            let both = [left, right].iter().flat_map(|bag| entries(bag).unwrap()).rev().collect();
+        let bags: Vec<Value> = (0_i64..64)
+            .map(|bits| bag_of(&[(1, bits & 3), (2, bits >> 2 & 3), (4, bits >> 4)]))
+            .collect();
+        for (left, right) in bags
+            .iter()
+            .flat_map(|left| bags.iter().map(move |right| (left, right)))
+        {
+            let (sum, difference) = (
+                plus(&[left.clone(), right.clone()]),
+                minus(&[left.clone(), right.clone()]),
+            );
+            let both = [left, right]
+                .iter()
+                .flat_map(|bag| entries(bag).unwrap())
+                .rev()
+                .collect();
             assert_eq!(super::sum(both), sum);
             let (sum, difference) = (sum.unwrap(), difference.unwrap());
             for element in (1..=4).map(Value::Int) {
@@ -217,6 +284,10 @@ mod tests {
     #[test]
     fn other_values_are_not_bags() {
         assert_eq!(is_a_bag(&[Value::Int(1)]), Ok(Value::Bool(false)));
-        assert!(plus(&[Value::Int(1), empty()]).unwrap_err().contains("an integer 1"));
+        assert!(
+            plus(&[Value::Int(1), empty()])
+                .unwrap_err()
+                .contains("an integer 1")
+        );
     }
 }

@@ -9,20 +9,34 @@ use super::{Form, Native, describe, one, strict, two};
 /// The built-in operators of `IOUtils`.
 pub(super) static IO_UTILS: &[Native] = &[
     strict("atoi", &[0], integer),
-    Native { name: "IOEnv", params: &[], form: Form::Input(environment) },
+    Native {
+        name: "IOEnv",
+        params: &[],
+        form: Form::Input(environment),
+    },
     strict("IOSerialize", &[0, 0, 0], |_| Err(refused("writes a file"))),
     strict("IODeserialize", &[0, 0], |_| Err(refused("reads a file"))),
     strict("Serialize", &[0, 0, 0], |_| Err(refused("writes a file"))),
-    Native { name: "Deserialize", params: &[0, 0], form: Form::Input(read_text) },
+    Native {
+        name: "Deserialize",
+        params: &[0, 0],
+        form: Form::Input(read_text),
+    },
     strict("IOExec", &[0], |_| Err(refused("runs a command"))),
     strict("IOEnvExec", &[0, 0], |_| Err(refused("runs a command"))),
-    strict("IOExecTemplate", &[0, 0], |_| Err(refused("runs a command"))),
-    strict("IOEnvExecTemplate", &[0, 0, 0], |_| Err(refused("runs a command"))),
+    strict("IOExecTemplate", &[0, 0], |_| {
+        Err(refused("runs a command"))
+    }),
+    strict("IOEnvExecTemplate", &[0, 0, 0], |_| {
+        Err(refused("runs a command"))
+    }),
 ];
 
 /// Returns the environment variables as a record.
 fn environment(_: &[Value], program: &Program) -> Result<Value, String> {
-    let Some(variables) = program.inputs.variables() else { return Err(refused("reads the environment")) };
+    let Some(variables) = program.inputs.variables() else {
+        return Err(refused("reads the environment"));
+    };
     let field = |(name, value): &(String, String)| (Symbol::new(name), Value::string(value));
     Ok(Value::record(variables.iter().map(field).collect()))
 }
@@ -34,11 +48,22 @@ fn read_text(args: &[Value], program: &Program) -> Result<Value, String> {
         return Err("expected the path of a file and a record with options".to_owned());
     };
     if record.get(&Symbol::new("format")) != Some(&Value::string("TXT")) {
-        return Err(format!("expected [format |-> \"TXT\"] as options, found {}", describe(options)));
+        return Err(format!(
+            "expected [format |-> \"TXT\"] as options, found {}",
+            describe(options)
+        ));
     }
     let text = program.inputs.read(path.as_str())?;
-    let fields = [("exitValue", Value::Int(0)), ("stderr", Value::string("")), ("stdout", Value::string(&text))];
-    Ok(Value::record(fields.map(|(name, value)| (Symbol::new(name), value)).to_vec()))
+    let fields = [
+        ("exitValue", Value::Int(0)),
+        ("stderr", Value::string("")),
+        ("stdout", Value::string(&text)),
+    ];
+    Ok(Value::record(
+        fields
+            .map(|(name, value)| (Symbol::new(name), value))
+            .to_vec(),
+    ))
 }
 
 /// Returns the error message of an operator that accesses something outside of the spec.
@@ -60,7 +85,9 @@ fn integer(args: &[Value]) -> Result<Value, String> {
 /// The built-in operators of `CSV`.
 pub(super) static CSV: &[Native] = &[
     strict("CSVWrite", &[0, 0, 0], |_| Err(refused("writes a file"))),
-    strict("CSVWriteRecord", &[0, 0, 0, 0], |_| Err(refused("writes a file"))),
+    strict("CSVWriteRecord", &[0, 0, 0, 0], |_| {
+        Err(refused("writes a file"))
+    }),
     strict("CSVRead", &[0, 0, 0], |_| Err(refused("reads a file"))),
     strict("CSVRecords", &[0], |_| Err(refused("reads a file"))),
 ];
@@ -70,6 +97,10 @@ const DRAWING: &str = "drawing is not supported";
 /// The built-in operators of `SVG`. Pictures are records; converting them to text is not supported.
 pub(super) static SVG: &[Native] = &[
     strict("SVGElemToString", &[0], |_| Err(DRAWING.to_owned())),
-    strict("NodeOfRingNetwork", &[0, 0, 0, 0, 0], |_| Err(DRAWING.to_owned())),
-    strict("NodesOfDirectedMultiGraph", &[0, 0, 0], |_| Err(DRAWING.to_owned())),
+    strict("NodeOfRingNetwork", &[0, 0, 0, 0, 0], |_| {
+        Err(DRAWING.to_owned())
+    }),
+    strict("NodesOfDirectedMultiGraph", &[0, 0, 0], |_| {
+        Err(DRAWING.to_owned())
+    }),
 ];

@@ -20,16 +20,28 @@ pub(super) static JSON: &[Native] = &[
     strict("ToJsonArray", &[0], |args| text(args, array)),
     strict("ToJsonObject", &[0], |args| text(args, object)),
     strict("JsonSerialize", &[0, 0], |_| Err(refused("writes a file"))),
-    Native { name: "JsonDeserialize", params: &[0], form: Form::Input(read_document) },
-    strict("ndJsonSerialize", &[0, 0], |_| Err(refused("writes a file"))),
-    Native { name: "ndJsonDeserialize", params: &[0], form: Form::Input(read_lines) },
+    Native {
+        name: "JsonDeserialize",
+        params: &[0],
+        form: Form::Input(read_document),
+    },
+    strict("ndJsonSerialize", &[0, 0], |_| {
+        Err(refused("writes a file"))
+    }),
+    Native {
+        name: "ndJsonDeserialize",
+        params: &[0],
+        form: Form::Input(read_lines),
+    },
 ];
 
 /// Reads a file with one JSON value.
 fn read_document(args: &[Value], program: &Program) -> Result<Value, String> {
     let path = path(args)?;
     let text = program.inputs.read(path)?;
-    JsonReader::new(program).parse(&text).map_err(|error| format!("{path}: {error}"))
+    JsonReader::new(program)
+        .parse(&text)
+        .map_err(|error| format!("{path}: {error}"))
 }
 
 /// Reads a file with one JSON value on each line. Empty lines are skipped.
@@ -37,15 +49,25 @@ fn read_lines(args: &[Value], program: &Program) -> Result<Value, String> {
     let path = path(args)?;
     let text = program.inputs.read(path)?;
     let mut reader = JsonReader::new(program);
-    let lines = text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty());
-    let values = lines.map(|(at, line)| reader.parse(line).map_err(|error| format!("{path}:{}: {error}", at + 1)));
+    let lines = text
+        .lines()
+        .enumerate()
+        .filter(|(_, line)| !line.trim().is_empty());
+    let values = lines.map(|(at, line)| {
+        reader
+            .parse(line)
+            .map_err(|error| format!("{path}:{}: {error}", at + 1))
+    });
     Ok(Value::Seq(Seq::new(values.collect::<Result<_, _>>()?)))
 }
 
 fn path(args: &[Value]) -> Result<&str, String> {
     match one(args)? {
         Value::Str(path) => Ok(path.as_str()),
-        other => Err(format!("expected the path of a file, found {}", describe(other))),
+        other => Err(format!(
+            "expected the path of a file, found {}",
+            describe(other)
+        )),
     }
 }
 
@@ -58,12 +80,22 @@ pub(crate) struct JsonReader<'p> {
 
 impl<'p> JsonReader<'p> {
     pub(crate) fn new(program: &'p Program) -> JsonReader<'p> {
-        let shapes = program.shapes.iter().map(|shape| (shape.names().to_vec(), shape.clone())).collect();
-        JsonReader { program, symbols: Map::default(), shapes }
+        let shapes = program
+            .shapes
+            .iter()
+            .map(|shape| (shape.names().to_vec(), shape.clone()))
+            .collect();
+        JsonReader {
+            program,
+            symbols: Map::default(),
+            shapes,
+        }
     }
 
     pub(crate) fn parse(&mut self, text: &str) -> Result<Value, String> {
-        serde_json::from_str(text).map_err(|error| error.to_string()).and_then(|json| self.value(json))
+        serde_json::from_str(text)
+            .map_err(|error| error.to_string())
+            .and_then(|json| self.value(json))
     }
 
     fn value(&mut self, json: Json) -> Result<Value, String> {
@@ -78,7 +110,9 @@ impl<'p> JsonReader<'p> {
             }
             Json::Object(fields) if fields.is_empty() => Value::Seq(Seq::new(Vec::new())),
             Json::Object(fields) => {
-                let fields = fields.into_iter().map(|(name, value)| Ok((self.symbol(&name), self.value(value)?)));
+                let fields = fields
+                    .into_iter()
+                    .map(|(name, value)| Ok((self.symbol(&name), self.value(value)?)));
                 let mut fields: Vec<(Symbol, Value)> = fields.collect::<Result<_, String>>()?;
                 fields.sort_by(|(left, _), (right, _)| left.cmp(right));
                 let (names, values): (Vec<_>, Vec<_>) = fields.into_iter().unzip();
@@ -88,7 +122,12 @@ impl<'p> JsonReader<'p> {
     }
 
     fn symbol(&mut self, text: &str) -> Symbol {
-        if let Some(known) = self.program.symbols.get(text).or_else(|| self.symbols.get(text)) {
+        if let Some(known) = self
+            .program
+            .symbols
+            .get(text)
+            .or_else(|| self.symbols.get(text))
+        {
             return known.clone();
         }
         let symbol = Symbol::new(text);
@@ -108,8 +147,15 @@ impl<'p> JsonReader<'p> {
 }
 
 fn integer(number: &serde_json::Number) -> Result<i64, String> {
-    let fraction = || number.as_f64().map(f64::trunc).filter(|number| number.abs() < 9e18);
-    let whole = number.as_i64().or_else(|| fraction().map(|number| number as i64));
+    let fraction = || {
+        number
+            .as_f64()
+            .map(f64::trunc)
+            .filter(|number| number.abs() < 9e18)
+    };
+    let whole = number
+        .as_i64()
+        .or_else(|| fraction().map(|number| number as i64));
     whole.ok_or_else(|| format!("the number {number} does not fit into 64 bits"))
 }
 
@@ -166,7 +212,10 @@ fn array(value: &Value, out: &mut String) -> Result<(), String> {
 
 fn object(value: &Value, out: &mut String) -> Result<(), String> {
     let (Some(domain), Some(values)) = (value.domain(), value.range()) else {
-        return Err(format!("expected a record or a function, found {}", describe(value)));
+        return Err(format!(
+            "expected a record or a function, found {}",
+            describe(value)
+        ));
     };
     out.push('{');
     for (at, (key, item)) in domain.iter().zip(values).enumerate() {
@@ -192,12 +241,17 @@ mod tests {
 
     #[test]
     fn texts_of_values_with_shared_parts_are_bounded() {
-        let doubled = (0..60).fold(Value::Int(1), |value, _| Value::seq(vec![value.clone(), value]));
+        let doubled = (0..60).fold(Value::Int(1), |value, _| {
+            Value::seq(vec![value.clone(), value])
+        });
         let keyed = Value::function(Set::new(vec![doubled.clone()]), vec![Value::Int(1)]);
         for (write, value) in [(node as Write, doubled), (object, keyed)] {
             let message = text(&[value], write).unwrap_err();
             assert_eq!(message, "the text would be longer than 16777216 bytes");
         }
-        assert_eq!(text(&[Value::seq(vec![Value::Int(1)])], node).unwrap(), Value::string("[1]"));
+        assert_eq!(
+            text(&[Value::seq(vec![Value::Int(1)])], node).unwrap(),
+            Value::string("[1]")
+        );
     }
 }

@@ -133,7 +133,10 @@ pub enum Binary {
 
 /// Operators that combine elements with an accumulator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(clippy::enum_variant_names, reason = "these are the names of the operators")]
+#[expect(
+    clippy::enum_variant_names,
+    reason = "these are the names of the operators"
+)]
 pub enum Higher {
     /// `FoldSet(op, base, set)`.
     FoldSet,
@@ -203,8 +206,14 @@ static NATIVES: &[(&str, &[Native])] = &[
 
 /// Returns the signatures of all native operators, for the resolver.
 pub fn signatures() -> Natives {
-    let signature = |native: &Native| Signature { name: native.name, params: native.params };
-    NATIVES.iter().map(|(module, natives)| (*module, natives.iter().map(signature).collect())).collect()
+    let signature = |native: &Native| Signature {
+        name: native.name,
+        params: native.params,
+    };
+    NATIVES
+        .iter()
+        .map(|(module, natives)| (*module, natives.iter().map(signature).collect()))
+        .collect()
 }
 
 /// Returns the implementation of a definition, if it is a native operator.
@@ -217,16 +226,23 @@ pub fn native(tree: &Resolved, def: &Def) -> Option<&'static Native> {
 
 /// Creates the table entry of an operator that is a Rust function.
 const fn strict(name: &'static str, params: &'static [usize], function: StrictFn) -> Native {
-    Native { name, params, form: Form::Strict(function) }
+    Native {
+        name,
+        params,
+        form: Form::Strict(function),
+    }
 }
 
 /// Returns the only argument.
 fn one(args: &[Value]) -> Result<&Value, String> {
-    args.first().ok_or_else(|| "expected an argument".to_owned())
+    args.first()
+        .ok_or_else(|| "expected an argument".to_owned())
 }
 
 fn two(args: &[Value]) -> Result<(&Value, &Value), String> {
-    let [left, right] = args else { return Err("expected two arguments".to_owned()) };
+    let [left, right] = args else {
+        return Err("expected two arguments".to_owned());
+    };
     Ok((left, right))
 }
 
@@ -291,7 +307,12 @@ mod tests {
                     Unit::Operator(def) if *def.name.name == *native.name => Some(def),
                     _ => None,
                 });
-                let params: Vec<usize> = operator.unwrap().params.iter().map(|param| param.arity).collect();
+                let params: Vec<usize> = operator
+                    .unwrap()
+                    .params
+                    .iter()
+                    .map(|param| param.arity)
+                    .collect();
                 assert_eq!(params, native.params, "{name}!{}", native.name);
             }
         }

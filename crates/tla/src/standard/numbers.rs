@@ -17,22 +17,46 @@ pub(super) static NATURALS: &[Native] = &[
     compare("<=", Compare::LessEqual),
     compare(">", Compare::Greater),
     compare(">=", Compare::GreaterEqual),
-    Native { name: "..", params: &[0, 0], form: Form::Binary(Binary::Interval) },
-    Native { name: "Nat", params: &[], form: Form::Constant(Value::naturals) },
+    Native {
+        name: "..",
+        params: &[0, 0],
+        form: Form::Binary(Binary::Interval),
+    },
+    Native {
+        name: "Nat",
+        params: &[],
+        form: Form::Constant(Value::naturals),
+    },
 ];
 
 /// The module `Integers`.
 pub(super) static INTEGERS: &[Native] = &[
-    Native { name: "-.", params: &[0], form: Form::Unary(Unary::Negate) },
-    Native { name: "Int", params: &[], form: Form::Constant(Value::integers) },
+    Native {
+        name: "-.",
+        params: &[0],
+        form: Form::Unary(Unary::Negate),
+    },
+    Native {
+        name: "Int",
+        params: &[],
+        form: Form::Constant(Value::integers),
+    },
 ];
 
 const fn arith(name: &'static str, operator: Arith) -> Native {
-    Native { name, params: &[0, 0], form: Form::Arith(operator) }
+    Native {
+        name,
+        params: &[0, 0],
+        form: Form::Arith(operator),
+    }
 }
 
 const fn compare(name: &'static str, operator: Compare) -> Native {
-    Native { name, params: &[0, 0], form: Form::Compare(operator) }
+    Native {
+        name,
+        params: &[0, 0],
+        form: Form::Compare(operator),
+    }
 }
 
 impl Arith {
@@ -60,11 +84,14 @@ impl Arith {
                 return Err(format!("{left} % {right}: the divisor must be positive"));
             }
             Arith::Modulo => left.checked_rem_euclid(right),
-            _ if right < 0 => return Err(format!("{left}^{right}: the exponent must not be negative")),
-            _ if left == 0 && right == 0 => return Err("0^0 is not defined".to_owned()),
-            _ => {
-                u32::try_from(right).ok().and_then(|exponent| left.checked_pow(exponent)).or(trivial_power(left, right))
+            _ if right < 0 => {
+                return Err(format!("{left}^{right}: the exponent must not be negative"));
             }
+            _ if left == 0 && right == 0 => return Err("0^0 is not defined".to_owned()),
+            _ => u32::try_from(right)
+                .ok()
+                .and_then(|exponent| left.checked_pow(exponent))
+                .or(trivial_power(left, right)),
         };
         result.ok_or_else(|| self.overflow(left, right))
     }
@@ -91,7 +118,11 @@ impl Arith {
 fn floor_div(left: i64, right: i64) -> Option<i64> {
     let quotient = left.checked_div(right)?;
     let rounded_up = left % right != 0 && (left < 0) != (right < 0);
-    if rounded_up { quotient.checked_sub(1) } else { Some(quotient) }
+    if rounded_up {
+        quotient.checked_sub(1)
+    } else {
+        Some(quotient)
+    }
 }
 
 /// Returns `left^right` for an exponent that does not fit into 32 bits, if the result fits into 64 bits.
@@ -120,9 +151,21 @@ const REAL: &str = "real numbers cannot be evaluated";
 
 /// The module `Reals`. Only its integers can be evaluated.
 pub(super) static REALS: &[Native] = &[
-    Native { name: "Real", params: &[], form: Form::Refused(REAL) },
-    Native { name: "/", params: &[0, 0], form: Form::Refused(REAL) },
-    Native { name: "Infinity", params: &[], form: Form::Refused(REAL) },
+    Native {
+        name: "Real",
+        params: &[],
+        form: Form::Refused(REAL),
+    },
+    Native {
+        name: "/",
+        params: &[0, 0],
+        form: Form::Refused(REAL),
+    },
+    Native {
+        name: "Infinity",
+        params: &[],
+        form: Form::Refused(REAL),
+    },
 ];
 
 /// The built-in operators of `Bitwise`.
@@ -130,13 +173,17 @@ pub(super) static BITWISE: &[Native] = &[
     strict("&", &[0, 0], |args| bits(args, |a, b| a & b)),
     strict("|", &[0, 0], |args| bits(args, |a, b| a | b)),
     strict("^^", &[0, 0], |args| bits(args, |a, b| a ^ b)),
-    strict("Not", &[0], |args| natural(one(args)?).map(|n| Value::Int(!n & mask(n)))),
+    strict("Not", &[0], |args| {
+        natural(one(args)?).map(|n| Value::Int(!n & mask(n)))
+    }),
     strict("shiftR", &[0, 0], shift),
 ];
 
 /// Returns a number whose bits are set up to the highest bit of `n`.
 fn mask(n: i64) -> i64 {
-    i64::MAX.checked_shr(n.leading_zeros().saturating_sub(1)).unwrap_or(0)
+    i64::MAX
+        .checked_shr(n.leading_zeros().saturating_sub(1))
+        .unwrap_or(0)
 }
 
 fn natural(value: &Value) -> Result<i64, String> {
@@ -154,7 +201,12 @@ fn bits(args: &[Value], combine: fn(i64, i64) -> i64) -> Result<Value, String> {
 fn shift(args: &[Value]) -> Result<Value, String> {
     let (n, places) = two(args)?;
     let (n, places) = (natural(n)?, natural(places)?);
-    Ok(Value::Int(u32::try_from(places).ok().and_then(|places| n.checked_shr(places)).unwrap_or(0)))
+    Ok(Value::Int(
+        u32::try_from(places)
+            .ok()
+            .and_then(|places| n.checked_shr(places))
+            .unwrap_or(0),
+    ))
 }
 
 /// The built-in operators of `Combinatorics`.
@@ -169,7 +221,8 @@ fn choose(args: &[Value]) -> Result<Value, String> {
     if k > n {
         return Ok(Value::Int(0));
     }
-    let overflow = || format!("the number of subsets of {k} elements of {n} does not fit into 64 bits");
+    let overflow =
+        || format!("the number of subsets of {k} elements of {n} does not fit into 64 bits");
     let mut count: i128 = 1;
     for i in 0..k.min(n - k) {
         count = count.checked_mul(i128::from(n - i)).ok_or_else(overflow)? / i128::from(i + 1);
@@ -178,7 +231,8 @@ fn choose(args: &[Value]) -> Result<Value, String> {
 }
 
 /// The built-in operators of `Statistics`.
-pub(super) static STATISTICS: &[Native] = &[strict("ChiSquare", &[0, 0, 0], |_| Err(REAL.to_owned()))];
+pub(super) static STATISTICS: &[Native] =
+    &[strict("ChiSquare", &[0, 0, 0], |_| Err(REAL.to_owned()))];
 
 #[cfg(test)]
 mod tests {

@@ -2,19 +2,53 @@
 
 use crate::value::{Seq, Set, Value};
 
-use super::{Binary, Form, Higher, Native, Special, Unary, describe, elements, int, one, strict, text, two};
+use super::{
+    Binary, Form, Higher, Native, Special, Unary, describe, elements, int, one, strict, text, two,
+};
 
 /// The module `Sequences`.
 pub(super) static SEQUENCES: &[Native] = &[
-    Native { name: "Seq", params: &[0], form: Form::Unary(Unary::Seq) },
-    Native { name: "Len", params: &[0], form: Form::Unary(Unary::Len) },
-    Native { name: "Head", params: &[0], form: Form::Unary(Unary::Head) },
-    Native { name: "Tail", params: &[0], form: Form::Unary(Unary::Tail) },
-    Native { name: "\\o", params: &[0, 0], form: Form::Binary(Binary::Concat) },
-    Native { name: "\\circ", params: &[0, 0], form: Form::Binary(Binary::Concat) },
-    Native { name: "Append", params: &[0, 0], form: Form::Binary(Binary::Append) },
+    Native {
+        name: "Seq",
+        params: &[0],
+        form: Form::Unary(Unary::Seq),
+    },
+    Native {
+        name: "Len",
+        params: &[0],
+        form: Form::Unary(Unary::Len),
+    },
+    Native {
+        name: "Head",
+        params: &[0],
+        form: Form::Unary(Unary::Head),
+    },
+    Native {
+        name: "Tail",
+        params: &[0],
+        form: Form::Unary(Unary::Tail),
+    },
+    Native {
+        name: "\\o",
+        params: &[0, 0],
+        form: Form::Binary(Binary::Concat),
+    },
+    Native {
+        name: "\\circ",
+        params: &[0, 0],
+        form: Form::Binary(Binary::Concat),
+    },
+    Native {
+        name: "Append",
+        params: &[0, 0],
+        form: Form::Binary(Binary::Append),
+    },
     strict("SubSeq", &[0, 0, 0], sub_seq),
-    Native { name: "SelectSeq", params: &[0, 1], form: Form::Special(Special::SelectSeq) },
+    Native {
+        name: "SelectSeq",
+        params: &[0, 1],
+        form: Form::Special(Special::SelectSeq),
+    },
 ];
 
 /// Returns the sequence, or an error if the value is of another kind.
@@ -26,14 +60,19 @@ pub(super) fn seq(value: &Value) -> Result<&Seq, String> {
 }
 
 fn sub_seq(args: &[Value]) -> Result<Value, String> {
-    let [items, from, to] = args else { return Err("expected three arguments".to_owned()) };
+    let [items, from, to] = args else {
+        return Err("expected three arguments".to_owned());
+    };
     let (from, to) = (int(from)?, int(to)?);
     if let Value::Str(_) = items {
         return text::part(items, from, to);
     }
     let items = seq(items)?;
     let Some(part) = items.sub_seq(from, to) else {
-        return Err(format!("{from}..{to} is not within the indices 1..{} of the sequence", items.len()));
+        return Err(format!(
+            "{from}..{to} is not within the indices 1..{} of the sequence",
+            items.len()
+        ));
     };
     Ok(Value::Seq(part))
 }
@@ -41,22 +80,48 @@ fn sub_seq(args: &[Value]) -> Result<Value, String> {
 /// The built-in operators of `SequencesExt`.
 pub(super) static SEQUENCES_EXT: &[Native] = &[
     strict("ToSet", &[0], range),
-    strict("SetToSeq", &[0], |args| Ok(Value::seq(elements(one(args)?)?.iter().cloned().collect()))),
+    strict("SetToSeq", &[0], |args| {
+        Ok(Value::seq(elements(one(args)?)?.iter().cloned().collect()))
+    }),
     strict("SetToSeqs", &[0], set_to_seqs),
     strict("Contains", &[0, 0], contains),
-    strict("Reverse", &[0], |args| Ok(Value::seq(seq(one(args)?)?.iter().rev().cloned().collect()))),
+    strict("Reverse", &[0], |args| {
+        Ok(Value::seq(seq(one(args)?)?.iter().rev().cloned().collect()))
+    }),
     strict("Front", &[0], front),
     strict("Last", &[0], last),
     strict("IsPrefix", &[0, 0], is_prefix),
     strict("FlattenSeq", &[0], flatten),
     strict("AllSubSeqs", &[0], all_sub_seqs),
     strict("ReplaceFirstSubSeq", &[0, 0, 0], |args| replace(args, 1)),
-    strict("ReplaceAllSubSeqs", &[0, 0, 0], |args| replace(args, usize::MAX)),
-    Native { name: "FoldSeq", params: &[2, 0, 0], form: Form::Higher(Higher::FoldFunction) },
-    Native { name: "FoldLeft", params: &[2, 0, 0], form: Form::Higher(Higher::FoldLeft) },
-    Native { name: "FoldRight", params: &[2, 0, 0], form: Form::Higher(Higher::FoldRight) },
-    Native { name: "FoldLeftDomain", params: &[2, 0, 0], form: Form::Higher(Higher::FoldLeftDomain) },
-    Native { name: "FoldRightDomain", params: &[2, 0, 0], form: Form::Higher(Higher::FoldRightDomain) },
+    strict("ReplaceAllSubSeqs", &[0, 0, 0], |args| {
+        replace(args, usize::MAX)
+    }),
+    Native {
+        name: "FoldSeq",
+        params: &[2, 0, 0],
+        form: Form::Higher(Higher::FoldFunction),
+    },
+    Native {
+        name: "FoldLeft",
+        params: &[2, 0, 0],
+        form: Form::Higher(Higher::FoldLeft),
+    },
+    Native {
+        name: "FoldRight",
+        params: &[2, 0, 0],
+        form: Form::Higher(Higher::FoldRight),
+    },
+    Native {
+        name: "FoldLeftDomain",
+        params: &[2, 0, 0],
+        form: Form::Higher(Higher::FoldLeftDomain),
+    },
+    Native {
+        name: "FoldRightDomain",
+        params: &[2, 0, 0],
+        form: Form::Higher(Higher::FoldRightDomain),
+    },
 ];
 
 /// The largest number of sequences that `SetToSeqs` and `AllSubSeqs` return.
@@ -65,7 +130,10 @@ const MAX_RESULTS: usize = 1_000_000;
 fn set_to_seqs(args: &[Value]) -> Result<Value, String> {
     let set = elements(one(args)?)?;
     let Some(orders) = orders(set, MAX_RESULTS) else {
-        return Err(format!("a set of {} elements has too many orders: at most {MAX_RESULTS} are allowed", set.len()));
+        return Err(format!(
+            "a set of {} elements has too many orders: at most {MAX_RESULTS} are allowed",
+            set.len()
+        ));
     };
     Ok(Value::set(orders.into_iter().map(Value::seq).collect()))
 }
@@ -80,7 +148,9 @@ pub(super) fn orders(set: &Set, limit: usize) -> Option<Vec<Vec<Value>>> {
     for _ in 0..set.len() {
         let longer = |order: &Vec<Value>| -> Vec<Vec<Value>> {
             let missing = set.iter().filter(|element| !order.contains(element));
-            missing.map(|element| order.iter().chain([element]).cloned().collect()).collect()
+            missing
+                .map(|element| order.iter().chain([element]).cloned().collect())
+                .collect()
         };
         orders = orders.iter().flat_map(longer).collect();
     }
@@ -101,15 +171,23 @@ fn front(args: &[Value]) -> Result<Value, String> {
 }
 
 fn last(args: &[Value]) -> Result<Value, String> {
-    seq(one(args)?)?.iter().last().cloned().ok_or_else(|| "the empty sequence has no last element".to_owned())
+    seq(one(args)?)?
+        .iter()
+        .last()
+        .cloned()
+        .ok_or_else(|| "the empty sequence has no last element".to_owned())
 }
 
 fn is_prefix(args: &[Value]) -> Result<Value, String> {
     match two(args)? {
-        (Value::Str(prefix), Value::Str(text)) => Ok(Value::Bool(text.as_str().starts_with(prefix.as_str()))),
+        (Value::Str(prefix), Value::Str(text)) => {
+            Ok(Value::Bool(text.as_str().starts_with(prefix.as_str())))
+        }
         (prefix, items) => {
             let (prefix, items) = (seq(prefix)?, seq(items)?);
-            Ok(Value::Bool(prefix.len() <= items.len() && prefix.iter().zip(items.iter()).all(|(a, b)| a == b)))
+            Ok(Value::Bool(
+                prefix.len() <= items.len() && prefix.iter().zip(items.iter()).all(|(a, b)| a == b),
+            ))
         }
     }
 }
@@ -122,7 +200,9 @@ fn flatten(args: &[Value]) -> Result<Value, String> {
             Value::Str(text) => Ok(text.as_str().to_owned()),
             other => Err(format!("expected a string, found {}", describe(other))),
         };
-        return Ok(Value::string(&parts.iter().map(text).collect::<Result<String, String>>()?));
+        return Ok(Value::string(
+            &parts.iter().map(text).collect::<Result<String, String>>()?,
+        ));
     }
     let mut joined = Vec::new();
     for part in parts.iter() {
@@ -133,7 +213,10 @@ fn flatten(args: &[Value]) -> Result<Value, String> {
 
 fn all_sub_seqs(args: &[Value]) -> Result<Value, String> {
     let items = seq(one(args)?)?;
-    if 1_usize.checked_shl(items.len() as u32).is_none_or(|count| count > MAX_RESULTS) {
+    if 1_usize
+        .checked_shl(items.len() as u32)
+        .is_none_or(|count| count > MAX_RESULTS)
+    {
         return Err(format!(
             "a sequence of {} elements has too many subsequences: at most {MAX_RESULTS} are allowed",
             items.len()
@@ -141,7 +224,10 @@ fn all_sub_seqs(args: &[Value]) -> Result<Value, String> {
     }
     let mut parts: Vec<Vec<Value>> = vec![Vec::new()];
     for item in items.iter() {
-        let longer: Vec<Vec<Value>> = parts.iter().map(|part| part.iter().chain([item]).cloned().collect()).collect();
+        let longer: Vec<Vec<Value>> = parts
+            .iter()
+            .map(|part| part.iter().chain([item]).cloned().collect())
+            .collect();
         parts.extend(longer);
     }
     Ok(Value::set(parts.into_iter().map(Value::seq).collect()))
@@ -149,14 +235,28 @@ fn all_sub_seqs(args: &[Value]) -> Result<Value, String> {
 
 /// Replaces the first `times` occurrences of `s` in `t` by `r`. The arguments are `r`, `s` and `t`.
 fn replace(args: &[Value], times: usize) -> Result<Value, String> {
-    let [r, s, t] = args else { return Err("expected three arguments".to_owned()) };
+    let [r, s, t] = args else {
+        return Err("expected three arguments".to_owned());
+    };
     if let (Value::Str(r), Value::Str(s), Value::Str(t)) = (r, s, t) {
         let chars = |text: &str| text.chars().collect::<Vec<char>>();
-        let text: String = replaced(&chars(r.as_str()), &chars(s.as_str()), &chars(t.as_str()), times).iter().collect();
+        let text: String = replaced(
+            &chars(r.as_str()),
+            &chars(s.as_str()),
+            &chars(t.as_str()),
+            times,
+        )
+        .iter()
+        .collect();
         return Ok(Value::string(&text));
     }
     let items = |value: &Value| Ok::<Vec<Value>, String>(seq(value)?.iter().cloned().collect());
-    Ok(Value::Seq(Seq::new(replaced(&items(r)?, &items(s)?, &items(t)?, times))))
+    Ok(Value::Seq(Seq::new(replaced(
+        &items(r)?,
+        &items(s)?,
+        &items(t)?,
+        times,
+    ))))
 }
 
 fn replaced<T: Clone + PartialEq>(r: &[T], s: &[T], t: &[T], times: usize) -> Vec<T> {
@@ -185,13 +285,23 @@ fn replaced<T: Clone + PartialEq>(r: &[T], s: &[T], t: &[T], times: usize) -> Ve
 pub(super) static FUNCTIONS: &[Native] = &[
     strict("Range", &[0], range),
     strict("IsInjective", &[0], is_injective),
-    Native { name: "FoldFunction", params: &[2, 0, 0], form: Form::Higher(Higher::FoldFunction) },
-    Native { name: "FoldFunctionOnSet", params: &[2, 0, 0, 0], form: Form::Higher(Higher::FoldFunctionOnSet) },
+    Native {
+        name: "FoldFunction",
+        params: &[2, 0, 0],
+        form: Form::Higher(Higher::FoldFunction),
+    },
+    Native {
+        name: "FoldFunctionOnSet",
+        params: &[2, 0, 0, 0],
+        form: Form::Higher(Higher::FoldFunctionOnSet),
+    },
 ];
 
 /// Returns the values of a function in the order of its domain.
 fn values(function: &Value) -> Result<&[Value], String> {
-    function.range().ok_or_else(|| format!("expected a function, found {}", describe(function)))
+    function
+        .range()
+        .ok_or_else(|| format!("expected a function, found {}", describe(function)))
 }
 
 /// Returns the set of the values of a function.

@@ -3,7 +3,11 @@
 use crate::value::Value;
 
 fn chars(value: &Value) -> Option<std::str::Chars<'_>> {
-    if let Value::Str(text) = value { Some(text.as_str().chars()) } else { None }
+    if let Value::Str(text) = value {
+        Some(text.as_str().chars())
+    } else {
+        None
+    }
 }
 
 /// Returns the first character, or `None` if `text` is empty or not a string.
@@ -25,16 +29,28 @@ pub fn tail(text: &Value) -> Option<Value> {
 ///
 /// If an index is not within the string.
 pub fn part(text: &Value, from: i64, to: i64) -> Result<Value, String> {
-    let Some(all) = chars(text) else { return Err("expected a string".to_owned()) };
+    let Some(all) = chars(text) else {
+        return Err("expected a string".to_owned());
+    };
     if from > to {
         return Ok(Value::string(""));
     }
     let length = all.clone().count() as i64;
-    let (1.., Ok(first), Ok(count)) = (from, usize::try_from(from), usize::try_from(to.saturating_sub(from))) else {
-        return Err(format!("{from}..{to} is not within the indices 1..{length} of the string"));
+    let (1.., Ok(first), Ok(count)) = (
+        from,
+        usize::try_from(from),
+        usize::try_from(to.saturating_sub(from)),
+    ) else {
+        return Err(format!(
+            "{from}..{to} is not within the indices 1..{length} of the string"
+        ));
     };
     if to > length {
-        return Err(format!("{from}..{to} is not within the indices 1..{length} of the string"));
+        return Err(format!(
+            "{from}..{to} is not within the indices 1..{length} of the string"
+        ));
     }
-    Ok(Value::string(&all.skip(first - 1).take(count + 1).collect::<String>()))
+    Ok(Value::string(
+        &all.skip(first - 1).take(count + 1).collect::<String>(),
+    ))
 }

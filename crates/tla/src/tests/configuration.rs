@@ -41,7 +41,10 @@ fn specifications_are_split_into_init_and_next() {
     assert_eq!(format!("{:?}", super::initial(&spec)), "[[0]]");
     let state = State::new(vec![crate::value::Value::Int(1)]);
     assert_eq!(successors(&spec, &state), ["Next [0]"]);
-    let errors = load_errors(&format!("{body}\nBad == Safety /\\ [](x = 0)"), "SPECIFICATION Bad");
+    let errors = load_errors(
+        &format!("{body}\nBad == Safety /\\ [](x = 0)"),
+        "SPECIFICATION Bad",
+    );
     assert!(errors.contains("is not supported"), "{errors}");
 }
 
@@ -49,24 +52,45 @@ fn specifications_are_split_into_init_and_next() {
 fn invalid_configurations() {
     let body = "CONSTANT N\nVARIABLE x\nInit == x = 0\nNext == x' = x\nInv == x' = x\nOp(a) == a";
     assert!(load_errors(body, "INIT Init\nNEXT Next").contains("`N` has no value"));
-    assert!(load_errors(body, "CONSTANT N = 1\nINIT Intt\nNEXT Next").contains("did you mean `Init`"));
-    assert!(load_errors(body, "CONSTANT N = 1\nINVARIANT Inv").contains("an invariant must be a state function"));
+    assert!(
+        load_errors(body, "CONSTANT N = 1\nINIT Intt\nNEXT Next").contains("did you mean `Init`")
+    );
+    assert!(
+        load_errors(body, "CONSTANT N = 1\nINVARIANT Inv")
+            .contains("an invariant must be a state function")
+    );
     assert!(load_errors(body, "CONSTANT N = 1\nINIT Op").contains("it must take none here"));
     assert!(load_errors(body, "CONSTANT N = 1\nM <- Next").contains("`M` is not known"));
-    assert!(load_errors(body, "CONSTANT N = 1\nx = 2").contains("neither a constant nor a definition"));
+    assert!(
+        load_errors(body, "CONSTANT N = 1\nx = 2").contains("neither a constant nor a definition")
+    );
     assert!(load_errors(body, "CONSTANT N <- Op").contains("takes 0 arguments"));
-    assert!(load_errors("VARIABLE x\nInit == x' = 1", "INIT Init").contains("must be a state function"));
+    assert!(
+        load_errors("VARIABLE x\nInit == x' = 1", "INIT Init").contains("must be a state function")
+    );
 }
 
 #[test]
 fn definitions_have_levels() {
-    let spec = spec("VARIABLE x\nC(a) == a\nS == x\nA(a, b) == x' = a\nT == [][A(1, 2)]_x", "");
+    let spec = spec(
+        "VARIABLE x\nC(a) == a\nS == x\nA(a, b) == x' = a\nT == [][A(1, 2)]_x",
+        "",
+    );
     let level = |name: &str| spec.definition(name).unwrap().level;
     assert_eq!(
         [level("C"), level("S"), level("A"), level("T")],
-        [Level::Constant, Level::State, Level::Action, Level::Temporal]
+        [
+            Level::Constant,
+            Level::State,
+            Level::Action,
+            Level::Temporal
+        ]
     );
-    let names: Vec<String> = spec.definitions().iter().map(|def| def.name.to_string()).collect();
+    let names: Vec<String> = spec
+        .definitions()
+        .iter()
+        .map(|def| def.name.to_string())
+        .collect();
     assert_eq!(names, ["C", "S", "A", "T"]);
     assert_eq!(spec.definition("A").unwrap().params.len(), 2);
     assert!(spec.definition("x").is_none());
@@ -86,9 +110,16 @@ fn statements_for_the_model_checker_are_listed() {
         let errors = spec.checker_only_errors();
         assert_eq!(errors.len(), 1, "{statement}");
         let message = &errors[0].message;
-        assert!(message.starts_with(what) && message.ends_with("only supported by `modelfuzz check`"), "{message}");
+        assert!(
+            message.starts_with(what) && message.ends_with("only supported by `modelfuzz check`"),
+            "{message}"
+        );
     }
-    assert!(spec(body, "INIT Init NEXT Next INVARIANT T VIEW A CONSTRAINT T").checker_only_errors().is_empty());
+    assert!(
+        spec(body, "INIT Init NEXT Next INVARIANT T VIEW A CONSTRAINT T")
+            .checker_only_errors()
+            .is_empty()
+    );
 }
 
 #[test]
@@ -100,7 +131,12 @@ fn properties_are_split_into_parts() {
     let counts = |name: &str| {
         let spec = spec(body, &format!("INIT Init NEXT Next PROPERTY {name}"));
         let properties = spec.properties();
-        (properties.initially.len(), properties.always.len(), properties.steps.len(), properties.liveness.len())
+        (
+            properties.initially.len(),
+            properties.always.len(),
+            properties.steps.len(),
+            properties.liveness.len(),
+        )
     };
     assert_eq!(counts("Low"), (1, 0, 0, 0));
     assert_eq!(counts("Spec"), (1, 0, 1, 0));
@@ -116,14 +152,35 @@ fn properties_are_split_into_parts() {
 fn a_property_that_is_a_bare_action_is_refused() {
     let body = "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nNext == x' = 1 - x\nSquare == [Next]_x\n\
         Still == UNCHANGED x\nMixed == x = 0 /\\ Next\nBoxed == LET a == x' > 0 IN x = 0 /\\ a\n";
-    for (name, place) in [("Next", "M.tla:5:9"), ("Square", "M.tla:6:11"), ("Still", "M.tla:7:10"), ("Boxed", "M.tla")]
-    {
-        let message = super::try_spec(body, &format!("INIT Init NEXT Next PROPERTY {name}")).err().unwrap().render();
-        assert!(message.contains(&format!("the property `{name}` contains an action outside of")), "{message}");
-        assert!(message.contains(place) && message.contains("[][A]_v"), "{message}");
+    for (name, place) in [
+        ("Next", "M.tla:5:9"),
+        ("Square", "M.tla:6:11"),
+        ("Still", "M.tla:7:10"),
+        ("Boxed", "M.tla"),
+    ] {
+        let message = super::try_spec(body, &format!("INIT Init NEXT Next PROPERTY {name}"))
+            .err()
+            .unwrap()
+            .render();
+        assert!(
+            message.contains(&format!(
+                "the property `{name}` contains an action outside of"
+            )),
+            "{message}"
+        );
+        assert!(
+            message.contains(place) && message.contains("[][A]_v"),
+            "{message}"
+        );
     }
-    assert!(super::load_errors(body, "INIT Init NEXT Next PROPERTY Mixed").contains("contains an action outside of"));
-    let enabled = spec(&format!("{body}May == ENABLED Next\n"), "INIT Init NEXT Next PROPERTY May");
+    assert!(
+        super::load_errors(body, "INIT Init NEXT Next PROPERTY Mixed")
+            .contains("contains an action outside of")
+    );
+    let enabled = spec(
+        &format!("{body}May == ENABLED Next\n"),
+        "INIT Init NEXT Next PROPERTY May",
+    );
     assert_eq!(enabled.properties().initially.len(), 1);
 }
 
@@ -132,13 +189,17 @@ fn a_configuration_without_a_behaviour_is_an_error() {
     let body = "VARIABLE x\nInit == x = 1\nNext == x' = x\nI == x = 2";
     for config in ["", "INVARIANT I", "INIT Init"] {
         let message = spec(body, config).check_behaviour().unwrap_err().message;
-        assert_eq!(message, "the configuration names neither INIT and NEXT nor a SPECIFICATION");
+        assert_eq!(
+            message,
+            "the configuration names neither INIT and NEXT nor a SPECIFICATION"
+        );
     }
     assert_eq!(spec("Two == 2", "").check_behaviour(), Ok(()));
 }
 
 const REPLACEMENT: &str = "INIT Init\nNEXT Next\nCONSTANT ";
-const REPLACED: &str = "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nNext == x' = x\nFew == 0..1\nOne(a) == a\n";
+const REPLACED: &str =
+    "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nNext == x' = x\nFew == 0..1\nOne(a) == a\n";
 
 #[test]
 fn invalid_replacements_in_a_module() {
@@ -157,7 +218,12 @@ fn invalid_replacements_in_a_module() {
 
 #[test]
 fn invalid_parts_of_definitions() {
-    let error = |part: &str| load_errors(&format!("{REPLACED}Inv == {part}"), &format!("{REPLACEMENT}\nINVARIANT Inv"));
+    let error = |part: &str| {
+        load_errors(
+            &format!("{REPLACED}Inv == {part}"),
+            &format!("{REPLACEMENT}\nINVARIANT Inv"),
+        )
+    };
     assert!(error("Few!3 = 1").contains("there is no part 3 here; there are 2"));
     assert!(error("Few!(1) = 1").contains("this expression binds none"));
     assert!(error("One(1, 2)!: = 1").contains("takes 1 argument"));
@@ -171,12 +237,24 @@ fn invalid_parts_of_definitions() {
 #[test]
 fn values_of_undeclared_constants_are_ignored_with_a_warning() {
     let body = "CONSTANT Server\nVARIABLE x\nSize == 5\nInit == x \\in Server\nNext == x' = Size";
-    let spec = spec(body, "CONSTANTS\n a = 1\n b = 2\n Server = {a, b}\n Size = 3\nINIT Init NEXT Next");
+    let spec = spec(
+        body,
+        "CONSTANTS\n a = 1\n b = 2\n Server = {a, b}\n Size = 3\nINIT Init NEXT Next",
+    );
     assert_eq!(format!("{:?}", super::initial(&spec)), "[[a], [b]]");
     assert_eq!(successors(&spec, &super::initial(&spec)[0]), ["Next [3]"]);
-    let [warning] = spec.warnings() else { panic!("{:?}", spec.warnings()) };
-    assert_eq!(warning.message, "no module declares `a`, `b`, so their values have no effect");
-    assert_eq!(spec.checker_only_errors().len(), 1, "other commands reject them");
+    let [warning] = spec.warnings() else {
+        panic!("{:?}", spec.warnings())
+    };
+    assert_eq!(
+        warning.message,
+        "no module declares `a`, `b`, so their values have no effect"
+    );
+    assert_eq!(
+        spec.checker_only_errors().len(),
+        1,
+        "other commands reject them"
+    );
     let typo = super::spec(body, "CONSTANTS Server = {} Sizes = 3");
     assert_eq!(typo.warnings()[0].notes, ["did you mean `Size`?"]);
 }
@@ -191,10 +269,19 @@ fn a_configuration_can_be_in_the_file_of_a_module() {
     };
     let spec = load(module).unwrap_or_else(|error| panic!("{}", error.render()));
     assert_eq!(format!("{:?}", super::initial(&spec)), "[[1]]");
-    let wrong = load(&module.replace("NEXT Next", "NEXT Nxt")).err().unwrap().render();
+    let wrong = load(&module.replace("NEXT Next", "NEXT Nxt"))
+        .err()
+        .unwrap()
+        .render();
     assert!(wrong.contains("M.tla:8:6"), "{wrong}");
-    let missing = load(&module.replace("CONFIG", "NO")).err().unwrap().render();
-    assert!(missing.contains("`M.tla` contains no configuration"), "{missing}");
+    let missing = load(&module.replace("CONFIG", "NO"))
+        .err()
+        .unwrap()
+        .render();
+    assert!(
+        missing.contains("`M.tla` contains no configuration"),
+        "{missing}"
+    );
 }
 
 /// The parts of a specification may be arguments, or behind names and LETs.
@@ -211,6 +298,10 @@ fn specifications_are_found_behind_definitions() {
     ] {
         let spec = spec(&format!("{body}Spec == {form}"), "SPECIFICATION Spec");
         assert_eq!(format!("{:?}", super::initial(&spec)), "[[0]]", "{form}");
-        assert_eq!(successors(&spec, &super::initial(&spec)[0]).len(), 1, "{form}");
+        assert_eq!(
+            successors(&spec, &super::initial(&spec)[0]).len(),
+            1,
+            "{form}"
+        );
     }
 }

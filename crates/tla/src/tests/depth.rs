@@ -5,7 +5,10 @@ use crate::{Evaluator, Limits, State};
 
 /// Runs a test on a thread with a small stack.
 fn on_small_stack(test: fn()) {
-    let thread = std::thread::Builder::new().stack_size(1 << 20).spawn(test).unwrap();
+    let thread = std::thread::Builder::new()
+        .stack_size(1 << 20)
+        .spawn(test)
+        .unwrap();
     thread.join().unwrap();
 }
 
@@ -27,7 +30,11 @@ fn endless_recursion_is_an_error() {
             "RECURSIVE F(_)\nF(n) == Append(<<>>, F(n + 1))[1].a[2]",
         ] {
             let error = value_with(definitions, "F(1)").unwrap_err();
-            assert!(error.message.contains("nests deeper"), "{definitions}: {}", error.message);
+            assert!(
+                error.message.contains("nests deeper"),
+                "{definitions}: {}",
+                error.message
+            );
         }
     });
 }
@@ -39,7 +46,9 @@ fn endless_recursion_of_an_action_is_an_error() {
             A(n) == (n >= 0 /\\ A(n + 1)) \\/ x' = 1\nNext == A(0)";
         let spec = super::spec(body, "INIT Init\nNEXT Next");
         let state = State::new(vec![crate::value::Value::Int(0)]);
-        let error = Evaluator::new(&spec).successors(&spec, &state, &mut |_, _| {}).unwrap_err();
+        let error = Evaluator::new(&spec)
+            .successors(&spec, &state, &mut |_, _| {})
+            .unwrap_err();
         assert!(error.message.contains("nests deeper"), "{}", error.message);
     });
 }
@@ -48,7 +57,10 @@ fn endless_recursion_of_an_action_is_an_error() {
 fn a_deep_recursion_that_ends_is_fine() {
     on_small_stack(|| {
         let definitions = "RECURSIVE F(_)\nF(n) == IF n = 0 THEN 0 ELSE 1 + F(n - 1)";
-        assert_eq!(value_with(definitions, "F(300)").unwrap().to_string(), "300");
+        assert_eq!(
+            value_with(definitions, "F(300)").unwrap().to_string(),
+            "300"
+        );
     });
 }
 
@@ -58,9 +70,18 @@ fn too_many_steps_are_an_error() {
         Next == x' = IF \\A a, b, c, d, e, f \\in 1..100 : a + b + x > 0 THEN 1 ELSE 2";
     let spec = super::spec(body, "INIT Init\nNEXT Next");
     let state = State::new(vec![crate::value::Value::Int(0)]);
-    let limits = Limits { steps: 10_000, ..Limits::default() };
-    let error = Evaluator::with_limits(&spec, limits).successors(&spec, &state, &mut |_, _| {}).unwrap_err();
-    assert!(error.message.contains("more than 10000 steps"), "{}", error.message);
+    let limits = Limits {
+        steps: 10_000,
+        ..Limits::default()
+    };
+    let error = Evaluator::with_limits(&spec, limits)
+        .successors(&spec, &state, &mut |_, _| {})
+        .unwrap_err();
+    assert!(
+        error.message.contains("more than 10000 steps"),
+        "{}",
+        error.message
+    );
 }
 
 #[test]
@@ -79,7 +100,11 @@ fn the_deepest_expressions_that_parse_evaluate_or_are_refused() {
     on_small_stack(|| {
         let chain = vec!["1"; 240].join(" + ");
         assert_eq!(value_with("", &chain).unwrap().to_string(), "240");
-        let nested = format!("{}1{}", "(IF TRUE THEN {".repeat(60), "} ELSE 0)".repeat(60));
+        let nested = format!(
+            "{}1{}",
+            "(IF TRUE THEN {".repeat(60),
+            "} ELSE 0)".repeat(60)
+        );
         assert!(value_with("", &nested).is_ok());
         let mut body = "D0(a) == a\n".to_owned();
         for n in 1..120 {
@@ -100,5 +125,8 @@ fn definitions_that_double_do_not_explode() {
     for n in 1..16 {
         body += &format!("D{n}(a) == D{}(a) + D{}(a + 1)\n", n - 1, n - 1);
     }
-    assert_eq!(value_with(&body, "D15(0)").unwrap().to_string(), (32768 + 15 * 16384).to_string());
+    assert_eq!(
+        value_with(&body, "D15(0)").unwrap().to_string(),
+        (32768 + 15 * 16384).to_string()
+    );
 }

@@ -13,7 +13,12 @@ fn run(config: &str, limits: CheckLimits) -> CheckResult {
 }
 
 fn counts(found: &CheckResult) -> (u64, u64, usize, u64) {
-    (found.generated, found.distinct, found.depth, found.left_on_queue)
+    (
+        found.generated,
+        found.distinct,
+        found.depth,
+        found.left_on_queue,
+    )
 }
 
 #[test]
@@ -30,46 +35,89 @@ fn views_constraints_and_action_constraints() {
     assert_eq!(counts(&found), (1 + 4 * 2 + 1, 5, 5, 0));
     let found = run("INIT Init NEXT Next CONSTRAINT Low", CheckLimits::default());
     assert_eq!(counts(&found), (1 + 2 + 2 * 4, 5, 3, 0));
-    let found = run("INIT Init NEXT Next ACTION_CONSTRAINT Falls", CheckLimits::default());
+    let found = run(
+        "INIT Init NEXT Next ACTION_CONSTRAINT Falls",
+        CheckLimits::default(),
+    );
     assert_eq!(counts(&found), (17, 9, 5, 0));
 }
 
 #[test]
 fn a_violated_invariant_comes_with_a_shortest_path() {
-    let found = run("INIT Init NEXT Next INVARIANTS True Small", CheckLimits::default());
-    let Verdict::Invariant { name, path } = &found.verdict else { panic!("{:?}", found.verdict) };
+    let found = run(
+        "INIT Init NEXT Next INVARIANTS True Small",
+        CheckLimits::default(),
+    );
+    let Verdict::Invariant { name, path } = &found.verdict else {
+        panic!("{:?}", found.verdict)
+    };
     assert_eq!(&**name, "Small");
-    let xs: Vec<String> = path.iter().map(|state| state.get(0).unwrap().to_string()).collect();
+    let xs: Vec<String> = path
+        .iter()
+        .map(|state| state.get(0).unwrap().to_string())
+        .collect();
     assert_eq!(xs, ["0", "1", "2", "3"]);
 }
 
 #[test]
 fn invariants_are_checked_outside_of_constraints_too() {
-    let found = run("INIT Init NEXT Next CONSTRAINT Low INVARIANT Small", CheckLimits::default());
-    assert!(matches!(found.verdict, Verdict::Invariant { .. }), "{:?}", found.verdict);
+    let found = run(
+        "INIT Init NEXT Next CONSTRAINT Low INVARIANT Small",
+        CheckLimits::default(),
+    );
+    assert!(
+        matches!(found.verdict, Verdict::Invariant { .. }),
+        "{:?}",
+        found.verdict
+    );
 }
 
 #[test]
 fn a_state_without_successors_is_a_deadlock_if_that_counts() {
     let found = run("INIT Init NEXT Stuck", CheckLimits::default());
-    let Verdict::Deadlock { path } = &found.verdict else { panic!("{:?}", found.verdict) };
+    let Verdict::Deadlock { path } = &found.verdict else {
+        panic!("{:?}", found.verdict)
+    };
     assert_eq!(path.len(), 5);
-    let found = run("INIT Init NEXT Stuck", CheckLimits { deadlock: false, ..CheckLimits::default() });
+    let found = run(
+        "INIT Init NEXT Stuck",
+        CheckLimits {
+            deadlock: false,
+            ..CheckLimits::default()
+        },
+    );
     assert!(matches!(found.verdict, Verdict::Ok), "{:?}", found.verdict);
 }
 
 #[test]
 fn faults_limits_and_assumptions_end_it() {
     let found = run("INIT Init NEXT Next INVARIANT Bad", CheckLimits::default());
-    let Verdict::Error { error, path } = &found.verdict else { panic!("{:?}", found.verdict) };
+    let Verdict::Error { error, path } = &found.verdict else {
+        panic!("{:?}", found.verdict)
+    };
     assert!(error.message.contains("\\div 0"), "{}", error.message);
     assert_eq!(path.len(), 3);
-    let few = CheckLimits { states: 3, ..CheckLimits::default() };
-    assert!(matches!(run("INIT Init NEXT Next", few).verdict, Verdict::LimitReached(Limit::States)));
-    let shallow = CheckLimits { depth: 2, ..CheckLimits::default() };
-    assert!(matches!(run("INIT Init NEXT Next", shallow).verdict, Verdict::LimitReached(Limit::Depth)));
+    let few = CheckLimits {
+        states: 3,
+        ..CheckLimits::default()
+    };
+    assert!(matches!(
+        run("INIT Init NEXT Next", few).verdict,
+        Verdict::LimitReached(Limit::States)
+    ));
+    let shallow = CheckLimits {
+        depth: 2,
+        ..CheckLimits::default()
+    };
+    assert!(matches!(
+        run("INIT Init NEXT Next", shallow).verdict,
+        Verdict::LimitReached(Limit::Depth)
+    ));
     let wrong = spec(COUNTER, "CONSTANT N = 0\nINIT Init NEXT Next");
-    assert!(matches!(check(&wrong, CheckLimits::default()).verdict, Verdict::Assumption { index: 0 }));
+    assert!(matches!(
+        check(&wrong, CheckLimits::default()).verdict,
+        Verdict::Assumption { index: 0 }
+    ));
     let nothing = run("", CheckLimits::default());
     assert!(matches!(nothing.verdict, Verdict::Ok));
 }
@@ -85,15 +133,27 @@ const TEMPORAL: &str = "EXTENDS Naturals\nVARIABLES x, y\nvars == <<x, y>>\n\
 
 #[test]
 fn temporal_formulas_may_stand_in_let_and_take_arguments() {
-    let explored = |config: &str| check(&spec(TEMPORAL, config), CheckLimits { deadlock: false, ..Default::default() });
+    let explored = |config: &str| {
+        check(
+            &spec(TEMPORAL, config),
+            CheckLimits {
+                deadlock: false,
+                ..Default::default()
+            },
+        )
+    };
     for (specification, distinct) in [("Spec", 5), ("Twos", 3)] {
-        let found = explored(&format!("SPECIFICATION {specification} PROPERTIES Below5 Held"));
+        let found = explored(&format!(
+            "SPECIFICATION {specification} PROPERTIES Below5 Held"
+        ));
         assert!(matches!(found.verdict, Verdict::Ok), "{:?}", found.verdict);
         assert_eq!(found.distinct, distinct);
     }
     for (property, length) in [("Below3", 4), ("Stepwise", 4), ("Nested", 3)] {
         let found = explored(&format!("SPECIFICATION Spec PROPERTY {property}"));
-        let Verdict::Property { name, path } = &found.verdict else { panic!("{property}: {:?}", found.verdict) };
+        let Verdict::Property { name, path } = &found.verdict else {
+            panic!("{property}: {:?}", found.verdict)
+        };
         assert_eq!((&**name, path.len()), (property, length));
     }
     let refused = spec(TEMPORAL, "SPECIFICATION Spec PROPERTY Then");

@@ -4,7 +4,9 @@ use super::{spec, value_with};
 use crate::{Evaluator, State};
 
 fn get(definitions: &str, expr: &str) -> String {
-    value_with(definitions, expr).unwrap_or_else(|error| panic!("{expr}: {error}")).to_string()
+    value_with(definitions, expr)
+        .unwrap_or_else(|error| panic!("{expr}: {error}"))
+        .to_string()
 }
 
 #[test]
@@ -16,15 +18,27 @@ fn recursive_operators_take_operators() {
         Scaled(k, S) == Fold(LAMBDA a, b : k * a + b, 0, S)";
     assert_eq!(get(definitions, "Fold(Plus, 0, 1..10)"), "55");
     assert_eq!(get(definitions, "Fold(+, 0, 1..10)"), "55");
-    assert_eq!(get(definitions, "{Scaled(k, 1..3) : k \\in 1..2}"), "{6, 12}");
-    assert_eq!(get(definitions, "Fold(LAMBDA s, t : Fold(Plus, 0, s) * t, 1, {{1, 2}, {3}})"), "9");
+    assert_eq!(
+        get(definitions, "{Scaled(k, 1..3) : k \\in 1..2}"),
+        "{6, 12}"
+    );
+    assert_eq!(
+        get(
+            definitions,
+            "Fold(LAMBDA s, t : Fold(Plus, 0, s) * t, 1, {{1, 2}, {3}})"
+        ),
+        "9"
+    );
 }
 
 #[test]
 fn mutual_recursion() {
     let definitions = "RECURSIVE Even(_)\nRECURSIVE Odd(_)\n\
         Even(n) == IF n = 0 THEN TRUE ELSE Odd(n - 1)\nOdd(n) == IF n = 0 THEN FALSE ELSE Even(n - 1)";
-    assert_eq!(get(definitions, "<<Even(10), Odd(7), Even(3)>>"), "<<TRUE, TRUE, FALSE>>");
+    assert_eq!(
+        get(definitions, "<<Even(10), Odd(7), Even(3)>>"),
+        "<<TRUE, TRUE, FALSE>>"
+    );
 }
 
 #[test]
@@ -33,13 +47,24 @@ fn recursive_functions() {
         gcd[a \\in 0..20, b \\in 0..20] == IF b = 0 THEN a ELSE gcd[b, a % b]\n\
         double[n \\in Nat] == 2 * n\n\
         table[n \\in 0..5] == IF n = 0 THEN 0 ELSE table[n - 1] + n";
-    assert_eq!(get(definitions, "fib[40]"), "102334155", "values are kept while they are needed");
+    assert_eq!(
+        get(definitions, "fib[40]"),
+        "102334155",
+        "values are kept while they are needed"
+    );
     assert_eq!(get(definitions, "gcd[12, 18]"), "6");
     assert_eq!(get(definitions, "double[21]"), "42");
-    assert_eq!(get(definitions, "table"), "(0 :> 0 @@ 1 :> 1 @@ 2 :> 3 @@ 3 :> 6 @@ 4 :> 10 @@ 5 :> 15)");
+    assert_eq!(
+        get(definitions, "table"),
+        "(0 :> 0 @@ 1 :> 1 @@ 2 :> 3 @@ 3 :> 6 @@ 4 :> 10 @@ 5 :> 15)"
+    );
     assert_eq!(get("", "[n \\in Nat |-> n + 1][4]"), "5");
     let error = value_with(definitions, "fib[-1]").unwrap_err();
-    assert!(error.message.contains("not in the domain"), "{}", error.message);
+    assert!(
+        error.message.contains("not in the domain"),
+        "{}",
+        error.message
+    );
 }
 
 #[test]
@@ -47,7 +72,13 @@ fn recursive_operators_can_use_outer_variables() {
     let definitions = "Sum(f, S) == LET RECURSIVE Go(_) Go(T) == IF T = {} THEN 0\n\
         ELSE LET x == CHOOSE x \\in T : TRUE IN f[x] + Go(T \\ {x}) IN Go(S)";
     assert_eq!(get(definitions, "Sum([x \\in 1..4 |-> x * x], 1..4)"), "30");
-    assert_eq!(get(definitions, "{Sum([x \\in 1..2 |-> k], 1..2) : k \\in 1..3}"), "{2, 4, 6}");
+    assert_eq!(
+        get(
+            definitions,
+            "{Sum([x \\in 1..2 |-> k], 1..2) : k \\in 1..3}"
+        ),
+        "{2, 4, 6}"
+    );
 }
 
 #[test]
@@ -61,18 +92,29 @@ fn functions_of_the_state_are_not_mistaken_for_constants() {
     let mut evaluator = Evaluator::new(&spec);
     for x in [3_i64, 5] {
         let state = State::new(vec![crate::value::Value::Int(x)]);
-        assert_eq!(evaluator.eval(&spec, r, &state).unwrap().to_string(), (3 * x).to_string());
-        assert_eq!(evaluator.eval(&spec, q, &state).unwrap().to_string(), (4 * x).to_string());
+        assert_eq!(
+            evaluator.eval(&spec, r, &state).unwrap().to_string(),
+            (3 * x).to_string()
+        );
+        assert_eq!(
+            evaluator.eval(&spec, q, &state).unwrap().to_string(),
+            (4 * x).to_string()
+        );
     }
 }
 
 #[test]
 fn too_large_functions_are_errors() {
-    for expr in
-        ["[i \\in 1..3000000000 |-> i]", "Len([i \\in 1..2000000 |-> i])", "[i \\in 1..2000000000 |-> <<1>>[i]]"]
-    {
+    for expr in [
+        "[i \\in 1..3000000000 |-> i]",
+        "Len([i \\in 1..2000000 |-> i])",
+        "[i \\in 1..2000000000 |-> <<1>>[i]]",
+    ] {
         let message = super::value_with("", expr).unwrap_err().message;
-        assert!(message.contains("elements; 1000000 are allowed"), "{expr}: {message}");
+        assert!(
+            message.contains("elements; 1000000 are allowed"),
+            "{expr}: {message}"
+        );
     }
 }
 
@@ -89,5 +131,10 @@ fn too_large_sets_and_functions_are_not_built_completely() {
         let wanted = format!("{what} would have more than 1000000 elements, which is the limit");
         assert_eq!(message, wanted, "{expr}");
     }
-    assert_eq!(super::value_with("", "Cardinality({i : i \\in 1..1000000})").unwrap().to_string(), "1000000");
+    assert_eq!(
+        super::value_with("", "Cardinality({i : i \\in 1..1000000})")
+            .unwrap()
+            .to_string(),
+        "1000000"
+    );
 }

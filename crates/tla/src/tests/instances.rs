@@ -11,17 +11,31 @@ const COUNTER: (&str, &str) = (
 );
 
 fn value(spec: &mut Spec, name: &str, state: &[i64]) -> String {
-    let id = spec.expression(name).unwrap_or_else(|error| panic!("{}", error.render(spec.sources())));
+    let id = spec
+        .expression(name)
+        .unwrap_or_else(|error| panic!("{}", error.render(spec.sources())));
     let state = State::new(state.iter().map(|n| Value::Int(*n)).collect());
-    Evaluator::new(spec).eval(spec, id, &state).unwrap().to_string()
+    Evaluator::new(spec)
+        .eval(spec, id, &state)
+        .unwrap()
+        .to_string()
 }
 
 #[test]
 fn extended_modules_share_their_declarations() {
     let diamond = [
-        ("A.tla", "---- MODULE A ----\nEXTENDS Naturals\nVARIABLE x\nBase == x + 1\n====\n"),
-        ("B.tla", "---- MODULE B ----\nEXTENDS A\nLeft == Base * 2\n====\n"),
-        ("C.tla", "---- MODULE C ----\nEXTENDS A\nRight == Base * 3\n====\n"),
+        (
+            "A.tla",
+            "---- MODULE A ----\nEXTENDS Naturals\nVARIABLE x\nBase == x + 1\n====\n",
+        ),
+        (
+            "B.tla",
+            "---- MODULE B ----\nEXTENDS A\nLeft == Base * 2\n====\n",
+        ),
+        (
+            "C.tla",
+            "---- MODULE C ----\nEXTENDS A\nRight == Base * 3\n====\n",
+        ),
     ];
     let mut spec = spec_of("EXTENDS B, C\nR == Left + Right", "", &diamond);
     assert_eq!(spec.variables().len(), 1);
@@ -38,7 +52,11 @@ fn a_named_instance_substitutes() {
     let at = |a, b| State::new(vec![Value::Int(a), Value::Int(b)]);
     assert_eq!(
         successors(&spec, &at(0, 0)),
-        ["Next [1, 0]", "Next [0, 1]"].map(str::to_owned).into_iter().rev().collect::<Vec<_>>()
+        ["Next [1, 0]", "Next [0, 1]"]
+            .map(str::to_owned)
+            .into_iter()
+            .rev()
+            .collect::<Vec<_>>()
     );
     assert_eq!(successors(&spec, &at(2, 7)).len(), 0);
     assert_eq!(value(&mut spec, "R", &[1, 2]), "14");
@@ -52,8 +70,14 @@ fn a_parameterised_instance() {
     let state = State::new(vec![Value::seq(vec![Value::Int(1), Value::Int(9)])]);
     let (r, q) = (spec.expression("R").unwrap(), spec.expression("Q").unwrap());
     let mut evaluator = Evaluator::new(&spec);
-    assert_eq!(evaluator.eval(&spec, r, &state).unwrap().to_string(), "{2, 11}");
-    assert_eq!(evaluator.eval(&spec, q, &state).unwrap().to_string(), "FALSE");
+    assert_eq!(
+        evaluator.eval(&spec, r, &state).unwrap().to_string(),
+        "{2, 11}"
+    );
+    assert_eq!(
+        evaluator.eval(&spec, q, &state).unwrap().to_string(),
+        "FALSE"
+    );
 }
 
 #[test]
@@ -63,7 +87,9 @@ fn implicit_substitution_and_plain_instance() {
     assert_eq!(value(&mut spec, "R", &[4]), "7");
     let up = spec.action("Up").unwrap();
     let mut out = Vec::new();
-    Evaluator::new(&spec).step(&spec, up, &State::new(vec![Value::Int(2)]), &[], &mut out).unwrap();
+    Evaluator::new(&spec)
+        .step(&spec, up, &State::new(vec![Value::Int(2)]), &[], &mut out)
+        .unwrap();
     assert_eq!(format!("{out:?}"), "[[3]]");
 }
 
@@ -73,8 +99,7 @@ fn instances_of_instances() {
         "Middle.tla",
         "---- MODULE Middle ----\nEXTENDS Naturals\nVARIABLE m\nIn(k) == INSTANCE Counter WITH c <- m * k, Top <- k\nTwo == In(2)!Plus(0)\n====\n",
     );
-    let body =
-        "EXTENDS Naturals\nVARIABLE v\nM1 == INSTANCE Middle WITH m <- v + 1\nR == <<M1!Two, M1!In(10)!Plus(1)>>";
+    let body = "EXTENDS Naturals\nVARIABLE v\nM1 == INSTANCE Middle WITH m <- v + 1\nR == <<M1!Two, M1!In(10)!Plus(1)>>";
     let mut spec = spec_of(body, "", &[COUNTER, middle]);
     assert_eq!(value(&mut spec, "R", &[4]), "<<10, 51>>");
 }
@@ -93,7 +118,11 @@ fn primes_go_through_substitutions() {
         Init == a = 0 /\\ b = 0\nNext == a' = a + 1 /\\ b' = b /\\ I!Up";
     let spec = spec_of(body, "INIT Init\nNEXT Next", &[COUNTER]);
     let at = |a, b| State::new(vec![Value::Int(a), Value::Int(b)]);
-    assert_eq!(successors(&spec, &at(3, 3)), ["Next [4, 3]"], "(a + b)' = a' + b'");
+    assert_eq!(
+        successors(&spec, &at(3, 3)),
+        ["Next [4, 3]"],
+        "(a + b)' = a' + b'"
+    );
     assert_eq!(successors(&spec, &at(5, 5)).len(), 0);
 }
 
@@ -107,19 +136,51 @@ fn local_definitions_stay_inside() {
 /// Like SANY, the parser accepts a variable for a constant only if the module contains nothing but constant operators.
 #[test]
 fn substitutions_must_have_the_right_level() {
-    let plain = ("Plain.tla", "---- MODULE Plain ----\nEXTENDS Naturals\nCONSTANT k\nTwice == 2 * k\n====\n");
-    let boxes = ("Boxes.tla", "---- MODULE Boxes ----\nCONSTANT k\nAlways == [](k = 1)\n====\n");
+    let plain = (
+        "Plain.tla",
+        "---- MODULE Plain ----\nEXTENDS Naturals\nCONSTANT k\nTwice == 2 * k\n====\n",
+    );
+    let boxes = (
+        "Boxes.tla",
+        "---- MODULE Boxes ----\nCONSTANT k\nAlways == [](k = 1)\n====\n",
+    );
     let files = [COUNTER, plain, boxes];
     for (body, place, why) in [
-        ("I == INSTANCE Counter WITH c <- v, Top <- v", "M.tla:3:43", "the constant `Top` must be a constant"),
-        ("Top == v\nI == INSTANCE Counter WITH c <- v", "M.tla:4:1", "the constant `Top` must be a constant"),
-        ("I == INSTANCE Counter WITH c <- v', Top <- 1", "M.tla:3:33", "the variable `c` must be a state function"),
-        ("I == INSTANCE Boxes WITH k <- v", "M.tla:3:31", "the constant `k` must be a constant"),
-        ("I(p) == INSTANCE Counter WITH c <- v, Top <- p\nR == I(v)!Small", "M.tla:4:8", "the constant `Top` must be"),
-        ("I(p) == INSTANCE Counter WITH c <- p, Top <- 1\nR == I(v')!Small", "M.tla:4:8", "the variable `c` must be"),
+        (
+            "I == INSTANCE Counter WITH c <- v, Top <- v",
+            "M.tla:3:43",
+            "the constant `Top` must be a constant",
+        ),
+        (
+            "Top == v\nI == INSTANCE Counter WITH c <- v",
+            "M.tla:4:1",
+            "the constant `Top` must be a constant",
+        ),
+        (
+            "I == INSTANCE Counter WITH c <- v', Top <- 1",
+            "M.tla:3:33",
+            "the variable `c` must be a state function",
+        ),
+        (
+            "I == INSTANCE Boxes WITH k <- v",
+            "M.tla:3:31",
+            "the constant `k` must be a constant",
+        ),
+        (
+            "I(p) == INSTANCE Counter WITH c <- v, Top <- p\nR == I(v)!Small",
+            "M.tla:4:8",
+            "the constant `Top` must be",
+        ),
+        (
+            "I(p) == INSTANCE Counter WITH c <- p, Top <- 1\nR == I(v')!Small",
+            "M.tla:4:8",
+            "the variable `c` must be",
+        ),
     ] {
         let sources = super::files(&format!("VARIABLE v\n{body}"), "", &files);
-        let error = Spec::load(&sources, "M.tla", "M.cfg").err().unwrap_or_else(|| panic!("{body} is taken"));
+        let error = Spec::load(&sources, "M.tla", "M.cfg")
+            .err()
+            .unwrap_or_else(|| panic!("{body} is taken"));
         let message = error.render();
         assert!(
             message.contains(place) && message.contains(&format!("the substitution for {why}")),
@@ -139,9 +200,17 @@ fn replacements_hold_inside_of_instances() {
     let base = "---- MODULE Base ----\nEXTENDS Naturals\nCONSTANT k\nStart == k\nTwice == Start + Start\n====\n";
     let body = "EXTENDS Naturals, Base\nB == INSTANCE Base\nOther == 10 + B!Start\n";
     let body = format!("{body}Named == B!Start\nInside == B!Twice");
-    let spec = super::spec_of(&body, "CONSTANT k = 1\nCONSTANT Start <- Other", &[("Base.tla", base)]);
-    let values = ["Start", "Twice", "Named", "Inside"].map(|name| spec.constant(name).map(|value| value.to_string()));
-    assert_eq!(values.map(Option::unwrap_or_default), ["11", "22", "1", "22"]);
+    let spec = super::spec_of(
+        &body,
+        "CONSTANT k = 1\nCONSTANT Start <- Other",
+        &[("Base.tla", base)],
+    );
+    let values = ["Start", "Twice", "Named", "Inside"]
+        .map(|name| spec.constant(name).map(|value| value.to_string()));
+    assert_eq!(
+        values.map(Option::unwrap_or_default),
+        ["11", "22", "1", "22"]
+    );
 }
 
 /// In `ENABLED A`, the primed variables of an instance are variables of their own, whatever is substituted for them.
@@ -153,5 +222,8 @@ fn enabled_in_an_instance_is_about_its_own_variables() {
     let body = "EXTENDS Naturals\nVARIABLE z\nI == INSTANCE In WITH x <- z * 2, y <- z\n\
         J == INSTANCE In WITH x <- z, y <- z\nR == <<I!F, I!G, I!H, I!K, J!F, J!G, J!H>>";
     let mut spec = spec_of(body, "", &[("In.tla", inner)]);
-    assert_eq!(value(&mut spec, "R", &[3]), "<<TRUE, TRUE, TRUE, FALSE, TRUE, FALSE, TRUE>>");
+    assert_eq!(
+        value(&mut spec, "R", &[3]),
+        "<<TRUE, TRUE, TRUE, FALSE, TRUE, FALSE, TRUE>>"
+    );
 }

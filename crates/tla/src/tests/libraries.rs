@@ -7,10 +7,17 @@ use crate::value::Value;
 use crate::{EvalError, Evaluator, State};
 
 /// Evaluates an expression in a spec that extends `modules` and can load the modules in `others`.
-fn value_in(modules: &str, definitions: &str, expr: &str, others: &[(&str, &str)]) -> Result<Value, EvalError> {
+fn value_in(
+    modules: &str,
+    definitions: &str,
+    expr: &str,
+    others: &[(&str, &str)],
+) -> Result<Value, EvalError> {
     let body = format!("EXTENDS {modules}\n{definitions}\nResult == {expr}");
     let mut spec = spec_of(&body, "", others);
-    let id = spec.expression("Result").unwrap_or_else(|error| panic!("{}", error.render(spec.sources())));
+    let id = spec
+        .expression("Result")
+        .unwrap_or_else(|error| panic!("{}", error.render(spec.sources())));
     Evaluator::new(&spec).eval(&spec, id, &State::new(Vec::new()))
 }
 
@@ -33,17 +40,32 @@ fn functions() {
             ("Restrict(<<3, 1, 4>>, {1, 2})", "<<3, 1>>"),
             ("RestrictDomain(<<3, 1, 4>>, LAMBDA i : i < 2)", "<<3>>"),
             ("RestrictValues(<<3, 1, 4>>, LAMBDA v : v < 2)", "(2 :> 1)"),
-            ("<<IsRestriction(<<3>>, <<3, 1>>), IsRestriction(<<4>>, <<3, 1>>)>>", "<<TRUE, FALSE>>"),
+            (
+                "<<IsRestriction(<<3>>, <<3, 1>>), IsRestriction(<<4>>, <<3, 1>>)>>",
+                "<<TRUE, FALSE>>",
+            ),
             ("Pointwise(<<1, 2>>, <<10, 20>>, +)", "<<11, 22>>"),
-            ("<<IsInjective(<<1, 2>>), IsInjective(<<1, 1>>)>>", "<<TRUE, FALSE>>"),
+            (
+                "<<IsInjective(<<1, 2>>), IsInjective(<<1, 1>>)>>",
+                "<<TRUE, FALSE>>",
+            ),
             ("AntiFunction(<<5, 7>>)", "(5 :> 1 @@ 7 :> 2)"),
-            ("Injection({1, 2}, {1, 2, 3}) = {f \\in [{1, 2} -> {1, 2, 3}] : f[1] # f[2]}", "TRUE"),
+            (
+                "Injection({1, 2}, {1, 2, 3}) = {f \\in [{1, 2} -> {1, 2, 3}] : f[1] # f[2]}",
+                "TRUE",
+            ),
             ("Bijection({1, 2}, {8, 9})", "{<<8, 9>>, <<9, 8>>}"),
             ("ExistsSurjection({1, 2}, {1, 2, 3})", "FALSE"),
             // Like in TLC, the last element is combined last.
             ("FoldFunction(LAMBDA x, y : x - y, 0, <<10, 20, 5>>)", "-5"),
-            ("FoldFunctionOnSet(LAMBDA x, y : x - y, 0, <<10, 20, 5>>, {1, 3})", "-5"),
-            ("SumFunction(<<4, 5, 6>>) + SumFunctionOnSet(<<4, 5, 6>>, {2, 3})", "26"),
+            (
+                "FoldFunctionOnSet(LAMBDA x, y : x - y, 0, <<10, 20, 5>>, {1, 3})",
+                "-5",
+            ),
+            (
+                "SumFunction(<<4, 5, 6>>) + SumFunctionOnSet(<<4, 5, 6>>, {2, 3})",
+                "26",
+            ),
         ],
     );
 }
@@ -67,7 +89,12 @@ fn finite_sets() {
             ("ChooseUnique({2, 3, 4, 5}, LAMBDA x : x % 3 = 1)", "4"),
         ],
     );
-    assert!(value_in("FiniteSetsExt", "", "Max({})", &[]).unwrap_err().message.contains("no largest element"));
+    assert!(
+        value_in("FiniteSetsExt", "", "Max({})", &[])
+            .unwrap_err()
+            .message
+            .contains("no largest element")
+    );
 }
 
 #[test]
@@ -78,41 +105,77 @@ fn sequences() {
             ("SetToSeq({3, 1, 2})", "<<1, 2, 3>>"),
             ("SetToSeqs({1, 2})", "{<<1, 2>>, <<2, 1>>}"),
             ("SetToSortSeq({3, 1, 2}, >)", "<<3, 2, 1>>"),
-            ("SetToAllKPermutations({1, 2})", "{<<>>, <<1>>, <<2>>, <<1, 2>>, <<2, 1>>}"),
+            (
+                "SetToAllKPermutations({1, 2})",
+                "{<<>>, <<1>>, <<2>>, <<1, 2>>, <<2, 1>>}",
+            ),
             ("ToBag(<<5, 6, 5>>)", "(5 :> 2 @@ 6 :> 1)"),
             ("BoundedSeq({7}, 2) = {<<>>, <<7>>, <<7, 7>>}", "TRUE"),
-            ("<<Contains(<<1, 2>>, 2), IsSorted(<<1, 2, 2>>, <), IsSorted(<<1, 2, 2>>, <=)>>", "<<TRUE, FALSE, TRUE>>"),
-            ("Reverse(<<1, 2, 3>>) \\o Remove(<<1, 2, 1>>, 1) \\o ReplaceAll(<<1, 2>>, 2, 9)", "<<3, 2, 1, 2, 1, 9>>"),
+            (
+                "<<Contains(<<1, 2>>, 2), IsSorted(<<1, 2, 2>>, <), IsSorted(<<1, 2, 2>>, <=)>>",
+                "<<TRUE, FALSE, TRUE>>",
+            ),
+            (
+                "Reverse(<<1, 2, 3>>) \\o Remove(<<1, 2, 1>>, 1) \\o ReplaceAll(<<1, 2>>, 2, 9)",
+                "<<3, 2, 1, 2, 1, 9>>",
+            ),
             ("SelectInSeq(<<1, 5, 7>>, LAMBDA x : x > 4)", "2"),
             ("SelectLastInSeq(<<1, 5, 7>>, LAMBDA x : x > 9)", "0"),
             (
                 "InsertAt(<<1, 2>>, 2, 9) \\o RemoveAt(<<1, 2>>, 1) \\o ReplaceAt(<<1, 2>>, 1, 8)",
                 "<<1, 9, 2, 2, 8, 2>>",
             ),
-            ("RemoveFirst(<<1, 2, 1>>, 1) \\o Cons(0, <<1>>) \\o Snoc(0, <<1>>)", "<<2, 1, 0, 1, 1, 0>>"),
-            ("<<Front(<<1, 2, 3>>), Last(<<1, 2, 3>>)>>", "<<<<1, 2>>, 3>>"),
+            (
+                "RemoveFirst(<<1, 2, 1>>, 1) \\o Cons(0, <<1>>) \\o Snoc(0, <<1>>)",
+                "<<2, 1, 0, 1, 1, 0>>",
+            ),
+            (
+                "<<Front(<<1, 2, 3>>), Last(<<1, 2, 3>>)>>",
+                "<<<<1, 2>>, 3>>",
+            ),
             (
                 "<<IsPrefix(<<1>>, <<1, 2>>), IsSuffix(<<1>>, <<1, 2>>), IsStrictPrefix(<<1>>, <<1>>)>>",
                 "<<TRUE, FALSE, FALSE>>",
             ),
-            ("Prefixes(<<1, 2>>) \\cup Suffixes(<<1, 2>>)", "{<<>>, <<1>>, <<2>>, <<1, 2>>}"),
-            ("LongestCommonPrefix({<<1, 2, 3>>, <<1, 2, 4>>})", "<<1, 2>>"),
+            (
+                "Prefixes(<<1, 2>>) \\cup Suffixes(<<1, 2>>)",
+                "{<<>>, <<1>>, <<2>>, <<1, 2>>}",
+            ),
+            (
+                "LongestCommonPrefix({<<1, 2, 3>>, <<1, 2, 4>>})",
+                "<<1, 2>>",
+            ),
             ("<<SeqMod(4, 4), SeqMod(5, 4)>>", "<<4, 1>>"),
             ("FoldSeq(LAMBDA x, y : x - y, 0, <<10, 20, 5>>)", "-5"),
             ("FoldLeft(LAMBDA x, y : x - y, 0, <<10, 20, 5>>)", "-35"),
             ("FoldRight(LAMBDA x, y : x - y, <<10, 20, 5>>, 0)", "-5"),
-            ("FoldLeftDomain(LAMBDA x, y : 10 * x + y, 0, <<7, 7>>)", "12"),
-            ("FoldRightDomain(LAMBDA x, y : 10 * y + x, <<7, 7>>, 0)", "21"),
+            (
+                "FoldLeftDomain(LAMBDA x, y : 10 * x + y, 0, <<7, 7>>)",
+                "12",
+            ),
+            (
+                "FoldRightDomain(LAMBDA x, y : 10 * y + x, <<7, 7>>, 0)",
+                "21",
+            ),
             ("FlattenSeq(<<<<1>>, <<>>, <<2, 3>>>>)", "<<1, 2, 3>>"),
             (
                 "<<Zip(<<1, 2>>, <<3, 4>>), Interleave(<<1, 2>>, <<3, 4>>)>>",
                 "<<<<<<1, 3>>, <<2, 4>>>>, <<<<1>>, <<3>>, <<2>>, <<4>>>>>>",
             ),
             ("SubSeqs(<<1, 2>>)", "{<<>>, <<1>>, <<2>>, <<1, 2>>}"),
-            ("AllSubSeqs(<<1, 2, 3>>) \\ SubSeqs(<<1, 2, 3>>)", "{<<1, 3>>}"),
+            (
+                "AllSubSeqs(<<1, 2, 3>>) \\ SubSeqs(<<1, 2, 3>>)",
+                "{<<1, 3>>}",
+            ),
             ("IndexFirstSubSeq(<<2, 3>>, <<1, 2, 3, 2, 3>>)", "2"),
-            ("ReplaceFirstSubSeq(<<9>>, <<2, 3>>, <<1, 2, 3, 2, 3>>)", "<<1, 9, 2, 3>>"),
-            ("ReplaceAllSubSeqs(<<9>>, <<2, 3>>, <<1, 2, 3, 2, 3>>)", "<<1, 9, 9>>"),
+            (
+                "ReplaceFirstSubSeq(<<9>>, <<2, 3>>, <<1, 2, 3, 2, 3>>)",
+                "<<1, 9, 2, 3>>",
+            ),
+            (
+                "ReplaceAllSubSeqs(<<9>>, <<2, 3>>, <<1, 2, 3, 2, 3>>)",
+                "<<1, 9, 9>>",
+            ),
             ("ReplaceAllSubSeqs(\"-\", \"\", \"ab\")", "\"-a-b\""),
         ],
     );
@@ -126,10 +189,22 @@ fn bags_bits_and_numbers() {
             ("BagAdd(BagAdd(EmptyBag, 5), 5)", "(5 :> 2)"),
             ("BagRemove(SetToBag({5, 6}), 5)", "(6 :> 1)"),
             ("BagRemoveAll(BagAdd(SetToBag({5, 6}), 5), 5)", "(6 :> 1)"),
-            ("FoldBag(LAMBDA x, y : 10 * x + y, 0, BagAdd(SetToBag({1, 2}), 1))", "112"),
-            ("<<SumBag(BagAdd(SetToBag({3, 4}), 3)), ProductBag(BagAdd(SetToBag({3, 4}), 3))>>", "<<10, 36>>"),
-            ("<<12 & 10, 12 | 10, 12 ^^ 10, Not(10), shiftR(12, 2)>>", "<<8, 14, 6, 5, 3>>"),
-            ("<<factorial[0], factorial[5], choose(5, 2), choose(40, 20)>>", "<<1, 120, 10, 137846528820>>"),
+            (
+                "FoldBag(LAMBDA x, y : 10 * x + y, 0, BagAdd(SetToBag({1, 2}), 1))",
+                "112",
+            ),
+            (
+                "<<SumBag(BagAdd(SetToBag({3, 4}), 3)), ProductBag(BagAdd(SetToBag({3, 4}), 3))>>",
+                "<<10, 36>>",
+            ),
+            (
+                "<<12 & 10, 12 | 10, 12 ^^ 10, Not(10), shiftR(12, 2)>>",
+                "<<8, 14, 6, 5, 3>>",
+            ),
+            (
+                "<<factorial[0], factorial[5], choose(5, 2), choose(40, 20)>>",
+                "<<1, 120, 10, 137846528820>>",
+            ),
             ("Add(Half(One), Half(Half(One)))", "[den |-> 4, num |-> 3]"),
             (
                 "<<PrettyPrint(Zero), PrettyPrint(Half(One)), IsDyadicRational([den |-> 6, num |-> 1])>>",
@@ -144,30 +219,72 @@ fn graphs_and_relations() {
     let graph = "[node |-> 1..4, edge |-> {<<1, 2>>, <<2, 3>>, <<3, 1>>, <<4, 1>>}]";
     let definitions = format!("G == {graph}");
     for (expr, expected) in [
-        ("<<IsDirectedGraph(G), HasCycle(G), IsStronglyConnected(G)>>", "<<TRUE, TRUE, FALSE>>"),
-        ("<<Descendants(G, 4), Ancestors(G, 4), Ancestors(G, 1)>>", "<<{1, 2, 3}, {}, {1, 2, 3, 4}>>"),
-        ("<<Roots(G), Leaves(G), InDegree(G, 1), OutDegree(G, 1)>>", "<<{4}, {}, 2, 1>>"),
-        ("<<AreConnectedIn(4, 3, G), AreConnectedIn(3, 4, G), AreConnectedIn(4, 4, G)>>", "<<TRUE, FALSE, TRUE>>"),
-        ("{p \\in SimplePath(G) : p[1] = 4}", "{<<4>>, <<4, 1>>, <<4, 1, 2>>, <<4, 1, 2, 3>>}"),
-        ("<<ConnectionsIn(G)[4, 2], ConnectionsIn(G)[2, 4]>>", "<<TRUE, FALSE>>"),
-        ("Cardinality(DirectedSubgraph(G)) > 1 /\\ Transpose(Transpose(G)) = G", "TRUE"),
-        ("IsTreeWithRoot([node |-> 1..3, edge |-> {<<2, 1>>, <<3, 1>>}], 1)", "TRUE"),
+        (
+            "<<IsDirectedGraph(G), HasCycle(G), IsStronglyConnected(G)>>",
+            "<<TRUE, TRUE, FALSE>>",
+        ),
+        (
+            "<<Descendants(G, 4), Ancestors(G, 4), Ancestors(G, 1)>>",
+            "<<{1, 2, 3}, {}, {1, 2, 3, 4}>>",
+        ),
+        (
+            "<<Roots(G), Leaves(G), InDegree(G, 1), OutDegree(G, 1)>>",
+            "<<{4}, {}, 2, 1>>",
+        ),
+        (
+            "<<AreConnectedIn(4, 3, G), AreConnectedIn(3, 4, G), AreConnectedIn(4, 4, G)>>",
+            "<<TRUE, FALSE, TRUE>>",
+        ),
+        (
+            "{p \\in SimplePath(G) : p[1] = 4}",
+            "{<<4>>, <<4, 1>>, <<4, 1, 2>>, <<4, 1, 2, 3>>}",
+        ),
+        (
+            "<<ConnectionsIn(G)[4, 2], ConnectionsIn(G)[2, 4]>>",
+            "<<TRUE, FALSE>>",
+        ),
+        (
+            "Cardinality(DirectedSubgraph(G)) > 1 /\\ Transpose(Transpose(G)) = G",
+            "TRUE",
+        ),
+        (
+            "IsTreeWithRoot([node |-> 1..3, edge |-> {<<2, 1>>, <<3, 1>>}], 1)",
+            "TRUE",
+        ),
         ("IsBipartiteWithPartitions(G, {1, 3}, {2, 4})", "FALSE"),
         ("Cardinality(Graphs({1, 2}))", "16"),
-        ("IsTotallyOrderedUnder(<=, 1..3) /\\ IsStrictlyTotallyOrderedUnder(<, 1..3)", "TRUE"),
-        ("TransitiveClosure([p \\in (1..3) \\X (1..3) |-> p[2] = p[1] + 1], 1..3)[1, 3]", "TRUE"),
+        (
+            "IsTotallyOrderedUnder(<=, 1..3) /\\ IsStrictlyTotallyOrderedUnder(<, 1..3)",
+            "TRUE",
+        ),
+        (
+            "TransitiveClosure([p \\in (1..3) \\X (1..3) |-> p[2] = p[1] + 1], 1..3)[1, 3]",
+            "TRUE",
+        ),
     ] {
-        let value = value_in("Graphs", &definitions, expr, &[]).unwrap_or_else(|error| panic!("{expr}: {error}"));
+        let value = value_in("Graphs", &definitions, expr, &[])
+            .unwrap_or_else(|error| panic!("{expr}: {error}"));
         assert_eq!(value.to_string(), expected, "{expr}");
     }
     let undirected = "[node |-> 1..4, edge |-> {{1, 2}, {2, 3}}]";
     check(
         "UndirectedGraphs, Integers",
         &[
-            (&format!("ConnectedComponents({undirected})"), "{{4}, {1, 2, 3}}"),
+            (
+                &format!("ConnectedComponents({undirected})"),
+                "{{4}, {1, 2, 3}}",
+            ),
             (&format!("AreConnectedIn(1, 3, {undirected})"), "TRUE"),
-            (&format!("<<1, 2, 3>> \\in SimplePath({undirected})"), "TRUE"),
-            (&format!("IsLoopFreeUndirectedGraph({undirected}) /\\ ~IsStronglyConnected({undirected})"), "TRUE"),
+            (
+                &format!("<<1, 2, 3>> \\in SimplePath({undirected})"),
+                "TRUE",
+            ),
+            (
+                &format!(
+                    "IsLoopFreeUndirectedGraph({undirected}) /\\ ~IsStronglyConnected({undirected})"
+                ),
+                "TRUE",
+            ),
         ],
     );
 }
@@ -175,30 +292,54 @@ fn graphs_and_relations() {
 #[test]
 fn logs_and_texts() {
     let line = |node: &str, clock: &str| format!("[node |-> {node}, vc |-> {clock}]");
-    let (first, second, third) = (line("1", "<<1, 0>>"), line("1", "<<2, 0>>"), line("2", "<<2, 1>>"));
+    let (first, second, third) = (
+        line("1", "<<1, 0>>"),
+        line("1", "<<2, 0>>"),
+        line("2", "<<2, 1>>"),
+    );
     let order = "CausalOrder(log, LAMBDA l : l.vc, LAMBDA l : l.node, LAMBDA c : DOMAIN c)";
     let definitions = format!("log == <<{third}, {second}, {first}>>");
     let sorted = value_in("VectorClocks", &definitions, order, &[]).unwrap();
     assert_eq!(
         sorted.to_string(),
-        value_in("VectorClocks", "", &format!("<<{first}, {second}, {third}>>"), &[]).unwrap().to_string()
+        value_in(
+            "VectorClocks",
+            "",
+            &format!("<<{first}, {second}, {third}>>"),
+            &[]
+        )
+        .unwrap()
+        .to_string()
     );
     check(
         "Json, IOUtils, TLCExt, Integers",
         &[
-            ("ToJson([a |-> <<1, TRUE>>, b |-> {\"x\", \"y\"}])", r#""{\"a\":[1,true],\"b\":[\"x\",\"y\"]}""#),
+            (
+                "ToJson([a |-> <<1, TRUE>>, b |-> {\"x\", \"y\"}])",
+                r#""{\"a\":[1,true],\"b\":[\"x\",\"y\"]}""#,
+            ),
             ("ToJson([i \\in {2, 3} |-> i])", r#""{\"2\":2,\"3\":3}""#),
             ("ToJsonArray(<<1, 2>>)", r#""[1,2]""#),
             ("<<atoi(\"-17\"), zeroPadN(42, 5)>>", r#"<<-17, "00042">>"#),
-            ("<<AssertEq(1, 1), AssertError(\"\", 1 \\div 0), AssertError(\"\", 1)>>", "<<TRUE, TRUE, FALSE>>"),
+            (
+                "<<AssertEq(1, 1), AssertError(\"\", 1 \\div 0), AssertError(\"\", 1)>>",
+                "<<TRUE, TRUE, FALSE>>",
+            ),
         ],
     );
     let error = value_in("Json", "", "JsonDeserialize(\"f\")", &[]).unwrap_err();
-    assert!(error.message.contains("this command does not allow a spec to read files"), "{error}");
+    assert!(
+        error
+            .message
+            .contains("this command does not allow a spec to read files"),
+        "{error}"
+    );
     for refused in ["IOEnv", "IOExec(<<\"ls\">>)", "ndJsonSerialize(\"f\", 1)"] {
         let error = value_in("Json, IOUtils", "", refused, &[]).unwrap_err();
         assert!(
-            error.message.contains("which is not supported: evaluation must depend only on the spec"),
+            error
+                .message
+                .contains("which is not supported: evaluation must depend only on the spec"),
             "{refused}: {error}"
         );
     }
@@ -209,14 +350,33 @@ fn logs_and_texts() {
 fn natives_agree_with_their_definitions() {
     let pairs = [
         ("SequencesExt", "Reverse", &["<<>>", "<<1, 2, 3>>"][..]),
-        ("SequencesExt", "FlattenSeq", &["<<>>", "<<<<1>>, <<>>, <<2, 3>>>>"]),
+        (
+            "SequencesExt",
+            "FlattenSeq",
+            &["<<>>", "<<<<1>>, <<>>, <<2, 3>>>>"],
+        ),
         ("SequencesExt", "AllSubSeqs", &["<<>>", "<<1, 2, 1>>"]),
         ("SequencesExt", "SetToSeqs", &["{}", "{1, 2, 3}"]),
         ("SequencesExt", "SetToSeq", &["{}", "{4, 1, 3}"]),
         ("SequencesExt", "Contains", &["<<1>>, 1", "<<>>, 1"]),
-        ("SequencesExt", "IsPrefix", &["<<1>>, <<1, 2>>", "<<1>>, <<>>"]),
-        ("SequencesExt", "ReplaceFirstSubSeq", &["<<9>>, <<1>>, <<2, 1, 1>>", "<<9>>, <<>>, <<2>>"]),
-        ("SequencesExt", "ReplaceAllSubSeqs", &["<<9>>, <<1, 1>>, <<1, 1, 1, 2, 1, 1>>", "<<9>>, <<>>, <<1, 2>>"]),
+        (
+            "SequencesExt",
+            "IsPrefix",
+            &["<<1>>, <<1, 2>>", "<<1>>, <<>>"],
+        ),
+        (
+            "SequencesExt",
+            "ReplaceFirstSubSeq",
+            &["<<9>>, <<1>>, <<2, 1, 1>>", "<<9>>, <<>>, <<2>>"],
+        ),
+        (
+            "SequencesExt",
+            "ReplaceAllSubSeqs",
+            &[
+                "<<9>>, <<1, 1>>, <<1, 1, 1, 2, 1, 1>>",
+                "<<9>>, <<>>, <<1, 2>>",
+            ],
+        ),
         ("SequencesExt", "FoldLeft", &["-, 0, <<1, 2, 3>>"]),
         ("SequencesExt", "FoldRight", &["-, <<1, 2, 3>>, 0"]),
         ("SequencesExt", "FoldLeftDomain", &["-, 0, <<7, 7, 7>>"]),
@@ -248,25 +408,55 @@ fn natives_agree_with_their_definitions() {
 
 #[test]
 fn a_user_file_replaces_a_standard_module() {
-    let own = [("Functions.tla", "---- MODULE Functions ----\nRange(f) == \"own\"\n====\n")];
-    assert_eq!(value_in("Functions", "", "Range(<<1>>)", &own).unwrap().to_string(), "\"own\"");
+    let own = [(
+        "Functions.tla",
+        "---- MODULE Functions ----\nRange(f) == \"own\"\n====\n",
+    )];
+    assert_eq!(
+        value_in("Functions", "", "Range(<<1>>)", &own)
+            .unwrap()
+            .to_string(),
+        "\"own\""
+    );
 }
 
 #[test]
 fn operators_of_indirectly_extended_modules_can_be_redefined() {
-    assert_eq!(value_in("SequencesExt", "", "Max({1, 2}) + Cardinality({7})", &[]).unwrap().to_string(), "3");
+    assert_eq!(
+        value_in("SequencesExt", "", "Max({1, 2}) + Cardinality({7})", &[])
+            .unwrap()
+            .to_string(),
+        "3"
+    );
     let own = "Max(S) == 77\nRange(a, b) == a..b\n";
     assert_eq!(
-        value_in("SequencesExt, Naturals", own, "<<Max({1}), Range(1, 2), Last(<<5>>)>>", &[]).unwrap().to_string(),
+        value_in(
+            "SequencesExt, Naturals",
+            own,
+            "<<Max({1}), Range(1, 2), Last(<<5>>)>>",
+            &[]
+        )
+        .unwrap()
+        .to_string(),
         "<<77, {1, 2}, 5>>"
     );
     // A module cannot redefine an operator of the module that it extends directly.
-    assert!(try_spec("EXTENDS SequencesExt\nLast(s) == 1", "").err().unwrap().render().contains("defined twice"));
+    assert!(
+        try_spec("EXTENDS SequencesExt\nLast(s) == 1", "")
+            .err()
+            .unwrap()
+            .render()
+            .contains("defined twice")
+    );
 }
 
 #[test]
 fn definitions_of_a_spec_do_not_include_standard_modules() {
     let spec = spec_of("EXTENDS SequencesExt\nOwn == Last(<<1>>)", "", &[]);
-    let names: Vec<String> = spec.definitions().iter().map(|definition| definition.name.to_string()).collect();
+    let names: Vec<String> = spec
+        .definitions()
+        .iter()
+        .map(|definition| definition.name.to_string())
+        .collect();
     assert_eq!(names, ["Own"]);
 }

@@ -20,8 +20,15 @@ use crate::value::Value;
 /// Returns the files of a spec whose root module `M` has this body.
 fn files(body: &str, config: &str, others: &[(&str, &str)]) -> Memory {
     let root = format!("---- MODULE M ----\n{body}\n====\n");
-    let mut files = vec![("M.tla".to_owned(), root), ("M.cfg".to_owned(), config.to_owned())];
-    files.extend(others.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())));
+    let mut files = vec![
+        ("M.tla".to_owned(), root),
+        ("M.cfg".to_owned(), config.to_owned()),
+    ];
+    files.extend(
+        others
+            .iter()
+            .map(|(name, text)| ((*name).to_owned(), (*text).to_owned())),
+    );
     Memory::new(files)
 }
 
@@ -34,21 +41,25 @@ fn spec(body: &str, config: &str) -> Spec {
 }
 
 fn spec_of(body: &str, config: &str, others: &[(&str, &str)]) -> Spec {
-    Spec::load(&files(body, config, others), "M.tla", "M.cfg").unwrap_or_else(|error| panic!("{}", error.render()))
+    Spec::load(&files(body, config, others), "M.tla", "M.cfg")
+        .unwrap_or_else(|error| panic!("{}", error.render()))
 }
 
 /// Returns the error messages of a spec that cannot be loaded.
 fn load_errors(body: &str, config: &str) -> String {
     match try_spec(body, config) {
         Ok(_) => panic!("the spec loads"),
-        Err(error) => {
-            error.diagnostics.iter().map(|error| format!("{}\n{}\n", error.message, error.notes.join("\n"))).collect()
-        }
+        Err(error) => error
+            .diagnostics
+            .iter()
+            .map(|error| format!("{}\n{}\n", error.message, error.notes.join("\n")))
+            .collect(),
     }
 }
 
 /// The beginning of a module with two variables and their initial values.
-const HEADLESS: &str = "EXTENDS Naturals, Sequences, TLC\nVARIABLES x, y\nInit == x = 0 /\\ y = 0\n";
+const HEADLESS: &str =
+    "EXTENDS Naturals, Sequences, TLC\nVARIABLES x, y\nInit == x = 0 /\\ y = 0\n";
 
 const STANDARD: &str = "EXTENDS Integers, Sequences, FiniteSets, TLC, Bags\n";
 
@@ -56,7 +67,9 @@ const STANDARD: &str = "EXTENDS Integers, Sequences, FiniteSets, TLC, Bags\n";
 fn value_with(definitions: &str, expr: &str) -> Result<Value, EvalError> {
     let body = format!("{STANDARD}{definitions}\nResult == {expr}");
     let mut spec = spec(&body, "");
-    let id = spec.expression("Result").unwrap_or_else(|error| panic!("{}", error.render(spec.sources())));
+    let id = spec
+        .expression("Result")
+        .unwrap_or_else(|error| panic!("{}", error.render(spec.sources())));
     Evaluator::new(&spec).eval(&spec, id, &State::new(Vec::new()))
 }
 
@@ -84,7 +97,9 @@ fn check(cases: &[(&str, &str)]) {
 fn successors(spec: &Spec, state: &State) -> Vec<String> {
     let mut found = Vec::new();
     Evaluator::new(spec)
-        .successors(spec, state, &mut |name, state| found.push(format!("{name} {state:?}")))
+        .successors(spec, state, &mut |name, state| {
+            found.push(format!("{name} {state:?}"))
+        })
         .unwrap_or_else(|error| panic!("{}", error.to_diagnostic().render(spec.sources())));
     found.sort();
     found

@@ -36,7 +36,8 @@ Inv == /\ x \in 0..N
        /\ Nil \notin S
 "#;
 
-const CONFIG: &str = "CONSTANTS N = 3 Nil = Nil S = {s1, s2}\nSPECIFICATION Spec\nINVARIANT Inv\nVIEW vars";
+const CONFIG: &str =
+    "CONSTANTS N = 3 Nil = Nil S = {s1, s2}\nSPECIFICATION Spec\nINVARIANT Inv\nVIEW vars";
 
 struct Random(u64);
 
@@ -54,8 +55,10 @@ fn pieces(text: &str) -> Vec<&str> {
     let mut pieces = Vec::new();
     let mut rest = text;
     while let Some(first) = rest.chars().next() {
-        let same =
-            |c: char| c.is_alphanumeric() == first.is_alphanumeric() && c.is_whitespace() == first.is_whitespace();
+        let same = |c: char| {
+            c.is_alphanumeric() == first.is_alphanumeric()
+                && c.is_whitespace() == first.is_whitespace()
+        };
         let end = rest.find(|c| !same(c)).unwrap_or(rest.len());
         let (piece, after) = rest.split_at(end);
         pieces.push(piece);
@@ -79,9 +82,18 @@ fn mutated(text: &str, random: &mut Random) -> String {
 }
 
 fn run(body: &str, config: &str) -> bool {
-    let Ok(spec) = Spec::load(&files(body, config, &[]), "M.tla", "M.cfg") else { return false };
-    let evaluation = Limits { steps: 100_000, ..Limits::default() };
-    let limits = CheckLimits { states: 200, evaluation, ..CheckLimits::default() };
+    let Ok(spec) = Spec::load(&files(body, config, &[]), "M.tla", "M.cfg") else {
+        return false;
+    };
+    let evaluation = Limits {
+        steps: 100_000,
+        ..Limits::default()
+    };
+    let limits = CheckLimits {
+        states: 200,
+        evaluation,
+        ..CheckLimits::default()
+    };
     check(&spec, limits).generated > 0
 }
 

@@ -12,7 +12,10 @@ fn logic_goes_from_left_to_right_and_stops_early() {
         ("TRUE <=> FALSE", "FALSE"),
         ("~TRUE", "FALSE"),
         ("IF 1 < 2 THEN \"yes\" ELSE 1 \\div 0", "\"yes\""),
-        ("CASE 1 = 2 -> \"a\" [] 2 = 2 -> \"b\" [] OTHER -> \"c\"", "\"b\""),
+        (
+            "CASE 1 = 2 -> \"a\" [] 2 = 2 -> \"b\" [] OTHER -> \"c\"",
+            "\"b\"",
+        ),
         ("CASE 1 = 2 -> \"a\" [] OTHER -> \"c\"", "\"c\""),
     ]);
 }
@@ -51,14 +54,20 @@ fn sets_and_quantifiers() {
         ("5 \\in {n \\in Nat : n > 3}", "TRUE"),
         ("<<5, 4>> \\in [1..2 -> {n \\in Nat : n > 3}]", "TRUE"),
         ("<<5, 3>> \\in [1..2 -> {n \\in Nat : n > 3}]", "FALSE"),
-        ("[a |-> {4}, b |-> <<5>>] \\in [a : SUBSET {n \\in Nat : n > 3}, b : Seq({n \\in Nat : n > 4})]", "TRUE"),
+        (
+            "[a |-> {4}, b |-> <<5>>] \\in [a : SUBSET {n \\in Nat : n > 3}, b : Seq({n \\in Nat : n > 4})]",
+            "TRUE",
+        ),
         ("<<1, 5>> \\in Nat \\X {n \\in Nat : n > 5}", "FALSE"),
         ("{1, 2} \\subseteq Nat", "TRUE"),
         ("<<1, 2>> \\in Seq(Nat)", "TRUE"),
         ("2 \\notin 1..3", "FALSE"),
         ("IsFiniteSet(Nat)", "FALSE"),
         ("Cardinality([1..2 -> {\"a\", \"b\", \"c\"}])", "9"),
-        ("[a : {1, 2}, b : {3}] = {[a |-> 1, b |-> 3], [a |-> 2, b |-> 3]}", "TRUE"),
+        (
+            "[a : {1, 2}, b : {3}] = {[a |-> 1, b |-> 3], [a |-> 2, b |-> 3]}",
+            "TRUE",
+        ),
         ("BOOLEAN", "{FALSE, TRUE}"),
         ("\"a\" \\in STRING", "TRUE"),
     ]);
@@ -77,7 +86,10 @@ fn functions_records_and_sequences() {
         ("[x \\in 1..2, y \\in 1..2 |-> x + y][2, 1]", "3"),
         ("[a |-> 1, b |-> 2].b", "2"),
         ("[a |-> 1][\"a\"]", "1"),
-        ("[[a |-> 1, b |-> <<1, 2>>] EXCEPT !.a = @ + 1, !.b[2] = 7]", "[a |-> 2, b |-> <<1, 7>>]"),
+        (
+            "[[a |-> 1, b |-> <<1, 2>>] EXCEPT !.a = @ + 1, !.b[2] = 7]",
+            "[a |-> 2, b |-> <<1, 7>>]",
+        ),
         ("[<<1, 2>> EXCEPT ![5] = 0]", "<<1, 2>>"),
         ("DOMAIN <<\"a\", \"b\">>", "{1, 2}"),
         ("DOMAIN [a |-> 1]", "{\"a\"}"),
@@ -88,10 +100,16 @@ fn functions_records_and_sequences() {
         ("SubSeq(<<1, 2, 3, 4>>, 2, 3)", "<<2, 3>>"),
         ("SelectSeq(<<1, 2, 3, 4>>, LAMBDA x : x > 2)", "<<3, 4>>"),
         ("SortSeq(<<3, 1, 2>>, <)", "<<1, 2, 3>>"),
-        ("(\"a\" :> 1) @@ (\"b\" :> 2) @@ (\"a\" :> 3)", "[a |-> 1, b |-> 2]"),
+        (
+            "(\"a\" :> 1) @@ (\"b\" :> 2) @@ (\"a\" :> 3)",
+            "[a |-> 1, b |-> 2]",
+        ),
         ("Cardinality(Permutations({1, 2, 3}))", "6"),
         ("BagCardinality(SetToBag({1, 2}) (+) SetToBag({2, 3}))", "4"),
-        ("BagOfAll(LAMBDA x : x % 2, SetToBag({1, 2, 3}))", "(0 :> 1 @@ 1 :> 2)"),
+        (
+            "BagOfAll(LAMBDA x : x % 2, SetToBag({1, 2, 3}))",
+            "(0 :> 1 @@ 1 :> 2)",
+        ),
         ("ToString(<<1, \"a\">>)", "\"<<1, \\\"a\\\">>\""),
         ("[1..2 -> {7}] = {<<7, 7>>}", "TRUE"),
     ]);
@@ -107,8 +125,14 @@ fn let_is_evaluated_only_if_used() {
     check(&[
         ("LET x == 1 \\div 0 IN 5", "5"),
         ("LET x == 2 f(a, b) == a * x + b IN f(3, x)", "8"),
-        ("LET f[n \\in 0..5] == IF n = 0 THEN 1 ELSE n * f[n - 1] IN f[5]", "120"),
-        ("LET RECURSIVE F(_) F(n) == IF n = 0 THEN 0 ELSE n + F(n - 1) IN F(10)", "55"),
+        (
+            "LET f[n \\in 0..5] == IF n = 0 THEN 1 ELSE n * f[n - 1] IN f[5]",
+            "120",
+        ),
+        (
+            "LET RECURSIVE F(_) F(n) == IF n = 0 THEN 0 ELSE n + F(n - 1) IN F(10)",
+            "55",
+        ),
         ("LET g == [x \\in 1..2 |-> x] IN g[1] + g[2]", "3"),
     ]);
 }
@@ -121,29 +145,65 @@ fn names_are_not_captured() {
     assert_eq!(get("G(1)"), "12");
     assert_eq!(get("LET k == 5 IN Twice(LAMBDA a : a + k, 1)"), "11");
     assert_eq!(get("Twice(G, 1)"), "23");
-    assert_eq!(get("{Shift(a, {a, a + 1}) : a \\in {1, 2}}"), "{{2, 3}, {4, 5}}");
+    assert_eq!(
+        get("{Shift(a, {a, a + 1}) : a \\in {1, 2}}"),
+        "{{2, 3}, {4, 5}}"
+    );
     assert_eq!(get("Twice(LAMBDA s : F(F(s)), 1)"), "41");
 }
 
 #[test]
 fn unused_arguments_are_not_evaluated() {
-    let definitions = "First(a, b) == a\nRECURSIVE Down(_, _)\nDown(n, b) == IF n = 0 THEN 0 ELSE Down(n - 1, b)";
-    assert_eq!(value_with(definitions, "First(1, 1 \\div 0)").unwrap().to_string(), "1");
-    assert_eq!(value_with(definitions, "Down(3, 1 \\div 0)").unwrap().to_string(), "0");
+    let definitions =
+        "First(a, b) == a\nRECURSIVE Down(_, _)\nDown(n, b) == IF n = 0 THEN 0 ELSE Down(n - 1, b)";
+    assert_eq!(
+        value_with(definitions, "First(1, 1 \\div 0)")
+            .unwrap()
+            .to_string(),
+        "1"
+    );
+    assert_eq!(
+        value_with(definitions, "Down(3, 1 \\div 0)")
+            .unwrap()
+            .to_string(),
+        "0"
+    );
 }
 
 #[test]
 fn random_values_are_elements_of_their_set() {
     let definitions = "R == INSTANCE Randomization\nD == RandomElement(1..1000)\n";
     let get = |expr: &str| value_with(definitions, expr).unwrap().to_string();
-    assert_eq!(get("RandomElement(1..6) \\in 1..6 /\\ RandomElement({7}) = 7"), "TRUE");
-    assert_eq!(get("D = D /\\ D \\in 1..1000"), "TRUE", "a constant is drawn once");
-    assert_eq!(get("Cardinality({i \\in 1..50 : RandomElement(1..1000) # D}) > 40"), "TRUE", "others are drawn anew");
-    assert_eq!(get("LET T == R!RandomSubset(3, 1..9) IN Cardinality(T) = 3 /\\ T \\subseteq 1..9"), "TRUE");
+    assert_eq!(
+        get("RandomElement(1..6) \\in 1..6 /\\ RandomElement({7}) = 7"),
+        "TRUE"
+    );
+    assert_eq!(
+        get("D = D /\\ D \\in 1..1000"),
+        "TRUE",
+        "a constant is drawn once"
+    );
+    assert_eq!(
+        get("Cardinality({i \\in 1..50 : RandomElement(1..1000) # D}) > 40"),
+        "TRUE",
+        "others are drawn anew"
+    );
+    assert_eq!(
+        get("LET T == R!RandomSubset(3, 1..9) IN Cardinality(T) = 3 /\\ T \\subseteq 1..9"),
+        "TRUE"
+    );
     assert_eq!(get("R!RandomSubset(9, 1..2)"), "{1, 2}");
-    assert_eq!(get("\\A T \\in R!RandomSetOfSubsets(5, 2, 1..6) : T \\subseteq 1..6"), "TRUE");
+    assert_eq!(
+        get("\\A T \\in R!RandomSetOfSubsets(5, 2, 1..6) : T \\subseteq 1..6"),
+        "TRUE"
+    );
     assert_eq!(get("Len(R!TestRandomSetOfSubsets(5, 2, 1..6))"), "5");
-    assert!(value_with(definitions, "RandomElement({})").unwrap_err().message.contains("no element"));
+    assert!(
+        value_with(definitions, "RandomElement({})")
+            .unwrap_err()
+            .message
+            .contains("no element")
+    );
 }
 
 #[test]
@@ -157,7 +217,9 @@ fn the_same_state_gives_the_same_random_values() {
         for _ in 0..5 {
             let mut next = Vec::new();
             let last = path.last().unwrap().clone();
-            evaluator.successors(&spec, &last, &mut |_, state| next.push(state)).unwrap();
+            evaluator
+                .successors(&spec, &last, &mut |_, state| next.push(state))
+                .unwrap();
             path.extend(next);
         }
         path
@@ -171,5 +233,10 @@ fn the_same_state_gives_the_same_random_values() {
 #[test]
 fn registers_need_the_model_checker() {
     let error = value_with("", "TLCGet(1)").unwrap_err();
-    assert!(error.message.contains("only be used with `modelfuzz check`"), "{error}");
+    assert!(
+        error
+            .message
+            .contains("only be used with `modelfuzz check`"),
+        "{error}"
+    );
 }

@@ -19,13 +19,24 @@ const TOKENS: &str = "EXTENDS Naturals, Sequences, FiniteSets, TLC\nCONSTANTS No
     Fault == Len(log) < 2 \\/ 1 \\div (IF at[log[1]] = Max THEN 0 ELSE 1) > 0\n\
     Shorter == [][Len(log') <= 1]_vars\nSome == Len(log) <= Low\nSymmetric == Permutations(Nodes)\nView == <<at, log>>\n";
 
-const CONSTANTS: &str = "CONSTANTS n1 = n1 n2 = n2 n3 = n3 Nodes = {n1, n2, n3} Max = 2 Low = 1 INIT Init NEXT Next ";
+const CONSTANTS: &str =
+    "CONSTANTS n1 = n1 n2 = n2 n3 = n3 Nodes = {n1, n2, n3} Max = 2 Low = 1 INIT Init NEXT Next ";
 
 fn run(config: &str, workers: usize, limits: CheckLimits) -> CheckResult {
     let config = format!("{CONSTANTS}{config}");
     let load = || Spec::load(&files(TOKENS, &config, &[]), "M.tla", "M.cfg").ok();
     let spec = spec(TOKENS, &config);
-    check_with(&spec, limits, &Workers { count: workers, load: &load, print: &|_| {}, interrupt: None }, &|_| None)
+    check_with(
+        &spec,
+        limits,
+        &Workers {
+            count: workers,
+            load: &load,
+            print: &|_| {},
+            interrupt: None,
+        },
+        &|_| None,
+    )
 }
 
 /// All that a user sees, in one text.
@@ -49,21 +60,32 @@ fn same_for_all(config: &str, limits: CheckLimits) -> CheckResult {
     let alone = run(config, 1, limits);
     for workers in [2, 3, 8] {
         for _ in 0..3 {
-            assert_eq!(told(&run(config, workers, limits)), told(&alone), "{workers} workers, {config}");
+            assert_eq!(
+                told(&run(config, workers, limits)),
+                told(&alone),
+                "{workers} workers, {config}"
+            );
         }
     }
     alone
 }
 
 fn no_deadlock() -> CheckLimits {
-    CheckLimits { deadlock: false, ..CheckLimits::default() }
+    CheckLimits {
+        deadlock: false,
+        ..CheckLimits::default()
+    }
 }
 
 #[test]
 fn without_a_finding_all_counts_are_the_same() {
     let found = same_for_all("", no_deadlock());
     assert!(matches!(found.verdict, Verdict::Ok), "{:?}", found.verdict);
-    assert!(found.distinct > 5_000 && found.left_on_queue == 0, "{}", found.distinct);
+    assert!(
+        found.distinct > 5_000 && found.left_on_queue == 0,
+        "{}",
+        found.distinct
+    );
     let generated: u64 = found.coverage.iter().map(|one| one.generated).sum();
     let distinct: u64 = found.coverage.iter().map(|one| one.distinct).sum();
     assert_eq!((generated, distinct), (found.generated, found.distinct));
@@ -71,11 +93,25 @@ fn without_a_finding_all_counts_are_the_same() {
 
 #[test]
 fn the_same_counterexample_is_found() {
-    for (config, length) in
-        [("INVARIANT Few", 4), ("INVARIANT Bounded", 8), ("PROPERTY Shorter", 5), ("INVARIANT Some", 5), ("", 0)]
-    {
-        let found = same_for_all(config, CheckLimits { deadlock: config.is_empty(), ..CheckLimits::default() });
-        assert!(length == 0 || found.verdict.path().len() == length, "{config}: {:?}", found.verdict);
+    for (config, length) in [
+        ("INVARIANT Few", 4),
+        ("INVARIANT Bounded", 8),
+        ("PROPERTY Shorter", 5),
+        ("INVARIANT Some", 5),
+        ("", 0),
+    ] {
+        let found = same_for_all(
+            config,
+            CheckLimits {
+                deadlock: config.is_empty(),
+                ..CheckLimits::default()
+            },
+        );
+        assert!(
+            length == 0 || found.verdict.path().len() == length,
+            "{config}: {:?}",
+            found.verdict
+        );
         assert_eq!(found.actions.len(), found.verdict.path().len());
     }
 }
@@ -83,15 +119,25 @@ fn the_same_counterexample_is_found() {
 #[test]
 fn the_same_fault_is_found() {
     let found = same_for_all("INVARIANT Fault", no_deadlock());
-    let Verdict::Error { error, path } = &found.verdict else { panic!("{:?}", found.verdict) };
-    assert!(error.message.contains("\\div 0") && !path.is_empty(), "{}", error.message);
+    let Verdict::Error { error, path } = &found.verdict else {
+        panic!("{:?}", found.verdict)
+    };
+    assert!(
+        error.message.contains("\\div 0") && !path.is_empty(),
+        "{}",
+        error.message
+    );
 }
 
 #[test]
 fn symmetry_and_views_count_the_same() {
     let all = run("", 1, no_deadlock());
     let symmetric = same_for_all("SYMMETRY Symmetric", no_deadlock());
-    assert!(symmetric.distinct < all.distinct / 4 && symmetric.distinct > all.distinct / 6, "{}", symmetric.distinct);
+    assert!(
+        symmetric.distinct < all.distinct / 4 && symmetric.distinct > all.distinct / 6,
+        "{}",
+        symmetric.distinct
+    );
     let viewed = same_for_all("VIEW View", no_deadlock());
     assert!(viewed.distinct < all.distinct, "{}", viewed.distinct);
     same_for_all("VIEW View SYMMETRY Symmetric", no_deadlock());
@@ -101,26 +147,59 @@ fn symmetry_and_views_count_the_same() {
 #[test]
 fn bounds_are_met_at_the_same_place() {
     for states in [1, 7, 100, 2_000] {
-        let found = same_for_all("", CheckLimits { states, ..no_deadlock() });
-        assert!(matches!(found.verdict, Verdict::LimitReached(Limit::States)), "{:?}", found.verdict);
+        let found = same_for_all(
+            "",
+            CheckLimits {
+                states,
+                ..no_deadlock()
+            },
+        );
+        assert!(
+            matches!(found.verdict, Verdict::LimitReached(Limit::States)),
+            "{:?}",
+            found.verdict
+        );
         assert_eq!(found.distinct, states as u64);
     }
-    let found = same_for_all("", CheckLimits { depth: 4, ..no_deadlock() });
-    assert!(matches!(found.verdict, Verdict::LimitReached(Limit::Depth)) && found.depth == 4, "{:?}", found.verdict);
+    let found = same_for_all(
+        "",
+        CheckLimits {
+            depth: 4,
+            ..no_deadlock()
+        },
+    );
+    assert!(
+        matches!(found.verdict, Verdict::LimitReached(Limit::Depth)) && found.depth == 4,
+        "{:?}",
+        found.verdict
+    );
 }
 
 /// The successors of one state are bounded, too.
 #[test]
 fn one_state_cannot_go_far_beyond_the_bound() {
-    let body = "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nNext == x = 0 /\\ x' \\in 1..100000000\n";
+    let body =
+        "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nNext == x = 0 /\\ x' \\in 1..100000000\n";
     let spec = spec(body, "INIT Init NEXT Next");
     let found = check_with(
         &spec,
-        CheckLimits { states: 1_000, ..no_deadlock() },
-        &Workers { count: 1, load: &|| None, print: &|_| {}, interrupt: None },
+        CheckLimits {
+            states: 1_000,
+            ..no_deadlock()
+        },
+        &Workers {
+            count: 1,
+            load: &|| None,
+            print: &|_| {},
+            interrupt: None,
+        },
         &|_| None,
     );
-    assert!(matches!(found.verdict, Verdict::LimitReached(Limit::States)), "{:?}", found.verdict);
+    assert!(
+        matches!(found.verdict, Verdict::LimitReached(Limit::States)),
+        "{:?}",
+        found.verdict
+    );
     assert_eq!((found.distinct, found.generated), (1_000, 1_001));
 }
 
@@ -128,7 +207,11 @@ fn one_state_cannot_go_far_beyond_the_bound() {
 #[test]
 fn one_evaluation_can_be_stopped() {
     let long = "\\A a \\in 1..9000000 : a + 1 > a";
-    for (next, invariant, assumption) in [(long, "TRUE", "TRUE"), ("TRUE", long, "TRUE"), ("TRUE", "TRUE", long)] {
+    for (next, invariant, assumption) in [
+        (long, "TRUE", "TRUE"),
+        ("TRUE", long, "TRUE"),
+        ("TRUE", "TRUE", long),
+    ] {
         let body = format!(
             "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nNext == ({next}) /\\ x' = x\nInv == x = 0 /\\ {invariant}\n\
              ASSUME {assumption}\n"
@@ -140,10 +223,19 @@ fn one_evaluation_can_be_stopped() {
             asking.store(true, Ordering::Relaxed);
             true
         });
-        let workers = Workers { count: 1, load: &|| None, print: &|_| {}, interrupt: Some(interrupt) };
+        let workers = Workers {
+            count: 1,
+            load: &|| None,
+            print: &|_| {},
+            interrupt: Some(interrupt),
+        };
         let watch = |_: &Progress| asked.load(Ordering::Relaxed).then_some(Limit::Time);
         let found = check_with(&spec, no_deadlock(), &workers, &watch);
-        assert!(matches!(found.verdict, Verdict::LimitReached(Limit::Time)), "{body}: {:?}", found.verdict);
+        assert!(
+            matches!(found.verdict, Verdict::LimitReached(Limit::Time)),
+            "{body}: {:?}",
+            found.verdict
+        );
     }
 }
 
@@ -154,7 +246,12 @@ fn an_interrupt_that_never_stops_changes_nothing() {
         Next == (\\A a \\in 1..3000000 : a + 1 > a) /\\ x < 2 /\\ x' = x + RandomElement(1..1000000)\nInv == x = 0\n";
     let spec = spec(body, "INIT Init NEXT Next INVARIANT Inv");
     let run = |interrupt: Option<Interrupt>| {
-        let workers = Workers { count: 1, load: &|| None, print: &|_| {}, interrupt };
+        let workers = Workers {
+            count: 1,
+            load: &|| None,
+            print: &|_| {},
+            interrupt,
+        };
         told(&check_with(&spec, no_deadlock(), &workers, &|_| None))
     };
     assert_eq!(run(None), run(Some(Arc::new(|| false))));
@@ -163,16 +260,26 @@ fn an_interrupt_that_never_stops_changes_nothing() {
 #[test]
 fn whoever_watches_can_stop_it() {
     let spec = spec(TOKENS, CONSTANTS);
-    let stop = |progress: &crate::checker::Progress| (progress.distinct > 500).then_some(Limit::Time);
+    let stop =
+        |progress: &crate::checker::Progress| (progress.distinct > 500).then_some(Limit::Time);
     for workers in [1, 4] {
         let load = || Spec::load(&files(TOKENS, CONSTANTS, &[]), "M.tla", "M.cfg").ok();
         let found = check_with(
             &spec,
             no_deadlock(),
-            &Workers { count: workers, load: &load, print: &|_| {}, interrupt: None },
+            &Workers {
+                count: workers,
+                load: &load,
+                print: &|_| {},
+                interrupt: None,
+            },
             &stop,
         );
-        assert!(matches!(found.verdict, Verdict::LimitReached(Limit::Time)), "{:?}", found.verdict);
+        assert!(
+            matches!(found.verdict, Verdict::LimitReached(Limit::Time)),
+            "{:?}",
+            found.verdict
+        );
         assert!(found.distinct > 500 && found.left_on_queue > 0, "{found:?}");
     }
 }
@@ -184,7 +291,12 @@ fn workers_without_a_spec_do_no_harm() {
     let found = check_with(
         &spec,
         no_deadlock(),
-        &Workers { count: 4, load: &|| None, print: &|_| {}, interrupt: None },
+        &Workers {
+            count: 4,
+            load: &|| None,
+            print: &|_| {},
+            interrupt: None,
+        },
         &|_| None,
     );
     assert_eq!(told(&found), told(&run("", 1, no_deadlock())));
@@ -197,6 +309,19 @@ fn what_the_spec_prints_is_passed_on() {
     let said = std::sync::Mutex::new(Vec::new());
     let say = |line: &str| said.lock().unwrap().push(line.to_owned());
     let spec = spec(body, "INIT Init NEXT Next INVARIANT Inv");
-    check_with(&spec, no_deadlock(), &Workers { count: 1, load: &|| None, print: &say, interrupt: None }, &|_| None);
-    assert_eq!(said.into_inner().unwrap(), ["<<\"assumed\">>", "0", "\"one\"", "1"]);
+    check_with(
+        &spec,
+        no_deadlock(),
+        &Workers {
+            count: 1,
+            load: &|| None,
+            print: &say,
+            interrupt: None,
+        },
+        &|_| None,
+    );
+    assert_eq!(
+        said.into_inner().unwrap(),
+        ["<<\"assumed\">>", "0", "\"one\"", "1"]
+    );
 }

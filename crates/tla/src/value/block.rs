@@ -38,8 +38,17 @@ impl<H: Head> Clone for Block<H> {
 impl<H: Head> Block<H> {
     /// Creates a block. `above` is the depth of the values in the head.
     pub(super) fn new(head: H, hash: u64, above: u32, items: Vec<Value>) -> Self {
-        let depth = items.iter().map(Value::depth).fold(above, u32::max).saturating_add(1);
-        Block(Rc::new(Data { hash, depth, head, items: items.into_boxed_slice() }))
+        let depth = items
+            .iter()
+            .map(Value::depth)
+            .fold(above, u32::max)
+            .saturating_add(1);
+        Block(Rc::new(Data {
+            hash,
+            depth,
+            head,
+            items: items.into_boxed_slice(),
+        }))
     }
 
     /// Returns a copy with another item at `index`.
@@ -49,18 +58,35 @@ impl<H: Head> Block<H> {
         if let Some(item) = items.get_mut(index) {
             *item = value;
         }
-        Block(Rc::new(Data { hash, depth, head: self.0.head.clone(), items }))
+        Block(Rc::new(Data {
+            hash,
+            depth,
+            head: self.0.head.clone(),
+            items,
+        }))
     }
 
     /// Returns a copy with one more item, which is inserted at `index`.
-    pub(super) fn inserted(&self, head: H, hash: u64, above: u32, index: usize, value: Value) -> Self {
+    pub(super) fn inserted(
+        &self,
+        head: H,
+        hash: u64,
+        above: u32,
+        index: usize,
+        value: Value,
+    ) -> Self {
         let depth = self.0.depth.max(value.depth().max(above).saturating_add(1));
         let (before, after) = self.0.items.split_at(index.min(self.0.items.len()));
         let mut items = Vec::with_capacity(self.0.items.len() + 1);
         items.extend_from_slice(before);
         items.push(value);
         items.extend_from_slice(after);
-        Block(Rc::new(Data { hash, depth, head, items: items.into_boxed_slice() }))
+        Block(Rc::new(Data {
+            hash,
+            depth,
+            head,
+            items: items.into_boxed_slice(),
+        }))
     }
 
     /// Returns a copy without the item at `index`.
@@ -71,7 +97,12 @@ impl<H: Head> Block<H> {
         items.extend_from_slice(before);
         items.extend_from_slice(after);
         let head = self.0.head.clone();
-        Block(Rc::new(Data { hash, depth: self.0.depth, head, items: items.into_boxed_slice() }))
+        Block(Rc::new(Data {
+            hash,
+            depth: self.0.depth,
+            head,
+            items: items.into_boxed_slice(),
+        }))
     }
 
     #[inline]

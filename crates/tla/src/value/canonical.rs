@@ -65,7 +65,11 @@ fn write_atom(value: &Value, out: &mut Vec<u8>) -> bool {
 }
 
 /// Writes everything before the parts of a compound value, and pushes the parts on the stack `rest`.
-fn write_head<'a>(value: &'a Value, out: &mut Vec<u8>, rest: &mut Vec<std::slice::Iter<'a, Value>>) {
+fn write_head<'a>(
+    value: &'a Value,
+    out: &mut Vec<u8>,
+    rest: &mut Vec<std::slice::Iter<'a, Value>>,
+) {
     match value {
         Value::Set(set) => write_listed(SET, set.as_slice(), out, rest),
         Value::Seq(seq) => write_listed(SEQ, seq.as_slice(), out, rest),
@@ -91,7 +95,12 @@ fn write_head<'a>(value: &'a Value, out: &mut Vec<u8>, rest: &mut Vec<std::slice
     }
 }
 
-fn write_listed<'a>(tag: u8, items: &'a [Value], out: &mut Vec<u8>, rest: &mut Vec<std::slice::Iter<'a, Value>>) {
+fn write_listed<'a>(
+    tag: u8,
+    items: &'a [Value],
+    out: &mut Vec<u8>,
+    rest: &mut Vec<std::slice::Iter<'a, Value>>,
+) {
     write_size(tag, items.len(), out);
     rest.push(items.iter());
 }
@@ -135,14 +144,25 @@ pub struct Interner {
 impl Interner {
     /// Creates an interner with known symbols and shapes. Reading a value adds the others.
     pub fn new(symbols: Symbols, shapes: &[Rc<Shape>]) -> Interner {
-        let shapes = shapes.iter().map(|shape| (shape.canonical().into(), shape.clone()));
-        Interner { symbols, shapes: shapes.collect(), renamed: Map::default() }
+        let shapes = shapes
+            .iter()
+            .map(|shape| (shape.canonical().into(), shape.clone()));
+        Interner {
+            symbols,
+            shapes: shapes.collect(),
+            renamed: Map::default(),
+        }
     }
 
     /// Creates an interner that renames model values.
     pub(super) fn renaming(moves: &[(Symbol, Symbol)]) -> Interner {
-        let renamed = moves.iter().map(|(from, to)| (Rc::from(from.as_str()), to.clone()));
-        Interner { renamed: renamed.collect(), ..Interner::default() }
+        let renamed = moves
+            .iter()
+            .map(|(from, to)| (Rc::from(from.as_str()), to.clone()));
+        Interner {
+            renamed: renamed.collect(),
+            ..Interner::default()
+        }
     }
 
     fn shape(&mut self, canonical: &[u8], names: &[Symbol]) -> Rc<Shape> {
@@ -158,7 +178,11 @@ impl Interner {
 /// Reads a value from the start of `bytes`, which [`Value::write_canonical`] has written. Returns the value and the number
 /// of bytes that it takes, or `None` if the bytes do not start with a value.
 pub fn read_canonical(bytes: &[u8], interner: &mut Interner) -> Option<(Value, usize)> {
-    let mut reader = Reader { bytes, at: 0, interner };
+    let mut reader = Reader {
+        bytes,
+        at: 0,
+        interner,
+    };
     let value = reader.value()?;
     Some((value, reader.at))
 }
@@ -176,12 +200,24 @@ struct Frame {
 
 impl Frame {
     fn new(tag: u8, missing: u64) -> Frame {
-        Frame { tag, names: Vec::new(), shape: None, parts: Vec::new(), missing }
+        Frame {
+            tag,
+            names: Vec::new(),
+            shape: None,
+            parts: Vec::new(),
+            missing,
+        }
     }
 
     /// Returns the value when all of its parts are known.
     fn finish(self) -> Option<Value> {
-        let Frame { tag, names, shape, mut parts, .. } = self;
+        let Frame {
+            tag,
+            names,
+            shape,
+            mut parts,
+            ..
+        } = self;
         match tag {
             SET => Some(Value::Set(Set::new(parts))),
             SEQ => Some(Value::Seq(Seq::new(parts))),
@@ -221,7 +257,9 @@ impl Reader<'_> {
                 }
             };
             loop {
-                let Some(mut frame) = stack.pop() else { return Some(value) };
+                let Some(mut frame) = stack.pop() else {
+                    return Some(value);
+                };
                 frame.parts.push(value);
                 frame.missing -= 1;
                 if frame.missing > 0 {
@@ -244,18 +282,30 @@ impl Reader<'_> {
             STRING => Start::Done(Value::Str(self.name()?)),
             MODEL => {
                 let name = self.name()?;
-                Start::Done(Value::Model(self.interner.renamed.get(name.as_str()).cloned().unwrap_or(name)))
+                Start::Done(Value::Model(
+                    self.interner
+                        .renamed
+                        .get(name.as_str())
+                        .cloned()
+                        .unwrap_or(name),
+                ))
             }
             SET | SEQ => Start::Parts(Frame::new(tag, self.size()?)),
             FUNCTION => Start::Parts(Frame::new(tag, self.size()?.saturating_mul(2))),
             RECORD => {
                 let shape = self.shape()?;
-                Start::Parts(Frame { shape: Some(shape.clone()), ..Frame::new(tag, shape.len() as u64) })
+                Start::Parts(Frame {
+                    shape: Some(shape.clone()),
+                    ..Frame::new(tag, shape.len() as u64)
+                })
             }
             _ => {
                 let size = self.size()?;
                 let names = self.names(size)?;
-                Start::Parts(Frame { names, ..Frame::new(tag, self.size()?) })
+                Start::Parts(Frame {
+                    names,
+                    ..Frame::new(tag, self.size()?)
+                })
             }
         })
     }
@@ -268,7 +318,8 @@ impl Reader<'_> {
 
     /// Reads a count of bytes or parts. The input must have at least that many bytes left.
     fn size(&mut self) -> Option<u64> {
-        self.count().filter(|size| *size <= (self.bytes.len() - self.at) as u64)
+        self.count()
+            .filter(|size| *size <= (self.bytes.len() - self.at) as u64)
     }
 
     /// Reads a count, which must fit into 64 bits.

@@ -48,7 +48,9 @@ fn write_value(value: &Value, out: &mut dyn Write) -> fmt::Result {
         match piece {
             Piece::Text(text) => out.write_str(text)?,
             Piece::Name(name) => out.write_str(name.as_str())?,
-            Piece::Value(Value::Bool(value)) => out.write_str(if *value { "TRUE" } else { "FALSE" })?,
+            Piece::Value(Value::Bool(value)) => {
+                out.write_str(if *value { "TRUE" } else { "FALSE" })?
+            }
             Piece::Value(Value::Int(value)) => write!(out, "{value}")?,
             Piece::Value(Value::Model(name)) => out.write_str(name.as_str())?,
             Piece::Value(Value::Str(text)) => write_string(text.as_str(), out)?,
@@ -91,14 +93,24 @@ fn compound<'a>(value: &'a Value, out: &mut Vec<Piece<'a>>) {
             out.push(Piece::Text("["));
             for (at, (name, value)) in record.fields().enumerate() {
                 let between = if at == 0 { "" } else { ", " };
-                out.extend([Piece::Text(between), Piece::Name(name), Piece::Text(" |-> "), Piece::Value(value)]);
+                out.extend([
+                    Piece::Text(between),
+                    Piece::Name(name),
+                    Piece::Text(" |-> "),
+                    Piece::Value(value),
+                ]);
             }
             out.push(Piece::Text("]"));
         }
         Value::Function(function) => {
             for (at, (key, value)) in function.entries().enumerate() {
                 let between = if at == 0 { "(" } else { " @@ " };
-                out.extend([Piece::Text(between), Piece::Value(key), Piece::Text(" :> "), Piece::Value(value)]);
+                out.extend([
+                    Piece::Text(between),
+                    Piece::Value(key),
+                    Piece::Text(" :> "),
+                    Piece::Value(value),
+                ]);
             }
             out.push(Piece::Text(")"));
         }
@@ -117,7 +129,10 @@ pub(super) fn listed<'a>(
 ) {
     out.push(Piece::Text(open));
     for (at, item) in items.iter().enumerate() {
-        out.extend([Piece::Text(if at == 0 { "" } else { between }), Piece::Value(item)]);
+        out.extend([
+            Piece::Text(if at == 0 { "" } else { between }),
+            Piece::Value(item),
+        ]);
     }
     out.push(Piece::Text(close));
 }
@@ -142,7 +157,10 @@ impl Value {
     /// Returns the value in TLA+ notation, or `None` if the text would be longer than about `limit` bytes. Parts that a
     /// value shares are printed each time, so the text of a small value can be huge.
     pub fn text_within(&self, limit: usize) -> Option<String> {
-        let mut short = Short { text: String::new(), limit };
+        let mut short = Short {
+            text: String::new(),
+            limit,
+        };
         write_value(self, &mut short).ok().map(|()| short.text)
     }
 
@@ -154,7 +172,10 @@ impl Value {
 
 impl fmt::Display for Brief<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut short = Short { text: String::new(), limit: self.limit };
+        let mut short = Short {
+            text: String::new(),
+            limit: self.limit,
+        };
         let cut = write_value(self.value, &mut short).is_err();
         f.write_str(&short.text)?;
         if cut { f.write_str("...") } else { Ok(()) }

@@ -14,7 +14,10 @@ pub struct Incomparable {
 impl Incomparable {
     pub(super) fn new(left: &Value, right: &Value) -> Incomparable {
         let show = |value: &Value| format!("{} {}", value.kind(), value.short());
-        Incomparable { left: show(left), right: show(right) }
+        Incomparable {
+            left: show(left),
+            right: show(right),
+        }
     }
 }
 
@@ -68,23 +71,36 @@ pub enum SetError {
 
 impl SetError {
     pub(super) fn not_a_set(value: &Value) -> SetError {
-        SetError::NotASet { value: format!("{} {}", value.kind(), value.short()) }
+        SetError::NotASet {
+            value: format!("{} {}", value.kind(), value.short()),
+        }
     }
 
     pub(super) fn infinite(set: &Value) -> SetError {
-        SetError::Infinite { set: set.short().to_string() }
+        SetError::Infinite {
+            set: set.short().to_string(),
+        }
     }
 
     pub(super) fn undecided(set: &Value) -> SetError {
-        SetError::Undecided { set: set.short().to_string() }
+        SetError::Undecided {
+            set: set.short().to_string(),
+        }
     }
 
     pub(super) fn too_large(set: &Value, size: u128, limit: usize) -> SetError {
-        SetError::TooLarge { set: set.short().to_string(), size, limit }
+        SetError::TooLarge {
+            set: set.short().to_string(),
+            size,
+            limit,
+        }
     }
 
     pub(super) fn wrong_kind(value: &Value, set: &Value) -> SetError {
-        SetError::WrongKind { value: format!("{} {}", value.kind(), value.short()), set: set.short().to_string() }
+        SetError::WrongKind {
+            value: format!("{} {}", value.kind(), value.short()),
+            set: set.short().to_string(),
+        }
     }
 }
 
@@ -98,15 +114,31 @@ impl fmt::Display for SetError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             SetError::NotASet { value } => write!(f, "expected a set, found {value}"),
-            SetError::Infinite { set } => write!(f, "the set {set} is infinite and cannot be enumerated"),
-            SetError::Undecided { set } => write!(f, "cannot determine whether the set {set} is finite"),
-            SetError::TooLarge { set, size: u128::MAX, limit } => {
-                write!(f, "the set {set} has far too many elements to enumerate; {limit} are allowed")
+            SetError::Infinite { set } => {
+                write!(f, "the set {set} is infinite and cannot be enumerated")
+            }
+            SetError::Undecided { set } => {
+                write!(f, "cannot determine whether the set {set} is finite")
+            }
+            SetError::TooLarge {
+                set,
+                size: u128::MAX,
+                limit,
+            } => {
+                write!(
+                    f,
+                    "the set {set} has far too many elements to enumerate; {limit} are allowed"
+                )
             }
             SetError::TooLarge { set, size, limit } => {
-                write!(f, "the set {set} has up to {size} elements, too many to enumerate; {limit} are allowed")
+                write!(
+                    f,
+                    "the set {set} has up to {size} elements, too many to enumerate; {limit} are allowed"
+                )
             }
-            SetError::WrongKind { value, set } => write!(f, "cannot check whether {value} is an element of {set}"),
+            SetError::WrongKind { value, set } => {
+                write!(f, "cannot check whether {value} is an element of {set}")
+            }
             SetError::Incomparable(error) => error.fmt(f),
             SetError::TooDeep => f.write_str("sets of sets are nested deeper than 200 levels"),
         }

@@ -22,7 +22,10 @@ pub struct Function(Block<Set>);
 impl Function {
     /// Builds a function. The domain must not be that of a sequence or a record.
     fn new(domain: Set, values: Vec<Value>) -> Function {
-        let terms = domain.iter().zip(&values).map(|(key, value)| term(key, value));
+        let terms = domain
+            .iter()
+            .zip(&values)
+            .map(|(key, value)| term(key, value));
         let hash = terms.fold(fingerprint::FUNCTION, u64::wrapping_add);
         let above = domain.block().depth();
         Function(Block::new(domain, hash, above, values))
@@ -96,21 +99,29 @@ impl Function {
     /// Replaces the value at a position of the domain. Returns the function unchanged if there is no such position.
     #[must_use]
     pub fn with_at(&self, position: usize, value: Value) -> Function {
-        let (Some(old), Some(key)) = (self.values().get(position), self.domain().as_slice().get(position)) else {
+        let (Some(old), Some(key)) = (
+            self.values().get(position),
+            self.domain().as_slice().get(position),
+        ) else {
             return self.clone();
         };
         if *old == value {
             return self.clone();
         }
         let key = key.fingerprint();
-        let (out, in_) = (fingerprint::entry(key, old.fingerprint()), fingerprint::entry(key, value.fingerprint()));
+        let (out, in_) = (
+            fingerprint::entry(key, old.fingerprint()),
+            fingerprint::entry(key, value.fingerprint()),
+        );
         let hash = self.0.hash().wrapping_sub(out).wrapping_add(in_);
         Function(self.0.replaced(hash, position, value))
     }
 
     /// Returns `self @@ (key :> value)`.
     pub(super) fn with_entry(&self, key: &Value, value: &Value) -> Value {
-        let Err(index) = self.domain().search(key) else { return Value::Function(self.clone()) };
+        let Err(index) = self.domain().search(key) else {
+            return Value::Function(self.clone());
+        };
         let domain = self.domain().inserted(index, key.clone());
         if is_interval_from_one(&domain) {
             let mut values = self.values().to_vec();
@@ -119,7 +130,13 @@ impl Function {
         }
         let hash = self.0.hash().wrapping_add(term(key, value));
         let above = domain.block().depth();
-        Value::Function(Function(self.0.inserted(domain, hash, above, index, value.clone())))
+        Value::Function(Function(self.0.inserted(
+            domain,
+            hash,
+            above,
+            index,
+            value.clone(),
+        )))
     }
 
     #[inline]
@@ -183,7 +200,11 @@ fn is_interval_from_one(domain: &Set) -> bool {
 }
 
 fn text(value: &Value) -> Option<Symbol> {
-    if let Value::Str(symbol) = value { Some(symbol.clone()) } else { None }
+    if let Value::Str(symbol) = value {
+        Some(symbol.clone())
+    } else {
+        None
+    }
 }
 
 impl Value {
@@ -192,7 +213,11 @@ impl Value {
     /// The result is a sequence if the domain is `1..n` or empty, a record if the domain is a set of strings, and
     /// otherwise a [`Function`].
     pub fn function(domain: Set, values: Vec<Value>) -> Value {
-        debug_assert_eq!(domain.len(), values.len(), "one value for each element of the domain");
+        debug_assert_eq!(
+            domain.len(),
+            values.len(),
+            "one value for each element of the domain"
+        );
         match Form::from_domain(&domain) {
             Form::Function(domain) => Value::Function(Function::new(domain, values)),
             form => form.build(values),
@@ -249,7 +274,9 @@ impl Value {
         match (self, key) {
             (Value::Function(function), key) => Some(Value::Function(function.with(key, new))),
             (Value::Seq(seq), Value::Int(index)) => Some(Value::Seq(seq.with(*index, new))),
-            (Value::Record(record), Value::Str(name)) => Some(Value::Record(record.with(name, new))),
+            (Value::Record(record), Value::Str(name)) => {
+                Some(Value::Record(record.with(name, new)))
+            }
             (Value::Seq(_) | Value::Record(_), _) => Some(self.clone()),
             _ => None,
         }

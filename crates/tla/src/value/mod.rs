@@ -121,12 +121,19 @@ impl Value {
     /// Creates a record. If a name occurs twice, the first field counts. Without fields, the result is the empty
     /// sequence.
     pub fn record(fields: Vec<(Symbol, Value)>) -> Value {
-        if fields.is_empty() { Value::seq(Vec::new()) } else { Value::Record(Record::new(fields)) }
+        if fields.is_empty() {
+            Value::seq(Vec::new())
+        } else {
+            Value::Record(Record::new(fields))
+        }
     }
 
     /// Returns `BOOLEAN`.
     pub fn booleans() -> Value {
-        Value::Set(Set::from_sorted(vec![Value::Bool(false), Value::Bool(true)]))
+        Value::Set(Set::from_sorted(vec![
+            Value::Bool(false),
+            Value::Bool(true),
+        ]))
     }
 
     /// Returns the kind of the value for messages, such as `an integer`.

@@ -53,7 +53,10 @@ impl Value {
     pub(super) fn normal(&self) -> Option<Normal<'_>> {
         match self {
             Value::Set(set) => Some(Normal::Elements(set)),
-            Value::Lazy(lazy) => Some(lazy.elements().map_or(Normal::Opaque(lazy), Normal::Elements)),
+            Value::Lazy(lazy) => Some(
+                lazy.elements()
+                    .map_or(Normal::Opaque(lazy), Normal::Elements),
+            ),
             _ => None,
         }
     }
@@ -68,7 +71,9 @@ impl PartialEq for Value {
             (Value::Str(a), Value::Str(b)) | (Value::Model(a), Value::Model(b)) => a == b,
             (Value::Set(a), Value::Set(b)) => a == b,
             (Value::Seq(a), Value::Seq(b)) => equal(a.block(), b.block(), |(), ()| true),
-            (Value::Record(a), Value::Record(b)) => equal(a.block(), b.block(), |a, b| Rc::ptr_eq(a, b) || a == b),
+            (Value::Record(a), Value::Record(b)) => {
+                equal(a.block(), b.block(), |a, b| Rc::ptr_eq(a, b) || a == b)
+            }
             (Value::Function(a), Value::Function(b)) => equal(a.block(), b.block(), |a, b| a == b),
             (Value::Lazy(_), Value::Set(_) | Value::Lazy(_)) | (Value::Set(_), Value::Lazy(_)) => {
                 equal_sets(self, other)
@@ -99,7 +104,9 @@ fn equal_parts<H: Head>(a: &Block<H>, b: &Block<H>, heads: impl Fn(&H, &H) -> bo
     if a.depth().min(b.depth()) <= DEEP {
         return heads(a.head(), b.head()) && a.items() == b.items();
     }
-    heads(a.head(), b.head()) && a.items().len() == b.items().len() && equal_deep(a.items(), b.items())
+    heads(a.head(), b.head())
+        && a.items().len() == b.items().len()
+        && equal_deep(a.items(), b.items())
 }
 
 /// Compares deeply nested values with an explicit stack instead of recursion.
@@ -203,27 +210,37 @@ pub(super) fn difference<'a>(a: &'a Value, b: &'a Value) -> Difference<'a> {
         }
         _ => match (a.class(), b.class()) {
             (Class::Set, Class::Set) => return set_difference(a, b),
-            (Class::Function, Class::Function) => return first_differing_pair(a.parts(), b.parts()),
+            (Class::Function, Class::Function) => {
+                return first_differing_pair(a.parts(), b.parts());
+            }
             (first, second) => first.cmp(&second),
         },
     })
 }
 
 fn order_or<'a>(order: Ordering, then: impl FnOnce() -> Difference<'a>) -> Difference<'a> {
-    if order == Ordering::Equal { then() } else { Difference::Decided(order) }
+    if order == Ordering::Equal {
+        then()
+    } else {
+        Difference::Decided(order)
+    }
 }
 
 /// Compares two lists of parts by length, then by the first parts that differ.
 fn first_difference<'a>(a: &'a [Value], b: &'a [Value]) -> Difference<'a> {
     order_or(a.len().cmp(&b.len()), || {
         let differing = a.iter().zip(b).find(|(a, b)| a != b);
-        differing.map_or(Difference::Decided(Ordering::Equal), |(a, b)| Difference::At(a, b))
+        differing.map_or(Difference::Decided(Ordering::Equal), |(a, b)| {
+            Difference::At(a, b)
+        })
     })
 }
 
 fn set_difference<'a>(a: &'a Value, b: &'a Value) -> Difference<'a> {
     match (a.normal(), b.normal()) {
-        (Some(Normal::Elements(a)), Some(Normal::Elements(b))) => first_difference(a.as_slice(), b.as_slice()),
+        (Some(Normal::Elements(a)), Some(Normal::Elements(b))) => {
+            first_difference(a.as_slice(), b.as_slice())
+        }
         (Some(Normal::Opaque(a)), Some(Normal::Opaque(b))) => Difference::Decided(a.compare(b)),
         (Some(Normal::Opaque(_)), _) => Difference::Decided(Ordering::Greater),
         _ => Difference::Decided(Ordering::Less),
@@ -336,7 +353,11 @@ fn differing_models(a: &Value, b: &Value) -> Result<bool, Incomparable> {
         (Value::Model(model), _) | (_, Value::Model(model)) => type_of(model).is_none(),
         _ => true,
     };
-    if comparable { Ok(false) } else { Err(Incomparable::new(a, b)) }
+    if comparable {
+        Ok(false)
+    } else {
+        Err(Incomparable::new(a, b))
+    }
 }
 
 /// Returns the type of a model value, which is the first letter of a name such as `S_1`. Other model values have no
@@ -363,7 +384,9 @@ mod tests {
     #[test]
     fn functions_with_different_domains_differ() {
         let keys = |keys: [i64; 2]| Set::new(keys.map(Value::Int).to_vec());
-        let flags = |domain: [i64; 2]| Value::function(keys(domain), vec![Value::Bool(true), Value::Bool(false)]);
+        let flags = |domain: [i64; 2]| {
+            Value::function(keys(domain), vec![Value::Bool(true), Value::Bool(false)])
+        };
         let numbers = Value::seq(vec![Value::Int(1), Value::Int(2)]);
         assert_eq!(flags([1, 3]).try_eq(&numbers), Ok(false));
         assert!(flags([1, 2]).try_eq(&numbers).is_err());
@@ -377,9 +400,16 @@ mod tests {
         assert_eq!(model("C_1").try_eq(&model("none")), Ok(false));
         assert_eq!(model("none").try_eq(&Value::Int(1)), Ok(false));
         let error = model("C_1").try_eq(&model("S_1")).unwrap_err().to_string();
-        assert_eq!(error, "cannot compare a model value C_1 with a model value S_1");
+        assert_eq!(
+            error,
+            "cannot compare a model value C_1 with a model value S_1"
+        );
         assert!(model("C_1").try_eq(&Value::Int(1)).is_err());
-        assert!(Value::seq(vec![model("C_1")]).try_eq(&Value::seq(vec![model("S_1")])).is_err());
+        assert!(
+            Value::seq(vec![model("C_1")])
+                .try_eq(&Value::seq(vec![model("S_1")]))
+                .is_err()
+        );
         assert_eq!(model("C_").try_eq(&model("S_1")), Ok(false));
     }
 }

@@ -30,8 +30,11 @@ impl Record {
     #[inline]
     pub fn with_shape(shape: &Rc<Shape>, values: Vec<Value>) -> Record {
         debug_assert_eq!(shape.len(), values.len(), "one value for each field");
-        let terms =
-            shape.hashes().iter().zip(&values).map(|(key, value)| fingerprint::entry(*key, value.fingerprint()));
+        let terms = shape
+            .hashes()
+            .iter()
+            .zip(&values)
+            .map(|(key, value)| fingerprint::entry(*key, value.fingerprint()));
         let hash = terms.fold(fingerprint::RECORD, u64::wrapping_add);
         Record(Block::new(Rc::clone(shape), hash, 0, values))
     }
@@ -94,13 +97,19 @@ impl Record {
     /// Replaces the value at a position. Returns the record unchanged if there is no such position.
     #[must_use]
     pub fn with_at(&self, position: usize, value: Value) -> Record {
-        let (Some(old), Some(key)) = (self.values().get(position), self.shape().hashes().get(position)) else {
+        let (Some(old), Some(key)) = (
+            self.values().get(position),
+            self.shape().hashes().get(position),
+        ) else {
             return self.clone();
         };
         if *old == value {
             return self.clone();
         }
-        let (out, in_) = (fingerprint::entry(*key, old.fingerprint()), fingerprint::entry(*key, value.fingerprint()));
+        let (out, in_) = (
+            fingerprint::entry(*key, old.fingerprint()),
+            fingerprint::entry(*key, value.fingerprint()),
+        );
         let hash = self.0.hash().wrapping_sub(out).wrapping_add(in_);
         Record(self.0.replaced(hash, position, value))
     }
@@ -133,11 +142,19 @@ impl Shape {
     pub fn new(mut names: Vec<Symbol>) -> Rc<Shape> {
         names.sort_unstable();
         names.dedup();
-        let hashes = names.iter().map(|name| fingerprint::of_string(name.hash())).collect();
+        let hashes = names
+            .iter()
+            .map(|name| fingerprint::of_string(name.hash()))
+            .collect();
         let domain = Set::from_sorted(names.iter().cloned().map(Value::Str).collect());
         let mut canonical = Vec::new();
         write_names(&names, &mut canonical);
-        Rc::new(Shape { names: names.into_boxed_slice(), domain, hashes, canonical: canonical.into_boxed_slice() })
+        Rc::new(Shape {
+            names: names.into_boxed_slice(),
+            domain,
+            hashes,
+            canonical: canonical.into_boxed_slice(),
+        })
     }
 
     /// Returns the names in ascending order. The values of a record have the same order.

@@ -105,13 +105,18 @@ impl Seq {
     /// Replaces the element at an index, counted from 1. Returns the sequence unchanged if there is no such index.
     #[must_use]
     pub fn with(&self, index: i64, value: Value) -> Seq {
-        let Some((offset, old)) = offset(index).and_then(|at| Some((at, self.as_slice().get(at)?))) else {
+        let Some((offset, old)) = offset(index).and_then(|at| Some((at, self.as_slice().get(at)?)))
+        else {
             return self.clone();
         };
         if *old == value {
             return self.clone();
         }
-        let hash = self.0.hash().wrapping_sub(term(offset, old)).wrapping_add(term(offset, &value));
+        let hash = self
+            .0
+            .hash()
+            .wrapping_sub(term(offset, old))
+            .wrapping_add(term(offset, &value));
         Seq(self.0.replaced(hash, offset, value))
     }
 
@@ -139,5 +144,7 @@ fn term(offset: usize, value: &Value) -> u64 {
 
 /// Adds elements to a fingerprint. The first element is at `position`.
 fn sum(start: u64, position: u64, items: &[Value]) -> u64 {
-    (position..).zip(items).fold(start, |sum, (at, item)| sum.wrapping_add(fingerprint::at(at, item.fingerprint())))
+    (position..).zip(items).fold(start, |sum, (at, item)| {
+        sum.wrapping_add(fingerprint::at(at, item.fingerprint()))
+    })
 }

@@ -26,8 +26,13 @@ impl Set {
 
     /// Builds a set from elements in strictly ascending order. Takes O(n) time.
     pub fn from_sorted(elements: Vec<Value>) -> Set {
-        debug_assert!(elements.is_sorted_by(|a, b| a < b), "elements in strictly ascending order");
-        let hash = elements.iter().fold(fingerprint::SET, |sum, item| sum.wrapping_add(term(item)));
+        debug_assert!(
+            elements.is_sorted_by(|a, b| a < b),
+            "elements in strictly ascending order"
+        );
+        let hash = elements
+            .iter()
+            .fold(fingerprint::SET, |sum, item| sum.wrapping_add(term(item)));
         Set(Block::new((), hash, 0, elements))
     }
 
@@ -47,8 +52,13 @@ impl Set {
     /// If there are two kinds. The error names one element of each.
     pub fn check_uniform(&self) -> Result<(), Incomparable> {
         let items = self.as_slice();
-        match (items.iter().find(|item| !matches!(item, Value::Model(_))), items.last()) {
-            (Some(first), Some(last)) if first.class() != last.class() => Err(Incomparable::new(first, last)),
+        match (
+            items.iter().find(|item| !matches!(item, Value::Model(_))),
+            items.last(),
+        ) {
+            (Some(first), Some(last)) if first.class() != last.class() => {
+                Err(Incomparable::new(first, last))
+            }
             _ => Ok(()),
         }
     }
@@ -105,7 +115,9 @@ impl Set {
         match value {
             _ if items.len() > LINEAR => items.binary_search(value).ok(),
             Value::Model(symbol) => {
-                let same = items.iter().position(|item| matches!(item, Value::Model(other) if other.same(symbol)));
+                let same = items
+                    .iter()
+                    .position(|item| matches!(item, Value::Model(other) if other.same(symbol)));
                 same.or_else(|| items.iter().position(|item| item == value))
             }
             _ => items.iter().position(|item| item == value),
@@ -135,8 +147,12 @@ impl Set {
     /// Removes an element.
     #[must_use]
     pub fn remove(&self, value: &Value) -> Set {
-        let Some(index) = self.position(value) else { return self.clone() };
-        Set(self.0.removed(self.0.hash().wrapping_sub(term(value)), index))
+        let Some(index) = self.position(value) else {
+            return self.clone();
+        };
+        Set(self
+            .0
+            .removed(self.0.hash().wrapping_sub(term(value)), index))
     }
 
     /// Returns `self \cup other`.
@@ -170,9 +186,15 @@ impl Set {
             }
         }
         items.extend_from_slice(a);
-        hash = b.iter().fold(hash, |sum, item| sum.wrapping_add(term(item)));
+        hash = b
+            .iter()
+            .fold(hash, |sum, item| sum.wrapping_add(term(item)));
         items.extend_from_slice(b);
-        if items.len() == self.len() { self.clone() } else { Set(Block::new((), hash, 0, items)) }
+        if items.len() == self.len() {
+            self.clone()
+        } else {
+            Set(Block::new((), hash, 0, items))
+        }
     }
 
     /// Returns `self \cap other`.
@@ -191,12 +213,17 @@ impl Set {
     #[must_use]
     pub fn filter(&self, mut keep: impl FnMut(&Value) -> bool) -> Set {
         let items: Vec<Value> = self.iter().filter(|item| keep(item)).cloned().collect();
-        if items.len() == self.len() { self.clone() } else { Set::from_sorted(items) }
+        if items.len() == self.len() {
+            self.clone()
+        } else {
+            Set::from_sorted(items)
+        }
     }
 
     /// Returns `self \subseteq other`.
     pub fn is_subset_of(&self, other: &Set) -> bool {
-        self.same(other) || (self.len() <= other.len() && self.iter().all(|item| other.contains(item)))
+        self.same(other)
+            || (self.len() <= other.len() && self.iter().all(|item| other.contains(item)))
     }
 
     #[inline]
@@ -255,7 +282,10 @@ impl Value {
             Value::Set(set) => Ok(set),
             Value::Lazy(lazy) => match lazy.elements() {
                 Some(set) => Ok(set),
-                None => Err(lazy.enumerate(NORMAL_LIMIT).err().unwrap_or_else(|| SetError::undecided(self))),
+                None => Err(lazy
+                    .enumerate(NORMAL_LIMIT)
+                    .err()
+                    .unwrap_or_else(|| SetError::undecided(self))),
             },
             _ => Err(SetError::not_a_set(self)),
         }

@@ -18,7 +18,10 @@ pub struct Symbol(Rc<Data>);
 impl Symbol {
     /// Creates a symbol that belongs to no table.
     pub fn new(text: &str) -> Symbol {
-        Symbol(Rc::new(Data { hash: stable64(text.as_bytes()), text: text.into() }))
+        Symbol(Rc::new(Data {
+            hash: stable64(text.as_bytes()),
+            text: text.into(),
+        }))
     }
 
     /// Returns the text.
@@ -51,7 +54,11 @@ impl Eq for Symbol {}
 impl Ord for Symbol {
     #[inline]
     fn cmp(&self, other: &Symbol) -> Ordering {
-        if self.same(other) { Ordering::Equal } else { self.0.text.cmp(&other.0.text) }
+        if self.same(other) {
+            Ordering::Equal
+        } else {
+            self.0.text.cmp(&other.0.text)
+        }
     }
 }
 

@@ -92,7 +92,8 @@ pub struct Functions {
     pub mf_apply: unsafe extern "C" fn(*mut Opaque, *const Step, usize) -> i32,
     pub mf_take: unsafe extern "C" fn(*mut Opaque, *mut usize) -> *const u64,
     pub mf_accepts: unsafe extern "C" fn(*mut Opaque, u8) -> u32,
-    pub mf_describe: unsafe extern "C" fn(*mut Opaque, *const c_void, u32, *mut usize) -> *const u64,
+    pub mf_describe:
+        unsafe extern "C" fn(*mut Opaque, *const c_void, u32, *mut usize) -> *const u64,
     pub mf_digest: unsafe extern "C" fn(*mut Opaque) -> u64,
     pub mf_check: unsafe extern "C" fn(*mut Opaque) -> *const c_char,
     pub mf_error: unsafe extern "C" fn(*mut Opaque) -> *const c_char,
@@ -120,7 +121,12 @@ macro_rules! linked_library {
             fn mf_apply(system: *mut Opaque, steps: *const Step, count: usize) -> i32;
             fn mf_take(system: *mut Opaque, words: *mut usize) -> *const u64;
             fn mf_accepts(system: *mut Opaque, node: u8) -> u32;
-            fn mf_describe(system: *mut Opaque, bytes: *const c_void, length: u32, words: *mut usize) -> *const u64;
+            fn mf_describe(
+                system: *mut Opaque,
+                bytes: *const c_void,
+                length: u32,
+                words: *mut usize,
+            ) -> *const u64;
             fn mf_digest(system: *mut Opaque) -> u64;
             fn mf_check(system: *mut Opaque) -> *const c_char;
             fn mf_error(system: *mut Opaque) -> *const c_char;

@@ -32,7 +32,11 @@ impl Instance {
     /// Creates a cluster.
     pub(super) fn new(plan: Plan) -> Result<Instance, String> {
         let system = create(&plan)?;
-        Ok(Instance { plan, system, error: None })
+        Ok(Instance {
+            plan,
+            system,
+            error: None,
+        })
     }
 
     /// Resets the cluster to its initial state. If the cluster has failed, it is replaced by a new one.
@@ -58,12 +62,16 @@ impl Instance {
         }
         // SAFETY: `system` is valid; `step` points to one step, and the bytes of its message outlive the call.
         let failed = unsafe { (self.plan.library.functions.mf_apply)(self.system, step, 1) } != 0;
-        self.error =
-            self.take(NodeId(step.node), each).err().map(|message| format!("invalid output of the library: {message}"));
+        self.error = self
+            .take(NodeId(step.node), each)
+            .err()
+            .map(|message| format!("invalid output of the library: {message}"));
         if failed && self.error.is_none() {
             // SAFETY: `system` is valid; the text is read before any other call.
             let text = unsafe { text((self.plan.library.functions.mf_error)(self.system)) };
-            self.error = Some(text.unwrap_or_else(|| "mf_apply failed, but mf_error returned NULL".to_owned()));
+            self.error = Some(
+                text.unwrap_or_else(|| "mf_apply failed, but mf_error returned NULL".to_owned()),
+            );
         }
     }
 
@@ -96,7 +104,9 @@ impl Instance {
     pub(super) fn accepts(&self, node: NodeId, what: Accepts) -> bool {
         // SAFETY: `system` is valid.
         self.error.is_none()
-            && unsafe { (self.plan.library.functions.mf_accepts)(self.system, node.0) } & what as u32 != 0
+            && unsafe { (self.plan.library.functions.mf_accepts)(self.system, node.0) }
+                & what as u32
+                != 0
     }
 
     /// Returns a message as it appears in events.
@@ -151,7 +161,8 @@ fn create(plan: &Plan) -> Result<*mut Opaque, String> {
     }
     // SAFETY: `mf_error` accepts NULL after `mf_create` failed. The text is read before any other call.
     let message = unsafe { text((plan.library.functions.mf_error)(ptr::null_mut())) };
-    Err(message.unwrap_or_else(|| "mf_create returned NULL, but mf_error has no message".to_owned()))
+    Err(message
+        .unwrap_or_else(|| "mf_create returned NULL, but mf_error has no message".to_owned()))
 }
 
 /// Copies a text of the library. Returns `None` for a null pointer.

@@ -45,7 +45,9 @@ impl fmt::Display for LibraryError {
                 )?;
                 f.write_str("compile the library with the header of this program")
             }
-            LibraryError::NoSchema => f.write_str("mf_schema returned NULL: it must return the names of events"),
+            LibraryError::NoSchema => {
+                f.write_str("mf_schema returned NULL: it must return the names of events")
+            }
             LibraryError::Schema(error) => error.fmt(f),
         }
     }
@@ -82,7 +84,10 @@ impl Library {
         // SAFETY: the text is not null, and the header requires a zero byte at its end.
         let text = unsafe { CStr::from_ptr(text) }.to_string_lossy();
         let names = records::parse_schema(&text).map_err(LibraryError::Schema)?;
-        Ok(Library { functions, names: names.into() })
+        Ok(Library {
+            functions,
+            names: names.into(),
+        })
     }
 
     /// Loads a shared library. It is never unloaded.
@@ -92,9 +97,14 @@ impl Library {
     /// Fails if the library cannot be loaded or lacks a function, and in the cases of [`Library::linked`].
     pub fn open(path: &Path) -> Result<Library, LibraryError> {
         // The loader searches the system's folders for a name without a folder, but not the current folder.
-        let here = if path.components().count() == 1 { Path::new(".").join(path) } else { path.to_path_buf() };
+        let here = if path.components().count() == 1 {
+            Path::new(".").join(path)
+        } else {
+            path.to_path_buf()
+        };
         // SAFETY: the user asked to run the code of this library.
-        let library = unsafe { libloading::Library::new(AsRef::<OsStr>::as_ref(&here)) }.map_err(LibraryError::Load)?;
+        let library = unsafe { libloading::Library::new(AsRef::<OsStr>::as_ref(&here)) }
+            .map_err(LibraryError::Load)?;
         let library: &'static libloading::Library = Box::leak(Box::new(library));
         // SAFETY: the header declares the function with this type.
         let abi = unsafe { library.get::<unsafe extern "C" fn() -> u32>(b"mf_abi\0") };
@@ -103,7 +113,8 @@ impl Library {
         if let Some(version) = version.filter(|version| *version != ABI) {
             return Err(LibraryError::Version(version));
         }
-        let functions = find(library).map_err(|name| LibraryError::Missing(path.to_path_buf(), name))?;
+        let functions =
+            find(library).map_err(|name| LibraryError::Missing(path.to_path_buf(), name))?;
         // SAFETY: a library that exports all functions of the header must follow its rules.
         unsafe { Library::linked(functions) }
     }

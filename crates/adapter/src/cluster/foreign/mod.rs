@@ -52,9 +52,19 @@ impl Foreign {
     /// Returns a message for the user if an option is invalid, if the library cannot create the cluster, or if
     /// [`Cluster::new`] fails.
     pub fn new(nodes: u8, settings: Settings) -> Result<Foreign, String> {
-        let options = settings.options.iter().map(option_line).collect::<Result<String, String>>()?;
-        let options = CString::new(options).map_err(|_| "an option contains a zero byte".to_owned())?;
-        let instance = Instance::new(Plan { library: settings.library, nodes, seed: settings.seed, options })?;
+        let options = settings
+            .options
+            .iter()
+            .map(option_line)
+            .collect::<Result<String, String>>()?;
+        let options =
+            CString::new(options).map_err(|_| "an option contains a zero byte".to_owned())?;
+        let instance = Instance::new(Plan {
+            library: settings.library,
+            nodes,
+            seed: settings.seed,
+            options,
+        })?;
         let instance = Rc::new(RefCell::new(instance));
         let cluster = Cluster::new(nodes, Rc::clone(&instance))?;
         Ok(Foreign { cluster, instance })
@@ -98,7 +108,9 @@ impl System for Foreign {
 
 fn option_line((key, value): &(String, String)) -> Result<String, String> {
     match key.contains(['=', '\n']) || value.contains('\n') {
-        true => Err(format!("invalid option {key:?} = {value:?}: the name contains `=`, or there is a line break")),
+        true => Err(format!(
+            "invalid option {key:?} = {value:?}: the name contains `=`, or there is a line break"
+        )),
         false => Ok(format!("{key}={value}\n")),
     }
 }

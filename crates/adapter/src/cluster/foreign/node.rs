@@ -48,14 +48,29 @@ impl LibraryNode {
     }
 
     fn apply(&self, step: &Step, cx: &mut Context<'_, LibraryNode>) {
-        self.instance.borrow_mut().step(step, |record| match record {
-            Record::Event(event) => cx.emit(event),
-            Record::Wrote => cx.disk.write(()),
-            Record::Send { to, words, length, synced } => {
-                let packet = Packet { words: words.into(), length, instance: Rc::clone(&self.instance) };
-                if synced { cx.send_after_sync(to, packet) } else { cx.send(to, packet) }
-            }
-        });
+        self.instance
+            .borrow_mut()
+            .step(step, |record| match record {
+                Record::Event(event) => cx.emit(event),
+                Record::Wrote => cx.disk.write(()),
+                Record::Send {
+                    to,
+                    words,
+                    length,
+                    synced,
+                } => {
+                    let packet = Packet {
+                        words: words.into(),
+                        length,
+                        instance: Rc::clone(&self.instance),
+                    };
+                    if synced {
+                        cx.send_after_sync(to, packet)
+                    } else {
+                        cx.send(to, packet)
+                    }
+                }
+            });
     }
 
     fn accepts(&self, what: Accepts) -> bool {
@@ -75,15 +90,27 @@ impl Node for LibraryNode {
         boot: Boot,
         cx: &mut Context<'_, LibraryNode>,
     ) -> LibraryNode {
-        let node = LibraryNode { id, instance: Rc::clone(instance) };
-        let kind = if boot == Boot::First { StepKind::Start } else { StepKind::Restart };
+        let node = LibraryNode {
+            id,
+            instance: Rc::clone(instance),
+        };
+        let kind = if boot == Boot::First {
+            StepKind::Start
+        } else {
+            StepKind::Restart
+        };
         node.step(kind, 0, cx);
         node
     }
 
     fn receive(&mut self, from: NodeId, message: Packet, cx: &mut Context<'_, LibraryNode>) {
         let bytes = message.words.as_ptr().cast();
-        let step = Step { from: from.0, length: message.length, bytes, ..step(StepKind::Receive, self.id, 0) };
+        let step = Step {
+            from: from.0,
+            length: message.length,
+            bytes,
+            ..step(StepKind::Receive, self.id, 0)
+        };
         self.apply(&step, cx);
     }
 
@@ -123,15 +150,30 @@ impl Node for LibraryNode {
 
     // The records of this step are ignored, because the node is down.
     fn crash(self, unsynced: Unsynced, _: &mut Context<'_, LibraryNode>) {
-        let step = step(StepKind::Crash, self.id, u64::from(unsynced == Unsynced::Kept));
+        let step = step(
+            StepKind::Crash,
+            self.id,
+            u64::from(unsynced == Unsynced::Kept),
+        );
         self.instance.borrow_mut().step(&step, |_| {});
     }
 
     fn describe(message: &Packet) -> Value {
-        message.instance.borrow().describe(&message.words, message.length)
+        message
+            .instance
+            .borrow()
+            .describe(&message.words, message.length)
     }
 }
 
 fn step(kind: StepKind, node: NodeId, value: u64) -> Step {
-    Step { kind, node: node.0, from: 0, reserved: 0, length: 0, value, bytes: ptr::null() }
+    Step {
+        kind,
+        node: node.0,
+        from: 0,
+        reserved: 0,
+        length: 0,
+        value,
+        bytes: ptr::null(),
+    }
 }

@@ -41,7 +41,11 @@ pub struct SchemaError {
 
 impl fmt::Display for SchemaError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "invalid line {} of mf_schema `{}`: ", self.line, self.text)?;
+        write!(
+            f,
+            "invalid line {} of mf_schema `{}`: ",
+            self.line, self.text
+        )?;
         f.write_str("expected `event NAME FIELD ...`, `observe NAME FIELD ...` or `name NAME`")
     }
 }
@@ -51,7 +55,12 @@ pub(super) fn parse_schema(text: &str) -> Result<Vec<Line>, SchemaError> {
     let text: &'static str = Box::leak(text.to_owned().into_boxed_str());
     let lines = text.lines().enumerate();
     lines
-        .map(|(index, line)| parse_line(line).ok_or_else(|| SchemaError { line: index + 1, text: line.to_owned() }))
+        .map(|(index, line)| {
+            parse_line(line).ok_or_else(|| SchemaError {
+                line: index + 1,
+                text: line.to_owned(),
+            })
+        })
         .collect()
 }
 
@@ -64,12 +73,18 @@ fn parse_line(line: &'static str) -> Option<Line> {
         _ => return None,
     };
     let name = match declares {
-        Declares::Observation => Box::leak(format!("{OBSERVATION}{}", words.next()?).into_boxed_str()),
+        Declares::Observation => {
+            Box::leak(format!("{OBSERVATION}{}", words.next()?).into_boxed_str())
+        }
         _ => words.next()?,
     };
     let fields: Vec<&str> = words.collect();
     let is_valid = declares != Declares::Name || fields.is_empty();
-    is_valid.then_some(Line { declares, name, fields })
+    is_valid.then_some(Line {
+        declares,
+        name,
+        fields,
+    })
 }
 
 /// Something that a node did.
@@ -78,7 +93,12 @@ pub(super) enum Record<'a> {
     /// The node reported an event.
     Event(Event),
     /// The node sent a message. The message is the first `length` bytes of `words`.
-    Send { to: NodeId, words: &'a [u64], length: u32, synced: bool },
+    Send {
+        to: NodeId,
+        words: &'a [u64],
+        length: u32,
+        synced: bool,
+    },
     /// The node wrote to its disk.
     Wrote,
 }
@@ -103,12 +123,17 @@ impl<'a> Reader<'a> {
         let head = self.next()?;
         let [.., kind_low, kind_high, node, to] = head.to_le_bytes();
         let length = (head & 0xffff_ffff) as usize;
-        let body = self
-            .words
-            .get(..length)
-            .ok_or_else(|| format!("a record has {length} words, but only {} are left", self.words.len()))?;
+        let body = self.words.get(..length).ok_or_else(|| {
+            format!(
+                "a record has {length} words, but only {} are left",
+                self.words.len()
+            )
+        })?;
         self.words = self.words.get(length..).unwrap_or(&[]);
-        let mut inner = Reader { words: body, names: self.names };
+        let mut inner = Reader {
+            words: body,
+            names: self.names,
+        };
         let record = match u16::from_le_bytes([kind_low, kind_high]) {
             1 => Record::Event(inner.event()?),
             kind @ (2 | 3) => inner.message(NodeId(to), kind == 3)?,
@@ -117,7 +142,10 @@ impl<'a> Reader<'a> {
         };
         match inner.words.len() {
             0 => Ok((NodeId(node), record)),
-            left => Err(format!("{left} unexpected words at the end of {}", describe(&record))),
+            left => Err(format!(
+                "{left} unexpected words at the end of {}",
+                describe(&record)
+            )),
         }
     }
 
@@ -125,11 +153,19 @@ impl<'a> Reader<'a> {
         let number = self.next()?;
         let line = self.line(number)?;
         if line.declares == Declares::Name {
-            return Err(format!("`{}` is used as an event, but the schema declares a name", line.name));
+            return Err(format!(
+                "`{}` is used as an event, but the schema declares a name",
+                line.name
+            ));
         }
-        let mut event = Event { fields: Vec::with_capacity(line.fields.len()), ..Event::new(line.name) };
+        let mut event = Event {
+            fields: Vec::with_capacity(line.fields.len()),
+            ..Event::new(line.name)
+        };
         for field in &line.fields {
-            let value = self.value(0).map_err(|message| format!("{message}, in field {field} of {}", line.name))?;
+            let value = self
+                .value(0)
+                .map_err(|message| format!("{message}, in field {field} of {}", line.name))?;
             event.fields.push(((*field).into(), value));
         }
         Ok(event)
@@ -138,24 +174,34 @@ impl<'a> Reader<'a> {
     fn message(&mut self, to: NodeId, synced: bool) -> Result<Record<'a>, String> {
         let length = self.next()?;
         let words = std::mem::take(&mut self.words);
-        let valid = u32::try_from(length).ok().filter(|length| (*length as usize).div_ceil(8) == words.len());
-        let length = valid.ok_or_else(|| format!("a message of {length} bytes has {} words", words.len()))?;
-        Ok(Record::Send { to, words, length, synced })
+        let valid = u32::try_from(length)
+            .ok()
+            .filter(|length| (*length as usize).div_ceil(8) == words.len());
+        let length = valid
+            .ok_or_else(|| format!("a message of {length} bytes has {} words", words.len()))?;
+        Ok(Record::Send {
+            to,
+            words,
+            length,
+            synced,
+        })
     }
 
     /// Decodes the next value, which is nested in `depth` others.
     pub(super) fn value(&mut self, depth: usize) -> Result<Value, String> {
         if depth > MAX_DEPTH {
-            return Err(format!("a value is nested more than {MAX_DEPTH} levels deep"));
+            return Err(format!(
+                "a value is nested more than {MAX_DEPTH} levels deep"
+            ));
         }
         let tag = self.next()?;
         let number = tag >> 8;
         match tag & 0xff {
             0 => Ok(Value::Bool(number != 0)),
             1 => Ok(Value::Int(self.next()?.cast_signed())),
-            2 => {
-                u8::try_from(number).map(|node| Value::Node(NodeId(node))).map_err(|_| format!("invalid node {number}"))
-            }
+            2 => u8::try_from(number)
+                .map(|node| Value::Node(NodeId(node)))
+                .map_err(|_| format!("invalid node {number}")),
             3 => Ok(Value::Constant(self.name(number)?)),
             4 => Ok(Value::Str(self.name(number)?)),
             5 => Ok(Value::Seq(self.items(number, depth)?)),
@@ -197,12 +243,22 @@ impl<'a> Reader<'a> {
     }
 
     fn line(&self, number: u64) -> Result<&'a Line, String> {
-        let line = usize::try_from(number).ok().and_then(|index| self.names.get(index));
-        line.ok_or_else(|| format!("unknown name {number}: the schema has {} lines, starting at 0", self.names.len()))
+        let line = usize::try_from(number)
+            .ok()
+            .and_then(|index| self.names.get(index));
+        line.ok_or_else(|| {
+            format!(
+                "unknown name {number}: the schema has {} lines, starting at 0",
+                self.names.len()
+            )
+        })
     }
 
     fn next(&mut self) -> Result<u64, String> {
-        let (word, rest) = self.words.split_first().ok_or_else(|| "the record ends too early".to_owned())?;
+        let (word, rest) = self
+            .words
+            .split_first()
+            .ok_or_else(|| "the record ends too early".to_owned())?;
         self.words = rest;
         Ok(*word)
     }
@@ -222,10 +278,17 @@ mod tests {
 
     #[test]
     fn a_schema_declares_events_observations_and_names() {
-        let lines = parse_schema("event Timeout i term\nobserve Applied node index\nname Nil\n").unwrap();
+        let lines =
+            parse_schema("event Timeout i term\nobserve Applied node index\nname Nil\n").unwrap();
         assert_eq!(lines.len(), 3);
-        assert_eq!((lines[0].name, lines[0].fields.as_slice()), ("Timeout", ["i", "term"].as_slice()));
-        assert_eq!((lines[1].declares, lines[1].name), (Declares::Observation, "observe Applied"));
+        assert_eq!(
+            (lines[0].name, lines[0].fields.as_slice()),
+            ("Timeout", ["i", "term"].as_slice())
+        );
+        assert_eq!(
+            (lines[1].declares, lines[1].name),
+            (Declares::Observation, "observe Applied")
+        );
         assert_eq!((lines[2].declares, lines[2].name), (Declares::Name, "Nil"));
     }
 
@@ -233,7 +296,10 @@ mod tests {
     fn errors_name_the_invalid_line_of_a_schema() {
         for text in ["event A\nevnt B", "event A\nname B c", "event A\nevent"] {
             let message = parse_schema(text).unwrap_err().to_string();
-            assert!(message.starts_with("invalid line 2 of mf_schema `"), "{text}");
+            assert!(
+                message.starts_with("invalid line 2 of mf_schema `"),
+                "{text}"
+            );
         }
         assert!(parse_schema("event A\n").is_ok());
     }
@@ -245,7 +311,12 @@ mod tests {
         while let Some(record) = reader.record() {
             records.push(match record?.1 {
                 Record::Event(event) => event.to_string(),
-                Record::Send { to, words, length, synced } => format!("to {to}: {words:?} {length} {synced}"),
+                Record::Send {
+                    to,
+                    words,
+                    length,
+                    synced,
+                } => format!("to {to}: {words:?} {length} {synced}"),
                 Record::Wrote => "wrote".to_owned(),
             });
         }
@@ -254,29 +325,72 @@ mod tests {
 
     #[test]
     fn values_of_every_kind_are_decoded() {
-        let mut words =
-            vec![1 << 32 | 10, 0, 1 << 8 | 2, 2 << 8 | 5, 1 << 8, 1 << 8 | 7, 2, 2 << 8 | 6, 1, 3, 1 << 8 | 3];
-        assert_eq!(decode(&words).unwrap(), ["Timeout(i = n2, log = <<TRUE, [term |-> {3, Nil}]>>)"]);
+        let mut words = vec![
+            1 << 32 | 10,
+            0,
+            1 << 8 | 2,
+            2 << 8 | 5,
+            1 << 8,
+            1 << 8 | 7,
+            2,
+            2 << 8 | 6,
+            1,
+            3,
+            1 << 8 | 3,
+        ];
+        assert_eq!(
+            decode(&words).unwrap(),
+            ["Timeout(i = n2, log = <<TRUE, [term |-> {3, Nil}]>>)"]
+        );
         words[0] += 1;
         words.push(0);
-        assert_eq!(decode(&words).unwrap_err(), "1 unexpected words at the end of the event Timeout");
+        assert_eq!(
+            decode(&words).unwrap_err(),
+            "1 unexpected words at the end of the event Timeout"
+        );
     }
 
     #[test]
     fn messages_and_writes_are_decoded_in_order() {
-        let words = [4 << 32, 1 << 56 | 2 << 32 | 3, 9, 7, 8, 2 << 56 | 3 << 32 | 1, 0];
-        assert_eq!(decode(&words).unwrap(), ["wrote", "to n2: [7, 8] 9 false", "to n3: [] 0 true"]);
+        let words = [
+            4 << 32,
+            1 << 56 | 2 << 32 | 3,
+            9,
+            7,
+            8,
+            2 << 56 | 3 << 32 | 1,
+            0,
+        ];
+        assert_eq!(
+            decode(&words).unwrap(),
+            ["wrote", "to n2: [7, 8] 9 false", "to n3: [] 0 true"]
+        );
     }
 
     #[test]
     fn invalid_records_are_errors() {
         let cases: [(&[u64], &str); 8] = [
             (&[9 << 32], "unknown record kind 9"),
-            (&[1 << 32 | 2, 0], "a record has 2 words, but only 1 are left"),
-            (&[1 << 32 | 1, 7], "unknown name 7: the schema has 3 lines, starting at 0"),
-            (&[1 << 32 | 1, 1], "`Nil` is used as an event, but the schema declares a name"),
-            (&[1 << 32 | 1, 0], "the record ends too early, in field i of Timeout"),
-            (&[1 << 32 | 2, 0, 99], "unknown value kind 99, in field i of Timeout"),
+            (
+                &[1 << 32 | 2, 0],
+                "a record has 2 words, but only 1 are left",
+            ),
+            (
+                &[1 << 32 | 1, 7],
+                "unknown name 7: the schema has 3 lines, starting at 0",
+            ),
+            (
+                &[1 << 32 | 1, 1],
+                "`Nil` is used as an event, but the schema declares a name",
+            ),
+            (
+                &[1 << 32 | 1, 0],
+                "the record ends too early, in field i of Timeout",
+            ),
+            (
+                &[1 << 32 | 2, 0, 99],
+                "unknown value kind 99, in field i of Timeout",
+            ),
             (
                 &[1 << 32 | 2, 0, u64::MAX << 8 | 5],
                 "72057594037927935 values are announced, but only 0 words are left, in field i of Timeout",
@@ -286,7 +400,13 @@ mod tests {
         for (words, message) in cases {
             assert_eq!(decode(words).unwrap_err(), message);
         }
-        let deep: Vec<u64> = [1 << 32 | 101, 0].into_iter().chain([1 << 8 | 5; 100]).collect();
-        assert_eq!(decode(&deep).unwrap_err(), "a value is nested more than 64 levels deep, in field i of Timeout");
+        let deep: Vec<u64> = [1 << 32 | 101, 0]
+            .into_iter()
+            .chain([1 << 8 | 5; 100])
+            .collect();
+        assert_eq!(
+            decode(&deep).unwrap_err(),
+            "a value is nested more than 64 levels deep, in field i of Timeout"
+        );
     }
 }

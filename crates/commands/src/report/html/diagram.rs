@@ -52,11 +52,23 @@ impl Lanes {
 
     /// Adds the names of the lanes, which stay visible while the page scrolls.
     pub(super) fn add_names(self, explanation: &Explanation, page: &mut String) {
-        let _ = write!(page, "<div class=\"lanes\"><span style=\"left:0px\">step</span>");
-        let others = [("client".to_owned(), self.client()), ("fuzzer".to_owned(), self.fuzzer())];
-        let nodes = explanation.nodes().map(|node| (node.to_string(), self.node(node)));
+        let _ = write!(
+            page,
+            "<div class=\"lanes\"><span style=\"left:0px\">step</span>"
+        );
+        let others = [
+            ("client".to_owned(), self.client()),
+            ("fuzzer".to_owned(), self.fuzzer()),
+        ];
+        let nodes = explanation
+            .nodes()
+            .map(|node| (node.to_string(), self.node(node)));
         for (name, x) in others.into_iter().chain(nodes) {
-            let _ = write!(page, "<span style=\"left:{}px\">{name}</span>", LEFT + x - DISTANCE / 2);
+            let _ = write!(
+                page,
+                "<span style=\"left:{}px\">{name}</span>",
+                LEFT + x - DISTANCE / 2
+            );
         }
         let _ = writeln!(page, "</div>");
     }
@@ -72,9 +84,16 @@ pub(super) fn draw(explanation: &Explanation, rows: &[Row], lanes: &Lanes, page:
          <defs><marker id=\"head\" viewBox=\"0 0 8 8\" refX=\"8\" refY=\"4\" markerWidth=\"8\" markerHeight=\"8\" \
          orient=\"auto\"><path class=\"head\" d=\"M0 0L8 4L0 8z\"/></marker></defs>"
     );
-    let mut diagram = Diagram { explanation, rows, lanes, page };
+    let mut diagram = Diagram {
+        explanation,
+        rows,
+        lanes,
+        page,
+    };
     diagram.background(height);
-    explanation.messages().for_each(|message| diagram.message(message));
+    explanation
+        .messages()
+        .for_each(|message| diagram.message(message));
     (0..rows.len()).for_each(|position| diagram.step(position));
     let _ = writeln!(page, "</svg>");
 }
@@ -97,42 +116,94 @@ impl Diagram<'_> {
             );
         }
         let nodes = self.explanation.nodes().map(|node| self.lanes.node(node));
-        for x in [self.lanes.client(), self.lanes.fuzzer()].into_iter().chain(nodes) {
-            let _ = writeln!(self.page, "<line class=\"life\" x1=\"{x}\" y1=\"0\" x2=\"{x}\" y2=\"{bottom}\"/>");
+        for x in [self.lanes.client(), self.lanes.fuzzer()]
+            .into_iter()
+            .chain(nodes)
+        {
+            let _ = writeln!(
+                self.page,
+                "<line class=\"life\" x1=\"{x}\" y1=\"0\" x2=\"{x}\" y2=\"{bottom}\"/>"
+            );
         }
         // The start of each band that has not ended.
         let (mut down, mut partition) = (BTreeMap::new(), None);
         let explanation = self.explanation;
-        for (step, row) in explanation.steps.iter().zip(self.rows).filter(|(step, _)| step.done) {
+        for (step, row) in explanation
+            .steps
+            .iter()
+            .zip(self.rows)
+            .filter(|(step, _)| step.done)
+        {
             let y = row.middle();
             match step.choice {
-                Some(Choice::Crash { node: NodeRef(node), .. }) => _ = down.insert(NodeId(node), y),
-                Some(Choice::Restart { node: NodeRef(node) }) => {
-                    down.remove(&NodeId(node)).into_iter().for_each(|from| self.down(NodeId(node), from, y));
+                Some(Choice::Crash {
+                    node: NodeRef(node),
+                    ..
+                }) => _ = down.insert(NodeId(node), y),
+                Some(Choice::Restart {
+                    node: NodeRef(node),
+                }) => {
+                    down.remove(&NodeId(node))
+                        .into_iter()
+                        .for_each(|from| self.down(NodeId(node), from, y));
                 }
-                Some(Choice::Partition { sides }) => self.partition(partition.replace((y, sides)), y),
+                Some(Choice::Partition { sides }) => {
+                    self.partition(partition.replace((y, sides)), y)
+                }
                 Some(Choice::Heal) => self.partition(partition.take(), y),
                 _ => {}
             }
         }
         self.partition(partition, bottom);
-        down.into_iter().for_each(|(node, from)| self.down(node, from, bottom));
+        down.into_iter()
+            .for_each(|(node, from)| self.down(node, from, bottom));
     }
 
     fn down(&mut self, node: NodeId, from: usize, to: usize) {
-        self.band("down", self.lanes.node(node), 14, (from, to), &format!("{node} is down"));
+        self.band(
+            "down",
+            self.lanes.node(node),
+            14,
+            (from, to),
+            &format!("{node} is down"),
+        );
     }
 
     fn partition(&mut self, partition: Option<(usize, u8)>, to: usize) {
-        let Some((from, sides)) = partition else { return };
-        self.band("split", self.lanes.fuzzer(), 10, (from, to), "the network is partitioned");
+        let Some((from, sides)) = partition else {
+            return;
+        };
+        self.band(
+            "split",
+            self.lanes.fuzzer(),
+            10,
+            (from, to),
+            "the network is partitioned",
+        );
         for node in self.explanation.nodes() {
-            let class = if sides >> (node.0 % 8) & 1 == 1 { "side-a" } else { "side-b" };
-            self.band(class, self.lanes.node(node), 26, (from, to), "one side of a partition");
+            let class = if sides >> (node.0 % 8) & 1 == 1 {
+                "side-a"
+            } else {
+                "side-b"
+            };
+            self.band(
+                class,
+                self.lanes.node(node),
+                26,
+                (from, to),
+                "one side of a partition",
+            );
         }
     }
 
-    fn band(&mut self, class: &str, middle: usize, width: usize, (from, to): (usize, usize), title: &str) {
+    fn band(
+        &mut self,
+        class: &str,
+        middle: usize,
+        width: usize,
+        (from, to): (usize, usize),
+        title: &str,
+    ) {
         let (x, height) = (middle - width / 2, to.saturating_sub(from));
         let _ = writeln!(
             self.page,
@@ -142,7 +213,9 @@ impl Diagram<'_> {
 
     fn message(&mut self, message: &Message) {
         let (from, to) = (self.lanes.node(message.from), self.lanes.node(message.to));
-        let Some(sent) = self.rows.get(message.sent).map(Row::middle) else { return };
+        let Some(sent) = self.rows.get(message.sent).map(Row::middle) else {
+            return;
+        };
         let title = self.message_title(message);
         let (position, end) = match message.end {
             End::Delivered(position) => (position, "delivered"),
@@ -150,13 +223,23 @@ impl Diagram<'_> {
             End::Unsent(position) => (position, "unsent"),
             End::Pending => return self.pending_message(from, to, sent, &title),
         };
-        let Some(row) = self.rows.get(position) else { return };
+        let Some(row) = self.rows.get(position) else {
+            return;
+        };
         let matters = self.explanation.matters(position) && self.explanation.matters(message.sent);
         let (class, y) = (if matters { "in" } else { "out" }, row.middle());
-        let copy = if message.copied.is_some() { " copy" } else { "" };
+        let copy = if message.copied.is_some() {
+            " copy"
+        } else {
+            ""
+        };
         // The line of a lost message ends with a cross before the lane of the receiver.
         let before = if to > from { to - 14 } else { to + 14 };
-        let (x, head) = if end == "delivered" { (to, " marker-end=\"url(#head)\"") } else { (before, "") };
+        let (x, head) = if end == "delivered" {
+            (to, " marker-end=\"url(#head)\"")
+        } else {
+            (before, "")
+        };
         let _ = write!(
             self.page,
             "<g class=\"message {end}{copy} {class}\"><title>{title}</title>\
@@ -174,7 +257,11 @@ impl Diagram<'_> {
 
     /// Draws a message that is still in the network: a short line with a ring at its end.
     fn pending_message(&mut self, from: usize, to: usize, sent: usize, title: &str) {
-        let class = if self.explanation.failure.is_none() { "in" } else { "out" };
+        let class = if self.explanation.failure.is_none() {
+            "in"
+        } else {
+            "out"
+        };
         let x = if to > from { from + 20 } else { from - 20 };
         let y = sent + 8;
         let _ = writeln!(
@@ -185,22 +272,42 @@ impl Diagram<'_> {
     }
 
     fn message_title(&self, message: &Message) -> String {
-        let number = |position: usize| self.explanation.steps.get(position).map_or(0, |step| step.number);
-        let Message { from, to, content, .. } = message;
-        let copy =
-            message.copied.map_or_else(String::new, |(of, at)| format!(" (a copy of m{of}, made at {})", number(at)));
+        let number = |position: usize| {
+            self.explanation
+                .steps
+                .get(position)
+                .map_or(0, |step| step.number)
+        };
+        let Message {
+            from, to, content, ..
+        } = message;
+        let copy = message.copied.map_or_else(String::new, |(of, at)| {
+            format!(" (a copy of m{of}, made at {})", number(at))
+        });
         let end = match message.end {
             End::Pending => "still in the network".to_owned(),
             End::Delivered(at) => format!("delivered at {}", number(at)),
             End::Lost(at) => format!("lost at {}", number(at)),
-            End::Unsent(at) => format!("lost in the crash of {from} at {}, before a disk sync", number(at)),
+            End::Unsent(at) => format!(
+                "lost in the crash of {from} at {}, before a disk sync",
+                number(at)
+            ),
         };
-        escape(&format!("m{}{copy} {from}->{to}, sent at {}, {end}: {content}", message.number, number(message.sent)))
+        escape(&format!(
+            "m{}{copy} {from}->{to}, sent at {}, {end}: {content}",
+            message.number,
+            number(message.sent)
+        ))
     }
 
     /// Draws a dot for each node that acts, and an arrow from the client or the fuzzer.
     fn step(&mut self, position: usize) {
-        let (Some(step), Some(row)) = (self.explanation.steps.get(position), self.rows.get(position)) else { return };
+        let (Some(step), Some(row)) = (
+            self.explanation.steps.get(position),
+            self.rows.get(position),
+        ) else {
+            return;
+        };
         if !step.done {
             return;
         }
@@ -229,11 +336,17 @@ impl Diagram<'_> {
                 );
             }
             let (left, right, top, bottom) = (x - 6, x + 6, y.saturating_sub(6), y + 6);
-            let _ =
-                writeln!(self.page, "<path class=\"{class}\" d=\"M{left} {y}L{x} {top}L{right} {y}L{x} {bottom}z\"/>");
+            let _ = writeln!(
+                self.page,
+                "<path class=\"{class}\" d=\"M{left} {y}L{x} {top}L{right} {y}L{x} {bottom}z\"/>"
+            );
         }
         for node in active_nodes(step) {
-            let _ = writeln!(self.page, "<circle class=\"dot\" cx=\"{}\" cy=\"{y}\" r=\"4\"/>", self.lanes.node(node));
+            let _ = writeln!(
+                self.page,
+                "<circle class=\"dot\" cx=\"{}\" cy=\"{y}\" r=\"4\"/>",
+                self.lanes.node(node)
+            );
         }
         let _ = writeln!(self.page, "</g>");
     }

@@ -12,15 +12,19 @@ use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 use super::explanation::Explanation;
 use super::recording::{RecordedEvent, Step};
 use diagram::{Lanes, draw};
-use modelfuzz_cli::escape;
 use modelfuzz_adapter::cluster::Moved;
+use modelfuzz_cli::escape;
 use modelfuzz_tla::state_changes;
 
 /// Returns the page.
 pub fn html(explanation: &Explanation) -> String {
     let rows = rows(explanation);
     let lanes = Lanes::new(explanation.subject.nodes);
-    let title = escape(&format!("{}: {}", explanation.subject.target, verdict(explanation)));
+    let title = escape(&format!(
+        "{}: {}",
+        explanation.subject.target,
+        verdict(explanation)
+    ));
     let mut page = String::new();
     // Writing to a string cannot fail.
     let _ = write!(
@@ -37,23 +41,48 @@ pub fn html(explanation: &Explanation) -> String {
     let _ = writeln!(page, "<div class=\"chart\">");
     rows.iter().for_each(|row| row.add(&lanes, &mut page));
     draw(explanation, &rows, &lanes, &mut page);
-    let _ = write!(page, "</div>\n</main>\n<script>\n{}</script>\n</body>\n</html>\n", include_str!("script.js"));
+    let _ = write!(
+        page,
+        "</div>\n</main>\n<script>\n{}</script>\n</body>\n</html>\n",
+        include_str!("script.js")
+    );
     page
 }
 
 fn verdict(explanation: &Explanation) -> String {
-    explanation.failure.as_ref().map_or_else(|| "no failure".to_owned(), |failure| failure.class.to_string())
+    explanation.failure.as_ref().map_or_else(
+        || "no failure".to_owned(),
+        |failure| failure.class.to_string(),
+    )
 }
 
 fn add_header(explanation: &Explanation, page: &mut String) {
     let subject = &explanation.subject;
-    let command =
-        std::iter::once(&subject.target).chain(&subject.options).map(String::as_str).collect::<Vec<_>>().join(" ");
+    let command = std::iter::once(&subject.target)
+        .chain(&subject.options)
+        .map(String::as_str)
+        .collect::<Vec<_>>()
+        .join(" ");
     let _ = writeln!(page, "<header>\n<h1>{}</h1>", escape(&command));
-    let class = if explanation.failure.is_some() { "verdict bad" } else { "verdict" };
-    let _ = write!(page, "<p class=\"{class}\">{}", escape(&verdict(explanation)));
-    if let Some(step) = explanation.violation.and_then(|position| explanation.steps.get(position)) {
-        let _ = write!(page, " <a id=\"violation\" href=\"#step-{0}\">at step {0}</a>", step.number);
+    let class = if explanation.failure.is_some() {
+        "verdict bad"
+    } else {
+        "verdict"
+    };
+    let _ = write!(
+        page,
+        "<p class=\"{class}\">{}",
+        escape(&verdict(explanation))
+    );
+    if let Some(step) = explanation
+        .violation
+        .and_then(|position| explanation.steps.get(position))
+    {
+        let _ = write!(
+            page,
+            " <a id=\"violation\" href=\"#step-{0}\">at step {0}</a>",
+            step.number
+        );
     }
     let _ = write!(
         page,
@@ -118,16 +147,40 @@ impl Row {
     }
 
     fn add(&self, lanes: &Lanes, page: &mut String) {
-        let Row { number, lines, height, matters, violation, .. } = self;
+        let Row {
+            number,
+            lines,
+            height,
+            matters,
+            violation,
+            ..
+        } = self;
         let class = if *matters { "row in" } else { "row out" };
         let violation = if *violation { " violation" } else { "" };
-        let _ =
-            writeln!(page, "<section id=\"step-{number}\" class=\"{class}{violation}\" style=\"height:{height}px\">");
-        let _ = writeln!(page, "<a class=\"number\" href=\"#step-{number}\">{number}</a>");
-        let _ = writeln!(page, "<div class=\"text\" style=\"left:{}px\">", lanes.text());
+        let _ = writeln!(
+            page,
+            "<section id=\"step-{number}\" class=\"{class}{violation}\" style=\"height:{height}px\">"
+        );
+        let _ = writeln!(
+            page,
+            "<a class=\"number\" href=\"#step-{number}\">{number}</a>"
+        );
+        let _ = writeln!(
+            page,
+            "<div class=\"text\" style=\"left:{}px\">",
+            lanes.text()
+        );
         for line in lines {
-            let tooltip = line.tooltip.as_ref().map_or_else(String::new, |all| format!(" title=\"{}\"", escape(all)));
-            let _ = writeln!(page, "<div class=\"{}\"{tooltip}>{}</div>", line.class, escape(&line.text));
+            let tooltip = line
+                .tooltip
+                .as_ref()
+                .map_or_else(String::new, |all| format!(" title=\"{}\"", escape(all)));
+            let _ = writeln!(
+                page,
+                "<div class=\"{}\"{tooltip}>{}</div>",
+                line.class,
+                escape(&line.text)
+            );
         }
         let _ = writeln!(page, "</div>\n</section>");
     }
@@ -138,8 +191,18 @@ fn rows(explanation: &Explanation) -> Vec<Row> {
     let row = |(position, step): (usize, &Step)| {
         let lines = lines(explanation, position, step);
         let height = lines.len() * LINE + 2 * SPACE;
-        let (matters, violation) = (explanation.matters(position), explanation.violation == Some(position));
-        let row = Row { number: step.number, lines, top, height, matters, violation };
+        let (matters, violation) = (
+            explanation.matters(position),
+            explanation.violation == Some(position),
+        );
+        let row = Row {
+            number: step.number,
+            lines,
+            top,
+            height,
+            matters,
+            violation,
+        };
         top += height;
         row
     };
@@ -148,19 +211,40 @@ fn rows(explanation: &Explanation) -> Vec<Row> {
 
 fn lines(explanation: &Explanation, position: usize, step: &Step) -> Vec<Line> {
     let mut lines = Vec::new();
-    add_text(&mut lines, if step.done { "choice" } else { "skipped" }, &step.title());
+    add_text(
+        &mut lines,
+        if step.done { "choice" } else { "skipped" },
+        &step.title(),
+    );
     add_messages(explanation, step, &mut lines);
-    step.events.iter().for_each(|event| add_event(explanation, event, &mut lines));
+    step.events
+        .iter()
+        .for_each(|event| add_event(explanation, event, &mut lines));
     if let Some(failure) = explanation.failure_at(position) {
-        add_text(&mut lines, "failure", &format!("failure: {}", failure.class));
-        add_text(&mut lines, "failure", &format!("  event: {}", failure.event));
-        failure.reason.lines().for_each(|line| add_text(&mut lines, "failure", &format!("  {line}")));
+        add_text(
+            &mut lines,
+            "failure",
+            &format!("failure: {}", failure.class),
+        );
+        add_text(
+            &mut lines,
+            "failure",
+            &format!("  event: {}", failure.event),
+        );
+        failure
+            .reason
+            .lines()
+            .for_each(|line| add_text(&mut lines, "failure", &format!("  {line}")));
     }
     lines
 }
 
 fn add_text(lines: &mut Vec<Line>, class: &'static str, text: &str) {
-    lines.extend(wrap(text, COLUMNS).into_iter().map(|text| Line { class, text, tooltip: None }));
+    lines.extend(wrap(text, COLUMNS).into_iter().map(|text| Line {
+        class,
+        text,
+        tooltip: None,
+    }));
 }
 
 /// Adds the first lines of a text that may be long.
@@ -171,7 +255,11 @@ fn add_start(lines: &mut Vec<Line>, class: &'static str, text: &str) {
     if let Some(last) = start.last_mut().filter(|_| is_cut) {
         last.push_str(" ...");
     }
-    lines.extend(start.into_iter().map(|line| Line { class, text: line, tooltip: is_cut.then(|| text.to_owned()) }));
+    lines.extend(start.into_iter().map(|line| Line {
+        class,
+        text: line,
+        tooltip: is_cut.then(|| text.to_owned()),
+    }));
 }
 
 fn add_messages(explanation: &Explanation, step: &Step, lines: &mut Vec<Line>) {
@@ -189,22 +277,36 @@ fn add_messages(explanation: &Explanation, step: &Step, lines: &mut Vec<Line>) {
             Moved::Unsent => format!("m{number} is lost in the crash"),
         };
         let message = explanation.message(number);
-        let sent = message.and_then(|message| explanation.steps.get(message.sent)).map_or(0, |step| step.number);
+        let sent = message
+            .and_then(|message| explanation.steps.get(message.sent))
+            .map_or(0, |step| step.number);
         let content = message.map_or("", |message| message.content.as_str());
         let cut: String = content.chars().take(CONTENT).collect();
         let more = if cut.len() < content.len() { "..." } else { "" };
-        add_text(lines, "message", &format!("{text}, sent at {sent}: {cut}{more}"));
+        add_text(
+            lines,
+            "message",
+            &format!("{text}, sent at {sent}: {cut}{more}"),
+        );
     }
     if !sent.is_empty() {
         add_text(lines, "message", &format!("sends {}", sent.join(", ")));
     }
 }
 
-fn add_event(explanation: &Explanation, RecordedEvent { event, steps }: &RecordedEvent, lines: &mut Vec<Line>) {
+fn add_event(
+    explanation: &Explanation,
+    RecordedEvent { event, steps }: &RecordedEvent,
+    lines: &mut Vec<Line>,
+) {
     add_start(lines, "event", &event.to_string());
     for (index, step) in steps.iter().enumerate() {
         if index > 0 {
-            add_text(lines, "change", &format!("  or by another step of {}:", event.name));
+            add_text(
+                lines,
+                "change",
+                &format!("  or by another step of {}:", event.name),
+            );
         }
         for change in state_changes(&explanation.subject.variables, &step.before, &step.after) {
             add_start(lines, "change", &format!("  {change}"));
@@ -244,7 +346,10 @@ fn break_position(line: &str, columns: usize) -> usize {
         }
     }
     // A line must contain more than its indentation. Otherwise, `wrap` would not end.
-    let least = line.char_indices().nth(CONTINUED.len() + 1).map_or(line.len(), |(at, _)| at);
+    let least = line
+        .char_indices()
+        .nth(CONTINUED.len() + 1)
+        .map_or(line.len(), |(at, _)| at);
     space.unwrap_or(full).max(least)
 }
 
@@ -254,8 +359,14 @@ mod tests {
 
     #[test]
     fn long_lines_are_wrapped() {
-        assert_eq!(wrap("one two three four", 10), ["one two", "    three", "    four"]);
-        assert_eq!(wrap("aaaaaaaaaaaaaaaaaaaa", 10), ["aaaaaaaaaa", "    aaaaaa", "    aaaa"]);
+        assert_eq!(
+            wrap("one two three four", 10),
+            ["one two", "    three", "    four"]
+        );
+        assert_eq!(
+            wrap("aaaaaaaaaaaaaaaaaaaa", 10),
+            ["aaaaaaaaaa", "    aaaaaa", "    aaaa"]
+        );
         assert_eq!(wrap("a\n\n b", 10), ["a", "", " b"]);
         let wide = wrap(&"漢".repeat(40), 10);
         assert!(wide.iter().all(|line| line.width() <= 10), "{wide:?}");

@@ -42,14 +42,21 @@ impl Oracle for Linearizability {
                 self.finish(|what| *what == What::Write(*value));
             }
             Observation::ReadDone { read, seen } => {
-                let asked = self.finish(|what| matches!(what, What::Read(number, _) if number == read));
+                let asked =
+                    self.finish(|what| matches!(what, What::Read(number, _) if number == read));
                 if let Some(What::Read(_, result)) = asked {
                     *result = Some(seen.clone());
                     return self.check(*read, seen);
                 }
             }
-            Observation::Called { call, key, operation } => self.store.call(self.now, *call, *key, *operation),
-            Observation::Returned { call, result } => return self.store.finish(self.now, *call, *result),
+            Observation::Called {
+                call,
+                key,
+                operation,
+            } => self.store.call(self.now, *call, *key, *operation),
+            Observation::Returned { call, result } => {
+                return self.store.finish(self.now, *call, *result);
+            }
             _ => {}
         }
         Ok(())
@@ -58,12 +65,19 @@ impl Oracle for Linearizability {
 
 impl Linearizability {
     fn call(&mut self, what: What) {
-        self.operations.push(Operation { what, called: self.now, returned: None });
+        self.operations.push(Operation {
+            what,
+            called: self.now,
+            returned: None,
+        });
     }
 
     /// Records the first return of an operation.
     fn finish(&mut self, is_it: impl Fn(&What) -> bool) -> Option<&mut What> {
-        let found = self.operations.iter_mut().find(|operation| operation.returned.is_none() && is_it(&operation.what));
+        let found = self
+            .operations
+            .iter_mut()
+            .find(|operation| operation.returned.is_none() && is_it(&operation.what));
         found.map(|operation| {
             operation.returned = Some(self.now);
             &mut operation.what
@@ -91,10 +105,16 @@ impl Linearizability {
 
     /// Returns the operations that matter. A write that did not return matters only if a read saw its value.
     fn relevant(&self) -> Vec<&Operation<What>> {
-        let seen: Vec<&ReadResult> = self.operations.iter().filter_map(|operation| operation.what.seen()).collect();
+        let seen: Vec<&ReadResult> = self
+            .operations
+            .iter()
+            .filter_map(|operation| operation.what.seen())
+            .collect();
         let matters = |operation: &&Operation<What>| match &operation.what {
             What::Read(_, seen) => seen.is_some(),
-            What::Write(value) => operation.returned.is_some() || seen.iter().any(|seen| seen.shows(*value)),
+            What::Write(value) => {
+                operation.returned.is_some() || seen.iter().any(|seen| seen.shows(*value))
+            }
         };
         self.operations.iter().filter(matters).collect()
     }
@@ -120,11 +140,17 @@ fn list(history: &[&Operation<What>]) -> String {
     let line = |operation: &&Operation<What>| {
         let what = match &operation.what {
             What::Write(value) => format!("write {value}"),
-            What::Read(read, seen) => format!("read {read} = {}", seen.as_ref().map_or_else(String::new, text)),
+            What::Read(read, seen) => format!(
+                "read {read} = {}",
+                seen.as_ref().map_or_else(String::new, text)
+            ),
         };
         match operation.returned {
             Some(returned) => format!("  {what}, from {} to {returned}\n", operation.called),
-            None => format!("  {what}, from {} on, without an answer\n", operation.called),
+            None => format!(
+                "  {what}, from {} on, without an answer\n",
+                operation.called
+            ),
         }
     };
     history.iter().map(line).collect()
@@ -163,11 +189,18 @@ struct Log {
 impl Log {
     /// Creates the log for a history.
     fn new(history: &[&Operation<What>]) -> Log {
-        let reads = history.iter().filter_map(|operation| match operation.what.seen() {
-            Some(ReadResult::Log(values)) => Some(values),
-            _ => None,
-        });
-        Log { longest: reads.max_by_key(|values| values.len()).cloned().unwrap_or_default() }
+        let reads = history
+            .iter()
+            .filter_map(|operation| match operation.what.seen() {
+                Some(ReadResult::Log(values)) => Some(values),
+                _ => None,
+            });
+        Log {
+            longest: reads
+                .max_by_key(|values| values.len())
+                .cloned()
+                .unwrap_or_default(),
+        }
     }
 }
 
@@ -185,7 +218,9 @@ impl Sequential for Log {
                 Some(next) => next == value,
                 None => !self.longest.contains(value),
             },
-            What::Read(_, Some(ReadResult::Log(values))) => self.longest.get(..*length) == Some(values.as_slice()),
+            What::Read(_, Some(ReadResult::Log(values))) => {
+                self.longest.get(..*length) == Some(values.as_slice())
+            }
             What::Read(..) => true,
         };
         possible.then(|| length + usize::from(matches!(what, What::Write(_))))
@@ -201,7 +236,9 @@ mod tests {
     fn accepts(history: &[Observation]) -> bool {
         let mut oracle = Linearizability::default();
         oracle.begin(3);
-        history.iter().all(|observation| oracle.observe(observation).is_ok())
+        history
+            .iter()
+            .all(|observation| oracle.observe(observation).is_ok())
     }
 
     fn asked(value: u64) -> Observation {
@@ -217,11 +254,17 @@ mod tests {
     }
 
     fn register(read: u64, value: u64) -> Observation {
-        Observation::ReadDone { read, seen: ReadResult::Register(value) }
+        Observation::ReadDone {
+            read,
+            seen: ReadResult::Register(value),
+        }
     }
 
     fn log(read: u64, values: &[u64]) -> Observation {
-        Observation::ReadDone { read, seen: ReadResult::Log(values.to_vec()) }
+        Observation::ReadDone {
+            read,
+            seen: ReadResult::Log(values.to_vec()),
+        }
     }
 
     #[test]
@@ -230,29 +273,90 @@ mod tests {
         assert!(!accepts(&[asked(1), done(1), reads(1), register(1, 0)]));
         assert!(accepts(&[reads(1), asked(1), done(1), register(1, 0)]));
         assert!(accepts(&[reads(1), asked(1), done(1), register(1, 1)]));
-        assert!(!accepts(&[reads(1), register(1, 1), asked(1)]), "nobody has asked for it yet");
+        assert!(
+            !accepts(&[reads(1), register(1, 1), asked(1)]),
+            "nobody has asked for it yet"
+        );
     }
 
     #[test]
     fn a_write_without_an_answer_may_or_may_not_have_happened() {
-        assert!(accepts(&[asked(1), reads(1), register(1, 0), reads(2), register(2, 1)]));
-        assert!(!accepts(&[asked(1), reads(1), register(1, 1), reads(2), register(2, 0)]));
-        assert!(accepts(&[asked(1), asked(2), done(2), reads(1), register(1, 1)]));
-        let late = [asked(1), asked(2), done(2), reads(1), register(1, 2), reads(2), register(2, 1)];
+        assert!(accepts(&[
+            asked(1),
+            reads(1),
+            register(1, 0),
+            reads(2),
+            register(2, 1)
+        ]));
+        assert!(!accepts(&[
+            asked(1),
+            reads(1),
+            register(1, 1),
+            reads(2),
+            register(2, 0)
+        ]));
+        assert!(accepts(&[
+            asked(1),
+            asked(2),
+            done(2),
+            reads(1),
+            register(1, 1)
+        ]));
+        let late = [
+            asked(1),
+            asked(2),
+            done(2),
+            reads(1),
+            register(1, 2),
+            reads(2),
+            register(2, 1),
+        ];
         assert!(accepts(&late));
     }
 
     #[test]
     fn reads_of_a_log_are_prefixes_of_each_other() {
-        assert!(accepts(&[asked(1), done(1), asked(2), reads(1), log(1, &[1]), reads(2), log(2, &[1, 2])]));
-        assert!(!accepts(&[asked(1), asked(2), reads(1), log(1, &[1]), reads(2), log(2, &[2, 1])]));
+        assert!(accepts(&[
+            asked(1),
+            done(1),
+            asked(2),
+            reads(1),
+            log(1, &[1]),
+            reads(2),
+            log(2, &[1, 2])
+        ]));
+        assert!(!accepts(&[
+            asked(1),
+            asked(2),
+            reads(1),
+            log(1, &[1]),
+            reads(2),
+            log(2, &[2, 1])
+        ]));
         assert!(
-            !accepts(&[asked(1), done(1), asked(2), done(2), reads(1), log(1, &[2, 1])]),
+            !accepts(&[
+                asked(1),
+                done(1),
+                asked(2),
+                done(2),
+                reads(1),
+                log(1, &[2, 1])
+            ]),
             "1 was done before 2 was asked"
         );
-        assert!(!accepts(&[asked(1), done(1), reads(1), log(1, &[1, 1])]), "twice");
+        assert!(
+            !accepts(&[asked(1), done(1), reads(1), log(1, &[1, 1])]),
+            "twice"
+        );
         assert!(!accepts(&[asked(1), done(1), reads(1), log(1, &[])]));
-        assert!(accepts(&[asked(1), asked(2), reads(1), log(1, &[2]), reads(2), log(2, &[2, 1])]));
+        assert!(accepts(&[
+            asked(1),
+            asked(2),
+            reads(1),
+            log(1, &[2]),
+            reads(2),
+            log(2, &[2, 1])
+        ]));
     }
 
     #[test]
@@ -266,15 +370,27 @@ mod tests {
     }
 
     /// Tries all orders of the operations.
-    fn by_force<M: Sequential<Call = What>>(model: &M, state: &M::State, left: &[&Operation<What>]) -> bool {
+    fn by_force<M: Sequential<Call = What>>(
+        model: &M,
+        state: &M::State,
+        left: &[&Operation<What>],
+    ) -> bool {
         if left.iter().all(|operation| operation.returned.is_none()) {
             return true;
         }
-        let deadline = left.iter().filter_map(|operation| operation.returned).min().unwrap_or(usize::MAX);
-        (0..left.len()).filter(|index| left[*index].called < deadline).any(|index| {
-            let rest: Vec<&Operation<What>> = [&left[..index], &left[index + 1..]].concat();
-            model.step(state, &left[index].what).is_some_and(|next| by_force(model, &next, &rest))
-        })
+        let deadline = left
+            .iter()
+            .filter_map(|operation| operation.returned)
+            .min()
+            .unwrap_or(usize::MAX);
+        (0..left.len())
+            .filter(|index| left[*index].called < deadline)
+            .any(|index| {
+                let rest: Vec<&Operation<What>> = [&left[..index], &left[index + 1..]].concat();
+                model
+                    .step(state, &left[index].what)
+                    .is_some_and(|next| by_force(model, &next, &rest))
+            })
     }
 
     /// Generates up to six operations on a register with random calls and returns.
@@ -284,15 +400,18 @@ mod tests {
             let mut operations: Vec<Operation<What>> = drawn
                 .into_iter()
                 .enumerate()
-                .map(|(index, (writes, value, called, length, answered))| Operation {
-                    what: match writes {
-                        true => What::Write(index as u64 % 4 + 1),
-                        false => What::Read(index as u64, Some(ReadResult::Register(value))),
+                .map(
+                    |(index, (writes, value, called, length, answered))| Operation {
+                        what: match writes {
+                            true => What::Write(index as u64 % 4 + 1),
+                            false => What::Read(index as u64, Some(ReadResult::Register(value))),
+                        },
+                        // All times are different.
+                        called: 100 * called + 2 * index,
+                        returned: (!writes || answered > 0)
+                            .then_some(100 * (called + length) + 2 * index + 1),
                     },
-                    // All times are different.
-                    called: 100 * called + 2 * index,
-                    returned: (!writes || answered > 0).then_some(100 * (called + length) + 2 * index + 1),
-                })
+                )
                 .collect();
             operations.sort_by_key(|operation| operation.called);
             operations

@@ -59,12 +59,22 @@ struct Frame<S> {
 ///
 /// An operation may take effect next if no other pending operation returned before its call. The search skips
 /// configurations that it has seen before. It succeeds when all operations that returned have taken effect.
-pub(super) fn search<M: Sequential>(model: &M, history: &[&Operation<M::Call>], most: usize) -> Verdict {
+pub(super) fn search<M: Sequential>(
+    model: &M,
+    history: &[&Operation<M::Call>],
+    most: usize,
+) -> Verdict {
     let words = history.len().div_ceil(64);
     let mut met = Set::default();
-    let mut stack = vec![Frame { state: model.initial(), done: vec![0; words], next: 0 }];
+    let mut stack = vec![Frame {
+        state: model.initial(),
+        done: vec![0; words],
+        next: 0,
+    }];
     while let Some(frame) = stack.last_mut() {
-        let Some(deadline) = deadline(history, &frame.done) else { return Verdict::Linearizable };
+        let Some(deadline) = deadline(history, &frame.done) else {
+            return Verdict::Linearizable;
+        };
         let Some((index, state)) = advance(model, history, frame, deadline) else {
             stack.pop();
             continue;
@@ -75,7 +85,11 @@ pub(super) fn search<M: Sequential>(model: &M, history: &[&Operation<M::Call>], 
             if met.len() > most {
                 return Verdict::Unknown;
             }
-            stack.push(Frame { state, done, next: 0 });
+            stack.push(Frame {
+                state,
+                done,
+                next: 0,
+            });
         }
     }
     Verdict::Not
@@ -83,7 +97,10 @@ pub(super) fn search<M: Sequential>(model: &M, history: &[&Operation<M::Call>], 
 
 /// Returns the first return among the pending operations, or `None` if all operations that returned have taken effect.
 fn deadline<C>(history: &[&Operation<C>], done: &Done) -> Option<usize> {
-    let open = history.iter().enumerate().filter(|(index, _)| !has(done, *index));
+    let open = history
+        .iter()
+        .enumerate()
+        .filter(|(index, _)| !has(done, *index));
     open.filter_map(|(_, operation)| operation.returned).min()
 }
 
@@ -108,7 +125,8 @@ fn advance<M: Sequential>(
 }
 
 fn has(done: &Done, index: usize) -> bool {
-    done.get(index / 64).is_some_and(|word| word >> (index % 64) & 1 != 0)
+    done.get(index / 64)
+        .is_some_and(|word| word >> (index % 64) & 1 != 0)
 }
 
 fn set(done: &mut Done, index: usize) {

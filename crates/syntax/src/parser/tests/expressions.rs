@@ -79,7 +79,10 @@ fn except() {
     check(&[
         ("[f EXCEPT ![a] = 1]", "[f EXCEPT ![a]=1]"),
         ("[f EXCEPT !.a[1].b = @ + 1]", "[f EXCEPT !.a[1].b=(+ @ 1)]"),
-        ("[f EXCEPT ![a, b] = c, ![d] = e]", "[f EXCEPT ![a b]=c ![d]=e]"),
+        (
+            "[f EXCEPT ![a, b] = c, ![d] = e]",
+            "[f EXCEPT ![a b]=c ![d]=e]",
+        ),
         ("[f EXCEPT !.a = x = y]", "[f EXCEPT !.a=(= x y)]"),
         (
             "[[f EXCEPT ![1] = 2] EXCEPT ![3] = [@ EXCEPT ![4] = 5]]",
@@ -92,7 +95,10 @@ fn except() {
 fn quantifiers_and_choose() {
     check(&[
         (r"\A x \in S : p", "(All x:S p)"),
-        (r"\E x, y \in S, <<z, w>> \in T : p", "(Exists x,y:S <<z,w>>:T p)"),
+        (
+            r"\E x, y \in S, <<z, w>> \in T : p",
+            "(Exists x,y:S <<z,w>>:T p)",
+        ),
         (r"\A x, y : p", "(All x,y:? p)"),
         (r"\AA x : p", "(TemporalAll x:? p)"),
         (r"\EE x, y : p", "(TemporalExists x,y:? p)"),
@@ -110,12 +116,24 @@ fn conditionals_and_let() {
         ("IF a THEN b ELSE IF c THEN d ELSE e", "(IF a b (IF c d e))"),
         ("CASE a -> b [] c -> d", "(CASE a->b c->d)"),
         ("CASE a -> b □ OTHER → c", "(CASE a->b OTHER->c)"),
-        ("CASE a -> CASE b -> c [] d -> e", "(CASE a->(CASE b->c d->e))"),
+        (
+            "CASE a -> CASE b -> c [] d -> e",
+            "(CASE a->(CASE b->c d->e))",
+        ),
         ("CASE a -> []b [] c -> <>d", "(CASE a->([] b) c->(<> d))"),
-        ("LET a == 1 b(x) == x IN a", "(LET (a() == 1) (b(x) == x) a)"),
+        (
+            "LET a == 1 b(x) == x IN a",
+            "(LET (a() == 1) (b(x) == x) a)",
+        ),
         (r"LET f[x \in S] == x IN f", "(LET (f[x:S] == x) f)"),
-        ("LET RECURSIVE F(_) F(x) == F(x) IN F(1)", "(LET (RECURSIVE F/1) (F(x) == (F x)) (F 1))"),
-        ("LET I == INSTANCE M WITH a <- b IN I!c", "(LET (I() == INSTANCE M a<-b) (I!c))"),
+        (
+            "LET RECURSIVE F(_) F(x) == F(x) IN F(1)",
+            "(LET (RECURSIVE F/1) (F(x) == (F x)) (F 1))",
+        ),
+        (
+            "LET I == INSTANCE M WITH a <- b IN I!c",
+            "(LET (I() == INSTANCE M a<-b) (I!c))",
+        ),
         ("LET a + b == a IN 1 + 2", "(LET (+(a b) == a) (+ 1 2))"),
     ]);
 }
@@ -144,7 +162,10 @@ fn labels() {
     check(&[
         ("lab :: a", "(lab :: a)"),
         ("lab(x, y) :: a + b", "(lab :: (+ a b))"),
-        (r"\A x \in S : lab(x) :: p => q", "(All x:S (lab :: (=> p q)))"),
+        (
+            r"\A x \in S : lab(x) :: p => q",
+            "(All x:S (lab :: (=> p q)))",
+        ),
         ("a + lab :: b * c", "(+ a (lab :: (* b c)))"),
     ]);
     assert!(error("a * lab :: b + c").contains("overlapping precedences"));
@@ -197,7 +218,10 @@ fn operators_are_arguments_by_symbol() {
 
 #[test]
 fn a_circled_operator_is_one_token() {
-    check(&[("a (+) b", r"(\oplus a b)"), (r"a (\X) b", r"(\otimes a b)")]);
+    check(&[
+        ("a (+) b", r"(\oplus a b)"),
+        (r"a (\X) b", r"(\otimes a b)"),
+    ]);
     assert!(error("Op(+)").contains("expected an expression"));
 }
 
@@ -208,7 +232,10 @@ fn product_is_not_an_argument() {
 
 #[test]
 fn operators_apply_as_names() {
-    check(&[("+(1, 2)", "(+ 1 2)"), (r"a = \cup(b, c)", r"(= a (\cup b c))")]);
+    check(&[
+        ("+(1, 2)", "(+ 1 2)"),
+        (r"a = \cup(b, c)", r"(= a (\cup b c))"),
+    ]);
 }
 
 #[test]
@@ -238,7 +265,11 @@ fn parts_of_definitions() {
 fn every_spelling_becomes_its_canonical_name() {
     for operator in OPERATORS.iter().filter(|operator| operator.name != r"\X") {
         for spelling in operator.spellings() {
-            assert_eq!(parsed(&format!("Op( {spelling}, x)")), format!("(Op {} x)", operator.name), "{spelling}");
+            assert_eq!(
+                parsed(&format!("Op( {spelling}, x)")),
+                format!("(Op {} x)", operator.name),
+                "{spelling}"
+            );
         }
     }
 }
@@ -331,9 +362,16 @@ fn suffixes_bind_tightest() {
 
 #[test]
 fn operators_that_do_not_associate_need_parentheses() {
-    for text in
-        ["a = b = c", "a => b => c", "a <=> b <=> c", "a ~> b ~> c", "a / b / c", "2 ^ 3 ^ 4", "1..2..3", "a % b % c"]
-    {
+    for text in [
+        "a = b = c",
+        "a => b => c",
+        "a <=> b <=> c",
+        "a ~> b ~> c",
+        "a / b / c",
+        "2 ^ 3 ^ 4",
+        "1..2..3",
+        "a % b % c",
+    ] {
         assert!(error(text).contains("is not associative"), "{text}");
     }
 }
@@ -396,10 +434,17 @@ fn expected(left: &'static Operator, right: &'static Operator) -> Option<String>
 
 #[test]
 fn every_pair_of_infix_operators_follows_the_table() {
-    let infix = || OPERATORS.iter().filter(|operator| operator.fixity == Fixity::Infix);
+    let infix = || {
+        OPERATORS
+            .iter()
+            .filter(|operator| operator.fixity == Fixity::Infix)
+    };
     let mut grouped = 0;
     for (left, right) in infix().flat_map(|left| infix().map(move |right| (left, right))) {
-        for (l, r) in left.spellings().flat_map(|l| right.spellings().map(move |r| (l, r))) {
+        for (l, r) in left
+            .spellings()
+            .flat_map(|l| right.spellings().map(move |r| (l, r)))
+        {
             let text = format!("a {l} b {r} c");
             match expected(left, right) {
                 Some(shape) => {
@@ -415,7 +460,11 @@ fn every_pair_of_infix_operators_follows_the_table() {
 
 #[test]
 fn every_prefix_operator_follows_the_table() {
-    let of = |fixity| OPERATORS.iter().filter(move |operator| operator.fixity == fixity);
+    let of = |fixity| {
+        OPERATORS
+            .iter()
+            .filter(move |operator| operator.fixity == fixity)
+    };
     for prefix in of(Fixity::Prefix) {
         let shown = if prefix == NEGATION { "-" } else { prefix.name };
         for infix in of(Fixity::Infix) {
@@ -508,7 +557,10 @@ fn brackets_do_not_end_the_column_rule() {
     // In SANY, too, the tokens of an item must be to the right of its bullet.
     assert!(error("  /\\ f(\n a)").contains("expected an expression"));
     assert!(error("  /\\ {a\n }").contains("expected an operator, `,`, `:` or `}`"));
-    check(&[("/\\ f(\n  a,\n b\n )", "(f a b)"), ("/\\ {\n a }\n/\\ c", r"(/\ {a} c)")]);
+    check(&[
+        ("/\\ f(\n  a,\n b\n )", "(f a b)"),
+        ("/\\ {\n a }\n/\\ c", r"(/\ {a} c)"),
+    ]);
 }
 
 #[test]
@@ -539,7 +591,10 @@ fn an_outer_case_goes_on_after_a_list_in_an_arm() {
 
 #[test]
 fn tabs_count_to_multiples_of_eight() {
-    check(&[("\t/\\ a\n        /\\ b", r"(/\ a b)"), ("   \t/\\ a\n\t/\\ b\n\t   => c", r"(/\ a (=> b c))")]);
+    check(&[
+        ("\t/\\ a\n        /\\ b", r"(/\ a b)"),
+        ("   \t/\\ a\n\t/\\ b\n\t   => c", r"(/\ a (=> b c))"),
+    ]);
 }
 
 #[test]

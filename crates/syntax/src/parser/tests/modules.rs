@@ -6,21 +6,39 @@ use crate::source::{FileId, Span};
 
 #[test]
 fn declarations() {
-    assert_eq!(units("CONSTANTS a, Op(_, _), _+_, _ ^+, -. _"), "(CONSTANTS a Op/2 +/2 ^+/1 -./1)");
-    assert_eq!(units("VARIABLE x\nVARIABLES y, z"), "(VARIABLES x) (VARIABLES y z)");
+    assert_eq!(
+        units("CONSTANTS a, Op(_, _), _+_, _ ^+, -. _"),
+        "(CONSTANTS a Op/2 +/2 ^+/1 -./1)"
+    );
+    assert_eq!(
+        units("VARIABLE x\nVARIABLES y, z"),
+        "(VARIABLES x) (VARIABLES y z)"
+    );
     assert_eq!(units("RECURSIVE F(_), g"), "(RECURSIVE F/1 g)");
 }
 
 #[test]
 fn definitions() {
     assert_eq!(units("A == 1"), "(A() == 1)");
-    assert_eq!(units("Op(a, F(_), _+_) == F(a + a)"), "(Op(a F/1 +/2) == (F (+ a a)))");
+    assert_eq!(
+        units("Op(a, F(_), _+_) == F(a + a)"),
+        "(Op(a F/1 +/2) == (F (+ a a)))"
+    );
     assert_eq!(units("a ++ b == <<a, b>>"), "(++(a b) == <<a b>>)");
     assert_eq!(units("-. a == 0 - a"), "(-.(a) == (- 0 a))");
     assert_eq!(units("a ^+ == a"), "(^+(a) == a)");
-    assert_eq!(units(r"f[x \in S, <<a, b>> \in T] == x"), "(f[x:S <<a,b>>:T] == x)");
-    assert_eq!(units(r"LOCAL f[x, y \in S] == f[x, y]"), "(LOCAL f[x,y:S] == ([] f x y))");
-    assert_eq!(units("LOCAL a \\prec b == TRUE"), r"(LOCAL \prec(a b) == true)");
+    assert_eq!(
+        units(r"f[x \in S, <<a, b>> \in T] == x"),
+        "(f[x:S <<a,b>>:T] == x)"
+    );
+    assert_eq!(
+        units(r"LOCAL f[x, y \in S] == f[x, y]"),
+        "(LOCAL f[x,y:S] == ([] f x y))"
+    );
+    assert_eq!(
+        units("LOCAL a \\prec b == TRUE"),
+        r"(LOCAL \prec(a b) == true)"
+    );
 }
 
 #[test]
@@ -36,22 +54,46 @@ fn a_definition_ends_where_the_next_begins() {
 fn instances() {
     assert_eq!(units("INSTANCE M"), "(INSTANCE M)");
     assert_eq!(units("LOCAL INSTANCE M"), "(LOCAL INSTANCE M)");
-    assert_eq!(units("I(a, F(_)) == INSTANCE M WITH x <- a + 1, F <- F"), "(I(a F/1) == INSTANCE M x<-(+ a 1) F<-F)");
-    assert_eq!(units("INSTANCE M WITH + <- -, x <- LAMBDA y : y"), "(INSTANCE M +<-- x<-(LAMBDA y y))");
-    assert_eq!(units("INSTANCE M WITH f <- +\nA == 1"), "(INSTANCE M f<-+) (A() == 1)");
-    assert_eq!(units("INSTANCE M WITH f <- -\nA == 1"), "(INSTANCE M f<--) (A() == 1)");
-    assert_eq!(units("INSTANCE M WITH f <- -1\nA == 1"), "(INSTANCE M f<-(-. 1)) (A() == 1)");
-    assert_eq!(units("INSTANCE M WITH f <- \\cup\n----"), r"(INSTANCE M f<-\cup)");
+    assert_eq!(
+        units("I(a, F(_)) == INSTANCE M WITH x <- a + 1, F <- F"),
+        "(I(a F/1) == INSTANCE M x<-(+ a 1) F<-F)"
+    );
+    assert_eq!(
+        units("INSTANCE M WITH + <- -, x <- LAMBDA y : y"),
+        "(INSTANCE M +<-- x<-(LAMBDA y y))"
+    );
+    assert_eq!(
+        units("INSTANCE M WITH f <- +\nA == 1"),
+        "(INSTANCE M f<-+) (A() == 1)"
+    );
+    assert_eq!(
+        units("INSTANCE M WITH f <- -\nA == 1"),
+        "(INSTANCE M f<--) (A() == 1)"
+    );
+    assert_eq!(
+        units("INSTANCE M WITH f <- -1\nA == 1"),
+        "(INSTANCE M f<-(-. 1)) (A() == 1)"
+    );
+    assert_eq!(
+        units("INSTANCE M WITH f <- \\cup\n----"),
+        r"(INSTANCE M f<-\cup)"
+    );
 }
 
 #[test]
 fn statements() {
-    assert_eq!(units("ASSUME a\nASSUMPTION N == b\nAXIOM c"), "(ASSUME a) (ASSUME N b) (ASSUME c)");
+    assert_eq!(
+        units("ASSUME a\nASSUMPTION N == b\nAXIOM c"),
+        "(ASSUME a) (ASSUME N b) (ASSUME c)"
+    );
     assert_eq!(
         units("THEOREM a\nLEMMA L == b\nCOROLLARY c\nPROPOSITION d"),
         "(THEOREM a) (THEOREM L b) (THEOREM c) (THEOREM d)"
     );
-    assert_eq!(units("THEOREM T == ASSUME NEW x, x > 0 PROVE x # 0"), "(THEOREM T ?)");
+    assert_eq!(
+        units("THEOREM T == ASSUME NEW x, x > 0 PROVE x # 0"),
+        "(THEOREM T ?)"
+    );
     assert_eq!(units("USE DEF A\nHIDE DEF A\nB == 1"), "(B() == 1)");
 }
 
@@ -63,7 +105,10 @@ fn lines_of_dashes_separate() {
 #[test]
 fn modules_nest() {
     let inner = "---- MODULE I ----\nEXTENDS Naturals\nA == 1\n====\nJ == INSTANCE I";
-    assert_eq!(units(inner), "(MODULE I [Naturals] (A() == 1)) (J() == INSTANCE I)");
+    assert_eq!(
+        units(inner),
+        "(MODULE I [Naturals] (A() == 1)) (J() == INSTANCE I)"
+    );
 }
 
 #[test]
@@ -75,14 +120,20 @@ fn text_around_the_module_is_ignored() {
 
 #[test]
 fn translated_algorithms_are_comments() {
-    assert_eq!(units("(* --algorithm A { variable x = 1; { x := 2 } } *)\nVARIABLE x"), "(VARIABLES x)");
+    assert_eq!(
+        units("(* --algorithm A { variable x = 1; { x := 2 } } *)\nVARIABLE x"),
+        "(VARIABLES x)"
+    );
 }
 
 #[test]
 fn line_ends_may_be_of_any_kind() {
     let text = module("A == /\\ 1 \\* one\n     /\\ 2\nB == 3").replace('\n', "\r\n");
     let module = parse_module(FileId(0), &text).unwrap();
-    assert_eq!(module_shape(&module), r"(MODULE M [] (A() == (/\ 1 2)) (B() == 3))");
+    assert_eq!(
+        module_shape(&module),
+        r"(MODULE M [] (A() == (/\ 1 2)) (B() == 3))"
+    );
 }
 
 #[test]
@@ -90,7 +141,9 @@ fn spans_cover_what_they_name() {
     let text = module(r"Op(a) == a + f[b].c");
     let module = parse_module(FileId(0), &text).unwrap();
     let source = |span: Span| &text[span.start as usize..span.end as usize];
-    let crate::ast::Unit::Operator(definition) = &module.units[0] else { panic!("no operator") };
+    let crate::ast::Unit::Operator(definition) = &module.units[0] else {
+        panic!("no operator")
+    };
     assert_eq!(source(definition.span), "Op(a) == a + f[b].c");
     assert_eq!(source(definition.name.span), "Op");
     assert_eq!(source(definition.body.span), "a + f[b].c");
@@ -104,7 +157,10 @@ fn references_are_those_to_other_files() {
          THEOREM TRUE\n<1> INSTANCE OnlyInAProof\n<1> QED",
     );
     let (_, references) = parse_with_references(FileId(0), &text, 0).unwrap();
-    let names: Vec<_> = references.iter().map(|name| name.name.to_string()).collect();
+    let names: Vec<_> = references
+        .iter()
+        .map(|name| name.name.to_string())
+        .collect();
     assert_eq!(names, ["A", "B"]);
 }
 
@@ -132,7 +188,11 @@ fn leaf_proofs() {
         "BY DEF MODULE M, +, Op",
         "BY SMT, f[x] = 1",
     ] {
-        assert_eq!(units(&format!("THEOREM a\n{proof}\nB == 1")), "(THEOREM a) (B() == 1)", "{proof}");
+        assert_eq!(
+            units(&format!("THEOREM a\n{proof}\nB == 1")),
+            "(THEOREM a) (B() == 1)",
+            "{proof}"
+        );
     }
 }
 
@@ -182,7 +242,10 @@ fn a_nested_proof_may_follow_qed() {
 
 #[test]
 fn step_names_are_expressions_only_in_proofs() {
-    assert!(rendered("---- MODULE M ----\nA == <1>1\n====").contains("expected an expression, found `<1>1`"));
+    assert!(
+        rendered("---- MODULE M ----\nA == <1>1\n====")
+            .contains("expected an expression, found `<1>1`")
+    );
     assert_eq!(
         units("THEOREM a\n<1>1. b\n<1>2. <1>1 /\\ c\n<1> QED BY <1>2\nA == 1 <2"),
         "(THEOREM a) (A() == (< 1 2))"
@@ -193,11 +256,16 @@ fn step_names_are_expressions_only_in_proofs() {
 fn an_unfinished_proof_is_an_error() {
     let text = rendered("---- MODULE M ----\nTHEOREM a\n<1>1. b\nA == 1\n====");
     assert!(
-        text.starts_with("error: expected a step of the proof, or its `QED`, found `A`\n --> M.tla:4:1\n"),
+        text.starts_with(
+            "error: expected a step of the proof, or its `QED`, found `A`\n --> M.tla:4:1\n"
+        ),
         "{text}"
     );
     let text = rendered("---- MODULE M ----\nTHEOREM a\n<2>1. b\n<1>1. c\n<1> QED\n====");
-    assert!(text.starts_with("error: this step is outside of the current proof"), "{text}");
+    assert!(
+        text.starts_with("error: this step is outside of the current proof"),
+        "{text}"
+    );
 }
 
 /// Checks the error message for a module with these units.
@@ -345,7 +413,10 @@ fn invalid_characters_and_escapes_are_reported() {
 
 #[test]
 fn a_lambda_is_not_a_value() {
-    assert_eq!(error("1 + LAMBDA x : x"), "expected an expression, found `LAMBDA`");
+    assert_eq!(
+        error("1 + LAMBDA x : x"),
+        "expected an expression, found `LAMBDA`"
+    );
 }
 
 #[test]
@@ -354,22 +425,52 @@ fn incomplete_forms_say_what_is_missing() {
         ("", "expected an expression, found the end of the file"),
         ("a b", "expected the end of the text, found `b`"),
         ("{x \\in S : }", "expected an expression, found `}`"),
-        ("{1, 2", "expected an operator, `,` or `}`, found the end of the file"),
+        (
+            "{1, 2",
+            "expected an operator, `,` or `}`, found the end of the file",
+        ),
         ("[f EXCEPT 1]", "expected `!`, found the number 1"),
         ("[f EXCEPT ! = 1]", "expected `[` or `.`, found `=`"),
         ("[f EXCEPT !.a]", "expected `[`, `.` or `=`, found `]`"),
-        ("[x \\in S]", "expected an operator, `->`, `EXCEPT`, or `]_` with a subscript, found `]`"),
-        ("[A]_'", "expected a subscript: a name, or an expression in brackets, found `'`"),
-        ("WF_v", "expected `(` and an action, found the end of the file"),
-        ("\\A x : ", "expected an expression, found the end of the file"),
+        (
+            "[x \\in S]",
+            "expected an operator, `->`, `EXCEPT`, or `]_` with a subscript, found `]`",
+        ),
+        (
+            "[A]_'",
+            "expected a subscript: a name, or an expression in brackets, found `'`",
+        ),
+        (
+            "WF_v",
+            "expected `(` and an action, found the end of the file",
+        ),
+        (
+            "\\A x : ",
+            "expected an expression, found the end of the file",
+        ),
         ("\\A x S", "expected `,` or `\\in`, found `S`"),
-        ("\\E 1 : p", "expected the name of a bound variable, found the number 1"),
+        (
+            "\\E 1 : p",
+            "expected the name of a bound variable, found the number 1",
+        ),
         ("LET IN x", "expected a definition, found `IN`"),
-        ("LET a == 1", "expected an operator, a definition or `IN`, found the end of the file"),
-        ("CASE a", "expected an operator or `->`, found the end of the file"),
-        ("r.", "expected the name of a field, found the end of the file"),
+        (
+            "LET a == 1",
+            "expected an operator, a definition or `IN`, found the end of the file",
+        ),
+        (
+            "CASE a",
+            "expected an operator or `->`, found the end of the file",
+        ),
+        (
+            "r.",
+            "expected the name of a field, found the end of the file",
+        ),
         ("Op()", "expected an expression, found `)`"),
-        ("<<1, 2>>_v", "expected an operator, `,` or `>>`, found `>>_`"),
+        (
+            "<<1, 2>>_v",
+            "expected an operator, `,` or `>>`, found `>>_`",
+        ),
         (
             "I!",
             "expected a name, an operator, or the selection of a part (a number, `<<`, `>>`, `:`, `@`, `(`), found the end of the file",
@@ -385,7 +486,10 @@ fn local_is_only_allowed_before_definitions_and_instances() {
         rendered(&module("LOCAL VARIABLE x"))
             .starts_with("error: expected a definition or `INSTANCE`, found `VARIABLE`")
     );
-    assert_eq!(error("LET LOCAL a == 1 IN a"), "expected a definition, found `LOCAL`");
+    assert_eq!(
+        error("LET LOCAL a == 1 IN a"),
+        "expected a definition, found `LOCAL`"
+    );
 }
 
 #[test]

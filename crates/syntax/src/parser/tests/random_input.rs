@@ -17,11 +17,30 @@ const TOKENS: &str = r#"
 "#;
 
 /// Tokens that contain spaces or line breaks.
-const SPACED_TOKENS: &[&str] = &["---- MODULE M ----", "\n", "\n  ", "\n/\\ ", "\n  \\/ ", "\t"];
+const SPACED_TOKENS: &[&str] = &[
+    "---- MODULE M ----",
+    "\n",
+    "\n  ",
+    "\n/\\ ",
+    "\n  \\/ ",
+    "\t",
+];
 
 /// Whole expressions, so that many random texts are valid.
-const OPERANDS: &[&str] =
-    &["x", "f[x]", "r.a", "(a + b)", "{1}", "Op(a, b)", "I!x", "3", "x'", "<<a>>", "[f EXCEPT ![1] = 2]", "@"];
+const OPERANDS: &[&str] = &[
+    "x",
+    "f[x]",
+    "r.a",
+    "(a + b)",
+    "{1}",
+    "Op(a, b)",
+    "I!x",
+    "3",
+    "x'",
+    "<<a>>",
+    "[f EXCEPT ![1] = 2]",
+    "@",
+];
 
 /// Operators and keywords that are placed between expressions.
 const BETWEEN: &str = r"+ - * = \in \cup /\ \/ => <=> .. \X ^ @@ :> \o ~> % \cdot";
@@ -41,26 +60,47 @@ const SPACED_BETWEEN: &[&str] = &[
 ];
 
 /// Selects one of the words in a text, or one of some other texts.
-fn select(words: &'static str, others: &'static [&'static str]) -> impl Strategy<Value = &'static str> {
-    prop::sample::select(words.split_whitespace().chain(others.iter().copied()).collect::<Vec<_>>())
+fn select(
+    words: &'static str,
+    others: &'static [&'static str],
+) -> impl Strategy<Value = &'static str> {
+    prop::sample::select(
+        words
+            .split_whitespace()
+            .chain(others.iter().copied())
+            .collect::<Vec<_>>(),
+    )
 }
 
 fn joined(length: usize) -> impl Strategy<Value = String> {
-    prop::collection::vec(select(TOKENS, SPACED_TOKENS), 0..length).prop_map(|pieces| pieces.join(" "))
+    prop::collection::vec(select(TOKENS, SPACED_TOKENS), 0..length)
+        .prop_map(|pieces| pieces.join(" "))
 }
 
 /// Generates `operand between operand between ...`.
 fn expression() -> impl Strategy<Value = String> {
-    let pair = (select(BETWEEN, SPACED_BETWEEN), prop::sample::select(OPERANDS));
-    (prop::sample::select(OPERANDS), prop::collection::vec(pair, 0..7)).prop_map(|(first, rest)| {
-        rest.iter().fold(first.to_owned(), |text, (between, operand)| format!("{text} {between} {operand}"))
-    })
+    let pair = (
+        select(BETWEEN, SPACED_BETWEEN),
+        prop::sample::select(OPERANDS),
+    );
+    (
+        prop::sample::select(OPERANDS),
+        prop::collection::vec(pair, 0..7),
+    )
+        .prop_map(|(first, rest)| {
+            rest.iter()
+                .fold(first.to_owned(), |text, (between, operand)| {
+                    format!("{text} {between} {operand}")
+                })
+        })
 }
 
 fn check_expression(text: &str) {
     if let Ok(expr) = parse_expression(FileId(0), text) {
         let printed = pretty::expression(&expr);
-        let again = parse_expression(FileId(0), &printed).map(|expr| shape(&expr)).map_err(|error| error.message);
+        let again = parse_expression(FileId(0), &printed)
+            .map(|expr| shape(&expr))
+            .map_err(|error| error.message);
         assert_eq!(again, Ok(shape(&expr)), "{text} is printed as {printed}");
     }
 }
@@ -70,8 +110,13 @@ fn check_module(text: &str) {
     let file = sources.add("M.tla".as_ref(), text.to_owned());
     if let Err(error) = parse_module(file, text) {
         let span = error.span.expect("a syntax error has a place");
-        assert!(span.start <= span.end && span.end as usize <= text.len(), "{span:?}");
-        assert!(text.is_char_boundary(span.start as usize) && text.is_char_boundary(span.end as usize));
+        assert!(
+            span.start <= span.end && span.end as usize <= text.len(),
+            "{span:?}"
+        );
+        assert!(
+            text.is_char_boundary(span.start as usize) && text.is_char_boundary(span.end as usize)
+        );
         assert!(error.render(&sources).lines().count() >= 4);
     }
 }
@@ -115,7 +160,12 @@ const STACK: usize = 2 * 1024 * 1024;
 
 /// Runs a test on a thread with this stack.
 fn with_small_stack(test: impl FnOnce() + Send + 'static) {
-    std::thread::Builder::new().stack_size(STACK).spawn(test).unwrap().join().unwrap();
+    std::thread::Builder::new()
+        .stack_size(STACK)
+        .spawn(test)
+        .unwrap()
+        .join()
+        .unwrap();
 }
 
 /// Texts that nest an expression one level deeper.
@@ -158,8 +208,8 @@ fn the_maximum_nesting_fits_into_a_small_stack() {
         for nesting in NESTINGS {
             // A LAMBDA adds two levels: the argument and the body.
             let text = nested(*nesting, NESTING as usize / 2 - 2);
-            let expr =
-                parse_expression(FileId(0), &text).unwrap_or_else(|error| panic!("{nesting:?}: {}", error.message));
+            let expr = parse_expression(FileId(0), &text)
+                .unwrap_or_else(|error| panic!("{nesting:?}: {}", error.message));
             let again = parse_expression(FileId(0), &pretty::expression(&expr)).unwrap();
             assert_eq!(shape(&again), shape(&expr), "{nesting:?}");
         }
@@ -196,15 +246,27 @@ fn the_length_of_chains_is_limited() {
 #[test]
 fn lists_modules_and_proofs_nest_within_the_same_limit() {
     with_small_stack(|| {
-        let lists: String = (0..2000).map(|depth| format!("{}/\\ a =>\n", " ".repeat(depth))).collect();
+        let lists: String = (0..2000)
+            .map(|depth| format!("{}/\\ a =>\n", " ".repeat(depth)))
+            .collect();
         assert!(error(&(lists + &" ".repeat(3000) + "b")).contains("nested too deeply"));
         let modules = "---- MODULE M ----\n".repeat(100_000);
-        assert!(parse_module(FileId(0), &modules).unwrap_err().message.contains("nested too deeply"));
-        let proof: String = (1..20_000).map(|level| format!("<{level}>1. a\n")).collect();
+        assert!(
+            parse_module(FileId(0), &modules)
+                .unwrap_err()
+                .message
+                .contains("nested too deeply")
+        );
+        let proof: String = (1..20_000)
+            .map(|level| format!("<{level}>1. a\n"))
+            .collect();
         assert!(parse_module(FileId(0), &module(&format!("THEOREM a\n{proof}"))).is_err());
         let assume = "ASSUME ".repeat(100_000);
         assert!(
-            parse_module(FileId(0), &module(&format!("THEOREM {assume}"))).unwrap_err().message.contains("too deeply")
+            parse_module(FileId(0), &module(&format!("THEOREM {assume}")))
+                .unwrap_err()
+                .message
+                .contains("too deeply")
         );
     });
 }
@@ -216,7 +278,9 @@ fn long_flat_inputs_take_linear_time() {
     let bullets = "A ==\n".to_owned() + &" /\\ b\n".repeat(200_000);
     let elements = format!("A == {{{}0}}", "x, ".repeat(300_000));
     let names = format!("A == {{{}x \\in S}}", "{x \\in S}, ".repeat(100_000));
-    let definitions: String = (0..100_000).map(|index| format!("F{index}(a, b) == g(a, b)\n")).collect();
+    let definitions: String = (0..100_000)
+        .map(|index| format!("F{index}(a, b) == g(a, b)\n"))
+        .collect();
     let comment = format!("(* {} *) A == 1", "(* x *) ".repeat(200_000));
     for text in [conjuncts, bullets, elements, names, definitions, comment] {
         assert!(parse_module(FileId(0), &module(&text)).is_ok());

@@ -62,7 +62,10 @@ impl Draft {
     /// Whether each behaviour that takes the other transition can take this one, too.
     fn includes(&self, other: &Draft) -> bool {
         self.next.iter().all(|formula| other.next.contains(formula))
-            && self.postponed.iter().all(|eventuality| other.postponed.contains(eventuality))
+            && self
+                .postponed
+                .iter()
+                .all(|eventuality| other.postponed.contains(eventuality))
             && self.tests.iter().all(|test| other.tests.contains(test))
     }
 }
@@ -70,12 +73,18 @@ impl Draft {
 impl Automaton {
     /// Creates an automaton for the conjunction of formulas. Returns `None` if it would be too large.
     pub(super) fn new(formulas: &[Normal]) -> Option<Automaton> {
-        let mut builder =
-            Builder { formulas: Vec::new(), eventualities: Vec::new(), states: Map::default(), open: Vec::new() };
-        let first = formulas.iter().fold(Obligations::new(), |mut all, formula| {
-            insert(&mut all, builder.formula(formula));
-            all
-        });
+        let mut builder = Builder {
+            formulas: Vec::new(),
+            eventualities: Vec::new(),
+            states: Map::default(),
+            open: Vec::new(),
+        };
+        let first = formulas
+            .iter()
+            .fold(Obligations::new(), |mut all, formula| {
+                insert(&mut all, builder.formula(formula));
+                all
+            });
         builder.state(first);
         let mut transitions = Vec::new();
         while let Some(obligations) = builder.open.get(transitions.len()).cloned() {
@@ -84,7 +93,10 @@ impl Automaton {
                 return None;
             }
         }
-        Some(Automaton { transitions, eventualities: builder.eventualities.len() })
+        Some(Automaton {
+            transitions,
+            eventualities: builder.eventualities.len(),
+        })
     }
 }
 
@@ -103,8 +115,16 @@ impl Builder {
     }
 
     fn transitions(&mut self, obligations: &Obligations) -> Option<Vec<Transition>> {
-        let now = obligations.iter().rev().filter_map(|at| self.formulas.get(*at)).cloned().collect();
-        let mut drafts = vec![Draft { now, ..Draft::default() }];
+        let now = obligations
+            .iter()
+            .rev()
+            .filter_map(|at| self.formulas.get(*at))
+            .cloned()
+            .collect();
+        let mut drafts = vec![Draft {
+            now,
+            ..Draft::default()
+        }];
         let mut found = Vec::new();
         while let Some(mut draft) = drafts.pop() {
             let Some(formula) = draft.now.pop() else {
@@ -136,7 +156,10 @@ impl Builder {
                 Normal::Eventually(ref inner) => {
                     let mut later = draft.clone();
                     insert(&mut later.next, self.formula(&formula));
-                    insert(&mut later.postponed, index_of(&mut self.eventualities, &formula));
+                    insert(
+                        &mut later.postponed,
+                        index_of(&mut self.eventualities, &formula),
+                    );
                     drafts.push(later);
                     draft.now.push((**inner).clone());
                 }
@@ -145,7 +168,11 @@ impl Builder {
         }
         let to_transition = |draft: Draft| {
             let target = self.state(draft.next);
-            Transition { test: Test::All(draft.tests), target, postponed: draft.postponed }
+            Transition {
+                test: Test::All(draft.tests),
+                target,
+                postponed: draft.postponed,
+            }
         };
         Some(found.into_iter().map(to_transition).collect())
     }
@@ -153,10 +180,13 @@ impl Builder {
 
 /// Returns the index of a formula, and adds it if it is new.
 fn index_of(formulas: &mut Vec<Normal>, formula: &Normal) -> usize {
-    formulas.iter().position(|known| known == formula).unwrap_or_else(|| {
-        formulas.push(formula.clone());
-        formulas.len() - 1
-    })
+    formulas
+        .iter()
+        .position(|known| known == formula)
+        .unwrap_or_else(|| {
+            formulas.push(formula.clone());
+            formulas.len() - 1
+        })
 }
 
 /// Inserts a number into a sorted list without duplicates.

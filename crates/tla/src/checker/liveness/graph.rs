@@ -25,16 +25,27 @@ struct Bits {
 
 impl Bits {
     fn new(columns: usize) -> Bits {
-        Bits { width: columns.div_ceil(64), words: Vec::new() }
+        Bits {
+            width: columns.div_ceil(64),
+            words: Vec::new(),
+        }
     }
 
     fn push(&mut self, row: &[bool]) {
-        let word = |part: &[bool]| part.iter().rev().fold(0, |word, bit| (word << 1) | u64::from(*bit));
+        let word = |part: &[bool]| {
+            part.iter()
+                .rev()
+                .fold(0, |word, bit| (word << 1) | u64::from(*bit))
+        };
         self.words.extend(row.chunks(64).map(word));
     }
 
     fn get(&self, row: usize, column: usize) -> bool {
-        let word = self.words.get(row * self.width + column / 64).copied().unwrap_or_default();
+        let word = self
+            .words
+            .get(row * self.width + column / 64)
+            .copied()
+            .unwrap_or_default();
         (word >> (column % 64)) & 1 == 1
     }
 }
@@ -76,10 +87,17 @@ impl Graph {
             Test::Bool(value) => *value,
             Test::Is(bit, value) => {
                 let row = if bit.is_step { edge } else { state as usize };
-                if !self.errors.is_empty() && self.met.get().is_none() && self.errors.contains_key(&(row, *bit)) {
+                if !self.errors.is_empty()
+                    && self.met.get().is_none()
+                    && self.errors.contains_key(&(row, *bit))
+                {
                     self.met.set(Some((row, *bit, state)));
                 }
-                if bit.is_step { self.steps.get(row, bit.at) == *value } else { self.states.get(row, bit.at) == *value }
+                if bit.is_step {
+                    self.steps.get(row, bit.at) == *value
+                } else {
+                    self.states.get(row, bit.at) == *value
+                }
             }
             Test::All(tests) => tests.iter().all(|test| self.satisfies(test, state, edge)),
             Test::Any(tests) => tests.iter().any(|test| self.satisfies(test, state, edge)),
@@ -102,7 +120,12 @@ impl Graph {
 
     /// Returns a shortest path from an initial state to a state.
     pub(super) fn path_to(&self, state: u32) -> Vec<u32> {
-        let parent = |state: &u32| self.parents.get(*state as usize).copied().filter(|parent| parent != state);
+        let parent = |state: &u32| {
+            self.parents
+                .get(*state as usize)
+                .copied()
+                .filter(|parent| parent != state)
+        };
         let mut path: Vec<u32> = std::iter::successors(Some(state), parent).collect();
         path.reverse();
         path
@@ -161,7 +184,8 @@ impl<'s> Explorer<'s> {
         let steps = conditions.steps.iter().map(|condition| condition.code);
         let mut generator = Generator::with_conditions(spec, other(), other(), steps);
         generator.evaluator.share_registers(evaluator.registers());
-        let invariants = InvariantChecker::new(spec, None, other()).with_registers(evaluator.registers());
+        let invariants =
+            InvariantChecker::new(spec, None, other()).with_registers(evaluator.registers());
         let graph = Graph {
             fingerprints: Vec::new(),
             initial: 0,
@@ -188,7 +212,8 @@ impl<'s> Explorer<'s> {
 
     /// Visits all reachable states.
     pub(super) fn build(mut self, watch: Watch<'_>) -> Result<Graph, Failure> {
-        self.successors(None).map_err(|error| Failure::Error(error, Vec::new(), Vec::new()))?;
+        self.successors(None)
+            .map_err(|error| Failure::Error(error, Vec::new(), Vec::new()))?;
         self.graph.initial = self.graph.fingerprints.len();
         let mut finished = 0;
         while let Some((number, state)) = self.queue.pop_front() {
@@ -197,14 +222,23 @@ impl<'s> Explorer<'s> {
             if added.is_err() || finished % STATES_PER_REPORT == 0 || self.queue.is_empty() {
                 let distinct = self.graph.fingerprints.len() as u64;
                 let queued = distinct - finished;
-                let progress =
-                    Progress { generated: self.generated, distinct, depth: 0, queued, stage: Stage::Liveness };
+                let progress = Progress {
+                    generated: self.generated,
+                    distinct,
+                    depth: 0,
+                    queued,
+                    stage: Stage::Liveness,
+                };
                 if let Some(limit) = watch(&progress) {
                     return Err(Failure::Limit(limit));
                 }
             }
             if let Err(error) = added {
-                return Err(Failure::Error(error, self.graph.path_to(number), self.graph.fingerprints));
+                return Err(Failure::Error(
+                    error,
+                    self.graph.path_to(number),
+                    self.graph.fingerprints,
+                ));
             }
         }
         Ok(self.graph)
@@ -215,11 +249,21 @@ impl<'s> Explorer<'s> {
         let mut steps = vec![self.stuttering_step(number, state)];
         steps.extend(self.successors(Some((number, state)))?);
         let mut satisfied = vec![false; self.conditions.steps.len()];
-        for Step { target, row, errors } in steps {
+        for Step {
+            target,
+            row,
+            errors,
+        } in steps
+        {
             for (at, error) in errors {
-                self.graph.errors.insert((self.graph.targets.len(), Bit { is_step: true, at }), error);
+                self.graph
+                    .errors
+                    .insert((self.graph.targets.len(), Bit { is_step: true, at }), error);
             }
-            satisfied.iter_mut().zip(&row).for_each(|(satisfied, holds)| *satisfied |= holds);
+            satisfied
+                .iter_mut()
+                .zip(&row)
+                .for_each(|(satisfied, holds)| *satisfied |= holds);
             self.graph.steps.push(&row);
             self.graph.targets.push(target);
         }
@@ -236,9 +280,18 @@ impl<'s> Explorer<'s> {
         let mut row = Vec::with_capacity(self.conditions.states.len());
         for (at, condition) in self.conditions.states.iter().enumerate() {
             let this = Bit { is_step: false, at };
-            let mut proofs = self.conditions.proofs.iter().filter(|(enabled, _)| *enabled == this);
-            let is_proved = proofs.any(|(_, occurs)| occurs.is_step && satisfied.get(occurs.at) == Some(&true));
-            let holds = if is_proved { Ok(true) } else { self.evaluator.holds(self.spec, condition.code, state) };
+            let mut proofs = self
+                .conditions
+                .proofs
+                .iter()
+                .filter(|(enabled, _)| *enabled == this);
+            let is_proved =
+                proofs.any(|(_, occurs)| occurs.is_step && satisfied.get(occurs.at) == Some(&true));
+            let holds = if is_proved {
+                Ok(true)
+            } else {
+                self.evaluator.holds(self.spec, condition.code, state)
+            };
             row.push(self.graph.value(holds, number as usize, this));
         }
         self.graph.states.push(&row);
@@ -247,12 +300,24 @@ impl<'s> Explorer<'s> {
 
     /// Returns the step from a state to itself.
     fn stuttering_step(&mut self, number: u32, state: &State) -> Step {
-        let mut step = Step { target: number, row: Vec::new(), errors: Vec::new() };
+        let mut step = Step {
+            target: number,
+            row: Vec::new(),
+            errors: Vec::new(),
+        };
         for (at, condition) in self.conditions.steps.iter().enumerate() {
             // A stuttering step is no step of a fair action.
-            let is_fair = self.conditions.proofs.iter().any(|(_, bit)| *bit == Bit { is_step: true, at });
-            let holds =
-                if is_fair { Ok(false) } else { self.evaluator.eval_step(self.spec, condition.code, state, state) };
+            let is_fair = self
+                .conditions
+                .proofs
+                .iter()
+                .any(|(_, bit)| *bit == Bit { is_step: true, at });
+            let holds = if is_fair {
+                Ok(false)
+            } else {
+                self.evaluator
+                    .eval_step(self.spec, condition.code, state, state)
+            };
             step.add(holds);
         }
         step
@@ -260,7 +325,17 @@ impl<'s> Explorer<'s> {
 
     /// Finds the successors of a state, or the initial states. Returns each of them once.
     fn successors(&mut self, origin: Option<(u32, &State)>) -> Result<Vec<Step>, EvalError> {
-        let Explorer { spec, conditions, generator, invariants, known, queue, graph, generated, .. } = self;
+        let Explorer {
+            spec,
+            conditions,
+            generator,
+            invariants,
+            known,
+            queue,
+            graph,
+            generated,
+            ..
+        } = self;
         let before = origin.map(|(_, state)| state);
         let (mut found, mut seen, mut error) = (Vec::new(), crate::hash::Set::default(), None);
         let mut visit = |_: &str, mut state: Successor<'_>| {
@@ -277,14 +352,21 @@ impl<'s> Explorer<'s> {
             let number = *known.entry(fingerprint).or_insert(new);
             if number == new {
                 graph.fingerprints.push(fingerprint);
-                graph.parents.push(origin.map_or(number, |(parent, _)| parent));
+                graph
+                    .parents
+                    .push(origin.map_or(number, |(parent, _)| parent));
                 queue.push_back((number, state.to_state()));
             }
             if seen.insert(number) && origin.is_some_and(|(from, _)| from != number) {
-                let mut step =
-                    Step { target: number, row: Vec::with_capacity(conditions.steps.len()), errors: Vec::new() };
-                let holds =
-                    conditions.steps.iter().map(|condition| invariants.holds_for_step(condition.code, &mut state));
+                let mut step = Step {
+                    target: number,
+                    row: Vec::with_capacity(conditions.steps.len()),
+                    errors: Vec::new(),
+                };
+                let holds = conditions
+                    .steps
+                    .iter()
+                    .map(|condition| invariants.holds_for_step(condition.code, &mut state));
                 holds.for_each(|holds| step.add(holds));
                 found.push(step);
             }
@@ -296,7 +378,10 @@ impl<'s> Explorer<'s> {
 }
 
 /// Returns the fingerprint of a state, or `None` if a constraint excludes the state.
-fn fingerprint(invariants: &mut InvariantChecker<'_>, state: &mut Successor<'_>) -> Result<Option<u64>, EvalError> {
+fn fingerprint(
+    invariants: &mut InvariantChecker<'_>,
+    state: &mut Successor<'_>,
+) -> Result<Option<u64>, EvalError> {
     match invariants.satisfies_constraints(state)? {
         true => invariants.fingerprint(state).map(Some),
         false => Ok(None),

@@ -87,22 +87,45 @@ pub(super) fn unsupported(spec: &Spec) -> Option<Diagnostic> {
 }
 
 fn negations(spec: &Spec, conditions: &mut Conditions) -> Result<Vec<Negation>, Diagnostic> {
-    let fairness = spec.fairness().cloned().transpose()?.unwrap_or(Formula::Bool(true));
+    let fairness = spec
+        .fairness()
+        .cloned()
+        .transpose()?
+        .unwrap_or(Formula::Bool(true));
     let mut negations = Vec::new();
     for part in &spec.properties().liveness {
-        let violated = Formula::And(vec![fairness.clone(), Formula::Not(Box::new(part.formula.clone()?))]);
-        let too_large = || Diagnostic::new(part.span, "this temporal formula is too large to be checked");
+        let violated = Formula::And(vec![
+            fairness.clone(),
+            Formula::Not(Box::new(part.formula.clone()?)),
+        ]);
+        let too_large = || {
+            Diagnostic::new(
+                part.span,
+                "this temporal formula is too large to be checked",
+            )
+        };
         let found = cases(Normal::new(&violated, true, conditions)).ok_or_else(too_large)?;
-        let with_automaton = |case: Case| Automaton::new(&case.rest).map(|automaton| (case, automaton));
+        let with_automaton =
+            |case: Case| Automaton::new(&case.rest).map(|automaton| (case, automaton));
         let cases: Option<Vec<_>> = found.into_iter().map(with_automaton).collect();
-        negations.push(Negation { name: part.name.name.clone(), cases: cases.ok_or_else(too_large)? });
+        negations.push(Negation {
+            name: part.name.name.clone(),
+            cases: cases.ok_or_else(too_large)?,
+        });
     }
     Ok(negations)
 }
 
 fn to_verdict(error: Diagnostic) -> Verdict {
-    let error = EvalError { message: error.message, span: error.span.unwrap_or_default(), chain: Vec::new() };
-    Verdict::Error { error, path: Vec::new() }
+    let error = EvalError {
+        message: error.message,
+        span: error.span.unwrap_or_default(),
+        chain: Vec::new(),
+    };
+    Verdict::Error {
+        error,
+        path: Vec::new(),
+    }
 }
 
 /// Finds the values of the states on a path.
@@ -113,23 +136,42 @@ struct Replay<'s> {
 }
 
 impl Replay<'_> {
-    fn violation(&mut self, name: &Rc<str>, lasso: &Lasso, graph: &Graph) -> (Verdict, Vec<String>) {
+    fn violation(
+        &mut self,
+        name: &Rc<str>,
+        lasso: &Lasso,
+        graph: &Graph,
+    ) -> (Verdict, Vec<String>) {
         let Lasso { path, repeats_from } = lasso;
         let (states, mut actions) = self.path(path, &graph.fingerprints);
         if let [.., last] = states.as_slice()
-            && let Some(first) = path.get(*repeats_from).filter(|first| Some(*first) != path.last())
-            && let Some((action, _)) = self.successor(Some(last), graph.fingerprints.get(*first as usize))
+            && let Some(first) = path
+                .get(*repeats_from)
+                .filter(|first| Some(*first) != path.last())
+            && let Some((action, _)) =
+                self.successor(Some(last), graph.fingerprints.get(*first as usize))
         {
             actions.push(action);
         }
-        (Verdict::Liveness { name: name.clone(), path: states, repeats_from: *repeats_from }, actions)
+        (
+            Verdict::Liveness {
+                name: name.clone(),
+                path: states,
+                repeats_from: *repeats_from,
+            },
+            actions,
+        )
     }
 
     fn path(&mut self, path: &[u32], fingerprints: &[u64]) -> (Vec<State>, Vec<String>) {
         let (mut states, mut actions) = (Vec::<State>::new(), Vec::new());
         for number in path {
             let fingerprint = fingerprints.get(*number as usize);
-            let Some((action, state)) = self.successor(states.last().cloned().as_ref(), fingerprint) else { break };
+            let Some((action, state)) =
+                self.successor(states.last().cloned().as_ref(), fingerprint)
+            else {
+                break;
+            };
             states.push(state);
             actions.push(action);
         }
@@ -137,15 +179,27 @@ impl Replay<'_> {
     }
 
     /// Returns the successor of a state, or the initial state, that has a fingerprint.
-    fn successor(&mut self, before: Option<&State>, fingerprint: Option<&u64>) -> Option<(String, State)> {
+    fn successor(
+        &mut self,
+        before: Option<&State>,
+        fingerprint: Option<&u64>,
+    ) -> Option<(String, State)> {
         let (mut found, invariants) = (None, &mut self.invariants);
-        let _ = visit_successors(&mut self.evaluator, self.spec, before, &mut |action, state| {
-            let successor = &mut Successor::Complete { before, state: state.clone() };
-            if invariants.fingerprint(successor).ok().as_ref() == fingerprint {
-                found = Some((action.to_owned(), state));
-            }
-            found.is_none()
-        });
+        let _ = visit_successors(
+            &mut self.evaluator,
+            self.spec,
+            before,
+            &mut |action, state| {
+                let successor = &mut Successor::Complete {
+                    before,
+                    state: state.clone(),
+                };
+                if invariants.fingerprint(successor).ok().as_ref() == fingerprint {
+                    found = Some((action.to_owned(), state));
+                }
+                found.is_none()
+            },
+        );
         found
     }
 }

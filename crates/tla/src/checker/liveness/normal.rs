@@ -25,12 +25,22 @@ pub(super) struct Bit {
 
 impl Conditions {
     fn bit(&mut self, condition: Condition) -> Bit {
-        let all = if condition.is_step { &mut self.steps } else { &mut self.states };
-        let at = all.iter().position(|known| *known == condition).unwrap_or_else(|| {
-            all.push(condition);
-            all.len() - 1
-        });
-        Bit { is_step: condition.is_step, at }
+        let all = if condition.is_step {
+            &mut self.steps
+        } else {
+            &mut self.states
+        };
+        let at = all
+            .iter()
+            .position(|known| *known == condition)
+            .unwrap_or_else(|| {
+                all.push(condition);
+                all.len() - 1
+            });
+        Bit {
+            is_step: condition.is_step,
+            at,
+        }
     }
 }
 
@@ -57,17 +67,28 @@ pub(super) enum Normal {
 impl Normal {
     /// Converts a formula, or its negation if `is_true` is false.
     pub(super) fn new(formula: &Formula, is_true: bool, conditions: &mut Conditions) -> Normal {
-        let mut all = |parts: &[Formula]| parts.iter().map(|part| Normal::new(part, is_true, conditions)).collect();
+        let mut all = |parts: &[Formula]| {
+            parts
+                .iter()
+                .map(|part| Normal::new(part, is_true, conditions))
+                .collect()
+        };
         match formula {
             Formula::Bool(value) => Normal::Test(Test::Bool(*value == is_true)),
-            Formula::Condition(condition) => Normal::Test(Test::Is(conditions.bit(*condition), is_true)),
+            Formula::Condition(condition) => {
+                Normal::Test(Test::Is(conditions.bit(*condition), is_true))
+            }
             Formula::Not(inner) => Normal::new(inner, !is_true, conditions),
             Formula::And(parts) if is_true => and(all(parts)),
             Formula::Or(parts) if !is_true => and(all(parts)),
             Formula::And(parts) | Formula::Or(parts) => or(all(parts)),
             Formula::Always(inner) if is_true => always(Normal::new(inner, is_true, conditions)),
-            Formula::Eventually(inner) if !is_true => always(Normal::new(inner, is_true, conditions)),
-            Formula::Always(inner) | Formula::Eventually(inner) => eventually(Normal::new(inner, is_true, conditions)),
+            Formula::Eventually(inner) if !is_true => {
+                always(Normal::new(inner, is_true, conditions))
+            }
+            Formula::Always(inner) | Formula::Eventually(inner) => {
+                eventually(Normal::new(inner, is_true, conditions))
+            }
             Formula::Fairness(fairness) => fair(fairness, is_true, conditions),
         }
     }
@@ -77,15 +98,23 @@ impl Normal {
         match self {
             Normal::Test(test) => matches!(test, Test::Bool(_)),
             Normal::And(parts) | Normal::Or(parts) => parts.iter().all(Normal::is_about_end),
-            Normal::Always(inner) => matches!(&**inner, Normal::Eventually(_)) || inner.is_about_end(),
-            Normal::Eventually(inner) => matches!(&**inner, Normal::Always(_)) || inner.is_about_end(),
+            Normal::Always(inner) => {
+                matches!(&**inner, Normal::Eventually(_)) || inner.is_about_end()
+            }
+            Normal::Eventually(inner) => {
+                matches!(&**inner, Normal::Always(_)) || inner.is_about_end()
+            }
         }
     }
 }
 
 /// `WF_v(A)` is `[]<>(~ENABLED <<A>>_v \/ <<A>>_v)`, and `SF_v(A)` is `<>[]~ENABLED <<A>>_v \/ []<><<A>>_v`.
 fn fair(fairness: &Fairness, is_true: bool, conditions: &mut Conditions) -> Normal {
-    let Fairness { is_strong, enabled, occurs } = fairness;
+    let Fairness {
+        is_strong,
+        enabled,
+        occurs,
+    } = fairness;
     if let (Formula::Condition(enabled), Formula::Condition(occurs)) = (enabled, occurs) {
         let proof = (conditions.bit(*enabled), conditions.bit(*occurs));
         conditions.proofs.push(proof);
@@ -95,13 +124,25 @@ fn fair(fairness: &Fairness, is_true: bool, conditions: &mut Conditions) -> Norm
     match (*is_strong, is_true) {
         (false, true) => always(eventually(or(vec![disabled, occurs]))),
         (false, false) => eventually(always(and(vec![disabled, occurs]))),
-        (true, true) => or(vec![eventually(always(disabled)), always(eventually(occurs))]),
-        (true, false) => and(vec![always(eventually(disabled)), eventually(always(occurs))]),
+        (true, true) => or(vec![
+            eventually(always(disabled)),
+            always(eventually(occurs)),
+        ]),
+        (true, false) => and(vec![
+            always(eventually(disabled)),
+            eventually(always(occurs)),
+        ]),
     }
 }
 
 fn tests(parts: &[Normal]) -> Option<Vec<Test>> {
-    let test = |part: &Normal| if let Normal::Test(test) = part { Some(test.clone()) } else { None };
+    let test = |part: &Normal| {
+        if let Normal::Test(test) = part {
+            Some(test.clone())
+        } else {
+            None
+        }
+    };
     parts.iter().map(test).collect()
 }
 
@@ -109,18 +150,33 @@ fn and(parts: Vec<Normal>) -> Normal {
     if let Some(tests) = tests(&parts) {
         return Normal::Test(Test::All(tests));
     }
-    let flatten = |part| if let Normal::And(inner) = part { inner } else { vec![part] };
+    let flatten = |part| {
+        if let Normal::And(inner) = part {
+            inner
+        } else {
+            vec![part]
+        }
+    };
     single(parts.into_iter().flat_map(flatten).collect(), Normal::And)
 }
 
 fn or(mut parts: Vec<Normal>) -> Normal {
     // `P \/ <>P` is `<>P`.
-    let eventual: Vec<Normal> = parts.iter().filter_map(|part| as_eventually(part).cloned()).collect();
+    let eventual: Vec<Normal> = parts
+        .iter()
+        .filter_map(|part| as_eventually(part).cloned())
+        .collect();
     parts.retain(|part| !eventual.contains(part));
     if let Some(tests) = tests(&parts) {
         return Normal::Test(Test::Any(tests));
     }
-    let flatten = |part| if let Normal::Or(inner) = part { inner } else { vec![part] };
+    let flatten = |part| {
+        if let Normal::Or(inner) = part {
+            inner
+        } else {
+            vec![part]
+        }
+    };
     single(parts.into_iter().flat_map(flatten).collect(), Normal::Or)
 }
 
@@ -136,7 +192,11 @@ fn single(mut parts: Vec<Normal>, combine: fn(Vec<Normal>) -> Normal) -> Normal 
 }
 
 fn as_eventually(formula: &Normal) -> Option<&Normal> {
-    if let Normal::Eventually(inner) = formula { Some(inner) } else { None }
+    if let Normal::Eventually(inner) = formula {
+        Some(inner)
+    } else {
+        None
+    }
 }
 
 fn always(inner: Normal) -> Normal {
@@ -198,7 +258,9 @@ pub(super) fn cases(formula: Normal) -> Option<Vec<Case>> {
     let mut open = vec![formula];
     while let Some(formula) = open.pop() {
         if let Some(recurrence) = recurrence(&formula) {
-            cases.iter_mut().for_each(|case| case.recurrences.push(recurrence.clone()));
+            cases
+                .iter_mut()
+                .for_each(|case| case.recurrences.push(recurrence.clone()));
             continue;
         }
         match formula {
@@ -216,7 +278,9 @@ pub(super) fn cases(formula: Normal) -> Option<Vec<Case>> {
                 }
                 cases = split;
             }
-            other => cases.iter_mut().for_each(|case| case.rest.push(other.clone())),
+            other => cases
+                .iter_mut()
+                .for_each(|case| case.rest.push(other.clone())),
         }
     }
     Some(cases)
@@ -233,7 +297,11 @@ impl Case {
 
 /// Converts `[]<>P`, `<>[]P` and `<>[]P \/ []<>Q`.
 fn recurrence(formula: &Normal) -> Option<Recurrence> {
-    let parts = if let Normal::Or(parts) = formula { parts.as_slice() } else { std::slice::from_ref(formula) };
+    let parts = if let Normal::Or(parts) = formula {
+        parts.as_slice()
+    } else {
+        std::slice::from_ref(formula)
+    };
     let (mut given, mut then) = (None, Vec::new());
     for part in parts {
         match part {
@@ -254,7 +322,10 @@ fn recurrence(formula: &Normal) -> Option<Recurrence> {
             _ => return None,
         }
     }
-    Some(Recurrence { given: given.unwrap_or(Test::Bool(true)), then: Test::Any(then) })
+    Some(Recurrence {
+        given: given.unwrap_or(Test::Bool(true)),
+        then: Test::Any(then),
+    })
 }
 
 fn negate(test: &Test) -> Test {

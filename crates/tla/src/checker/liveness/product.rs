@@ -75,14 +75,25 @@ struct Component {
 /// Returns a shortest path to a loop that satisfies a case, if there is one.
 pub(super) fn find(graph: &Graph, case: &Case, automaton: &Automaton) -> Option<Lasso> {
     let mut product = Product::new(graph, automaton, &case.recurrences);
-    let all = Component { nodes: (0..product.nodes.len() as Node).collect(), forbidden: Vec::new() };
+    let all = Component {
+        nodes: (0..product.nodes.len() as Node).collect(),
+        forbidden: Vec::new(),
+    };
     let mut open = product.split(&all);
     while let Some(component) = open.pop() {
         match product.missing(&component) {
             missing if missing.is_empty() => return Some(product.lasso(&component)),
             missing => {
-                let forbidden = component.forbidden.iter().chain(&missing).copied().collect();
-                open.extend(product.split(&Component { nodes: component.nodes, forbidden }));
+                let forbidden = component
+                    .forbidden
+                    .iter()
+                    .chain(&missing)
+                    .copied()
+                    .collect();
+                open.extend(product.split(&Component {
+                    nodes: component.nodes,
+                    forbidden,
+                }));
             }
         }
     }
@@ -91,7 +102,11 @@ pub(super) fn find(graph: &Graph, case: &Case, automaton: &Automaton) -> Option<
 
 impl<'g> Product<'g> {
     /// Visits all nodes that the initial states reach, nearest first.
-    fn new(graph: &'g Graph, automaton: &'g Automaton, recurrences: &'g [Recurrence]) -> Product<'g> {
+    fn new(
+        graph: &'g Graph,
+        automaton: &'g Automaton,
+        recurrences: &'g [Recurrence],
+    ) -> Product<'g> {
         let mut product = Product {
             graph,
             automaton,
@@ -116,13 +131,21 @@ impl<'g> Product<'g> {
             number += 1;
         }
         product.components = vec![0; product.nodes.len()];
-        product.indices = vec![Index { order: NONE, lowest: NONE }; product.nodes.len()];
+        product.indices = vec![
+            Index {
+                order: NONE,
+                lowest: NONE
+            };
+            product.nodes.len()
+        ];
         product
     }
 
     fn add(&mut self, (state, place): (u32, usize), parent: Node) {
         let new = self.nodes.len() as Node;
-        let Some(numbers) = self.numbers.get_mut(place) else { return };
+        let Some(numbers) = self.numbers.get_mut(place) else {
+            return;
+        };
         if numbers.is_empty() {
             numbers.resize(self.graph.fingerprints.len(), NONE);
         }
@@ -140,32 +163,50 @@ impl<'g> Product<'g> {
     /// Returns the next edge of a node, and advances the position.
     fn next_edge(&self, node: Node, position: &mut Position) -> Option<Edge<'g>> {
         let (state, place) = self.nodes.get(node as usize).copied()?;
-        let (edges, transitions) = (self.graph.edges(state), self.automaton.transitions.get(place)?);
+        let (edges, transitions) = (
+            self.graph.edges(state),
+            self.automaton.transitions.get(place)?,
+        );
         loop {
             let edge = edges.start + position.edge;
             if edge >= edges.end {
                 return None;
             }
             let Some(transition) = transitions.get(position.transition) else {
-                *position = Position { edge: position.edge + 1, transition: 0 };
+                *position = Position {
+                    edge: position.edge + 1,
+                    transition: 0,
+                };
                 continue;
             };
             position.transition += 1;
             if self.graph.satisfies(&transition.test, state, edge) {
                 let numbers = self.numbers.get(transition.target);
-                let target = numbers.and_then(|numbers| numbers.get(self.graph.target(edge) as usize));
+                let target =
+                    numbers.and_then(|numbers| numbers.get(self.graph.target(edge) as usize));
                 let target = target.copied().unwrap_or(NONE);
-                return Some(Edge { target, edge, transition });
+                return Some(Edge {
+                    target,
+                    edge,
+                    transition,
+                });
             }
         }
     }
 
     /// Returns the next edge that stays in the current component and satisfies no forbidden condition.
-    fn next_inner_edge(&self, node: Node, position: &mut Position, forbidden: &[usize]) -> Option<Edge<'g>> {
+    fn next_inner_edge(
+        &self,
+        node: Node,
+        position: &mut Position,
+        forbidden: &[usize],
+    ) -> Option<Edge<'g>> {
         let component = |node: Node| self.components.get(node as usize);
         while let Some(edge) = self.next_edge(node, position) {
             if component(edge.target) == component(node)
-                && !forbidden.iter().any(|condition| self.is_given(*condition, node, &edge))
+                && !forbidden
+                    .iter()
+                    .any(|condition| self.is_given(*condition, node, &edge))
             {
                 return Some(edge);
             }
@@ -181,14 +222,21 @@ impl<'g> Product<'g> {
     /// Whether a loop with this edge must satisfy a condition.
     fn is_given(&self, condition: usize, node: Node, edge: &Edge<'_>) -> bool {
         let recurrence = self.recurrences.get(condition);
-        recurrence.is_none_or(|recurrence| self.graph.satisfies(&recurrence.given, self.state(node), edge.edge))
+        recurrence.is_none_or(|recurrence| {
+            self.graph
+                .satisfies(&recurrence.given, self.state(node), edge.edge)
+        })
     }
 
     /// Whether a loop with this edge satisfies a condition.
     fn is_satisfied(&self, condition: usize, node: Node, edge: &Edge<'_>) -> bool {
         match self.recurrences.get(condition) {
-            Some(recurrence) => self.graph.satisfies(&recurrence.then, self.state(node), edge.edge),
-            None => !edge.transition.postpones(condition - self.recurrences.len()),
+            Some(recurrence) => self
+                .graph
+                .satisfies(&recurrence.then, self.state(node), edge.edge),
+            None => !edge
+                .transition
+                .postpones(condition - self.recurrences.len()),
         }
     }
 
@@ -218,14 +266,23 @@ impl<'g> Product<'g> {
             }
             given.contains(&false)
         });
-        missing.into_iter().zip(given).filter_map(|(condition, given)| given.then_some(condition)).collect()
+        missing
+            .into_iter()
+            .zip(given)
+            .filter_map(|(condition, given)| given.then_some(condition))
+            .collect()
     }
 
     /// Calls `visit` with each edge inside of the current component, until `visit` returns false.
-    fn visit_edges(&self, component: &Component, visit: &mut dyn FnMut(&Self, Node, &Edge<'g>) -> bool) {
+    fn visit_edges(
+        &self,
+        component: &Component,
+        visit: &mut dyn FnMut(&Self, Node, &Edge<'g>) -> bool,
+    ) {
         for node in &component.nodes {
             let mut position = Position::default();
-            while let Some(edge) = self.next_inner_edge(*node, &mut position, &component.forbidden) {
+            while let Some(edge) = self.next_inner_edge(*node, &mut position, &component.forbidden)
+            {
                 if !visit(self, *node, &edge) {
                     return;
                 }
@@ -237,8 +294,20 @@ impl<'g> Product<'g> {
     /// last.
     fn split(&mut self, within: &Component) -> Vec<Component> {
         self.enter(&within.nodes);
-        let mut tarjan = Tarjan { indices: std::mem::take(&mut self.indices), visited: 0, stack: Vec::new() };
-        within.nodes.iter().for_each(|node| tarjan.set(*node, Index { order: NONE, lowest: NONE }));
+        let mut tarjan = Tarjan {
+            indices: std::mem::take(&mut self.indices),
+            visited: 0,
+            stack: Vec::new(),
+        };
+        within.nodes.iter().for_each(|node| {
+            tarjan.set(
+                *node,
+                Index {
+                    order: NONE,
+                    lowest: NONE,
+                },
+            )
+        });
         let mut found = Vec::new();
         for root in &within.nodes {
             if tarjan.index(*root).order == NONE {
@@ -250,7 +319,13 @@ impl<'g> Product<'g> {
         found.iter_mut().for_each(|nodes| nodes.sort_unstable());
         found.retain(|nodes| self.has_inner_edge(nodes, &within.forbidden));
         found.sort_unstable_by(|left, right| right.first().cmp(&left.first()));
-        found.into_iter().map(|nodes| Component { nodes, forbidden: within.forbidden.clone() }).collect()
+        found
+            .into_iter()
+            .map(|nodes| Component {
+                nodes,
+                forbidden: within.forbidden.clone(),
+            })
+            .collect()
     }
 
     /// Whether a component has an edge. Those with several nodes always have one.
@@ -271,7 +346,13 @@ struct Tarjan {
 
 impl Tarjan {
     /// Finds the components of all nodes that `root` reaches.
-    fn run(&mut self, product: &Product<'_>, root: Node, forbidden: &[usize], found: &mut Vec<Vec<Node>>) {
+    fn run(
+        &mut self,
+        product: &Product<'_>,
+        root: Node,
+        forbidden: &[usize],
+        found: &mut Vec<Vec<Node>>,
+    ) {
         let mut calls = vec![(root, Position::default())];
         self.visit(root);
         while let Some((node, position)) = calls.last_mut() {
@@ -293,22 +374,43 @@ impl Tarjan {
                 self.lower(*caller, lowest);
             }
             if order == lowest {
-                let start = self.stack.iter().rposition(|other| *other == node).unwrap_or_default();
+                let start = self
+                    .stack
+                    .iter()
+                    .rposition(|other| *other == node)
+                    .unwrap_or_default();
                 let component = self.stack.split_off(start);
-                component.iter().for_each(|node| self.set(*node, Index { order: 0, lowest: NONE }));
+                component.iter().for_each(|node| {
+                    self.set(
+                        *node,
+                        Index {
+                            order: 0,
+                            lowest: NONE,
+                        },
+                    )
+                });
                 found.push(component);
             }
         }
     }
 
     fn visit(&mut self, node: Node) {
-        self.set(node, Index { order: self.visited, lowest: self.visited });
+        self.set(
+            node,
+            Index {
+                order: self.visited,
+                lowest: self.visited,
+            },
+        );
         self.visited += 1;
         self.stack.push(node);
     }
 
     fn index(&self, node: Node) -> Index {
-        self.indices.get(node as usize).copied().unwrap_or(Index { order: 0, lowest: NONE })
+        self.indices.get(node as usize).copied().unwrap_or(Index {
+            order: 0,
+            lowest: NONE,
+        })
     }
 
     fn set(&mut self, node: Node, index: Index) {
@@ -319,7 +421,13 @@ impl Tarjan {
 
     fn lower(&mut self, node: Node, to: u32) {
         let Index { order, lowest } = self.index(node);
-        self.set(node, Index { order, lowest: lowest.min(to) });
+        self.set(
+            node,
+            Index {
+                order,
+                lowest: lowest.min(to),
+            },
+        );
     }
 }
 
@@ -332,15 +440,24 @@ impl<'g> Product<'g> {
     fn lasso(&mut self, component: &Component) -> Lasso {
         self.enter(&component.nodes);
         let start = component.nodes.first().copied().unwrap_or_default();
-        let parent = |node: &Node| self.parents.get(*node as usize).copied().filter(|parent| parent != node);
+        let parent = |node: &Node| {
+            self.parents
+                .get(*node as usize)
+                .copied()
+                .filter(|parent| parent != node)
+        };
         let mut path: Vec<Node> = std::iter::successors(Some(start), parent).collect();
         path.reverse();
         let back = |_: Node, edge: &Edge<'g>| edge.target == start;
         let mut steps = self.walk(component, start, &back);
         // Each detour satisfies one more condition.
         while let Some(condition) = self.unsatisfied(component, &steps) {
-            let detour = self.walk(component, start, &|node, edge| self.is_satisfied(condition, node, edge));
-            let Some((_, last)) = detour.last().copied() else { break };
+            let detour = self.walk(component, start, &|node, edge| {
+                self.is_satisfied(condition, node, edge)
+            });
+            let Some((_, last)) = detour.last().copied() else {
+                break;
+            };
             steps.extend(detour);
             if last.target != start {
                 steps.extend(self.walk(component, last.target, &back));
@@ -354,22 +471,38 @@ impl<'g> Product<'g> {
         let mut path = states(&mut path.into_iter());
         let repeats_from = path.len().saturating_sub(1);
         // The loop begins and ends in the last state of the path.
-        let repeated = states(&mut std::iter::once(start).chain(steps.iter().map(|(_, edge)| edge.target)));
-        path.extend(repeated.iter().take(repeated.len().saturating_sub(1)).skip(1));
+        let repeated =
+            states(&mut std::iter::once(start).chain(steps.iter().map(|(_, edge)| edge.target)));
+        path.extend(
+            repeated
+                .iter()
+                .take(repeated.len().saturating_sub(1))
+                .skip(1),
+        );
         Lasso { path, repeats_from }
     }
 
     /// Returns a condition that a loop must satisfy, but does not.
     fn unsatisfied(&self, component: &Component, steps: &[Step<'g>]) -> Option<usize> {
-        let mut conditions = (0..self.conditions()).filter(|condition| !component.forbidden.contains(condition));
+        let mut conditions =
+            (0..self.conditions()).filter(|condition| !component.forbidden.contains(condition));
         conditions.find(|condition| {
-            steps.iter().any(|(node, edge)| self.is_given(*condition, *node, edge))
-                && !steps.iter().any(|(node, edge)| self.is_satisfied(*condition, *node, edge))
+            steps
+                .iter()
+                .any(|(node, edge)| self.is_given(*condition, *node, edge))
+                && !steps
+                    .iter()
+                    .any(|(node, edge)| self.is_satisfied(*condition, *node, edge))
         })
     }
 
     /// Returns a shortest path inside of the current component whose last step satisfies `is_goal`.
-    fn walk(&self, component: &Component, from: Node, is_goal: &dyn Fn(Node, &Edge<'g>) -> bool) -> Vec<Step<'g>> {
+    fn walk(
+        &self,
+        component: &Component,
+        from: Node,
+        is_goal: &dyn Fn(Node, &Edge<'g>) -> bool,
+    ) -> Vec<Step<'g>> {
         let mut reached: Map<Node, Option<Step<'g>>> = Map::default();
         reached.insert(from, None);
         let mut queue = VecDeque::from([from]);
@@ -378,7 +511,8 @@ impl<'g> Product<'g> {
             while let Some(edge) = self.next_inner_edge(node, &mut position, &component.forbidden) {
                 if is_goal(node, &edge) {
                     let before = |(node, _): &Step<'g>| reached.get(node).copied().flatten();
-                    let mut steps: Vec<Step<'g>> = std::iter::successors(Some((node, edge)), before).collect();
+                    let mut steps: Vec<Step<'g>> =
+                        std::iter::successors(Some((node, edge)), before).collect();
                     steps.reverse();
                     return steps;
                 }

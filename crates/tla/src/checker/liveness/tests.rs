@@ -31,7 +31,10 @@ struct Random(u64);
 
 impl Random {
     fn below(&mut self, bound: usize) -> usize {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        self.0 = self
+            .0
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % bound
     }
 
@@ -79,7 +82,11 @@ struct Behaviour<'b> {
 
 impl Behaviour<'_> {
     fn after(&self, at: usize) -> usize {
-        if at + 1 < self.states.len() { at + 1 } else { self.from }
+        if at + 1 < self.states.len() {
+            at + 1
+        } else {
+            self.from
+        }
     }
 
     /// The positions that follow a position, and the position itself.
@@ -100,15 +107,19 @@ impl Behaviour<'_> {
             F::Or(left, right) => self.satisfies(left, at) || self.satisfies(right, at),
             F::Always(inner) => rest.all(|at| self.satisfies(inner, at)),
             F::Eventually(inner) => rest.any(|at| self.satisfies(inner, at)),
-            F::LeadsTo(left, right) => {
-                rest.all(|at| !self.satisfies(left, at) || self.rest(at).any(|at| self.satisfies(right, at)))
-            }
+            F::LeadsTo(left, right) => rest.all(|at| {
+                !self.satisfies(left, at) || self.rest(at).any(|at| self.satisfies(right, at))
+            }),
             F::Leaves(n) => rest.any(|at| self.leaves(*n, at)),
             F::Fair(strong, n) => {
                 let mut repeated = self.from..self.states.len();
                 let can_leave = self.edges.iter().any(|(from, to)| from == n && to != n);
                 let enabled = |at: usize| can_leave && self.states[at] == *n;
-                let required = if *strong { repeated.clone().any(enabled) } else { repeated.clone().all(enabled) };
+                let required = if *strong {
+                    repeated.clone().any(enabled)
+                } else {
+                    repeated.clone().all(enabled)
+                };
                 !required || repeated.any(|at| self.leaves(*n, at))
             }
         }
@@ -122,7 +133,14 @@ fn some_behaviour(edges: &[(usize, usize)], formula: &F) -> bool {
     while let Some(states) = paths.pop() {
         let last = *states.last().unwrap();
         for from in 0..states.len() {
-            if is_step(last, states[from]) && (Behaviour { states: &states, from, edges }).satisfies(formula, 0) {
+            if is_step(last, states[from])
+                && (Behaviour {
+                    states: &states,
+                    from,
+                    edges,
+                })
+                .satisfies(formula, 0)
+            {
                 return true;
             }
         }
@@ -135,18 +153,35 @@ fn some_behaviour(edges: &[(usize, usize)], formula: &F) -> bool {
 }
 
 fn verdict(edges: &[(usize, usize)], fairness: &[F], property: &F) -> Verdict {
-    let steps: Vec<String> = edges.iter().map(|(from, to)| format!("<<{from}, {to}>>")).collect();
-    let fairness: String = fairness.iter().map(|fair| format!(" /\\ {}", fair.text())).collect();
+    let steps: Vec<String> = edges
+        .iter()
+        .map(|(from, to)| format!("<<{from}, {to}>>"))
+        .collect();
+    let fairness: String = fairness
+        .iter()
+        .map(|fair| format!(" /\\ {}", fair.text()))
+        .collect();
     let module = format!(
         "---- MODULE M ----\nEXTENDS Naturals\nVARIABLE x\nNext == \\E e \\in {{{}}} : x = e[1] /\\ x' = e[2]\n\
          Leave(n) == x = n /\\ Next\nSpec == x = 0 /\\ [][Next]_x{fairness}\nP == {}\n====",
         steps.join(", "),
         property.text()
     );
-    let files = [("M.tla", module), ("M.cfg", "SPECIFICATION Spec PROPERTY P".to_owned())];
+    let files = [
+        ("M.tla", module),
+        ("M.cfg", "SPECIFICATION Spec PROPERTY P".to_owned()),
+    ];
     let loader = Memory::new(files.map(|(name, text)| (name.to_owned(), text)).to_vec());
-    let spec = Spec::load(&loader, "M.tla", "M.cfg").unwrap_or_else(|error| panic!("{}", error.render()));
-    check(&spec, CheckLimits { deadlock: false, ..CheckLimits::default() }).verdict
+    let spec =
+        Spec::load(&loader, "M.tla", "M.cfg").unwrap_or_else(|error| panic!("{}", error.render()));
+    check(
+        &spec,
+        CheckLimits {
+            deadlock: false,
+            ..CheckLimits::default()
+        },
+    )
+    .verdict
 }
 
 #[test]
@@ -162,32 +197,66 @@ fn the_result_agrees_with_the_definition_of_the_formula() {
                 }
             }
         }
-        let fairness: Vec<F> =
-            (0..random.below(3)).map(|_| F::Fair(random.below(2) == 0, random.below(STATES))).collect();
+        let fairness: Vec<F> = (0..random.below(3))
+            .map(|_| F::Fair(random.below(2) == 0, random.below(STATES)))
+            .collect();
         let property = random.formula(3);
         let fair = fairness
             .iter()
-            .fold(F::Not(Box::new(property.clone())), |all, fair| F::And(Box::new(fair.clone()), Box::new(all)));
-        let case = format!("{edges:?} {:?} {}", fairness.iter().map(F::text).collect::<Vec<_>>(), property.text());
+            .fold(F::Not(Box::new(property.clone())), |all, fair| {
+                F::And(Box::new(fair.clone()), Box::new(all))
+            });
+        let case = format!(
+            "{edges:?} {:?} {}",
+            fairness.iter().map(F::text).collect::<Vec<_>>(),
+            property.text()
+        );
         match verdict(&edges, &fairness, &property) {
             Verdict::Ok => {
-                assert!(!some_behaviour(&edges, &fair), "there is a counterexample: {case}");
+                assert!(
+                    !some_behaviour(&edges, &fair),
+                    "there is a counterexample: {case}"
+                );
                 satisfied += 1;
             }
-            Verdict::Liveness { path, repeats_from, .. } => {
-                let number = |value: &Value| if let Value::Int(n) = value { *n as usize } else { panic!("{value}") };
-                let states: Vec<usize> = path.iter().map(|state| number(state.get(0).unwrap())).collect();
-                let behaviour = Behaviour { states: &states, from: repeats_from, edges: &edges };
+            Verdict::Liveness {
+                path, repeats_from, ..
+            } => {
+                let number = |value: &Value| {
+                    if let Value::Int(n) = value {
+                        *n as usize
+                    } else {
+                        panic!("{value}")
+                    }
+                };
+                let states: Vec<usize> = path
+                    .iter()
+                    .map(|state| number(state.get(0).unwrap()))
+                    .collect();
+                let behaviour = Behaviour {
+                    states: &states,
+                    from: repeats_from,
+                    edges: &edges,
+                };
                 let is_step = |at: usize| {
                     let step = (states[at], states[behaviour.after(at)]);
                     step.0 == step.1 || edges.contains(&step)
                 };
-                assert!(states[0] == 0 && (0..states.len()).all(is_step), "{states:?} {repeats_from} {case}");
-                assert!(behaviour.satisfies(&fair, 0), "no counterexample: {states:?} {repeats_from} {case}");
+                assert!(
+                    states[0] == 0 && (0..states.len()).all(is_step),
+                    "{states:?} {repeats_from} {case}"
+                );
+                assert!(
+                    behaviour.satisfies(&fair, 0),
+                    "no counterexample: {states:?} {repeats_from} {case}"
+                );
                 violated += 1;
             }
             // The parts of the property that are conditions on states or steps need no fairness.
-            Verdict::Property { .. } => assert!(some_behaviour(&edges, &F::Not(Box::new(property))), "{case}"),
+            Verdict::Property { .. } => assert!(
+                some_behaviour(&edges, &F::Not(Box::new(property))),
+                "{case}"
+            ),
             other => panic!("{other:?} {case}"),
         }
     }

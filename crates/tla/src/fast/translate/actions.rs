@@ -13,22 +13,37 @@ impl<'a> Translator<'a> {
             Action::Guard(guard) => self.jump_if(guard, false, BACKTRACK),
             Action::Assign(variable, value) => self.scoped(|translator| {
                 let value = translator.value(value);
-                translator.add(Op::Assign { variable: translator.variables + *variable as Reg, value });
+                translator.add(Op::Assign {
+                    variable: translator.variables + *variable as Reg,
+                    value,
+                });
             }),
-            Action::AssignIn(variable, set) => self.assign_in(self.variables + *variable as Reg, set),
+            Action::AssignIn(variable, set) => {
+                self.assign_in(self.variables + *variable as Reg, set)
+            }
             Action::Unchanged(variables, _) => self.unchanged(variables),
             Action::And(parts) => {
                 let is_later = self.truth(true);
                 for (at, part) in parts.iter().enumerate() {
-                    if at > 0 && has_choices(part) { self.once(is_later, part) } else { self.step(part) }
+                    if at > 0 && has_choices(part) {
+                        self.once(is_later, part)
+                    } else {
+                        self.step(part)
+                    }
                 }
             }
             Action::Or(parts) => self.alternatives(parts),
             Action::Exists(binders, body) => {
-                let iters: Vec<Reg> = binders.iter().map(|binder| self.iterate(&binder.set)).collect();
+                let iters: Vec<Reg> = binders
+                    .iter()
+                    .map(|binder| self.iterate(&binder.set))
+                    .collect();
                 for (at, (binder, iter)) in binders.iter().zip(&iters).enumerate().rev() {
                     if at + 1 < iters.len() {
-                        self.add(Op::Move { to: iter + 1, from: iter + 2 });
+                        self.add(Op::Move {
+                            to: iter + 1,
+                            from: iter + 2,
+                        });
                     }
                     let name = self.element(binder);
                     self.add(Op::Try { iter: *iter, name });
@@ -88,7 +103,9 @@ impl<'a> Translator<'a> {
     }
 
     fn alternatives(&mut self, parts: &'a [Action]) {
-        let [parts @ .., last] = parts else { return self.add(Op::Backtrack) };
+        let [parts @ .., last] = parts else {
+            return self.add(Op::Backtrack);
+        };
         let (end, first, mut next) = (self.label(), self.next, self.next);
         for part in parts {
             let other = self.label();
@@ -124,16 +141,27 @@ impl<'a> Translator<'a> {
     /// Translates `x' \in S`.
     fn assign_in(&mut self, variable: Reg, set: &'a Expr) {
         let (known, end) = (self.label(), self.label());
-        self.add(Op::IfAssigned { variable, then: known });
+        self.add(Op::IfAssigned {
+            variable,
+            then: known,
+        });
         let (iter, name) = (self.iterate(set), self.temporary(1));
         self.add(Op::Try { iter, name });
         self.facts.enter_loop();
-        self.add(Op::Assign { variable, value: name });
+        self.add(Op::Assign {
+            variable,
+            value: name,
+        });
         self.add(Op::Jump(end));
         self.set(known);
         self.scoped(|translator| {
             let set = translator.value(set);
-            translator.add(Op::IfIn { is: false, element: variable, set, then: BACKTRACK });
+            translator.add(Op::IfIn {
+                is: false,
+                element: variable,
+                set,
+                then: BACKTRACK,
+            });
         });
         self.set(end);
     }
@@ -143,7 +171,10 @@ impl<'a> Translator<'a> {
         variables.sort_unstable();
         for run in variables.chunk_by(|one, next| one + 1 == *next) {
             let first = run.first().copied().unwrap_or_default() as Reg;
-            self.add(Op::Unchanged { variable: self.variables + first, count: run.len() as u16 });
+            self.add(Op::Unchanged {
+                variable: self.variables + first,
+                count: run.len() as u16,
+            });
         }
     }
 }
@@ -155,7 +186,8 @@ fn has_choices(action: &Action) -> bool {
         Action::And(parts) => parts.iter().any(has_choices),
         Action::If(parts) => has_choices(&parts.1) || has_choices(&parts.2),
         Action::Case(arms, other, _) => {
-            arms.iter().any(|(_, body)| has_choices(body)) || other.as_deref().is_some_and(has_choices)
+            arms.iter().any(|(_, body)| has_choices(body))
+                || other.as_deref().is_some_and(has_choices)
         }
         Action::All(_, body) | Action::Let(_, body) => has_choices(body),
         Action::Named(piece) => has_choices(&piece.2),

@@ -52,10 +52,14 @@ impl<'a> Translator<'a> {
         match &expr.kind {
             Kind::Not(operand) => self.condition(operand, !is, then),
             Kind::And(parts) => self.decide(false, is, then, |translator, decided| {
-                parts.iter().for_each(|part| translator.jump_if(part, false, decided));
+                parts
+                    .iter()
+                    .for_each(|part| translator.jump_if(part, false, decided));
             }),
             Kind::Or(parts) => self.decide(true, is, then, |translator, decided| {
-                parts.iter().for_each(|part| translator.jump_if(part, true, decided));
+                parts
+                    .iter()
+                    .for_each(|part| translator.jump_if(part, true, decided));
             }),
             Kind::Implies(pair) => self.decide(true, is, then, |translator, decided| {
                 translator.jump_if(&pair[0], false, decided);
@@ -73,7 +77,13 @@ impl<'a> Translator<'a> {
             }
             Kind::Compare(operator, pair) => {
                 let (a, b) = self.pair(pair);
-                self.add(Op::IfCompare { operator: *operator, is, a, b, then });
+                self.add(Op::IfCompare {
+                    operator: *operator,
+                    is,
+                    a,
+                    b,
+                    then,
+                });
             }
             Kind::If(parts) => {
                 let [condition, yes, no] = &**parts;
@@ -107,7 +117,13 @@ impl<'a> Translator<'a> {
 
     /// Translates a condition that is decided as soon as one of its parts is. `translate` adds code that jumps to its
     /// label if the condition is `decided`, and goes on otherwise.
-    fn decide(&mut self, decided: bool, is: bool, then: Label, translate: impl FnOnce(&mut Self, Label)) {
+    fn decide(
+        &mut self,
+        decided: bool,
+        is: bool,
+        then: Label,
+        translate: impl FnOnce(&mut Self, Label),
+    ) {
         if is == decided {
             return translate(self, then);
         }
@@ -130,11 +146,21 @@ impl<'a> Translator<'a> {
         match &expr.kind {
             Kind::In(pair) => {
                 let (element, set) = self.pair(pair);
-                self.add(Op::IfIn { is, element, set, then });
+                self.add(Op::IfIn {
+                    is,
+                    element,
+                    set,
+                    then,
+                });
             }
             Kind::InDomain(pair) => {
                 let (element, function) = self.pair(pair);
-                self.add(Op::IfInDomain { is, element, function, then });
+                self.add(Op::IfInDomain {
+                    is,
+                    element,
+                    function,
+                    then,
+                });
             }
             Kind::SubsetEq(pair) => {
                 let (a, b) = self.pair(pair);
@@ -144,30 +170,49 @@ impl<'a> Translator<'a> {
                 let [element, bounds @ ..] = &**parts;
                 let element = self.value(element);
                 let (bounds, _) = self.all(bounds);
-                self.add(Op::IfInInterval { is, element, bounds, then });
+                self.add(Op::IfInInterval {
+                    is,
+                    element,
+                    bounds,
+                    then,
+                });
             }
             Kind::InEnum(element, items) => {
                 let a = self.value(element);
                 self.decide(true, is, then, |translator, decided| {
                     for item in items {
                         let b = translator.value(item);
-                        translator.add(Op::IfEqual { is: true, a, b, then: decided });
+                        translator.add(Op::IfEqual {
+                            is: true,
+                            a,
+                            b,
+                            then: decided,
+                        });
                     }
                 });
             }
             Kind::InFilter(both) => {
                 let (element, bind) = &**both;
-                let Some(binder) = bind.binders.first() else { return self.add(Op::Fail) };
+                let Some(binder) = bind.binders.first() else {
+                    return self.add(Op::Fail);
+                };
                 let (element, set) = (self.value(element), self.value(&binder.set));
                 self.decide(false, is, then, |translator, decided| {
-                    translator.add(Op::IfIn { is: false, element, set, then: decided });
+                    translator.add(Op::IfIn {
+                        is: false,
+                        element,
+                        set,
+                        then: decided,
+                    });
                     translator.bind(&binder.target, element);
                     translator.jump_if(&bind.body, false, decided);
                 });
             }
             Kind::Member(both) => {
                 let element = self.value(&both.0);
-                self.decide(false, is, then, |translator, decided| translator.members(element, &both.1, decided));
+                self.decide(false, is, then, |translator, decided| {
+                    translator.members(element, &both.1, decided)
+                });
             }
             _ => {
                 let value = self.value(expr);
@@ -179,11 +224,21 @@ impl<'a> Translator<'a> {
     /// Binds names to an element.
     pub fn bind(&mut self, target: &'a Target, element: Reg) {
         match target {
-            Target::Slot(slot) => self.add(Op::Move { to: self.place(*slot), from: element }),
+            Target::Slot(slot) => self.add(Op::Move {
+                to: self.place(*slot),
+                from: element,
+            }),
             Target::Tuple(slots) => {
-                self.add(Op::CheckTuple { value: element, count: slots.len() as u16 });
+                self.add(Op::CheckTuple {
+                    value: element,
+                    count: slots.len() as u16,
+                });
                 for (at, slot) in slots.iter().enumerate() {
-                    self.add(Op::Item { to: self.place(*slot), seq: element, at: at as u16 });
+                    self.add(Op::Item {
+                        to: self.place(*slot),
+                        seq: element,
+                        at: at as u16,
+                    });
                 }
             }
         }
@@ -191,17 +246,33 @@ impl<'a> Translator<'a> {
 
     /// Translates the conditions on the parts of a value. The code jumps to `no` if one of them is false.
     fn members(&mut self, value: Reg, members: &'a Members, no: Label) {
-        let unless = |kind, count| Op::Unless { kind, value, count, then: no };
+        let unless = |kind, count| Op::Unless {
+            kind,
+            value,
+            count,
+            then: no,
+        };
         match members {
             Members::Functions(domain, test) => {
                 self.add(unless(Form::Function, 0));
                 let [a, b] = [self.temporary(1), self.value(domain)];
-                self.add(Op::Unary { operator: Unary::Domain, to: a, of: value });
-                self.add(Op::IfEqual { is: false, a, b, then: no });
+                self.add(Op::Unary {
+                    operator: Unary::Domain,
+                    to: a,
+                    of: value,
+                });
+                self.add(Op::IfEqual {
+                    is: false,
+                    a,
+                    b,
+                    then: no,
+                });
                 self.all_items(Form::Function, value, test, no);
             }
             Members::Records(shape, tests) => {
-                let Ok(shape) = u16::try_from(self.heap.shape(shape)) else { return self.add(Op::Fail) };
+                let Ok(shape) = u16::try_from(self.heap.shape(shape)) else {
+                    return self.add(Op::Fail);
+                };
                 self.add(unless(Form::Record, shape));
                 self.each_item(value, tests, no);
             }
@@ -223,15 +294,25 @@ impl<'a> Translator<'a> {
     /// Translates one condition on all items of a value.
     fn all_items(&mut self, kind: Form, value: Reg, (slot, test): &'a Test, no: Label) {
         let iter = self.temporary(3);
-        self.add(Op::StartItems { iter, kind, of: value });
+        self.add(Op::StartItems {
+            iter,
+            kind,
+            of: value,
+        });
         let name = self.place(*slot);
-        self.repeat(iter, name, |translator, _| translator.jump_if(test, false, no));
+        self.repeat(iter, name, |translator, _| {
+            translator.jump_if(test, false, no)
+        });
     }
 
     /// Translates a condition for each item of a value.
     fn each_item(&mut self, value: Reg, tests: &'a [Test], no: Label) {
         for (at, (slot, test)) in tests.iter().enumerate() {
-            self.add(Op::Item { to: self.place(*slot), seq: value, at: at as u16 });
+            self.add(Op::Item {
+                to: self.place(*slot),
+                seq: value,
+                at: at as u16,
+            });
             self.jump_if(test, false, no);
         }
     }

@@ -31,7 +31,9 @@ impl<'a> Translator<'a> {
                 name
             }
             Kind::Outer(hops, inner) => {
-                let inside = self.frames.split_off(self.frames.len().saturating_sub(*hops as usize));
+                let inside = self
+                    .frames
+                    .split_off(self.frames.len().saturating_sub(*hops as usize));
                 let register = self.value(inner);
                 self.frames.extend(inside);
                 register
@@ -85,7 +87,11 @@ impl<'a> Translator<'a> {
             Kind::Pick(compare, selects_first, pair) => {
                 let (a, b) = self.pair(pair);
                 let is_less = matches!(compare, Compare::Less | Compare::LessEqual);
-                self.add(if is_less == *selects_first { Op::Minimum { to, a, b } } else { Op::Maximum { to, a, b } });
+                self.add(if is_less == *selects_first {
+                    Op::Minimum { to, a, b }
+                } else {
+                    Op::Maximum { to, a, b }
+                });
             }
             Kind::If(parts) => {
                 let [condition, then, otherwise] = &**parts;
@@ -131,7 +137,11 @@ impl<'a> Translator<'a> {
             }
             Kind::Unary(operator, operand) => {
                 let of = self.value(operand);
-                self.add(Op::Unary { operator: *operator, to, of });
+                self.add(Op::Unary {
+                    operator: *operator,
+                    to,
+                    of,
+                });
             }
             Kind::Binary(operator, pair) => self.binary(*operator, pair, to),
             Kind::Strict("SubSeq", _, args) if args.len() == 3 => {
@@ -150,11 +160,18 @@ impl<'a> Translator<'a> {
             Kind::Record(shape, values) => {
                 let shape = self.heap.shape(shape);
                 let (items, count) = self.all(values);
-                self.add(Op::Record { to, items, count, shape });
+                self.add(Op::Record {
+                    to,
+                    items,
+                    count,
+                    shape,
+                });
             }
             Kind::Except(except) => {
                 let mut function = self.value(&except.base);
-                let Some(last) = except.updates.len().checked_sub(1) else { return self.move_to(to, function) };
+                let Some(last) = except.updates.len().checked_sub(1) else {
+                    return self.move_to(to, function);
+                };
                 for (at, update) in except.updates.iter().enumerate() {
                     let result = if at == last { to } else { self.temporary(1) };
                     self.update(function, &update.path, update, result);
@@ -197,7 +214,12 @@ impl<'a> Translator<'a> {
         let (args, count) = self.all(args);
         self.code.functions.push(function);
         let function = self.code.functions.len() as u32 - 1;
-        self.add(Op::Standard { to, args, count, function });
+        self.add(Op::Standard {
+            to,
+            args,
+            count,
+            function,
+        });
     }
 
     /// Translates operands into neighbouring registers. Returns the first register and their number.
@@ -221,7 +243,11 @@ impl<'a> Translator<'a> {
         {
             let (set, element) = (self.value(left), self.value(item));
             let is_union = operator == Binary::Union;
-            self.add(if is_union { Op::With { to, set, element } } else { Op::Without { to, set, element } });
+            self.add(if is_union {
+                Op::With { to, set, element }
+            } else {
+                Op::Without { to, set, element }
+            });
             return;
         }
         let (a, b) = self.pair(pair);
@@ -236,12 +262,21 @@ impl<'a> Translator<'a> {
 
     fn arith(&mut self, operator: Arith, pair: &'a [Expr; 2], to: Option<Reg>) -> Reg {
         let (a, b) = self.pair(pair);
-        self.share(Computation::Arith(operator, a, b), to, |to| Op::Arith { operator, to, a, b })
+        self.share(Computation::Arith(operator, a, b), to, |to| Op::Arith {
+            operator,
+            to,
+            a,
+            b,
+        })
     }
 
     fn length(&mut self, operand: &'a Expr, to: Option<Reg>) -> Reg {
         let of = self.value(operand);
-        self.share(Computation::Length(of), to, |to| Op::Unary { operator: Unary::Len, to, of })
+        self.share(Computation::Length(of), to, |to| Op::Unary {
+            operator: Unary::Len,
+            to,
+            of,
+        })
     }
 
     /// Translates a path. `to` is the register in which the value is needed, if there is one.
@@ -253,12 +288,21 @@ impl<'a> Translator<'a> {
                 ir::Step::Field(name, ..) => {
                     let name = self.heap.name(tag::STRING, name);
                     let (key, field) = (self.constants.register(name), self.field(name));
-                    self.share(Computation::Field(from, key), to, |to| Op::Field { to, record: from, field })
+                    self.share(Computation::Field(from, key), to, |to| Op::Field {
+                        to,
+                        record: from,
+                        field,
+                    })
                 }
                 ir::Step::Index(key, _) => {
                     let key = self.value(key);
                     let domain = self.domain();
-                    self.share(Computation::Apply(from, key), to, |to| Op::Apply { to, function: from, key, domain })
+                    self.share(Computation::Apply(from, key), to, |to| Op::Apply {
+                        to,
+                        function: from,
+                        key,
+                        domain,
+                    })
                 }
             };
         }
@@ -268,19 +312,36 @@ impl<'a> Translator<'a> {
     /// Translates one change of an `EXCEPT`.
     fn update(&mut self, function: Reg, path: &'a [Expr], update: &'a ir::Update, to: Reg) {
         self.scoped(|translator| {
-            let [key, rest @ ..] = path else { return translator.add(Op::Fail) };
+            let [key, rest @ ..] = path else {
+                return translator.add(Op::Fail);
+            };
             let key = translator.value(key);
             let position = translator.temporary(1);
             let value = if rest.is_empty() {
-                translator.add(Op::Part { to: translator.place(update.at), position, function, key });
+                translator.add(Op::Part {
+                    to: translator.place(update.at),
+                    position,
+                    function,
+                    key,
+                });
                 translator.value(&update.value)
             } else {
                 let [part, changed] = [translator.temporary(1), translator.temporary(1)];
-                translator.add(Op::Part { to: part, position, function, key });
+                translator.add(Op::Part {
+                    to: part,
+                    position,
+                    function,
+                    key,
+                });
                 translator.update(part, rest, update, changed);
                 changed
             };
-            translator.add(Op::Replace { to, function, position, value });
+            translator.add(Op::Replace {
+                to,
+                function,
+                position,
+                value,
+            });
         });
     }
 }
@@ -290,7 +351,8 @@ impl<'a> Translator<'a> {
     /// Returns the register for the value of a definition. Recursive operators have none.
     fn shared_name(&mut self, id: u32) -> Option<Reg> {
         let known = self.shared.iter().position(|shared| *shared == id);
-        let is_free = self.shared.len() < SHARED && self.next_kept > usize::from(self.first_shared) + self.shared.len();
+        let is_free = self.shared.len() < SHARED
+            && self.next_kept > usize::from(self.first_shared) + self.shared.len();
         let at = known.or_else(|| is_free.then_some(self.shared.len()))?;
         let name = self.first_shared + at as Reg;
         if known.is_none() {
@@ -309,12 +371,19 @@ impl<'a> Translator<'a> {
         }
         let label = self.label();
         self.known.insert(number, label);
-        self.delayed.push(Delayed { label, expr, name: key.ok(), frames: self.frames.clone() });
+        self.delayed.push(Delayed {
+            label,
+            expr,
+            name: key.ok(),
+            frames: self.frames.clone(),
+        });
         label
     }
 
     fn call_delayed(&mut self, lazy: LazyId, to: Reg) {
-        let Some(delayed) = self.program.lazies.get(lazy.0 as usize) else { return self.add(Op::Fail) };
+        let Some(delayed) = self.program.lazies.get(lazy.0 as usize) else {
+            return self.add(Op::Fail);
+        };
         let code = self.delay(&delayed.expr, Err(lazy));
         self.add(Op::Call(code));
         self.add(Op::Move { to, from: RESULT });
@@ -322,9 +391,14 @@ impl<'a> Translator<'a> {
 
     /// Translates a call of a recursive operator. Returns `None` if an operator is passed as an argument.
     fn call(&mut self, call: &'a ir::CallExpr, to: Reg) -> Option<()> {
-        let supported = |arg: &Argument| !matches!(arg, Argument::Operator(..) | Argument::Received(..));
+        let supported =
+            |arg: &Argument| !matches!(arg, Argument::Operator(..) | Argument::Received(..));
         let outside = self.frames.len().checked_sub(call.hops as usize)?;
-        let unit = call.args.iter().all(supported).then(|| self.unit(call.unit, outside))??;
+        let unit = call
+            .args
+            .iter()
+            .all(supported)
+            .then(|| self.unit(call.unit, outside))??;
         let args = self.temporary(call.args.len());
         for (arg, to) in call.args.iter().zip(args..) {
             match arg {
@@ -334,7 +408,12 @@ impl<'a> Translator<'a> {
             }
         }
         self.facts.reads_all = true;
-        self.add(Op::Enter { to, args, unit, count: call.args.len() as u16 });
+        self.add(Op::Enter {
+            to,
+            args,
+            unit,
+            count: call.args.len() as u16,
+        });
         Some(())
     }
 
@@ -345,16 +424,24 @@ impl<'a> Translator<'a> {
         }
         let source = self.program.units.get(id.0 as usize)?;
         let height = source.body.as_ref().and(source.info.as_ref())?.height;
-        let number = u16::try_from(self.code.units.len()).ok().filter(|_| height <= HIGHEST)?;
+        let number = u16::try_from(self.code.units.len())
+            .ok()
+            .filter(|_| height <= HIGHEST)?;
         self.code.units.push(Unit::default());
         self.units.insert(id.0, number);
-        self.recursive.push(Recursive { number, id, outside: self.frames.get(..outside)?.to_vec() });
+        self.recursive.push(Recursive {
+            number,
+            id,
+            outside: self.frames.get(..outside)?.to_vec(),
+        });
         Some(number)
     }
 }
 
 fn function_set(args: &[Value]) -> Result<Value, String> {
-    let [domain, range] = args else { return Err(String::new()) };
+    let [domain, range] = args else {
+        return Err(String::new());
+    };
     Value::function_set(domain, range).map_err(|_| String::new())
 }
 

@@ -65,7 +65,10 @@ const DEPTH: u32 = 20;
 impl Facts {
     pub fn new() -> Facts {
         // The first label is that of failed actions.
-        Facts { before: vec![0], ..Facts::default() }
+        Facts {
+            before: vec![0],
+            ..Facts::default()
+        }
     }
 
     /// Starts to translate other code.
@@ -82,7 +85,10 @@ impl Facts {
         self.first = self.current;
         self.is_counted = is_counted;
         match is_counted {
-            true => self.uses.values_mut().for_each(|found| found.is_direct &= found.count == 1),
+            true => self
+                .uses
+                .values_mut()
+                .for_each(|found| found.is_direct &= found.count == 1),
             false => {
                 self.uses.clear();
                 self.reads_all = false;
@@ -136,7 +142,9 @@ impl Facts {
     pub fn rename(&mut self, name: Reg, register: Option<Reg>) -> bool {
         self.names.retain(|(known, _)| *known != name);
         self.names.extend(register.map(|register| (name, register)));
-        !self.is_counted || self.reads_all || self.uses.get(&name).is_some_and(|found| found.count > 0)
+        !self.is_counted
+            || self.reads_all
+            || self.uses.get(&name).is_some_and(|found| found.count > 0)
     }
 
     /// Returns the register of a bound name.
@@ -151,11 +159,19 @@ impl Facts {
     }
 
     fn find(&self, computation: Computation) -> Option<Reg> {
-        self.known.iter().flatten().rev().find(|(known, _)| *known == computation).map(|(_, result)| *result)
+        self.known
+            .iter()
+            .flatten()
+            .rev()
+            .find(|(known, _)| *known == computation)
+            .map(|(_, result)| *result)
     }
 
     fn is_forced(&self, name: Reg) -> bool {
-        self.known.iter().flatten().any(|fact| *fact == (Computation::Forced, name))
+        self.known
+            .iter()
+            .flatten()
+            .any(|fact| *fact == (Computation::Forced, name))
     }
 
     /// Forgets everything about a register.
@@ -190,7 +206,9 @@ impl Computation {
         match self {
             Computation::Forced => [Reg::MAX; 2],
             Computation::Length(a) => [a; 2],
-            Computation::Field(a, b) | Computation::Apply(a, b) | Computation::Arith(_, a, b) => [a, b],
+            Computation::Field(a, b) | Computation::Apply(a, b) | Computation::Arith(_, a, b) => {
+                [a, b]
+            }
         }
     }
 }
@@ -198,7 +216,12 @@ impl Computation {
 impl<'a> Translator<'a> {
     /// Returns the register of a result. Adds the operation unless the result is known. `to` is the register in which the
     /// result is needed, if there is one.
-    pub fn share(&mut self, computation: Computation, to: Option<Reg>, op: impl FnOnce(Reg) -> Op) -> Reg {
+    pub fn share(
+        &mut self,
+        computation: Computation,
+        to: Option<Reg>,
+        op: impl FnOnce(Reg) -> Op,
+    ) -> Reg {
         if let Some(known) = self.facts.find(computation) {
             return known;
         }
@@ -206,7 +229,8 @@ impl<'a> Translator<'a> {
         self.add(op(to));
         // Temporary registers get other values later.
         let first = self.first_temporary;
-        let is_kept = |register: Reg| !(first..MOST).contains(&usize::from(register)) && register != RESULT;
+        let is_kept =
+            |register: Reg| !(first..MOST).contains(&usize::from(register)) && register != RESULT;
         if is_kept(to) && computation.operands().into_iter().all(is_kept) {
             self.facts.known.push(Some((computation, to)));
         }
@@ -218,7 +242,13 @@ impl<'a> Translator<'a> {
         if self.facts.is_forced(name) {
             return;
         }
-        let Facts { current, is_counted, depth, uses, .. } = &mut self.facts;
+        let Facts {
+            current,
+            is_counted,
+            depth,
+            uses,
+            ..
+        } = &mut self.facts;
         let found = uses.entry(name).or_default();
         let runs_once = found.cleared == *current;
         let is_cleared = !*is_counted || !found.is_direct;
@@ -233,7 +263,10 @@ impl<'a> Translator<'a> {
                 found.count = found.count.max(found.recent);
             }
             if !is_cleared {
-                self.add(Op::Clear { first: name, count: 1 });
+                self.add(Op::Clear {
+                    first: name,
+                    count: 1,
+                });
             }
             let code = self.delay(expr, Ok(name));
             self.add(Op::Force { name, code });

@@ -13,23 +13,42 @@ impl<'a> Translator<'a> {
             let items = translator.temporary(bind.binders.len());
             for (binder, item) in bind.binders.iter().zip(items..) {
                 match &binder.target {
-                    Target::Slot(slot) => translator.add(Op::Move { to: item, from: translator.place(*slot) }),
+                    Target::Slot(slot) => translator.add(Op::Move {
+                        to: item,
+                        from: translator.place(*slot),
+                    }),
                     Target::Tuple(slots) => {
                         let parts = translator.temporary(slots.len());
                         for (slot, part) in slots.iter().zip(parts..) {
-                            translator.add(Op::Move { to: part, from: translator.place(*slot) });
+                            translator.add(Op::Move {
+                                to: part,
+                                from: translator.place(*slot),
+                            });
                         }
-                        translator.add(Op::Tuple { to: item, items: parts, count: slots.len() as u16 });
+                        translator.add(Op::Tuple {
+                            to: item,
+                            items: parts,
+                            count: slots.len() as u16,
+                        });
                     }
                 }
             }
             let key = translator.temporary(1);
-            translator.add(Op::Tuple { to: key, items, count: bind.binders.len() as u16 });
+            translator.add(Op::Tuple {
+                to: key,
+                items,
+                count: bind.binders.len() as u16,
+            });
             let value = translator.value(&bind.body);
             translator.add(Op::Push(key));
             translator.add(Op::Push(value));
         });
-        self.add(Op::Collect { kind: Collection::Pairs, to, mark, iter });
+        self.add(Op::Collect {
+            kind: Collection::Pairs,
+            to,
+            mark,
+            iter,
+        });
     }
 
     /// Translates a recursive function. Returns `None` if its body is not supported.
@@ -51,12 +70,23 @@ impl<'a> Translator<'a> {
             translator.apply_recursive(memo, unit, key, value);
             translator.add(Op::Push(value));
         });
-        self.add(Op::Collect { kind: Collection::Function, to, mark, iter });
+        self.add(Op::Collect {
+            kind: Collection::Function,
+            to,
+            mark,
+            iter,
+        });
         Some(())
     }
 
     /// Translates the application of a recursive function in its own body.
-    pub fn recursive_call(&mut self, slot: SlotId, hops: u32, argument: &'a Expr, to: Reg) -> Option<()> {
+    pub fn recursive_call(
+        &mut self,
+        slot: SlotId,
+        hops: u32,
+        argument: &'a Expr,
+        to: Reg,
+    ) -> Option<()> {
         let frame = self.frames.len().checked_sub(hops as usize + 1)?;
         let memo = self.frames.get(frame)? + slot as Reg;
         let unit = *self.functions.get(&memo)?;
@@ -68,9 +98,23 @@ impl<'a> Translator<'a> {
     fn apply_recursive(&mut self, memo: Reg, unit: u16, key: Reg, to: Reg) {
         let end = self.label();
         self.facts.reads_all = true;
-        self.add(Op::Recall { to, memo, key, then: end });
-        self.add(Op::Enter { to, args: key, unit, count: 1 });
-        self.add(Op::Remember { memo, key, value: to });
+        self.add(Op::Recall {
+            to,
+            memo,
+            key,
+            then: end,
+        });
+        self.add(Op::Enter {
+            to,
+            args: key,
+            unit,
+            count: 1,
+        });
+        self.add(Op::Remember {
+            memo,
+            key,
+            value: to,
+        });
         self.set(end);
     }
 
@@ -80,14 +124,24 @@ impl<'a> Translator<'a> {
             return;
         }
         let tuple = self.temporary(1);
-        self.add(Op::Move { to: tuple, from: argument });
+        self.add(Op::Move {
+            to: tuple,
+            from: argument,
+        });
         if let [target] = targets {
             return self.bind(target, tuple);
         }
-        self.add(Op::CheckTuple { value: tuple, count: targets.len() as u16 });
+        self.add(Op::CheckTuple {
+            value: tuple,
+            count: targets.len() as u16,
+        });
         for (at, target) in targets.iter().enumerate() {
             let part = self.temporary(1);
-            self.add(Op::Item { to: part, seq: tuple, at: at as u16 });
+            self.add(Op::Item {
+                to: part,
+                seq: tuple,
+                at: at as u16,
+            });
             self.bind(target, part);
         }
     }

@@ -22,12 +22,18 @@ impl<'a> Translator<'a> {
                 self.add(Op::Fail);
                 self.set(found);
             }
-            Kind::Filter(bind) => self.collect(Collection::Subset, to, bind, &mut |translator, element, next| {
-                translator.jump_if(&bind.body, false, next);
-                translator.add(Op::Push(element));
-            }),
+            Kind::Filter(bind) => self.collect(
+                Collection::Subset,
+                to,
+                bind,
+                &mut |translator, element, next| {
+                    translator.jump_if(&bind.body, false, next);
+                    translator.add(Op::Push(element));
+                },
+            ),
             Kind::Map(bind) | Kind::Function(bind)
-                if bind.binders.len() == 1 && self.unrolled(bind, matches!(expr.kind, Kind::Map(_)), to) => {}
+                if bind.binders.len() == 1
+                    && self.unrolled(bind, matches!(expr.kind, Kind::Map(_)), to) => {}
             Kind::Map(bind) => self.collect(Collection::Set, to, bind, &mut |translator, _, _| {
                 let value = translator.value(&bind.body);
                 translator.add(Op::Push(value));
@@ -44,25 +50,45 @@ impl<'a> Translator<'a> {
                 let (mark, iter, end) = (self.temporary(1), self.iterate(set), self.label());
                 self.add(Op::Mark(mark));
                 self.add(Op::IfEmpty { iter, then: end });
-                let (function, key, domain) = (self.value(function), self.temporary(1), self.domain());
+                let (function, key, domain) =
+                    (self.value(function), self.temporary(1), self.domain());
                 self.repeat(iter, key, |translator, _| {
-                    translator.add(Op::Apply { to: key, function, key, domain });
+                    translator.add(Op::Apply {
+                        to: key,
+                        function,
+                        key,
+                        domain,
+                    });
                     translator.add(Op::Push(key));
                 });
                 self.set(end);
-                self.add(Op::Collect { kind: Collection::Function, to, mark, iter });
+                self.add(Op::Collect {
+                    kind: Collection::Function,
+                    to,
+                    mark,
+                    iter,
+                });
             }
             Kind::Select(select) => {
                 let (seq, element, test) = &**select;
                 let (of, mark, iter) = (self.value(seq), self.temporary(1), self.temporary(3));
                 self.add(Op::Mark(mark));
-                self.add(Op::StartItems { iter, kind: Form::Seq, of });
+                self.add(Op::StartItems {
+                    iter,
+                    kind: Form::Seq,
+                    of,
+                });
                 let name = self.place(*element);
                 self.repeat(iter, name, |translator, next| {
                     translator.jump_if(test, false, next);
                     translator.add(Op::Push(name));
                 });
-                self.add(Op::Collect { kind: Collection::Seq, to, mark, iter });
+                self.add(Op::Collect {
+                    kind: Collection::Seq,
+                    to,
+                    mark,
+                    iter,
+                });
             }
             Kind::Higher(fold) => self.fold(fold, expr, to),
             _ => self.leave(expr.site),
@@ -74,7 +100,12 @@ impl<'a> Translator<'a> {
         let mark = self.temporary(1);
         self.add(Op::Mark(mark));
         let iter = self.each_binding(&bind.binders, body);
-        self.add(Op::Collect { kind, to, mark, iter });
+        self.add(Op::Collect {
+            kind,
+            to,
+            mark,
+            iter,
+        });
     }
 
     /// Translates an operator that folds a set, a sequence or a function. The order of the elements is that of TLC.
@@ -90,12 +121,18 @@ impl<'a> Translator<'a> {
         };
         if fold.operator == Higher::FoldRight {
             let reversed = self.temporary(1);
-            self.add(Op::Reverse { to: reversed, seq: of });
+            self.add(Op::Reverse {
+                to: reversed,
+                seq: of,
+            });
             of = reversed;
         }
         let iter = self.temporary(3);
         self.add(Op::StartItems { iter, kind, of });
-        self.add(Op::Move { to: result, from: base });
+        self.add(Op::Move {
+            to: result,
+            from: base,
+        });
         self.repeat(iter, element, |translator, _| {
             let from = translator.value(&fold.body);
             translator.add(Op::Move { to: result, from });
@@ -117,13 +154,18 @@ impl<'a> Translator<'a> {
     /// Translates a loop over all combinations of elements. The first name changes fastest, as in TLC. Returns the
     /// iterator of the first name.
     pub fn each_binding(&mut self, binders: &'a [Binder], body: Body<'_, 'a>) -> Reg {
-        let iters: Vec<Reg> = binders.iter().map(|binder| self.iterate(&binder.set)).collect();
+        let iters: Vec<Reg> = binders
+            .iter()
+            .map(|binder| self.iterate(&binder.set))
+            .collect();
         self.nested(binders, &iters, body);
         iters.first().copied().unwrap_or_default()
     }
 
     fn nested(&mut self, binders: &'a [Binder], iters: &[Reg], body: Body<'_, 'a>) {
-        let ([outer @ .., binder], [others @ .., iter]) = (binders, iters) else { return };
+        let ([outer @ .., binder], [others @ .., iter]) = (binders, iters) else {
+            return;
+        };
         let element = self.element(binder);
         // The iterators of the inner loops start again for each element.
         self.repeat(*iter, element, |translator, next| {
@@ -133,7 +175,10 @@ impl<'a> Translator<'a> {
             match others.last() {
                 None => body(translator, element, next),
                 Some(inner) => {
-                    translator.add(Op::Move { to: inner + 1, from: inner + 2 });
+                    translator.add(Op::Move {
+                        to: inner + 1,
+                        from: inner + 2,
+                    });
                     translator.nested(outer, others, body);
                 }
             }

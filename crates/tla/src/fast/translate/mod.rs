@@ -83,14 +83,20 @@ impl Constants {
 
     /// Returns the value of a constant from its register.
     fn word(&self, register: Reg) -> Word {
-        self.values.get(usize::from(RESULT - register) - 1).copied().unwrap_or_default()
+        self.values
+            .get(usize::from(RESULT - register) - 1)
+            .copied()
+            .unwrap_or_default()
     }
 
     /// Returns the register of a constant.
     fn register(&mut self, value: Word) -> Reg {
         let count = self.values.len();
         // With more constants than registers, the code is not used.
-        let register = *self.known.entry(value.0).or_insert(RESULT - 1 - count.min(MOST) as Reg);
+        let register = *self
+            .known
+            .entry(value.0)
+            .or_insert(RESULT - 1 - count.min(MOST) as Reg);
         if self.known.len() > count {
             self.values.push(value);
         }
@@ -136,7 +142,12 @@ pub struct Translator<'a> {
 }
 
 impl<'a> Translator<'a> {
-    pub fn new(program: &'a Program, heap: &'a mut Heap, code: &'a mut Code, constants: &'a mut Constants) -> Self {
+    pub fn new(
+        program: &'a Program,
+        heap: &'a mut Heap,
+        code: &'a mut Code,
+        constants: &'a mut Constants,
+    ) -> Self {
         let variables = program.variables.len();
         Translator {
             program,
@@ -187,7 +198,12 @@ impl<'a> Translator<'a> {
     fn entry(&self, start: Label, result: Reg, params: &[u32]) -> Entry {
         let first = self.place(0);
         let window = (first, (self.highest - usize::from(first)) as u16);
-        Entry { start, result, params: params.iter().map(|slot| self.place(*slot)).collect(), window }
+        Entry {
+            start,
+            result,
+            params: params.iter().map(|slot| self.place(*slot)).collect(),
+            window,
+        }
     }
 
     /// Translates the recursive operators, and sets the labels. Returns the origins of expressions and actions that are
@@ -198,7 +214,11 @@ impl<'a> Translator<'a> {
         }
         for op in self.code.ops.iter_mut().skip(self.first) {
             if let Some(label) = op.label() {
-                *label = self.labels.get(*label as usize).copied().unwrap_or(UNPLACED);
+                *label = self
+                    .labels
+                    .get(*label as usize)
+                    .copied()
+                    .unwrap_or(UNPLACED);
             }
         }
         self.others
@@ -206,7 +226,12 @@ impl<'a> Translator<'a> {
 
     /// Translates code with its own registers: the slots of the current frame, those that keep results, and temporary
     /// ones. Returns `None` if there are too few registers.
-    fn region(&mut self, slots: usize, kept: usize, mut translate: impl FnMut(&mut Self)) -> Option<Label> {
+    fn region(
+        &mut self,
+        slots: usize,
+        kept: usize,
+        mut translate: impl FnMut(&mut Self),
+    ) -> Option<Label> {
         let start = self.code.ops.len();
         self.shared.clear();
         for is_counted in [false, true] {
@@ -243,9 +268,14 @@ impl<'a> Translator<'a> {
     }
 
     fn recursive(&mut self, unit: Recursive) {
-        let Some(source) = self.program.units.get(unit.id.0 as usize) else { return };
+        let Some(source) = self.program.units.get(unit.id.0 as usize) else {
+            return;
+        };
         let Some(body) = &source.body else { return };
-        let (first, frames) = (self.most as Reg, std::mem::replace(&mut self.frames, unit.outside));
+        let (first, frames) = (
+            self.most as Reg,
+            std::mem::replace(&mut self.frames, unit.outside),
+        );
         self.frames.push(first);
         let start = self.region(source.frame.max(source.params.len() + 2), 0, |translator| {
             if let Some(targets) = &source.targets {
@@ -258,7 +288,11 @@ impl<'a> Translator<'a> {
         // No operation has the last position, so the call fails.
         let start = start.unwrap_or(UNPLACED);
         if let Some(known) = self.code.units.get_mut(usize::from(unit.number)) {
-            *known = Unit { start, first, count: (self.highest - usize::from(first)) as u16 };
+            *known = Unit {
+                start,
+                first,
+                count: (self.highest - usize::from(first)) as u16,
+            };
         }
     }
 }
@@ -320,7 +354,10 @@ impl<'a> Translator<'a> {
     }
 
     fn constant(&mut self, value: &Value) -> Reg {
-        let has_parts = matches!(value, Value::Set(_) | Value::Seq(_) | Value::Record(_) | Value::Function(_));
+        let has_parts = matches!(
+            value,
+            Value::Set(_) | Value::Seq(_) | Value::Record(_) | Value::Function(_)
+        );
         if !has_parts {
             let word = self.heap.import(value);
             return self.constants.register(word);
@@ -331,7 +368,9 @@ impl<'a> Translator<'a> {
             _ => {
                 let word = self.heap.import(value);
                 let register = self.constants.register(word);
-                self.constants.imported.insert(fingerprint, (value.clone(), register));
+                self.constants
+                    .imported
+                    .insert(fingerprint, (value.clone(), register));
                 register
             }
         }
@@ -343,7 +382,11 @@ impl<'a> Translator<'a> {
 
     /// Returns the number of a new place that reads a field.
     fn field(&mut self, name: Word) -> u32 {
-        self.code.fields.push(super::code::Field { name, shape: u64::MAX, at: 0 });
+        self.code.fields.push(super::code::Field {
+            name,
+            shape: u64::MAX,
+            at: 0,
+        });
         self.code.fields.len() as u32 - 1
     }
 
@@ -368,7 +411,10 @@ impl<'a> Translator<'a> {
         names.retain(|name| self.facts.clear(*name));
         names.sort_unstable();
         for run in names.chunk_by(|one, next| one + 1 == *next) {
-            self.add(Op::Clear { first: run.first().copied().unwrap_or_default(), count: run.len() as u16 });
+            self.add(Op::Clear {
+                first: run.first().copied().unwrap_or_default(),
+                count: run.len() as u16,
+            });
         }
     }
 }

@@ -25,8 +25,11 @@ pub struct Constants {
 impl<'a> Translator<'a> {
     /// Returns the elements of all sets of a quantifier if the loop can be replaced by copies of its body.
     pub fn constants(&mut self, bind: &'a Bind) -> Option<Vec<Constants>> {
-        let constants =
-            bind.binders.iter().map(|binder| self.constant_set(binder)).collect::<Option<Vec<Constants>>>()?;
+        let constants = bind
+            .binders
+            .iter()
+            .map(|binder| self.constant_set(binder))
+            .collect::<Option<Vec<Constants>>>()?;
         let copies: usize = constants.iter().map(|set| set.elements.len()).product();
         let mut left = SIZE.checked_div(copies)?;
         self.measure(&bind.body, &mut left);
@@ -35,8 +38,18 @@ impl<'a> Translator<'a> {
 
     /// Translates `{e : x \in S}` or `[x \in S |-> e]` for a small constant set `S`. Returns false for other sets.
     pub fn unrolled(&mut self, bind: &'a Bind, is_set: bool, to: Reg) -> bool {
-        let Some(constants) = self.constants(bind) else { return false };
-        let [Constants { elements, except: None }] = &*constants else { return false };
+        let Some(constants) = self.constants(bind) else {
+            return false;
+        };
+        let [
+            Constants {
+                elements,
+                except: None,
+            },
+        ] = &*constants
+        else {
+            return false;
+        };
         let count = elements.len() as u16;
         let items = self.temporary(elements.len());
         let mut item = items;
@@ -48,13 +61,20 @@ impl<'a> Translator<'a> {
             self.add(Op::SetEnum { to, items, count });
         } else if let Some(binder) = bind.binders.first() {
             let domain = self.value(&binder.set);
-            self.add(Op::Function { to, items, count, domain });
+            self.add(Op::Function {
+                to,
+                items,
+                count,
+                domain,
+            });
         }
         true
     }
 
     fn constant_set(&mut self, binder: &'a Binder) -> Option<Constants> {
-        let Target::Slot(_) = binder.target else { return None };
+        let Target::Slot(_) = binder.target else {
+            return None;
+        };
         let (set, except) = match &binder.set.kind {
             Kind::Binary(Binary::Difference, pair) => match &pair[1].kind {
                 Kind::SetEnum(items) if items.len() == 1 => (&pair[0], items.first()),
@@ -62,15 +82,23 @@ impl<'a> Translator<'a> {
             },
             _ => (&binder.set, None),
         };
-        let Kind::Const(value) = &set.kind else { return None };
+        let Kind::Const(value) = &set.kind else {
+            return None;
+        };
         let set = self.constant(value);
         let set = self.constants.word(set);
         if set.tag() != tag::SET || set.len() > ELEMENTS {
             return None;
         }
         let elements: Vec<Word> = self.heap.items(set).to_vec();
-        let elements = elements.into_iter().map(|element| self.constants.register(element)).collect();
-        Some(Constants { elements, except: except.map(|except| self.value(except)) })
+        let elements = elements
+            .into_iter()
+            .map(|element| self.constants.register(element))
+            .collect();
+        Some(Constants {
+            elements,
+            except: except.map(|except| self.value(except)),
+        })
     }
 
     /// Subtracts the size of an expression from `left`. Inner loops count several times.
@@ -104,16 +132,28 @@ impl<'a> Translator<'a> {
 
     /// Translates a copy of a body for each combination of elements. The first name changes fastest, as in TLC.
     pub fn copies(&mut self, binders: &'a [Binder], constants: &[Constants], body: Body<'_, 'a>) {
-        let ([binders @ .., binder], [others @ .., constants]) = (binders, constants) else { return };
-        let Target::Slot(slot) = binder.target else { return };
+        let ([binders @ .., binder], [others @ .., constants]) = (binders, constants) else {
+            return;
+        };
+        let Target::Slot(slot) = binder.target else {
+            return;
+        };
         let name = self.place(slot);
         for element in &constants.elements {
             let next = self.label();
             if let Some(except) = constants.except {
-                self.add(Op::IfEqual { is: true, a: *element, b: except, then: next });
+                self.add(Op::IfEqual {
+                    is: true,
+                    a: *element,
+                    b: except,
+                    then: next,
+                });
             }
             if self.facts.rename(name, Some(*element)) {
-                self.add(Op::Move { to: name, from: *element });
+                self.add(Op::Move {
+                    to: name,
+                    from: *element,
+                });
             }
             self.scoped(|translator| match others {
                 [] => body(translator, *element, next),

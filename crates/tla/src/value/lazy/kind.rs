@@ -16,7 +16,11 @@ pub(super) enum Kind {
     /// `STRING`.
     Strings,
     /// `lo..hi`; `bounds` holds the same two numbers as values.
-    Interval { lo: i64, hi: i64, bounds: [Value; 2] },
+    Interval {
+        lo: i64,
+        hi: i64,
+        bounds: [Value; 2],
+    },
     /// `SUBSET S`.
     Powerset([Value; 1]),
     /// `[S -> T]`.
@@ -56,7 +60,11 @@ impl Kind {
 
     /// Returns the field names of a set of records. Other kinds have no names.
     pub(super) fn names(&self) -> &[Symbol] {
-        if let Kind::Records { shape, .. } = self { shape.names() } else { &[] }
+        if let Kind::Records { shape, .. } = self {
+            shape.names()
+        } else {
+            &[]
+        }
     }
 
     /// Returns the values in the definition. Tag, names and children determine the set.
@@ -77,9 +85,13 @@ impl Kind {
         Ok(match (self, value) {
             (Kind::Naturals, Value::Int(number)) => Some(*number >= 0),
             (Kind::Integers, Value::Int(_)) | (Kind::Strings, Value::Str(_)) => Some(true),
-            (Kind::Interval { lo, hi, .. }, Value::Int(number)) => Some((lo..=hi).contains(&number)),
+            (Kind::Interval { lo, hi, .. }, Value::Int(number)) => {
+                Some((lo..=hi).contains(&number))
+            }
             (Kind::Naturals | Kind::Integers | Kind::Strings | Kind::Interval { .. }, _) => None,
-            (Kind::Powerset([base]), _) if value.class() == Class::Set => Some(value.is_subset_of(base)?),
+            (Kind::Powerset([base]), _) if value.class() == Class::Set => {
+                Some(value.is_subset_of(base)?)
+            }
             (Kind::Powerset(_), _) => None,
             (Kind::Functions([domain, range]), _) => match value.range() {
                 Some(values) => Some(
@@ -88,7 +100,9 @@ impl Kind {
                 ),
                 None => None,
             },
-            (Kind::Sequences([base]), Value::Seq(seq)) => Some(all_contained(seq.iter().map(|value| (value, base)))?),
+            (Kind::Sequences([base]), Value::Seq(seq)) => {
+                Some(all_contained(seq.iter().map(|value| (value, base)))?)
+            }
             (Kind::Records { shape, sets }, Value::Record(record)) => {
                 let same_shape = Rc::ptr_eq(record.shape(), shape) || **record.shape() == **shape;
                 Some(same_shape && all_contained(record.values().iter().zip(sets))?)
@@ -96,10 +110,16 @@ impl Kind {
             (Kind::Product(sets), Value::Seq(seq)) => {
                 Some(seq.len() == sets.len() && all_contained(seq.iter().zip(sets))?)
             }
-            (Kind::Sequences(_) | Kind::Records { .. } | Kind::Product(_), _) => value.is_function().then_some(false),
+            (Kind::Sequences(_) | Kind::Records { .. } | Kind::Product(_), _) => {
+                value.is_function().then_some(false)
+            }
             (Kind::Union(sets), _) => Some(any_contains(sets, value)?),
-            (Kind::Intersection([left, right]), _) => Some(left.contains(value)? && right.contains(value)?),
-            (Kind::Difference([left, right]), _) => Some(left.contains(value)? && !right.contains(value)?),
+            (Kind::Intersection([left, right]), _) => {
+                Some(left.contains(value)? && right.contains(value)?)
+            }
+            (Kind::Difference([left, right]), _) => {
+                Some(left.contains(value)? && !right.contains(value)?)
+            }
         })
     }
 
@@ -111,24 +131,34 @@ impl Kind {
                 Size::Exactly(u128::try_from(i128::from(*hi) - i128::from(*lo) + 1).unwrap_or(0))
             }
             Kind::Powerset([base]) => base.estimated_size().subsets(),
-            Kind::Functions([domain, range]) => domain.estimated_size().functions_to(range.estimated_size()),
+            Kind::Functions([domain, range]) => {
+                domain.estimated_size().functions_to(range.estimated_size())
+            }
             Kind::Sequences([base]) => match base.estimated_size() {
                 Size::Exactly(0) => Size::Exactly(1),
                 Size::Exactly(_) | Size::Infinite => Size::Infinite,
                 Size::AtMost(_) | Size::Unknown => Size::Unknown,
             },
-            Kind::Records { sets, .. } | Kind::Product(sets) => {
-                sets.iter().map(Value::estimated_size).fold(Size::Exactly(1), Size::times)
+            Kind::Records { sets, .. } | Kind::Product(sets) => sets
+                .iter()
+                .map(Value::estimated_size)
+                .fold(Size::Exactly(1), Size::times),
+            Kind::Union(sets) => sets
+                .iter()
+                .map(Value::estimated_size)
+                .fold(Size::Exactly(0), Size::plus),
+            Kind::Intersection(sets) => smaller_first(sets)
+                .0
+                .estimated_size()
+                .upper_bound()
+                .map_or(Size::Unknown, Size::AtMost),
+            Kind::Difference([left, right]) => {
+                match (left.estimated_size(), right.estimated_size()) {
+                    (Size::Infinite, Size::Exactly(_) | Size::AtMost(_)) => Size::Infinite,
+                    (Size::Exactly(n) | Size::AtMost(n), _) => Size::AtMost(n),
+                    _ => Size::Unknown,
+                }
             }
-            Kind::Union(sets) => sets.iter().map(Value::estimated_size).fold(Size::Exactly(0), Size::plus),
-            Kind::Intersection(sets) => {
-                smaller_first(sets).0.estimated_size().upper_bound().map_or(Size::Unknown, Size::AtMost)
-            }
-            Kind::Difference([left, right]) => match (left.estimated_size(), right.estimated_size()) {
-                (Size::Infinite, Size::Exactly(_) | Size::AtMost(_)) => Size::Infinite,
-                (Size::Exactly(n) | Size::AtMost(n), _) => Size::AtMost(n),
-                _ => Size::Unknown,
-            },
         }
     }
 
@@ -150,16 +180,26 @@ impl Kind {
             }
             Kind::Functions([domain, range]) => {
                 let domain = domain.enumerate(limit)?;
-                let range = if domain.is_empty() { Set::empty() } else { range.enumerate(limit)? };
+                let range = if domain.is_empty() {
+                    Set::empty()
+                } else {
+                    range.enumerate(limit)?
+                };
                 let form = Form::from_domain(&domain);
-                Ok(cartesian(&vec![range; domain.len()], limit, |values| form.build(values)))
+                Ok(cartesian(&vec![range; domain.len()], limit, |values| {
+                    form.build(values)
+                }))
             }
             // `Seq(S)` is finite only if `S` is empty.
             Kind::Sequences(_) => Ok(Set::from_sorted(vec![Value::seq(Vec::new())])),
-            Kind::Records { .. } | Kind::Product(_) if self.size() == Size::Exactly(0) => Ok(Set::empty()),
-            Kind::Records { shape, sets } => Ok(cartesian(&enumerate_all(sets, limit)?, limit, |values| {
-                Value::Record(Record::with_shape(shape, values))
-            })),
+            Kind::Records { .. } | Kind::Product(_) if self.size() == Size::Exactly(0) => {
+                Ok(Set::empty())
+            }
+            Kind::Records { shape, sets } => {
+                Ok(cartesian(&enumerate_all(sets, limit)?, limit, |values| {
+                    Value::Record(Record::with_shape(shape, values))
+                }))
+            }
             Kind::Product(sets) => Ok(cartesian(&enumerate_all(sets, limit)?, limit, Value::seq)),
             Kind::Union(sets) => {
                 let mut all = Set::empty();
@@ -192,7 +232,12 @@ impl Kind {
             Kind::Records { shape, sets } => {
                 for (index, (name, set)) in shape.names().iter().zip(sets).enumerate() {
                     let between = if index == 0 { "[" } else { ", " };
-                    out.extend([Piece::Text(between), Piece::Name(name), Piece::Text(" : "), Piece::Value(set)]);
+                    out.extend([
+                        Piece::Text(between),
+                        Piece::Name(name),
+                        Piece::Text(" : "),
+                        Piece::Value(set),
+                    ]);
                 }
                 out.push(Piece::Text("]"));
             }
@@ -205,7 +250,9 @@ impl Kind {
 }
 
 /// Checks whether every value is an element of the set next to it.
-fn all_contained<'a>(pairs: impl Iterator<Item = (&'a Value, &'a Value)>) -> Result<bool, SetError> {
+fn all_contained<'a>(
+    pairs: impl Iterator<Item = (&'a Value, &'a Value)>,
+) -> Result<bool, SetError> {
     for (value, set) in pairs {
         if !set.contains(value)? {
             return Ok(false);
@@ -231,7 +278,9 @@ fn any_contains(sets: &[Value], value: &Value) -> Result<bool, SetError> {
 /// Checks whether `function`, which has `size` arguments, has this domain.
 fn has_domain(function: &Value, size: usize, domain: &Value) -> Result<bool, SetError> {
     match (function, domain) {
-        (Value::Function(function), Value::Set(domain)) if function.domain().same(domain) => Ok(true),
+        (Value::Function(function), Value::Set(domain)) if function.domain().same(domain) => {
+            Ok(true)
+        }
         (_, Value::Lazy(lazy)) if lazy.size() == Size::Infinite => Ok(false),
         (Value::Seq(_), Value::Lazy(lazy)) if lazy.interval().is_some() => {
             Ok(lazy.interval() == Some((1, size as i64)))
@@ -246,7 +295,11 @@ fn has_domain(function: &Value, size: usize, domain: &Value) -> Result<bool, Set
 /// Returns the smaller of two sets, then the other.
 fn smaller_first([left, right]: &[Value; 2]) -> (&Value, &Value) {
     let bound = |set: &Value| set.estimated_size().upper_bound().unwrap_or(u128::MAX);
-    if bound(left) <= bound(right) { (left, right) } else { (right, left) }
+    if bound(left) <= bound(right) {
+        (left, right)
+    } else {
+        (right, left)
+    }
 }
 
 /// Returns the elements of `set` that are in `other`.
@@ -261,7 +314,9 @@ pub(super) fn intersect(set: &Set, other: &Value) -> Result<Set, SetError> {
 pub(super) fn subtract(set: &Set, other: &Value) -> Result<Set, SetError> {
     match other {
         Value::Set(other) => Ok(set.difference(other)),
-        _ => select(set, |value| other.contains(value).map(|contained| !contained)),
+        _ => select(set, |value| {
+            other.contains(value).map(|contained| !contained)
+        }),
     }
 }
 
@@ -286,7 +341,10 @@ fn cartesian(sets: &[Set], limit: usize, mut build: impl FnMut(Vec<Value>) -> Va
     let mut out = Vec::new();
     let mut indices = vec![0; sets.len()];
     while out.len() <= limit {
-        let chosen = sets.iter().zip(&indices).filter_map(|(set, index)| set.as_slice().get(*index));
+        let chosen = sets
+            .iter()
+            .zip(&indices)
+            .filter_map(|(set, index)| set.as_slice().get(*index));
         let chosen: Vec<Value> = chosen.cloned().collect();
         if chosen.len() < sets.len() {
             break;
@@ -315,11 +373,17 @@ fn advance(indices: &mut [usize], sets: &[Set]) -> bool {
 fn push_subsets(base: &[Value], size: usize, limit: usize, out: &mut Vec<Value>) {
     let mut indices: Vec<usize> = (0..size).collect();
     while out.len() <= limit {
-        let subset = indices.iter().filter_map(|index| base.get(*index)).cloned().collect();
+        let subset = indices
+            .iter()
+            .filter_map(|index| base.get(*index))
+            .cloned()
+            .collect();
         out.push(Value::Set(Set::from_sorted(subset)));
         // Increase the last index that can still grow, and put the later ones right behind it.
         let growing = |(place, index): &(usize, usize)| index + size < base.len() + place;
-        let Some((place, index)) = indices.iter().copied().enumerate().rfind(growing) else { break };
+        let Some((place, index)) = indices.iter().copied().enumerate().rfind(growing) else {
+            break;
+        };
         indices.truncate(place);
         indices.extend(index + 1..index + 1 + size - place);
     }

@@ -36,12 +36,25 @@ impl Lazy {
     /// # Errors
     /// If sets are nested deeper than 200 levels.
     fn build(kind: Kind) -> Result<Value, SetError> {
-        let depth = kind.children().iter().map(Value::depth).fold(0, u32::max).saturating_add(1);
-        if depth > DEEP { Err(SetError::TooDeep) } else { Ok(Lazy::with_depth(depth, kind)) }
+        let depth = kind
+            .children()
+            .iter()
+            .map(Value::depth)
+            .fold(0, u32::max)
+            .saturating_add(1);
+        if depth > DEEP {
+            Err(SetError::TooDeep)
+        } else {
+            Ok(Lazy::with_depth(depth, kind))
+        }
     }
 
     fn with_depth(depth: u32, kind: Kind) -> Value {
-        Value::Lazy(Lazy(Rc::new(Data { depth, elements: OnceCell::new(), kind })))
+        Value::Lazy(Lazy(Rc::new(Data {
+            depth,
+            elements: OnceCell::new(),
+            kind,
+        })))
     }
 
     pub(super) fn depth(&self) -> u32 {
@@ -75,12 +88,19 @@ impl Lazy {
 
     /// Returns `lo` and `hi` if this is an interval `lo..hi`.
     pub fn interval(&self) -> Option<(i64, i64)> {
-        if let Kind::Interval { lo, hi, .. } = self.0.kind { Some((lo, hi)) } else { None }
+        if let Kind::Interval { lo, hi, .. } = self.0.kind {
+            Some((lo, hi))
+        } else {
+            None
+        }
     }
 
     /// Returns the elements, or `None` if there are more than [`NORMAL_LIMIT`]. The set is enumerated only once.
     pub(super) fn elements(&self) -> Option<&Set> {
-        self.0.elements.get_or_init(|| self.list(NORMAL_LIMIT).ok()).as_ref()
+        self.0
+            .elements
+            .get_or_init(|| self.list(NORMAL_LIMIT).ok())
+            .as_ref()
     }
 
     pub(super) fn contains(&self, value: &Value) -> Result<bool, SetError> {
@@ -109,8 +129,12 @@ impl Lazy {
         match self.size() {
             Size::Infinite => Err(SetError::infinite(&this())),
             Size::Unknown => Err(SetError::undecided(&this())),
-            Size::Exactly(size) if size > limit as u128 => Err(SetError::too_large(&this(), size, limit)),
-            Size::Exactly(_) | Size::AtMost(_) => self.check_limit(self.0.kind.enumerate(limit)?, limit),
+            Size::Exactly(size) if size > limit as u128 => {
+                Err(SetError::too_large(&this(), size, limit))
+            }
+            Size::Exactly(_) | Size::AtMost(_) => {
+                self.check_limit(self.0.kind.enumerate(limit)?, limit)
+            }
         }
     }
 
@@ -118,17 +142,27 @@ impl Lazy {
         if set.len() <= limit {
             return Ok(set);
         }
-        Err(SetError::too_large(&Value::Lazy(self.clone()), set.len() as u128, limit))
+        Err(SetError::too_large(
+            &Value::Lazy(self.clone()),
+            set.len() as u128,
+            limit,
+        ))
     }
 
     pub(super) fn fingerprint(&self) -> u64 {
         match self.elements() {
             Some(set) => set.block().hash(),
             None => {
-                let names = self.names().iter().map(|name| fingerprint::of_string(name.hash()));
+                let names = self
+                    .names()
+                    .iter()
+                    .map(|name| fingerprint::of_string(name.hash()));
                 let parts = names.chain(self.children().iter().map(Value::fingerprint));
-                let start = fingerprint::LAZY.wrapping_add(fingerprint::element(u64::from(self.tag())));
-                (1..).zip(parts).fold(start, |sum, (at, part)| sum.wrapping_add(fingerprint::at(at, part)))
+                let start =
+                    fingerprint::LAZY.wrapping_add(fingerprint::element(u64::from(self.tag())));
+                (1..).zip(parts).fold(start, |sum, (at, part)| {
+                    sum.wrapping_add(fingerprint::at(at, part))
+                })
             }
         }
     }
@@ -159,7 +193,9 @@ impl Lazy {
             (20, [base]) => base.powerset(),
             (21, [domain, range]) => Value::function_set(domain, range),
             (22, [base]) => base.sequences(),
-            (23, sets) if sets.len() == names.len() => Value::record_set(&Shape::new(names), children),
+            (23, sets) if sets.len() == names.len() => {
+                Value::record_set(&Shape::new(names), children)
+            }
             (24, _) => Value::product(children),
             (25, _) => Value::union_all(children),
             (26, [left, right]) => left.intersect(right),
@@ -176,7 +212,9 @@ impl Lazy {
             return Some(true);
         }
         let each = |mine: &[Value], theirs: &[Value]| {
-            let is_subset = |(mine, theirs): (&Value, &Value)| mine.is_subset_of(theirs).is_ok_and(|answer| answer);
+            let is_subset = |(mine, theirs): (&Value, &Value)| {
+                mine.is_subset_of(theirs).is_ok_and(|answer| answer)
+            };
             (mine.len() == theirs.len() && mine.iter().zip(theirs).all(is_subset)).then_some(true)
         };
         match (&self.0.kind, &other.0.kind) {
@@ -184,12 +222,18 @@ impl Lazy {
             (Kind::Powerset([mine]), Kind::Powerset([theirs])) => mine.is_subset_of(theirs).ok(),
             (Kind::Sequences(mine), Kind::Sequences(theirs)) => each(mine, theirs),
             (Kind::Product(mine), Kind::Product(theirs)) => each(mine, theirs),
-            (Kind::Functions([domain, mine]), Kind::Functions([other, theirs])) if domain == other => {
+            (Kind::Functions([domain, mine]), Kind::Functions([other, theirs]))
+                if domain == other =>
+            {
                 each(std::slice::from_ref(mine), std::slice::from_ref(theirs))
             }
-            (Kind::Records { shape, sets: mine }, Kind::Records { shape: other, sets: theirs }) if shape == other => {
-                each(mine, theirs)
-            }
+            (
+                Kind::Records { shape, sets: mine },
+                Kind::Records {
+                    shape: other,
+                    sets: theirs,
+                },
+            ) if shape == other => each(mine, theirs),
             _ => None,
         }
     }
@@ -216,7 +260,14 @@ impl Value {
         if i128::from(hi) - i128::from(lo) < EAGER_INTERVAL {
             return Value::Set(Set::interval(lo, hi));
         }
-        Lazy::with_depth(2, Kind::Interval { lo, hi, bounds: [Value::Int(lo), Value::Int(hi)] })
+        Lazy::with_depth(
+            2,
+            Kind::Interval {
+                lo,
+                hi,
+                bounds: [Value::Int(lo), Value::Int(hi)],
+            },
+        )
     }
 
     /// Returns `SUBSET self`.
@@ -254,7 +305,10 @@ impl Value {
     pub fn record_set(shape: &Rc<Shape>, sets: Vec<Value>) -> Result<Value, SetError> {
         debug_assert_eq!(shape.len(), sets.len(), "one set for each field");
         sets.iter().try_for_each(Value::require_set)?;
-        Lazy::build(Kind::Records { shape: Rc::clone(shape), sets })
+        Lazy::build(Kind::Records {
+            shape: Rc::clone(shape),
+            sets,
+        })
     }
 
     /// Returns `S \X T \X U`.
@@ -278,7 +332,11 @@ impl Value {
                 Value::Set(set) if set.is_empty() => {}
                 Value::Set(set) => {
                     listed.extend_from_slice(set.as_slice());
-                    single = if single.is_none() && listed.len() == set.len() { Some(set) } else { None };
+                    single = if single.is_none() && listed.len() == set.len() {
+                        Some(set)
+                    } else {
+                        None
+                    };
                 }
                 Value::Lazy(Lazy(data)) if matches!(data.kind, Kind::Union(_)) => {
                     lazy.extend_from_slice(data.kind.children());
@@ -311,7 +369,9 @@ impl Value {
         self.require_set()?;
         other.require_set()?;
         match (self, other) {
-            (Value::Set(set), other) | (other, Value::Set(set)) => Ok(Value::Set(kind::intersect(set, other)?)),
+            (Value::Set(set), other) | (other, Value::Set(set)) => {
+                Ok(Value::Set(kind::intersect(set, other)?))
+            }
             _ => Lazy::build(Kind::Intersection([self.clone(), other.clone()])),
         }
     }
@@ -332,7 +392,11 @@ impl Value {
     /// # Errors
     /// If this value is not a set.
     pub(super) fn require_set(&self) -> Result<(), SetError> {
-        if matches!(self, Value::Set(_) | Value::Lazy(_)) { Ok(()) } else { Err(SetError::not_a_set(self)) }
+        if matches!(self, Value::Set(_) | Value::Lazy(_)) {
+            Ok(())
+        } else {
+            Err(SetError::not_a_set(self))
+        }
     }
 
     /// Returns the number of elements, as far as it is known without enumerating a lazy set. The size of a value that is
@@ -365,14 +429,20 @@ impl Size {
             (Size::Exactly(a) | Size::AtMost(a), Size::Exactly(b) | Size::AtMost(b)) => {
                 Size::AtMost(a.saturating_mul(b))
             }
-            (Size::Infinite, Size::Infinite | Size::Exactly(_)) | (Size::Exactly(_), Size::Infinite) => Size::Infinite,
+            (Size::Infinite, Size::Infinite | Size::Exactly(_))
+            | (Size::Exactly(_), Size::Infinite) => Size::Infinite,
             _ => Size::Unknown,
         }
     }
 
     /// Returns the size of `SUBSET S`.
     fn subsets(self) -> Size {
-        let power = |n: u128| u32::try_from(n).ok().and_then(|n| 1_u128.checked_shl(n)).unwrap_or(u128::MAX);
+        let power = |n: u128| {
+            u32::try_from(n)
+                .ok()
+                .and_then(|n| 1_u128.checked_shl(n))
+                .unwrap_or(u128::MAX)
+        };
         match self {
             Size::Exactly(n) => Size::Exactly(power(n)),
             Size::AtMost(n) => Size::AtMost(power(n)),
@@ -392,11 +462,13 @@ impl Size {
             (Size::Exactly(0), _) => Size::Exactly(1),
             (Size::Exactly(_) | Size::Infinite, Size::Exactly(0)) => Size::Exactly(0),
             (Size::Exactly(domain), Size::Exactly(range)) => Size::Exactly(power(range, domain)),
-            (Size::Exactly(domain) | Size::AtMost(domain), Size::Exactly(range) | Size::AtMost(range)) => {
-                Size::AtMost(power(range, domain).max(1))
-            }
+            (
+                Size::Exactly(domain) | Size::AtMost(domain),
+                Size::Exactly(range) | Size::AtMost(range),
+            ) => Size::AtMost(power(range, domain).max(1)),
             // A function with an infinite domain cannot be listed, even if it is the only one.
-            (Size::Infinite, Size::Exactly(_) | Size::Infinite) | (Size::Exactly(_), Size::Infinite) => Size::Infinite,
+            (Size::Infinite, Size::Exactly(_) | Size::Infinite)
+            | (Size::Exactly(_), Size::Infinite) => Size::Infinite,
             _ => Size::Unknown,
         }
     }
@@ -425,7 +497,9 @@ impl Size {
     fn may_equal(self, other: Size) -> bool {
         match (self, other) {
             (Size::Exactly(a), Size::Exactly(b)) => a == b,
-            (Size::Exactly(n), Size::AtMost(bound)) | (Size::AtMost(bound), Size::Exactly(n)) => n <= bound,
+            (Size::Exactly(n), Size::AtMost(bound)) | (Size::AtMost(bound), Size::Exactly(n)) => {
+                n <= bound
+            }
             (Size::Infinite, Size::Exactly(_) | Size::AtMost(_)) => false,
             (Size::Exactly(_) | Size::AtMost(_), Size::Infinite) => false,
             _ => true,

@@ -36,7 +36,11 @@ fn expected(value: &Value) -> Vec<u8> {
     match value {
         Value::Bool(value) => vec![u8::from(*value)],
         Value::Int(value) => {
-            let zigzag = if *value < 0 { !(*value as u64) << 1 | 1 } else { (*value as u64) << 1 };
+            let zigzag = if *value < 0 {
+                !(*value as u64) << 1 | 1
+            } else {
+                (*value as u64) << 1
+            };
             [vec![2], count(zigzag)].concat()
         }
         Value::Str(symbol) => [vec![3], text(symbol.as_str())].concat(),
@@ -47,12 +51,18 @@ fn expected(value: &Value) -> Vec<u8> {
         }
         Value::Seq(seq) => [sized(6, seq.len()), all(seq.as_slice())].concat(),
         Value::Record(record) => {
-            let names: Vec<u8> = record.fields().flat_map(|(name, _)| text(name.as_str())).collect();
+            let names: Vec<u8> = record
+                .fields()
+                .flat_map(|(name, _)| text(name.as_str()))
+                .collect();
             [sized(7, record.len()), names, all(record.values())].concat()
         }
-        Value::Function(function) => {
-            [sized(8, function.len()), all(function.domain().as_slice()), all(function.values())].concat()
-        }
+        Value::Function(function) => [
+            sized(8, function.len()),
+            all(function.domain().as_slice()),
+            all(function.values()),
+        ]
+        .concat(),
     }
 }
 
@@ -107,15 +117,15 @@ proptest! {
 fn invalid_bytes_are_refused() {
     let cases: [&[u8]; 10] = [
         &[],
-        &[7, 0],                                                       // a record without fields
-        &[7, 2, 1, b'a', 1, b'a', 0, 0],                               // a record with a duplicate field
-        &[8, 2, 2, 2, 2, 2, 0, 0],                                     // a function with a duplicate argument
-        &[3, 1, 0xff],                                                 // a text that is not valid UTF-8
+        &[7, 0],                            // a record without fields
+        &[7, 2, 1, b'a', 1, b'a', 0, 0],    // a record with a duplicate field
+        &[8, 2, 2, 2, 2, 2, 0, 0],          // a function with a duplicate argument
+        &[3, 1, 0xff],                      // a text that is not valid UTF-8
         &[6, 0xff, 0xff, 0xff, 0xff, 0x7f], // a count that is larger than the remaining bytes
         &[2, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 2], // a number that does not fit into 64 bits
-        &[9, 0, 0],                         // an unknown tag
-        &[20, 0, 1, 0],                     // SUBSET FALSE
-        &[20, 0, 2, 16, 0, 0, 16, 0, 0],    // SUBSET with two operands
+        &[9, 0, 0],                                                    // an unknown tag
+        &[20, 0, 1, 0],                                                // SUBSET FALSE
+        &[20, 0, 2, 16, 0, 0, 16, 0, 0],                               // SUBSET with two operands
     ];
     for bytes in cases {
         assert_eq!(read(bytes), None, "{bytes:?}");
@@ -124,11 +134,17 @@ fn invalid_bytes_are_refused() {
 
 #[test]
 fn bytes_never_change() {
-    let record = Value::record(vec![("b".into(), Value::Int(-3)), ("a".into(), Value::string("x"))]);
+    let record = Value::record(vec![
+        ("b".into(), Value::Int(-3)),
+        ("a".into(), Value::string("x")),
+    ]);
     assert_eq!(bytes(&record), [7, 2, 1, b'a', 1, b'b', 3, 1, b'x', 2, 5]);
     let function = Value::function(Set::new(vec![Value::model("n")]), vec![Value::Int(64)]);
     assert_eq!(bytes(&function), [8, 1, 4, 1, b'n', 2, 0x80, 1]);
-    assert_eq!(bytes(&Value::Int(i64::MIN)), [2, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1]);
+    assert_eq!(
+        bytes(&Value::Int(i64::MIN)),
+        [2, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1]
+    );
     assert_eq!(bytes(&Value::naturals()), [16, 0, 0]);
 }
 
@@ -161,9 +177,19 @@ fn infinite_sets_round_trip() {
 fn similar_values() -> Vec<Value> {
     let nodes: Vec<Value> = ["n1", "n2", "n3"].map(Value::model).to_vec();
     let domain = Set::new(nodes.clone());
-    let row = |n: i64| Value::function(domain.clone(), [n % 5, n / 5 % 5, n / 25].map(Value::Int).to_vec());
+    let row = |n: i64| {
+        Value::function(
+            domain.clone(),
+            [n % 5, n / 5 % 5, n / 25].map(Value::Int).to_vec(),
+        )
+    };
     let rows: Vec<Value> = (0..125).map(row).collect();
-    let some = |bits: usize| (0..3).filter(|at| bits >> at & 1 == 1).map(|at| nodes[at].clone()).collect();
+    let some = |bits: usize| {
+        (0..3)
+            .filter(|at| bits >> at & 1 == 1)
+            .map(|at| nodes[at].clone())
+            .collect()
+    };
     let mut out = Vec::new();
     for a in &rows {
         for b in &rows {
@@ -181,7 +207,9 @@ fn similar_values_do_not_collide() {
     let distinct: hash::Set<u64> = values.iter().map(Value::fingerprint).collect();
     assert_eq!(distinct.len(), values.len());
     // The sums that sets compute from these fingerprints do not collide either.
-    let pairs = values.windows(2).map(|pair| Value::set(pair.to_vec()).fingerprint());
+    let pairs = values
+        .windows(2)
+        .map(|pair| Value::set(pair.to_vec()).fingerprint());
     assert_eq!(pairs.collect::<hash::Set<u64>>().len(), values.len() - 1);
 }
 
@@ -189,9 +217,16 @@ fn similar_values_do_not_collide() {
 fn every_bit_of_similar_values_is_balanced() {
     let values = similar_values();
     for bit in 0..64 {
-        let ones = values.iter().filter(|value| value.fingerprint() >> bit & 1 == 1).count();
+        let ones = values
+            .iter()
+            .filter(|value| value.fingerprint() >> bit & 1 == 1)
+            .count();
         // The limit is six standard deviations of a fair coin.
-        assert!(ones.abs_diff(values.len() / 2) < 1061, "bit {bit}: {ones} ones of {}", values.len());
+        assert!(
+            ones.abs_diff(values.len() / 2) < 1061,
+            "bit {bit}: {ones} ones of {}",
+            values.len()
+        );
     }
 }
 
@@ -227,12 +262,30 @@ fn fingerprints_never_change() {
         (Value::Bool(true), 0xbb67_ae85_84ca_a73b),
         (Value::Int(-7), 0x8455_1a7f_db90_9074),
         (Value::string("leader"), 0x0737_caa6_a78f_7ad4),
-        (Value::set(vec![node.clone(), Value::Int(1)]), 0xacb6_e374_4714_1e4a),
-        (Value::seq(vec![Value::Int(1), Value::Int(2)]), 0x82ea_8281_a20f_5f57),
-        (Value::record(vec![("term".into(), Value::Int(3))]), 0x1a38_c7db_7c33_60a9),
+        (
+            Value::set(vec![node.clone(), Value::Int(1)]),
+            0xacb6_e374_4714_1e4a,
+        ),
+        (
+            Value::seq(vec![Value::Int(1), Value::Int(2)]),
+            0x82ea_8281_a20f_5f57,
+        ),
+        (
+            Value::record(vec![("term".into(), Value::Int(3))]),
+            0x1a38_c7db_7c33_60a9,
+        ),
         (Value::single(node, Value::Int(3)), 0x5830_3e8e_1a7d_6a3d),
         (Value::naturals().powerset().unwrap(), 0xb020_6cda_28cd_a150),
     ];
-    let got: Vec<u64> = pinned.iter().map(|(value, _)| value.fingerprint()).collect();
-    assert_eq!(got, pinned.iter().map(|(_, fingerprint)| *fingerprint).collect::<Vec<u64>>());
+    let got: Vec<u64> = pinned
+        .iter()
+        .map(|(value, _)| value.fingerprint())
+        .collect();
+    assert_eq!(
+        got,
+        pinned
+            .iter()
+            .map(|(_, fingerprint)| *fingerprint)
+            .collect::<Vec<u64>>()
+    );
 }

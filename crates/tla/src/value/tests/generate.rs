@@ -37,8 +37,12 @@ pub fn value() -> BoxedStrategy<Value> {
 
 /// Generates sets that list their elements.
 pub fn set() -> impl Strategy<Value = Set> {
-    prop_oneof![vec(value(), 0..6), vec(atom(), 0..24), vec((-3..30_i64).prop_map(Value::Int), 0..40)]
-        .prop_map(Set::new)
+    prop_oneof![
+        vec(value(), 0..6),
+        vec(atom(), 0..24),
+        vec((-3..30_i64).prop_map(Value::Int), 0..40)
+    ]
+    .prop_map(Set::new)
 }
 
 /// Generates functions, sequences and records.
@@ -46,7 +50,10 @@ pub fn function() -> BoxedStrategy<Value> {
     prop_oneof![
         entries(atom()).prop_map(function_of),
         vec((0..6_i64, atom()), 0..6).prop_map(|entries| function_of(
-            entries.into_iter().map(|(key, value)| (Value::Int(key), value)).collect()
+            entries
+                .into_iter()
+                .map(|(key, value)| (Value::Int(key), value))
+                .collect()
         )),
         entries(value()).prop_map(function_of),
         fields(value()).prop_map(Value::record),
@@ -66,7 +73,14 @@ fn fields(part: impl Strategy<Value = Value>) -> impl Strategy<Value = Vec<(Symb
 /// Builds a function from its entries. If an argument occurs twice, the first entry counts.
 pub fn function_of(entries: Vec<(Value, Value)>) -> Value {
     let domain = Set::new(entries.iter().map(|(key, _)| key.clone()).collect());
-    let at = |key: &Value| entries.iter().find(|(other, _)| other == key).unwrap().1.clone();
+    let at = |key: &Value| {
+        entries
+            .iter()
+            .find(|(other, _)| other == key)
+            .unwrap()
+            .1
+            .clone()
+    };
     let values = domain.iter().map(at).collect();
     Value::function(domain, values)
 }
@@ -88,23 +102,34 @@ pub fn lazy() -> BoxedStrategy<Value> {
     prop_oneof![
         base.clone(),
         small.clone().prop_map(|base| base.powerset().unwrap()),
-        (domain, small.clone()).prop_map(|(domain, range)| Value::function_set(&domain, &range).unwrap()),
+        (domain, small.clone())
+            .prop_map(|(domain, range)| Value::function_set(&domain, &range).unwrap()),
         vec(small.clone(), 0..4).prop_map(|sets| Value::product(sets).unwrap()),
         (small.clone(), small.clone()).prop_map(|(a, b)| record_set(a, b)),
         Just(Value::set(vec![]).sequences().unwrap()),
         (base.clone(), base.clone()).prop_map(|(a, b)| a.union(&b).unwrap()),
         (small.clone(), small.clone(), any::<bool>()).prop_map(|(a, b, common)| {
             let (a, b) = (a.powerset().unwrap(), b.powerset().unwrap());
-            if common { a.intersect(&b).unwrap() } else { a.difference(&b).unwrap() }
+            if common {
+                a.intersect(&b).unwrap()
+            } else {
+                a.difference(&b).unwrap()
+            }
         }),
     ]
-    .prop_filter("elements of one kind that can be looked for", |set| set.enumerate(5000).is_ok())
+    .prop_filter("elements of one kind that can be looked for", |set| {
+        set.enumerate(5000).is_ok()
+    })
     .boxed()
 }
 
 /// Returns `[a : a, b : b]`.
 pub fn record_set(a: Value, b: Value) -> Value {
-    Value::record_set(&Shape::new(vec![Symbol::new("a"), Symbol::new("b")]), vec![a, b]).unwrap()
+    Value::record_set(
+        &Shape::new(vec![Symbol::new("a"), Symbol::new("b")]),
+        vec![a, b],
+    )
+    .unwrap()
 }
 
 /// Builds an equal value from scratch, with its own symbols.
@@ -117,12 +142,16 @@ pub fn rebuilt(value: &Value) -> Value {
         Value::Set(_) | Value::Lazy(_) => Value::set(all(value.as_set().unwrap().as_slice())),
         Value::Seq(seq) => Value::seq(seq.iter().map(rebuilt).collect()),
         Value::Record(record) => {
-            let field = |(name, value): (&Symbol, &Value)| (Symbol::new(name.as_str()), rebuilt(value));
+            let field =
+                |(name, value): (&Symbol, &Value)| (Symbol::new(name.as_str()), rebuilt(value));
             Value::record(record.fields().map(field).collect())
         }
-        Value::Function(function) => {
-            function_of(function.entries().map(|(key, value)| (rebuilt(key), rebuilt(value))).collect())
-        }
+        Value::Function(function) => function_of(
+            function
+                .entries()
+                .map(|(key, value)| (rebuilt(key), rebuilt(value)))
+                .collect(),
+        ),
     }
 }
 
@@ -130,7 +159,11 @@ pub fn rebuilt(value: &Value) -> Value {
 pub fn check_sound(value: &Value) {
     let again = rebuilt(value);
     assert_eq!(value, &again);
-    assert_eq!(value.fingerprint(), again.fingerprint(), "fingerprint of {value}");
+    assert_eq!(
+        value.fingerprint(),
+        again.fingerprint(),
+        "fingerprint of {value}"
+    );
     assert!(value.depth() >= again.depth(), "depth of {value}");
     assert_eq!(value.cmp(&again), std::cmp::Ordering::Equal);
     check_normal(value);
@@ -139,13 +172,19 @@ pub fn check_sound(value: &Value) {
 /// Checks that the value has the variant that its normal form requires.
 fn check_normal(value: &Value) {
     match value {
-        Value::Set(set) => assert!(set.as_slice().is_sorted_by(|a, b| a < b), "order of {value}"),
+        Value::Set(set) => assert!(
+            set.as_slice().is_sorted_by(|a, b| a < b),
+            "order of {value}"
+        ),
         Value::Record(record) => assert!(!record.is_empty(), "an empty record"),
         Value::Function(function) => {
             let keys = function.domain().as_slice();
             let sequence = keys.iter().zip(1..).all(|(key, at)| *key == Value::Int(at));
             assert!(!sequence, "a sequence as a function: {value}");
-            assert!(!keys.iter().all(|key| matches!(key, Value::Str(_))), "a record as a function: {value}");
+            assert!(
+                !keys.iter().all(|key| matches!(key, Value::Str(_))),
+                "a record as a function: {value}"
+            );
         }
         _ => {}
     }

@@ -66,16 +66,31 @@ fn infinite_sets() {
     assert_eq!(nat.contains(&Value::Int(-1)), Ok(false));
     assert_eq!(nat.contains(&Value::model("m")), Ok(false));
     let error = nat.contains(&Value::string("a")).unwrap_err();
-    assert_eq!(error.to_string(), "cannot check whether a string \"a\" is an element of Nat");
+    assert_eq!(
+        error.to_string(),
+        "cannot check whether a string \"a\" is an element of Nat"
+    );
     assert_eq!(nat.is_subset_of(&Value::integers()), Ok(true));
-    assert_eq!(nat.powerset().unwrap().contains(&int_set(&[1, 2])), Ok(true));
-    assert_eq!(nat.as_set().unwrap_err().to_string(), "the set Nat is infinite and cannot be enumerated");
-    assert!(matches!(positive.cardinality(), Err(SetError::Infinite { .. })));
+    assert_eq!(
+        nat.powerset().unwrap().contains(&int_set(&[1, 2])),
+        Ok(true)
+    );
+    assert_eq!(
+        nat.as_set().unwrap_err().to_string(),
+        "the set Nat is infinite and cannot be enumerated"
+    );
+    assert!(matches!(
+        positive.cardinality(),
+        Err(SetError::Infinite { .. })
+    ));
     assert_eq!(positive.is_finite_set(), Ok(false));
     let seqs = nat.sequences().unwrap();
     assert_eq!(seqs.contains(&Value::seq(vec![Value::Int(3)])), Ok(true));
     assert_eq!(seqs.contains(&Value::seq(vec![Value::Int(-3)])), Ok(false));
-    assert_eq!(seqs.contains(&Value::single(Value::Int(0), Value::Int(0))), Ok(false));
+    assert_eq!(
+        seqs.contains(&Value::single(Value::Int(0), Value::Int(0))),
+        Ok(false)
+    );
     assert!(seqs.contains(&Value::Int(0)).is_err());
     let none_or_nat = Value::set(vec![Value::string("none")]).union(&nat).unwrap();
     assert_eq!(none_or_nat.contains(&Value::string("none")), Ok(true));
@@ -88,8 +103,14 @@ fn infinite_sets_equal_only_themselves() {
     assert_ne!(nat, int);
     assert_eq!(nat.try_eq(&int), Ok(false));
     assert_eq!(nat.try_eq(&int_set(&[1])), Ok(false));
-    assert_eq!(nat.sequences().unwrap(), Value::naturals().sequences().unwrap());
-    assert_eq!(nat.sequences().unwrap().fingerprint(), Value::naturals().sequences().unwrap().fingerprint());
+    assert_eq!(
+        nat.sequences().unwrap(),
+        Value::naturals().sequences().unwrap()
+    );
+    assert_eq!(
+        nat.sequences().unwrap().fingerprint(),
+        Value::naturals().sequences().unwrap().fingerprint()
+    );
     // These sets are equal, but their definitions do not show it.
     let (a, b) = (int.intersect(&nat).unwrap(), nat.intersect(&int).unwrap());
     assert!(a.try_eq(&b).is_err());
@@ -103,18 +124,34 @@ fn large_sets() {
     assert_eq!(forty.contains(&int_set(&[3, 40])), Ok(true));
     assert_eq!(forty.contains(&int_set(&[3, 41])), Ok(false));
     let error = forty.enumerate(1000).unwrap_err().to_string();
-    assert!(error.contains("has up to 1099511627776 elements, too many to enumerate; 1000 are allowed"), "{error}");
+    assert!(
+        error.contains("has up to 1099511627776 elements, too many to enumerate; 1000 are allowed"),
+        "{error}"
+    );
     let all = Value::interval(i64::MIN, i64::MAX);
     assert_eq!(all.contains(&Value::Int(i64::MIN)), Ok(true));
     assert!(all.cardinality().is_err());
     assert_ne!(all, Value::integers());
     let functions = Value::function_set(&all, &int_set(&[1, 2])).unwrap();
-    assert!(matches!(functions.cardinality(), Err(SetError::TooLarge { size: u128::MAX, .. })));
+    assert!(matches!(
+        functions.cardinality(),
+        Err(SetError::TooLarge {
+            size: u128::MAX,
+            ..
+        })
+    ));
     // The union of a thousand sets is nested only one level deep.
-    let sets = (0..1000).map(|n| Value::function_set(&Value::interval(1, n), &Value::naturals()).unwrap());
+    let sets =
+        (0..1000).map(|n| Value::function_set(&Value::interval(1, n), &Value::naturals()).unwrap());
     let bounded = Value::union_all(sets.collect()).unwrap();
-    assert_eq!(bounded.contains(&Value::seq(vec![Value::Int(5); 999])), Ok(true));
-    assert_eq!(bounded.contains(&Value::seq(vec![Value::Int(5); 1000])), Ok(false));
+    assert_eq!(
+        bounded.contains(&Value::seq(vec![Value::Int(5); 999])),
+        Ok(true)
+    );
+    assert_eq!(
+        bounded.contains(&Value::seq(vec![Value::Int(5); 1000])),
+        Ok(false)
+    );
 }
 
 #[test]
@@ -127,5 +164,11 @@ fn membership_checks_kinds() {
         "cannot compare a string \"a\" with an integer 1"
     );
     assert_eq!(Value::set(vec![]).contains(&Value::string("a")), Ok(false));
-    assert_eq!(Value::Int(1).contains(&Value::Int(1)).unwrap_err().to_string(), "expected a set, found an integer 1");
+    assert_eq!(
+        Value::Int(1)
+            .contains(&Value::Int(1))
+            .unwrap_err()
+            .to_string(),
+        "expected a set, found an integer 1"
+    );
 }

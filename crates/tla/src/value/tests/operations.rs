@@ -19,7 +19,11 @@ fn same(set: Set, expected: BTreeSet<Value>) {
 /// Returns the entries of a function, a sequence or a record.
 fn entries(function: &Value) -> BTreeMap<Value, Value> {
     let domain = function.domain().unwrap();
-    domain.iter().cloned().zip(function.range().unwrap().iter().cloned()).collect()
+    domain
+        .iter()
+        .cloned()
+        .zip(function.range().unwrap().iter().cloned())
+        .collect()
 }
 
 proptest! {
@@ -118,20 +122,45 @@ fn normal_form() {
     };
     assert!(matches!(of(vec![]), Value::Seq(_)));
     assert!(matches!(of(vec![Value::Int(1)]), Value::Seq(_)));
-    assert!(matches!(of(vec![Value::Int(2), Value::Int(1)]), Value::Seq(_)));
-    assert!(matches!(of(vec![Value::Int(0), Value::Int(1)]), Value::Function(_)));
-    assert!(matches!(of(vec![Value::Int(1), Value::Int(3)]), Value::Function(_)));
-    assert!(matches!(of(vec![Value::Int(1), Value::model("m")]), Value::Function(_)));
-    assert!(matches!(of(vec![Value::string("a"), Value::string("b")]), Value::Record(_)));
-    assert!(matches!(of(vec![Value::string("a"), Value::model("b")]), Value::Function(_)));
+    assert!(matches!(
+        of(vec![Value::Int(2), Value::Int(1)]),
+        Value::Seq(_)
+    ));
+    assert!(matches!(
+        of(vec![Value::Int(0), Value::Int(1)]),
+        Value::Function(_)
+    ));
+    assert!(matches!(
+        of(vec![Value::Int(1), Value::Int(3)]),
+        Value::Function(_)
+    ));
+    assert!(matches!(
+        of(vec![Value::Int(1), Value::model("m")]),
+        Value::Function(_)
+    ));
+    assert!(matches!(
+        of(vec![Value::string("a"), Value::string("b")]),
+        Value::Record(_)
+    ));
+    assert!(matches!(
+        of(vec![Value::string("a"), Value::model("b")]),
+        Value::Function(_)
+    ));
     let gap = of(vec![Value::Int(1), Value::Int(3)]);
-    let filled = gap.merge(&Value::single(Value::Int(2), Value::Int(0))).unwrap();
+    let filled = gap
+        .merge(&Value::single(Value::Int(2), Value::Int(0)))
+        .unwrap();
     assert_eq!(filled.to_string(), "<<0, 0, 0>>");
 }
 
 #[test]
 fn other_values_are_not_functions() {
-    for other in [Value::Int(1), Value::set(vec![]), Value::naturals(), Value::model("m")] {
+    for other in [
+        Value::Int(1),
+        Value::set(vec![]),
+        Value::naturals(),
+        Value::model("m"),
+    ] {
         assert_eq!(other.domain(), None);
         assert_eq!(other.apply(&Value::Int(1)), None);
         assert_eq!(other.with(&Value::Int(1), Value::Int(2)), None);
@@ -151,5 +180,9 @@ fn shapes_are_shared() {
     assert_eq!(Value::Record(changed).to_string(), "[a |-> 7, b |-> 2]");
     let wide: Vec<Symbol> = (0..40).map(|n| Symbol::new(&format!("f{n}"))).collect();
     let shape = Shape::new(wide.clone());
-    assert!(wide.iter().all(|name| shape.position(name).is_some_and(|at| shape.names()[at] == *name)));
+    assert!(wide.iter().all(|name| {
+        shape
+            .position(name)
+            .is_some_and(|at| shape.names()[at] == *name)
+    }));
 }

@@ -20,9 +20,14 @@ fn expected(a: &Value, b: &Value) -> Ordering {
     match (a, b) {
         (Value::Bool(a), Value::Bool(b)) => a.cmp(b),
         (Value::Int(a), Value::Int(b)) => a.cmp(b),
-        (Value::Str(a), Value::Str(b)) | (Value::Model(a), Value::Model(b)) => a.as_str().cmp(b.as_str()),
+        (Value::Str(a), Value::Str(b)) | (Value::Model(a), Value::Model(b)) => {
+            a.as_str().cmp(b.as_str())
+        }
         _ if rank(a) != rank(b) => rank(a).cmp(&rank(b)),
-        _ if rank(a) == 4 => expected_all(a.as_set().unwrap().as_slice(), b.as_set().unwrap().as_slice()),
+        _ if rank(a) == 4 => expected_all(
+            a.as_set().unwrap().as_slice(),
+            b.as_set().unwrap().as_slice(),
+        ),
         _ => {
             let pairs = |value: &Value| -> Vec<Value> {
                 let domain = value.domain().unwrap();
@@ -38,8 +43,15 @@ fn expected(a: &Value, b: &Value) -> Ordering {
 }
 
 fn expected_all(a: &[Value], b: &[Value]) -> Ordering {
-    let parts = || a.iter().zip(b).map(|(a, b)| expected(a, b)).find(|order| order.is_ne());
-    a.len().cmp(&b.len()).then_with(|| parts().unwrap_or(Ordering::Equal))
+    let parts = || {
+        a.iter()
+            .zip(b)
+            .map(|(a, b)| expected(a, b))
+            .find(|order| order.is_ne())
+    };
+    a.len()
+        .cmp(&b.len())
+        .then_with(|| parts().unwrap_or(Ordering::Equal))
 }
 
 proptest! {
@@ -81,15 +93,28 @@ proptest! {
 fn undefined_comparisons_are_errors() {
     let seq = |value| Value::seq(vec![value]);
     let (one, text, model) = (Value::Int(1), Value::string("a"), Value::model("m"));
-    assert_eq!(one.try_eq(&text).unwrap_err().to_string(), "cannot compare an integer 1 with a string \"a\"");
+    assert_eq!(
+        one.try_eq(&text).unwrap_err().to_string(),
+        "cannot compare an integer 1 with a string \"a\""
+    );
     assert_eq!(one.try_eq(&model), Ok(false));
     assert!(one.try_eq(&seq(one.clone())).is_err());
     assert!(seq(one.clone()).try_eq(&seq(text.clone())).is_err());
     // Sequences of different lengths differ, whatever their elements are.
     assert_eq!(seq(one.clone()).try_eq(&Value::seq(vec![])), Ok(false));
-    assert_eq!(seq(one.clone()).try_eq(&Value::single(Value::Int(2), one.clone())), Ok(false));
-    assert_eq!(seq(one.clone()).try_eq(&Value::single(model, text.clone())), Ok(false));
-    assert!(Value::set(vec![one.clone()]).try_eq(&Value::set(vec![text.clone()])).is_err());
+    assert_eq!(
+        seq(one.clone()).try_eq(&Value::single(Value::Int(2), one.clone())),
+        Ok(false)
+    );
+    assert_eq!(
+        seq(one.clone()).try_eq(&Value::single(model, text.clone())),
+        Ok(false)
+    );
+    assert!(
+        Value::set(vec![one.clone()])
+            .try_eq(&Value::set(vec![text.clone()]))
+            .is_err()
+    );
     assert!(Set::checked(vec![one.clone(), text, Value::model("m")]).is_err());
     assert!(Set::checked(vec![one, Value::model("m"), Value::Int(2)]).is_ok());
 }
@@ -103,6 +128,12 @@ fn symbols_compare_by_text_across_tables() {
     assert_eq!(second.intern("a"), a);
     assert_eq!(Symbol::new("b").cmp(&a), Ordering::Greater);
     assert_ne!(a, b);
-    assert_eq!(Value::Str(a.clone()).fingerprint(), Value::string("a").fingerprint());
-    assert_ne!(Value::Str(a.clone()).fingerprint(), Value::Model(a).fingerprint());
+    assert_eq!(
+        Value::Str(a.clone()).fingerprint(),
+        Value::string("a").fingerprint()
+    );
+    assert_ne!(
+        Value::Str(a.clone()).fingerprint(),
+        Value::Model(a).fingerprint()
+    );
 }
