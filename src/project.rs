@@ -1,6 +1,6 @@
 //! The cargo-fuzz package of the current project, and building its targets.
 
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -16,55 +16,6 @@ use crate::Ended;
 pub struct Project {
     /// The folder of the project. It is empty for the current folder, so that paths below it print short.
     pub root: PathBuf,
-}
-
-/// A fuzzing engine that can drive a target.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Engine {
-    /// libFuzzer.
-    LibFuzzer,
-    /// LibAFL's replacement of libFuzzer.
-    LibAfl,
-}
-
-impl Engine {
-    /// Removes `--engine=NAME` from the arguments of a run.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if there is no such engine, or if the engine does not know a flag of libFuzzer.
-    pub fn take(arguments: &mut Vec<OsString>) -> Result<Engine, CommandError> {
-        let is_engine = |argument: &OsString| {
-            argument
-                .to_str()
-                .is_some_and(|text| text.split('=').next() == Some("--engine"))
-        };
-        let Some(place) = arguments.iter().position(is_engine) else {
-            return Ok(Engine::LibFuzzer);
-        };
-        let option = arguments.remove(place).into_string().unwrap_or_default();
-        let name = match option.split_once('=') {
-            Some((_, name)) => name.to_owned(),
-            None if place < arguments.len() => {
-                arguments.remove(place).to_string_lossy().into_owned()
-            }
-            None => String::new(),
-        };
-        match name.as_str() {
-            "libfuzzer" => Ok(Engine::LibFuzzer),
-            "libafl" => Ok(Engine::LibAfl),
-            _ => Err(CommandError::usage(format!(
-                "invalid value '{name}' for '--engine': expected libfuzzer or libafl"
-            ))),
-        }
-    }
-
-    fn feature(self) -> &'static str {
-        match self {
-            Engine::LibFuzzer => "libfuzzer",
-            Engine::LibAfl => "libafl",
-        }
-    }
 }
 
 impl Project {
@@ -106,10 +57,10 @@ impl Project {
     /// # Errors
     ///
     /// Returns an error if there is no such target or it does not build.
-    pub fn build(&self, name: &str, engine: Engine) -> Result<PathBuf, CommandError> {
+    pub fn build(&self, name: &str) -> Result<PathBuf, CommandError> {
         let manifest = self.root.join("fuzz/Cargo.toml");
         let package = Package::read(&manifest)?;
-        let features = package.features_for(name, engine)?;
+        let features = package.features_for(name)?;
         check_compiler()?;
         let mut cargo = Command::new("cargo");
         cargo.args([
@@ -239,7 +190,7 @@ impl Package {
     }
 
     /// Returns the features that a target needs, or `None` if the default features are right.
-    fn features_for(&self, name: &str, engine: Engine) -> Result<Option<String>, CommandError> {
+    fn features_for(&self, name: &str) -> Result<Option<String>, CommandError> {
         let is_binary = |target: &&BuildTarget| target.kind.iter().any(|kind| kind == "bin");
         let binaries = || self.targets.iter().filter(is_binary);
         let Some(target) = binaries().find(|target| target.name == name) else {
@@ -253,20 +204,10 @@ impl Package {
             );
             return Err(CommandError::usage(all + &similar.unwrap_or_default()));
         };
-        if target.required_features.is_empty() && engine == Engine::LibFuzzer {
+        if target.required_features.is_empty() {
             return Ok(None);
         }
-        let mut features = target.required_features.clone();
-        match self.features.contains_key(engine.feature()) {
-            true => features.push(engine.feature().to_owned()),
-            false if engine == Engine::LibFuzzer => {}
-            false => {
-                return Err(CommandError::usage(
-                    "the package of this target has no feature `libafl`",
-                ));
-            }
-        }
-        Ok(Some(features.join(",")))
+        Ok(Some(target.required_features.join(",")))
     }
 }
 
@@ -304,20 +245,13 @@ mod tests {
     fn a_target_is_built_with_the_features_that_it_needs() {
         let package =
             Package::read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz/Cargo.toml")).unwrap();
-        let features = |name, engine| {
+        let features = |name| {
             package
-                .features_for(name, engine)
+                .features_for(name)
                 .map_err(|error| error.to_string())
         };
-        assert_eq!(
-            features("canary", Engine::LibFuzzer),
-            Ok(Some("canary,libfuzzer".to_owned()))
-        );
-        assert_eq!(
-            features("raft_rs", Engine::LibAfl),
-            Ok(Some("raft_rs,libafl".to_owned()))
-        );
-        let message = features("cannary", Engine::LibFuzzer).unwrap_err();
+        assert_eq!(features("canary"), Ok(Some("canary".to_owned())));
+        let message = features("cannary").unwrap_err();
         assert!(
             message.starts_with("no such target: `cannary`; expected one of "),
             "{message}"
@@ -325,23 +259,6 @@ mod tests {
         assert!(
             message.ends_with("\nhelp: a target with a similar name exists: `canary`"),
             "{message}"
-        );
-    }
-
-    #[test]
-    fn the_engine_is_removed_from_the_arguments() {
-        let mut arguments = ["-runs=3", "--engine", "libafl", "corpus"]
-            .map(OsString::from)
-            .to_vec();
-        assert_eq!(Engine::take(&mut arguments).unwrap(), Engine::LibAfl);
-        assert_eq!(arguments, ["-runs=3", "corpus"]);
-        assert_eq!(Engine::take(&mut arguments).unwrap(), Engine::LibFuzzer);
-        let message = Engine::take(&mut vec!["--engine=afl".into()])
-            .unwrap_err()
-            .to_string();
-        assert_eq!(
-            message,
-            "invalid value 'afl' for '--engine': expected libfuzzer or libafl"
         );
     }
 

@@ -8,7 +8,7 @@ use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
 use modelfuzz_cli::{CommandError, Console, Exit, FuzzArgs, TargetCommand, not_there};
 
 use crate::Ended;
-use crate::project::{Engine, Project, run_program};
+use crate::project::{Project, run_program};
 
 /// Arguments that the binary of a target parses. The first one is the name of the target.
 #[derive(Args, Clone, Debug)]
@@ -80,27 +80,18 @@ pub fn forward(matches: &ArgMatches, console: &mut Console<'_>) -> Ended {
     let Some((target, rest)) = split(command.clone(), "", args, console)? else {
         return Ok(Exit::Success.into());
     };
-    let binary = Project::find()?.build(&target, Engine::LibFuzzer)?;
+    let binary = Project::find()?.build(&target)?;
     run_program(&binary, std::iter::once(name.into()).chain(rest))
 }
 
 /// Fuzzes a target.
 pub fn run(args: ForwardedArgs, console: &mut Console<'_>) -> Ended {
-    let command = FuzzArgs::augment_args(clap::Command::new("run"))
-        .about("Fuzz a target")
-        .arg(
-            clap::Arg::new("engine")
-                .long("engine")
-                .value_name("NAME")
-                .help("Fuzzing engine: libfuzzer or libafl [default: libfuzzer]"),
-        );
-    let Some((target, mut rest)) = split(command, " [-LIBFUZZER_FLAG=VALUE]...", args, console)?
-    else {
+    let command = FuzzArgs::augment_args(clap::Command::new("run")).about("Fuzz a target");
+    let Some((target, rest)) = split(command, " [-LIBFUZZER_FLAG=VALUE]...", args, console)? else {
         return Ok(Exit::Success.into());
     };
-    let engine = Engine::take(&mut rest)?;
     let project = Project::find()?;
-    let binary = project.build(&target, engine)?;
+    let binary = project.build(&target)?;
     let mut own = OsString::from("--project=");
     own.push(if project.root.as_os_str().is_empty() {
         OsStr::new(".")
@@ -157,7 +148,7 @@ pub fn merge(args: &MergeArgs) -> Ended {
             return Err(CommandError::usage(message));
         }
     }
-    let binary = Project::find()?.build(&args.target, Engine::LibFuzzer)?;
+    let binary = Project::find()?.build(&args.target)?;
     let failed = |error| {
         CommandError::usage(format!(
             "could not create the folder {}: {error}",

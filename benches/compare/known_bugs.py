@@ -115,7 +115,7 @@ def manifests(name: str, adapter: dict, package: str, version: str) -> tuple[dic
         "package": {"name": f"modelfuzz-{name}", "version": "0.1.0", "edition": "2024", "publish": False},
         "bin": [{"name": name, "path": str(PROJECT / adapter["fuzz_target"])}],
         "dependencies": {
-            "modelfuzz-libfuzzer": {"workspace": True, "features": ["libfuzzer"]},
+            "modelfuzz-libfuzzer": {"workspace": True},
             manifest["package"]["name"]: {"path": "adapter", "features": features},
         },
         "profile": {"release": project["profile"]["release"]},

@@ -99,5 +99,5 @@ def build(
 
 def build_target(target: str, environment: dict[str, str] | None = None) -> Path:
     """Builds a fuzz target of this project."""
-    features = ["--no-default-features", "--features", f"{target},libfuzzer"]
+    features = ["--no-default-features", "--features", target]
     return build(target, ["--package", "modelfuzz-fuzz", *features], environment)

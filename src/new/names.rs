@@ -14,8 +14,6 @@ const RESERVED: [&str; 16] = [
     "examples",
     "fuzz_targets",
     "incremental",
-    "libafl",
-    "libfuzzer",
     "main",
     "src",
     "target",
@@ -195,16 +193,7 @@ mod tests {
     fn invalid_and_reserved_names_are_rejected() {
         assert!(check_name("lock_2").is_ok());
         for name in [
-            "Lock",
-            "2lock",
-            "a-b",
-            "",
-            "ä",
-            "corpus",
-            "target",
-            "self",
-            "deps",
-            "libfuzzer",
+            "Lock", "2lock", "a-b", "", "ä", "corpus", "target", "self", "deps",
         ] {
             assert!(check_name(name).is_err(), "{name}");
         }

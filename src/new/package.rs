@@ -9,11 +9,8 @@ use super::names::type_name;
 /// the entries that a package does not need.
 pub const LOCK: &str = include_str!("../../Cargo.lock");
 
-/// The crate that connects a target to the fuzzing engine.
+/// The crate that connects a target to libFuzzer.
 const LIBFUZZER: &str = "modelfuzz-libfuzzer";
-
-/// The features of [`LIBFUZZER`] that select a fuzzing engine. The package has features with the same names.
-const ENGINES: [&str; 2] = ["libfuzzer", "libafl"];
 
 /// Returns the source of a fuzz target's binary.
 pub fn binary_source(name: &str) -> String {
@@ -84,17 +81,7 @@ pub fn add_target(manifest: &str, name: &str, place: &Place) -> Result<String, S
         return exists("dependency", &target);
     }
     if !dependencies.contains_key(LIBFUZZER) {
-        // The names of the engines may already have another meaning. Then the default engine is used.
-        let are_free = !ENGINES
-            .iter()
-            .any(|engine| dependencies.contains_key(engine));
-        let features = if are_free && add_engines(&mut document)? {
-            "\ndefault-features = false"
-        } else {
-            ""
-        };
-        let entries = format!("{}{features}", place.source.entry("libfuzzer"));
-        table(&mut document, "dependencies")?.insert(LIBFUZZER, inline_table(&entries)?);
+        dependencies.insert(LIBFUZZER, inline_table(&place.source.entry("libfuzzer"))?);
     }
     let entries = format!("path = {}\noptional = true", value(name));
     table(&mut document, "dependencies")?.insert(&target, inline_table(&entries)?);
@@ -127,27 +114,6 @@ fn table<'a>(document: &'a mut DocumentMut, name: &str) -> Result<&'a mut dyn Ta
         .or_insert_with(|| Item::Table(Table::new()));
     item.as_table_like_mut()
         .ok_or_else(|| format!("expected `{name}` to be a table"))
-}
-
-/// Adds features that select the fuzzing engine. Returns `false` if features with these names already have another meaning.
-fn add_engines(document: &mut DocumentMut) -> Result<bool, String> {
-    let features = table(document, "features")?;
-    let feature = |engine: &str| format!("{LIBFUZZER}/{engine}");
-    let has_other_meaning = |engine: &&str| {
-        features
-            .get(engine)
-            .is_some_and(|item| !item.to_string().contains(&feature(engine)))
-    };
-    if ENGINES.iter().any(has_other_meaning) {
-        return Ok(false);
-    }
-    for engine in ENGINES {
-        if !features.contains_key(engine) {
-            features.insert(engine, value(Array::from_iter([feature(engine)])));
-        }
-    }
-    add_default_feature(document, "libfuzzer")?;
-    Ok(true)
 }
 
 fn add_default_feature(document: &mut DocumentMut, name: &str) -> Result<(), String> {
@@ -218,17 +184,14 @@ mod tests {
         );
         assert!(
             text.contains(
-                "modelfuzz-libfuzzer = { version = \"0.1\", default-features = false }\n\
+                "modelfuzz-libfuzzer = { version = \"0.1\" }\n\
                  lock_target = { path = \"lock\", optional = true }\n"
             ),
             "{text}"
         );
         let binary = "[[bin]]\nname = \"lock\"\npath = \"fuzz_targets/lock.rs\"\nrequired-features = [\"lock\"]\ntest = false\n";
         assert!(text.contains(binary), "{text}");
-        assert!(
-            text.contains("\ndefault = [\"libfuzzer\", \"lock\"]\n"),
-            "{text}"
-        );
+        assert!(text.contains("\ndefault = [\"lock\"]\n"), "{text}");
         assert!(text.contains("\nlock = [\"dep:lock_target\"]\n"), "{text}");
         let again = add_target(&text, "lock", &place()).unwrap_err();
         assert_eq!(
@@ -269,17 +232,13 @@ mod tests {
     }
 
     #[test]
-    fn features_for_the_engines_are_added() {
+    fn existing_default_features_stay() {
         let before = "[package]\nname = \"x\"\n\n[features]\ndefault = [\"mine\"]\nmine = []\n";
         let text = add_target(before, "lock", &place()).unwrap();
-        for line in [
-            "default = [\"mine\", \"libfuzzer\", \"lock\"]",
-            "libfuzzer = [\"modelfuzz-libfuzzer/libfuzzer\"]",
-            "libafl = [\"modelfuzz-libfuzzer/libafl\"]",
-            "modelfuzz-libfuzzer = { version = \"0.1\", default-features = false }",
-        ] {
-            assert!(text.lines().any(|other| other == line), "{line}: {text}");
-        }
+        assert!(
+            text.contains("\ndefault = [\"mine\", \"lock\"]\n"),
+            "{text}"
+        );
     }
 
     #[test]
@@ -300,21 +259,6 @@ mod tests {
             assert!(!includes(others), "{others}");
         }
         assert!(!is_member("fuzz", "[package]\nname = \"x\""));
-    }
-
-    #[test]
-    fn the_names_of_the_engines_may_have_another_meaning() {
-        for before in [
-            "[package]\nname = \"x\"\n\n[dependencies]\nlibafl = { version = \"1\", optional = true }\n",
-            "[package]\nname = \"x\"\n\n[features]\nlibfuzzer = []\n",
-        ] {
-            let text = add_target(before, "lock", &place()).unwrap();
-            assert!(
-                text.contains("modelfuzz-libfuzzer = { version = \"0.1\" }\n")
-                    && !text.contains("/libfuzzer"),
-                "{text}"
-            );
-        }
     }
 
     #[test]

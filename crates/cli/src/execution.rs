@@ -28,15 +28,15 @@ pub struct ExecutionArgs {
     pub oracles: Option<String>,
 
     /// Inject a bug into the system, to check that modelfuzz finds it
-    #[arg(long, value_name = "BUG", alias = "fault")]
+    #[arg(long, value_name = "BUG")]
     pub inject: Option<String>,
 
     /// Coverage that guides libFuzzer: model, events, code, model+code or none
-    #[arg(long, value_name = "KIND", alias = "guide", hide_short_help = true)]
+    #[arg(long, value_name = "KIND", hide_short_help = true)]
     pub coverage: Option<String>,
 
     /// Executions to check against the spec: new, all or auto
-    #[arg(long, value_name = "WHICH", alias = "follow", hide_short_help = true)]
+    #[arg(long, value_name = "WHICH", hide_short_help = true)]
     pub check: Option<String>,
 
     /// Operator of the spec that replaces the VIEW of the configuration
@@ -52,19 +52,19 @@ pub struct ExecutionArgs {
     pub symmetry: bool,
 
     /// Maximum number of spec states that may match the events
-    #[arg(long, value_name = "N", alias = "frontier", hide_short_help = true, value_parser = number(1, 1 << 20))]
+    #[arg(long, value_name = "N", hide_short_help = true, value_parser = number(1, 1 << 20))]
     pub max_matching_states: Option<usize>,
 
     /// Number of libFuzzer counters for spec states, a power of two
-    #[arg(long, value_name = "N", alias = "states", hide_short_help = true, value_parser = power_of_two)]
+    #[arg(long, value_name = "N", hide_short_help = true, value_parser = power_of_two)]
     pub state_counters: Option<usize>,
 
     /// Number of libFuzzer counters for steps of the spec, a power of two
-    #[arg(long, value_name = "N", alias = "transitions", hide_short_help = true, value_parser = power_of_two)]
+    #[arg(long, value_name = "N", hide_short_help = true, value_parser = power_of_two)]
     pub step_counters: Option<usize>,
 
     /// Number of libFuzzer counters for coverage keys, a power of two
-    #[arg(long, value_name = "N", alias = "facets", hide_short_help = true, value_parser = power_of_two)]
+    #[arg(long, value_name = "N", hide_short_help = true, value_parser = power_of_two)]
     pub key_counters: Option<usize>,
 
     /// Options that only this target knows, by name.
@@ -95,25 +95,6 @@ impl ExecutionArgs {
             key_counters: self.key_counters.or(recorded.key_counters),
             extra,
         }
-    }
-}
-
-/// Converts an option that an earlier version recorded with a schedule. Returns `None` for options that no longer
-/// exist.
-pub fn current_option(option: &str) -> Option<String> {
-    let (name, value) = option.split_once('=').unwrap_or((option, ""));
-    match (name, value) {
-        ("--model", "off") => Some("--no-model".to_owned()),
-        ("--symmetry", "on") => Some("--symmetry".to_owned()),
-        ("--symmetry", "") => Some(option.to_owned()),
-        (
-            "--model" | "--symmetry" | "--learn" | "--without" | "--remember" | "--model-cache",
-            _,
-        ) => None,
-        ("--guide", "trace") => Some("--coverage=events".to_owned()),
-        ("--allow", bug) => Some(format!("--ignore-bug={bug}")),
-        ("--mend", bug) => Some(format!("--patch-bug={bug}")),
-        _ => Some(option.to_owned()),
     }
 }
 
@@ -148,22 +129,6 @@ fn power_of_two(text: &str) -> Result<usize, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn recorded_options_of_earlier_versions_are_converted() {
-        let convert = |option: &str| current_option(option).unwrap_or_default();
-        assert_eq!(convert("--model=off"), "--no-model");
-        assert_eq!(convert("--symmetry=on"), "--symmetry");
-        assert_eq!(convert("--symmetry"), "--symmetry");
-        assert_eq!(convert("--symmetry=off"), "");
-        assert_eq!(convert("--learn=on"), "");
-        assert_eq!(convert("--allow=lost_vote"), "--ignore-bug=lost_vote");
-        assert_eq!(
-            convert("--fault=lost_vote"),
-            "--fault=lost_vote",
-            "an alias of --inject"
-        );
-    }
 
     #[test]
     fn the_command_line_wins_over_recorded_options() {

@@ -13,7 +13,7 @@ mod target_command;
 pub use console::{Console, Progress, print_message};
 pub use document::{Block, Document, escape};
 pub use error::{CommandError, Exit, Outcome};
-pub use execution::{ExecutionArgs, MAX_CHOICES, current_option, positive};
+pub use execution::{ExecutionArgs, MAX_CHOICES, positive};
 pub use files::{
     creatable, create, folder, is_descriptor, name, not_there, quoted, regular, writable,
 };

@@ -25,9 +25,7 @@ pub use settings::Settings;
 
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, Subcommand};
 use modelfuzz_adapter::Target;
-use modelfuzz_cli::{
-    CommandError, Console, ExecutionArgs, Exit, Outcome, TargetCommand, current_option, quoted,
-};
+use modelfuzz_cli::{CommandError, Console, ExecutionArgs, Exit, Outcome, TargetCommand, quoted};
 
 /// Runs the command that the arguments (without the name of the program) start with. Returns `None` if the first
 /// argument names no command.
@@ -178,7 +176,6 @@ pub fn parse_options(
         target,
         ExecutionArgs::augment_args(Command::new("options").no_binary_name(true)),
     );
-    let options = options.iter().filter_map(|option| current_option(option));
     let usage = |error: clap::Error| {
         let message = error.to_string();
         CommandError::usage(

@@ -473,9 +473,9 @@ fn text_files_contain_their_options_and_show_later_changes() {
 }
 
 #[test]
-fn text_files_of_earlier_versions_can_be_read() {
+fn a_recorded_failure_that_does_not_happen_is_a_difference() {
     let folder = Folder::new("text-old");
-    let text = "# modelfuzz schedule, format 1\n# target toy\n# options --fault=bad --model=off --learn=on\n\
+    let text = "# modelfuzz schedule, format 1\n# target toy\n# options --inject=bad --no-model\n\
                 # finding conformance: Bad has no action\nwrite n1 1\nwrite n1 1\nwrite n1 1\n";
     let (out, err, exit) = run_line(&format!(
         "replay {}",
@@ -487,7 +487,7 @@ fn text_files_of_earlier_versions_can_be_read() {
         out.ends_with("  recorded: conformance: Bad has no action\n  now:      no failure\n"),
         "{out}"
     );
-    let text = text.replace("--model=off", "--nodes=4");
+    let text = text.replace("--no-model", "--nodes=4");
     let (out, err, exit) = run_line(&format!(
         "replay {}",
         folder.file("old.txt", text.as_bytes())

@@ -61,12 +61,6 @@ impl Artifacts {
         self.exact.as_deref()
     }
 
-    /// Returns the files that libFuzzer runs if the command line names only files.
-    #[cfg(feature = "libafl")]
-    pub fn files(&self) -> &[OsString] {
-        &self.files
-    }
-
     /// Returns the path of the file that contains a failing input, or will contain it. `kind` is `crash` or `timeout`.
     pub fn path(&self, kind: &str, input: &[u8]) -> String {
         let contains =

@@ -247,7 +247,6 @@ pub extern "C" fn rust_fuzzer_test_input(bytes: &[u8]) -> i32 {
 pub fn test(mut input: Input) -> i32 {
     let Some(driver) = DRIVER.get() else { return 0 };
     shutdown::poll();
-    #[cfg(not(feature = "libafl"))]
     crate::timeout_watchdog::install();
     let mut driver = driver.borrow_mut();
     input_recorder::begin(input.bytes());

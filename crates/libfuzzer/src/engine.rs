@@ -18,10 +18,7 @@ use modelfuzz_cli::Exit;
 use modelfuzz_engine::mutate::Mutator;
 use modelfuzz_engine::scheduler::{Chooser, NoveltyScheduler};
 
-#[cfg(not(feature = "libafl"))]
 use crate::driver;
-#[cfg(feature = "libafl")]
-use crate::libafl::test_one_input;
 use crate::{input_recorder, signals};
 
 unsafe extern "C" {
@@ -34,10 +31,6 @@ unsafe extern "C" {
 
 /// Runs libFuzzer. It usually ends the process and does not return.
 pub fn run(arguments: &[CString]) -> ExitCode {
-    #[cfg(feature = "libafl")]
-    if let Some(exit) = crate::libafl::run_files() {
-        return exit;
-    }
     let mut pointers: Vec<*mut libc::c_char> = arguments
         .iter()
         .map(|argument| argument.as_ptr().cast_mut())
@@ -60,7 +53,6 @@ pub fn run(arguments: &[CString]) -> ExitCode {
 /// # Safety
 ///
 /// `data` must point to `size` bytes that libFuzzer allocated for this call.
-#[cfg(not(feature = "libafl"))]
 unsafe extern "C" fn test_one_input(data: *const u8, size: usize) -> libc::c_int {
     // SAFETY: the caller guarantees it.
     driver::test(unsafe { Input::from_libfuzzer(data, size) })
@@ -152,7 +144,6 @@ impl Input {
     ///
     /// `data` must point to `size` bytes that libFuzzer allocated for this call. They must stay valid as long as the
     /// input is used, and nothing else may refer to them.
-    #[cfg(not(feature = "libafl"))]
     unsafe fn from_libfuzzer(data: *const u8, size: usize) -> Input {
         let input = Input {
             data,

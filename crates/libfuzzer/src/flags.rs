@@ -153,10 +153,6 @@ fn project_files(
 ///   states. Leaks are still reported at the end.
 /// - `-max_len`: the size of a schedule. libFuzzer sets a length of its own when it minimises, and accepts no other.
 fn default_flags(settings: &Settings, rest: &[OsString]) -> Vec<OsString> {
-    if cfg!(feature = "libafl") {
-        // LibAFL knows none of the other flags, and would print a warning for each.
-        return vec![format!("-timeout={TIMEOUT}").into()];
-    }
     let mut flags = ["-len_control=0", "-entropic=0", "-detect_leaks=0"]
         .map(str::to_owned)
         .to_vec();

@@ -10,12 +10,6 @@
 //! therefore does the work of the macro: it installs the panic hook, connects the mutator, and prints schedules for
 //! `cargo fuzz fmt`.
 
-#[cfg(all(feature = "libafl", feature = "libfuzzer"))]
-compile_error!(
-    "the features `libafl` and `libfuzzer` cannot be combined: build with `--no-default-features --features libafl`, or \
-     without the feature `libafl`"
-);
-
 mod artifacts;
 mod driver;
 mod engine;
@@ -23,15 +17,12 @@ mod exit_hook;
 mod flags;
 mod input_recorder;
 mod jobs;
-#[cfg(feature = "libafl")]
-mod libafl;
 mod report;
 mod run;
-#[cfg(not(any(fuzzing, sanitized, feature = "libafl")))]
+#[cfg(not(any(fuzzing, sanitized)))]
 mod sanitizer;
 mod shutdown;
 mod signals;
-#[cfg(not(feature = "libafl"))]
 mod timeout_watchdog;
 
 pub use input_recorder::{FOLDER as RECORDER_FOLDER, RecorderFile, input_name};

@@ -61,13 +61,11 @@ pub fn install_panic_hook() {
 
 /// Lets libFuzzer store the input of the reported failure, and ends the process.
 pub fn store_input_and_exit() -> ! {
-    #[cfg(not(any(fuzzing, sanitized, feature = "libafl")))]
+    #[cfg(not(any(fuzzing, sanitized)))]
     crate::sanitizer::store_input_and_exit();
-    if cfg!(not(feature = "libafl")) {
-        print_message(format_args!(
-            "modelfuzz: libFuzzer stores the schedule like the input of a crash, so it reports a deadly signal\n"
-        ));
-    }
+    print_message(format_args!(
+        "modelfuzz: libFuzzer stores the schedule like the input of a crash, so it reports a deadly signal\n"
+    ));
     signals::fail()
 }
 

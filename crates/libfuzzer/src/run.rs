@@ -152,8 +152,6 @@ fn prepare(
     if let Some(missing) = &line.missing {
         return Err(not_there(missing));
     }
-    #[cfg(feature = "libafl")]
-    let line = crate::libafl::prepare(line)?;
     let settings = &line.settings;
     let log = line
         .log
@@ -192,7 +190,7 @@ fn prepare(
     let failed =
         |error| CommandError::Internal(format!("could not install signal handlers: {error}"));
     signals::install().map_err(failed)?;
-    #[cfg(not(any(fuzzing, sanitized, feature = "libafl")))]
+    #[cfg(not(any(fuzzing, sanitized)))]
     crate::sanitizer::install(&line.arguments);
     Ok(line)
 }

@@ -42,8 +42,8 @@ pub fn poll() {
 /// user has left to the system with `-handle_int=0`.
 fn replace(signal: libc::c_int) -> io::Result<Option<libc::sigaction>> {
     let old = current_action(signal)?;
-    // libFuzzer does not handle SIGHUP, and LibAFL handles none of these signals.
-    let is_handled_by_default = signal == libc::SIGHUP || cfg!(feature = "libafl");
+    // libFuzzer does not handle SIGHUP.
+    let is_handled_by_default = signal == libc::SIGHUP;
     let is_default = old.sa_sigaction == libc::SIG_DFL;
     if old.sa_sigaction == libc::SIG_IGN || is_default && !is_handled_by_default {
         return Ok(None);

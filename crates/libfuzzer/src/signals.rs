@@ -86,18 +86,6 @@ pub fn install() -> io::Result<()> {
         .try_for_each(|signal| handle(signal, libc::SIG_DFL, 0))
 }
 
-/// Replaces libFuzzer's handlers for failed executions and timeouts. The main thread calls `handler`.
-///
-/// # Errors
-///
-/// Returns an error if the operating system rejects the handler.
-#[cfg(feature = "libafl")]
-pub fn end_with(handler: extern "C" fn(libc::c_int)) -> io::Result<()> {
-    [DUMP, libc::SIGALRM]
-        .into_iter()
-        .try_for_each(|signal| handle(signal, handler as *const () as libc::sighandler_t, 0))
-}
-
 /// Reports crashes during a command as failures.
 pub fn report_and_exit() {
     for (signal, _) in CRASHES.into_iter().filter(|_| !cfg!(sanitized)) {
@@ -178,7 +166,7 @@ pub fn write(text: &[u8]) {
 }
 
 /// Discards everything that the process writes to standard error from now on.
-#[cfg(not(any(fuzzing, sanitized, feature = "libafl")))]
+#[cfg(not(any(fuzzing, sanitized)))]
 pub fn silence() {
     // SAFETY: the path is a C string. If it cannot be opened, `dup2` fails and changes nothing.
     unsafe {
@@ -202,7 +190,7 @@ pub fn at_exit(run: extern "C" fn()) {
 }
 
 /// Returns whether this is the thread that called [`install`].
-#[cfg(not(any(fuzzing, sanitized, feature = "libafl")))]
+#[cfg(not(any(fuzzing, sanitized)))]
 pub fn is_main_thread() -> bool {
     // SAFETY: the function has no preconditions.
     MAIN.load(Ordering::Relaxed) == unsafe { libc::pthread_self() } as usize
