@@ -59,6 +59,9 @@ fn decode(mut encoded: &[u8]) -> Vec<Schedule> {
     schedules
 }
 
+/// The line that announces an error, so that the parent does not take the exit for a crash.
+const NO_VERDICT: &str = "modelfuzz: no verdict";
+
 /// Runs the command `verdict` in the child process.
 pub(super) fn run_verdict(
     target: &dyn Target,
@@ -77,7 +80,12 @@ pub(super) fn run_verdict(
     for schedule in decode(&encoded) {
         writeln!(console.out, "{BEGIN}")?;
         console.out.flush()?;
-        match runner.run(&schedule, &mut ChoicePrinter(console))? {
+        let verdict = runner.run(&schedule, &mut ChoicePrinter(console));
+        if verdict.is_err() {
+            writeln!(console.out, "{NO_VERDICT}")?;
+            console.out.flush()?;
+        }
+        match verdict? {
             Some(failure) => writeln!(console.out, "{FAILURE}{}", failure.class)?,
             None => writeln!(console.out, "{NO_FAILURE}")?,
         }
@@ -211,7 +219,7 @@ impl ChildRunner {
                     Err(internal("it printed nothing"))
                 };
             };
-            if reports.is_empty() {
+            if reports.is_empty() || child.out.lines().any(|line| line == NO_VERDICT) {
                 return Err(child.start_error());
             }
             outcomes.extend(

@@ -84,7 +84,7 @@ impl<'a> Runner<'a> {
     ///
     /// # Errors
     ///
-    /// Returns an error if the system panicked and cannot be started again.
+    /// Returns an error if the setup is wrong, or if the system panicked and cannot be started again.
     pub fn run(
         &mut self,
         schedule: &Schedule,
@@ -128,7 +128,12 @@ impl<'a> Runner<'a> {
                 self.execution = set_up(self.target, &self.options)?;
                 Ok(Some(panic))
             }
-            None => Ok(outcome.ok().and_then(Result::err)),
+            None => match outcome.ok().and_then(Result::err) {
+                Some(failure) if failure.is_setup_error() => {
+                    Err(CommandError::usage(failure.reason))
+                }
+                failure => Ok(failure),
+            },
         }
     }
 

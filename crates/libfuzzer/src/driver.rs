@@ -253,6 +253,14 @@ pub fn test(mut input: Input) -> i32 {
     let mut schedule = Schedule::from_bytes(input.bytes(), usize::MAX);
     if let Err(failure) = driver.execute(&mut input, &mut schedule) {
         driver.end_log();
+        if failure.is_setup_error() {
+            print_message(format_args!("error: {}\n", failure.reason));
+            input_recorder::end();
+            input_recorder::close();
+            // The exit handler of libFuzzer would store the input as a crash.
+            signals::exit(modelfuzz_cli::Exit::Usage as i32);
+        }
+
         let log = driver.log_execution(&schedule);
         report::print(&failure, input.bytes(), &log);
         report::store_input_and_exit();

@@ -89,6 +89,14 @@ pub trait System {
         Ok(())
     }
 
+    /// Returns a message for the user if modelfuzz can no longer run the system correctly.
+    ///
+    /// For example, a server made a system call that modelfuzz does not simulate. The events then
+    /// say nothing about the system, so the command stops without a verdict.
+    fn setup_error(&self) -> Option<String> {
+        None
+    }
+
     /// Returns a hash of the complete state of the system, including its disks, if the system supports it.
     ///
     /// modelfuzz uses it to detect systems that are not deterministic.

@@ -323,6 +323,11 @@ impl Execution {
 
     /// Checks all events since the last call.
     fn check_events(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
+        // A wrong setup can cause wrong events, so this check comes first.
+        if let Some(message) = self.system.setup_error() {
+            return Err(Failure::from_setup_error(message));
+        }
+
         let mut trace = std::mem::take(&mut self.trace);
         let checked = trace
             .drain(..)

@@ -33,7 +33,25 @@ pub struct Failure {
     pub reason: String,
 }
 
+/// Marks an error of the setup, in the place of the name of an oracle.
+const SETUP: &str = "setup";
+
 impl Failure {
+    /// Converts a message of [`modelfuzz_adapter::cluster::System::setup_error`].
+    pub(crate) fn from_setup_error(message: String) -> Failure {
+        let class = Class {
+            oracle: SETUP,
+            detail: "modelfuzz cannot run the system".to_owned(),
+        };
+        Failure::new(class, "none".to_owned(), message)
+    }
+
+    /// Returns whether the setup is wrong, and not the system. Callers must then stop and show
+    /// [`Failure::reason`] as an error.
+    pub fn is_setup_error(&self) -> bool {
+        self.class.oracle == SETUP
+    }
+
     /// Creates a failure without a choice. The execution adds the choice.
     pub fn new(class: Class, event: String, reason: String) -> Failure {
         Failure {
