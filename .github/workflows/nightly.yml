@@ -13,13 +13,45 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: .ci/nightly
+  advisories:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+      - run: .ci/setup
+      - run: source .ci/environment && cargo deny --locked check advisories
+  public-specs:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/checkout@v4
+        with:
+          repository: tlaplus/Examples
+          ref: 32a32c7b0b97562da2dd4b2e55b7f81cd6fea2b9
+          path: target/examples
+      - uses: actions/checkout@v4
+        with:
+          repository: tlaplus/tlaplus
+          ref: cc6b616cf7e7384a8335e74f36c446a0cede5bad
+          path: target/tlaplus
+      - run: .ci/setup
+      - run: .ci/public-specs target/examples target/tlaplus
+  targets:
+    runs-on: ubuntu-latest
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: list
+        run: echo "names=$(grep -o '^[a-z_]*' .ci/fuzz-targets | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
   fuzz:
+    needs: targets
     runs-on: ubuntu-latest
     timeout-minutes: 180
     strategy:
       fail-fast: false
       matrix:
-        target: [c_raft, etcd_raft, micro_raft, omnipaxos, openraft, raft_rs, two_phase_commit]
+        target: ${{ fromJSON(needs.targets.outputs.names) }}
     steps:
       - uses: actions/checkout@v4
       - run: .ci/setup

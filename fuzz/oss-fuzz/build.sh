@@ -5,7 +5,7 @@ cd "$SRC/modelfuzz"
 
 sanitizer=${SANITIZER:-address}
 [ "$sanitizer" != coverage ] || sanitizer=none
-cargo fuzz build --release --sanitizer "$sanitizer"
+cargo fuzz build --release --features all --sanitizer "$sanitizer"
 built=target/x86_64-unknown-linux-gnu/release
 
 # Shared libraries that exist on all machines of OSS-Fuzz.
@@ -26,7 +26,7 @@ why_not() {
 log=$(mktemp)
 for source in fuzz/fuzz_targets/*.rs; do
   name=$(basename "$source" .rs)
-  # The default features leave out targets that take minutes to compile.
+  # The feature `all` leaves out targets that take minutes to compile.
   [ -e "$built/$name" ] || continue
   why=$(why_not "$built/$name")
   if [ -n "$why" ]; then
@@ -39,6 +39,7 @@ for source in fuzz/fuzz_targets/*.rs; do
   cp "$built/$name" "$OUT/"
   cp fuzz/oss-fuzz/target.options "$OUT/$name.options"
   [ ! -f "dictionaries/$name.dict" ] || cp "dictionaries/$name.dict" "$OUT/"
-  [ ! -d "corpus/$name" ] || python3 -m zipfile -c "$OUT/${name}_seed_corpus.zip" "corpus/$name"/*
+  # The seeds are schedules, and the targets `tla_*` read text.
+  [[ $name == tla_* ]] || python3 -m zipfile -c "$OUT/${name}_seed_corpus.zip" corpus/seeds/*
 done
 rm -f "$log"
