@@ -1,13 +1,9 @@
-//! Compares `modelfuzz check` with TLC: verdicts, numbers of states, and lengths of counterexamples must be equal.
+//! Compares `modelfuzz check` with TLC: verdicts, numbers of states, and lengths of counterexamples
+//! must be equal.
 //!
 //! If TLC is missing, the tests only compare modelfuzz with one worker and with three.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    reason = "a test panics when it fails"
-)]
+#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,19 +14,48 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::checker::{CheckLimits, CheckResult, Verdict, Workers, check_with};
 use modelfuzz_tla::loader::Directories;
 
-/// A comment in configurations for which a deadlock is an error. Old versions of TLC do not know `CHECK_DEADLOCK`.
+/// A comment in configurations for which a deadlock is an error. Old versions of TLC do not know
+/// `CHECK_DEADLOCK`.
 const DEADLOCK: &str = "\\* a deadlock is an error";
 
-/// The result of a search. Numbers are `None` if TLC does not print them.
+/// The result of a search, as far as it must be equal in both model checkers.
+///
+/// `length` is the number of states in the counterexample.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Outcome {
-    verdict: &'static str,
-    generated: Option<u64>,
-    distinct: Option<u64>,
-    left: Option<u64>,
-    depth: Option<u64>,
-    /// The number of states in the counterexample.
-    length: Option<u64>,
+enum Outcome {
+    Success {
+        counts: Counts,
+        depth: u64,
+    },
+    /// A violation in an initial state. TLC prints no counts for it.
+    InitialViolation,
+    Violation {
+        counts: Counts,
+        length: usize,
+    },
+    /// A violated liveness property. Neither checker promises the shortest counterexample.
+    Liveness {
+        counts: Counts,
+    },
+    Deadlock {
+        counts: Counts,
+        length: usize,
+    },
+    FalseAssumption,
+    /// An error before the first state exists.
+    InitialError,
+    Error {
+        generated: u64,
+        distinct: u64,
+        length: usize,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Counts {
+    generated: u64,
+    distinct: u64,
+    left_on_queue: u64,
 }
 
 /// A spec with its configuration.
@@ -40,223 +65,229 @@ struct Case {
     deadlock: bool,
 }
 
-impl Case {
-    /// Returns the folder of modules that several targets share.
-    fn library(&self) -> PathBuf {
-        root().join("specs/raft")
-    }
-}
-
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
+/// Returns the folder of the modules that several targets share.
+fn library() -> PathBuf {
+    root().join("specs/raft")
+}
+
 fn run_tlc(jar: &Path, case: &Case) -> Outcome {
-    let Case {
-        folder,
-        name,
-        deadlock,
-    } = case;
-    let work = std::env::temp_dir().join(format!("modelfuzz-tlc-{}-{name}", std::process::id()));
-    fs::create_dir_all(&work).unwrap();
-    // The specs of targets have many states, so Java's optimising compiler makes their runs faster.
-    let mut command = tlc::command(
-        jar,
-        &work,
-        Some(&case.library()),
-        !folder.starts_with(root().join("targets")),
-    );
-    if !deadlock {
+    let work = tempfile::tempdir().unwrap();
+    let is_small = case.folder.starts_with(root().join("tests"));
+
+    let mut command = tlc::command(jar, work.path(), Some(&library()), is_small);
+    if !case.deadlock {
+        // This flag turns the check for deadlocks off.
         command.arg("-deadlock");
     }
     command
         .arg("-config")
-        .arg(format!("{name}.cfg"))
-        .arg(format!("{name}.tla"))
-        .current_dir(folder);
+        .arg(format!("{}.cfg", case.name))
+        .arg(format!("{}.tla", case.name))
+        .current_dir(&case.folder);
+
     let output = command.output().expect("java runs");
-    fs::remove_dir_all(&work).unwrap();
-    parse_output(&String::from_utf8_lossy(&output.stdout))
+    let text = String::from_utf8_lossy(&output.stdout);
+    parse_output(&text).unwrap_or_else(|| panic!("{}: TLC has no result:\n{text}", case.name))
 }
 
-fn parse_output(text: &str) -> Outcome {
-    let verdicts = [
-        ("Model checking completed. No error has been found.", "ok"),
-        ("is violated", "violation"),
-        ("Deadlock reached.", "deadlock"),
-        ("Error: Assumption", "assumption"),
-    ];
-    let verdict = verdicts
-        .iter()
-        .find(|(message, _)| text.contains(message))
-        .map_or("error", |(_, name)| name);
-    assert!(
-        !text.contains("Parsing or semantic analysis failed")
-            && !text.contains("ConfigFileException"),
-        "{text}"
-    );
-    let number = |text: &str| {
-        text.chars()
-            .filter(char::is_ascii_digit)
-            .collect::<String>()
-            .parse::<u64>()
-            .unwrap()
-    };
-    let counts = text
-        .lines()
-        .rev()
-        .find(|line| line.contains(" states generated, ") && line.contains("left on queue."));
-    let counts: Vec<u64> = counts
-        .map(|line| line.split(", ").map(number).collect())
-        .unwrap_or_default();
-    let depth = text
-        .lines()
-        .find_map(|line| line.strip_prefix("The depth of the complete state graph search is "));
-    let states = text
+/// Parses the output of TLC. Returns `None` if the verdict or one of its numbers is missing.
+fn parse_output(text: &str) -> Option<Outcome> {
+    if text.contains("Parsing or semantic analysis failed") || text.contains("ConfigFileException")
+    {
+        return None;
+    }
+
+    let counts = parse_counts(text);
+    let length = text
         .lines()
         .filter(|line| line.starts_with("State "))
-        .count() as u64;
-    Outcome {
-        verdict,
-        generated: counts.first().copied(),
-        distinct: counts.get(1).copied(),
-        left: counts.get(2).copied().filter(|_| verdict != "error"),
-        depth: depth
-            .map(|depth| number(depth.trim_end_matches('.')))
-            .filter(|_| verdict == "ok"),
-        length: (states > 0).then_some(states),
-    }
+        .count();
+
+    let outcome = if text.contains("No error has been found.") {
+        let (_, rest) = text.split_once("The depth of the complete state graph search is ")?;
+        let (depth, _) = rest.split_once('.')?;
+        Outcome::Success {
+            counts: counts?,
+            depth: depth.parse().ok()?,
+        }
+    } else if text.contains("is violated by the initial state") {
+        Outcome::InitialViolation
+    } else if text.contains("is violated") {
+        Outcome::Violation {
+            counts: counts?,
+            length,
+        }
+    } else if text.contains("Temporal properties were violated") {
+        Outcome::Liveness { counts: counts? }
+    } else if text.contains("Deadlock reached.") {
+        Outcome::Deadlock {
+            counts: counts?,
+            length,
+        }
+    } else if text.contains("Error: Assumption") {
+        Outcome::FalseAssumption
+    } else if text.contains("Error: ") && length == 0 {
+        Outcome::InitialError
+    } else if text.contains("Error: ") {
+        Outcome::Error {
+            generated: counts?.generated,
+            distinct: counts?.distinct,
+            length,
+        }
+    } else {
+        return None;
+    };
+    Some(outcome)
+}
+
+/// Parses the last line like `4 states generated, 3 distinct states found, 1 states left on queue.`
+fn parse_counts(text: &str) -> Option<Counts> {
+    let line = text
+        .lines()
+        .rfind(|line| line.ends_with("left on queue."))?;
+    let (generated, rest) = line.split_once(" states generated, ")?;
+    let (distinct, rest) = rest.split_once(" distinct states found, ")?;
+    let (left_on_queue, _) = rest.split_once(' ')?;
+
+    Some(Counts {
+        generated: generated.parse().ok()?,
+        distinct: distinct.parse().ok()?,
+        left_on_queue: left_on_queue.parse().ok()?,
+    })
 }
 
 /// Checks a spec with one worker and with three. Both must have the same result.
 fn run_modelfuzz(case: &Case) -> Outcome {
-    let Case {
-        folder,
-        name,
-        deadlock,
-    } = case;
-    let loader = Directories::new(vec![folder.clone(), case.library()]);
-    let load = || Spec::load(&loader, &format!("{name}.tla"), &format!("{name}.cfg"));
-    let spec = load().unwrap_or_else(|error| panic!("{}", error.render()));
-    let limits = CheckLimits {
-        deadlock: *deadlock,
-        ..CheckLimits::default()
-    };
-    let check = |workers| {
-        let load = || load().ok();
-        check_with(
-            &spec,
-            limits,
-            &Workers {
-                count: workers,
-                load: &load,
-                print: &|_| {},
-                interrupt: None,
-            },
-            &|_| None,
-        )
-    };
-    let (one, three) = (check(1), check(3));
-    assert_eq!(
-        outcome(&one),
-        outcome(&three),
-        "{name}: one worker and three workers"
-    );
-    assert!(
-        one.verdict.path() == three.verdict.path() && one.coverage == three.coverage,
-        "{name}"
-    );
+    let one = check(case, 1);
+    let three = check(case, 3);
+
+    let context = format!("{}: one worker and three workers", case.name);
+    assert_eq!(outcome(&one), outcome(&three), "{context}");
+    assert!(one.verdict.path() == three.verdict.path(), "{context}");
+    assert!(one.coverage == three.coverage, "{context}");
+
     outcome(&one)
 }
 
-fn outcome(result: &CheckResult) -> Outcome {
-    let verdict = match &result.verdict {
-        Verdict::Ok => "ok",
-        Verdict::Invariant { .. } | Verdict::Property { .. } => "violation",
-        Verdict::Deadlock { .. } => "deadlock",
-        Verdict::Assumption { .. } => "assumption",
-        Verdict::Error { .. } => "error",
-        other => panic!("{other:?}"),
+fn check(case: &Case, workers: usize) -> CheckResult {
+    let name = &case.name;
+    let loader = Directories::new(vec![case.folder.clone(), library()]);
+    let load = || Spec::load(&loader, &format!("{name}.tla"), &format!("{name}.cfg"));
+    let spec = load().unwrap_or_else(|error| panic!("{}", error.render()));
+
+    let limits = CheckLimits {
+        deadlock: case.deadlock,
+        ..CheckLimits::default()
     };
-    Outcome {
-        verdict,
-        generated: Some(result.generated),
-        distinct: Some(result.distinct),
-        left: Some(result.left_on_queue),
-        depth: Some(result.depth as u64),
-        length: Some(result.verdict.path().len() as u64),
+    let workers = Workers {
+        count: workers,
+        load: &|| load().ok(),
+        print: &|_| {},
+        interrupt: None,
+    };
+    check_with(&spec, limits, &workers, &|_| None)
+}
+
+fn outcome(result: &CheckResult) -> Outcome {
+    let counts = Counts {
+        generated: result.generated,
+        distinct: result.distinct,
+        left_on_queue: result.left_on_queue,
+    };
+    let length = result.verdict.path().len();
+
+    match &result.verdict {
+        Verdict::Ok => Outcome::Success {
+            counts,
+            depth: result.depth as u64,
+        },
+        Verdict::Invariant { .. } | Verdict::Property { .. } if length == 1 => {
+            Outcome::InitialViolation
+        }
+        Verdict::Invariant { .. } | Verdict::Property { .. } => {
+            Outcome::Violation { counts, length }
+        }
+        Verdict::Liveness { .. } => Outcome::Liveness { counts },
+        Verdict::Deadlock { .. } => Outcome::Deadlock { counts, length },
+        Verdict::Assumption { .. } => Outcome::FalseAssumption,
+        Verdict::Error { .. } if length == 0 => Outcome::InitialError,
+        Verdict::Error { .. } => Outcome::Error {
+            generated: counts.generated,
+            distinct: counts.distinct,
+            length,
+        },
+        other => panic!("the search did not end: {other:?}"),
     }
 }
 
-/// Returns whether all numbers that TLC prints are equal to ours.
-fn agree(ours: Outcome, tlc: Outcome) -> bool {
-    let same = |ours, tlc: Option<u64>| tlc.is_none() || ours == tlc;
-    ours.verdict == tlc.verdict
-        && same(ours.generated, tlc.generated)
-        && same(ours.distinct, tlc.distinct)
-        && same(ours.left, tlc.left)
-        && same(ours.depth, tlc.depth)
-        && same(ours.length, tlc.length)
+/// Describes how modelfuzz and TLC differ on a case, if they do.
+fn difference(case: &Case, jar: Option<&Path>) -> Option<String> {
+    let ours = run_modelfuzz(case);
+    let tlc = run_tlc(jar?, case);
+
+    let agree = if case.name == "Unassigned" {
+        // TLC counts and prints a successor that does not assign all variables.
+        matches!((ours, tlc), (Outcome::Error { .. }, Outcome::Error { .. }))
+    } else {
+        ours == tlc
+    };
+    if agree {
+        return None;
+    }
+
+    Some(format!(
+        "{}\n    modelfuzz {ours:?}\n    TLC       {tlc:?}",
+        case.name
+    ))
 }
 
 /// Checks that modelfuzz and TLC agree on all cases. Runs several cases in parallel.
 fn compare(cases: Vec<Case>) {
     let jar = tlc::jar();
-    let (cases, differences) = (Mutex::new(cases), Mutex::new(Vec::new()));
-    let compare = |case: &Case| {
-        let ours = run_modelfuzz(case);
-        let Some(jar) = &jar else { return };
-        let tlc = run_tlc(jar, case);
-        // TLC counts and prints a successor that does not assign all variables.
-        let is_unassigned = case.name == "Unassigned" && ours.verdict == tlc.verdict;
-        if !is_unassigned && !agree(ours, tlc) {
-            let difference = format!(
-                "{}\n    modelfuzz {ours:?}\n    TLC       {tlc:?}",
-                case.name
-            );
-            differences.lock().unwrap().push(difference);
-        }
-    };
+    let cases = Mutex::new(cases);
+    let differences = Mutex::new(Vec::new());
+
+    // The closure releases the lock before the case runs.
+    let next_case = || cases.lock().unwrap().pop();
     std::thread::scope(|scope| {
         for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
             scope.spawn(|| {
-                loop {
-                    let Some(case) = cases.lock().unwrap().pop() else {
-                        return;
-                    };
-                    compare(&case);
+                while let Some(case) = next_case() {
+                    if let Some(difference) = difference(&case, jar.as_deref()) {
+                        differences.lock().unwrap().push(difference);
+                    }
                 }
             });
         }
     });
+
     let differences = differences.into_inner().unwrap();
-    assert!(
-        differences.is_empty(),
-        "{} cases differ:\n{}",
-        differences.len(),
-        differences.join("\n")
-    );
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
 #[test]
 fn small_specs() {
     let folder = root().join("tests/tla/specs");
-    let names = fs::read_dir(&folder)
-        .unwrap()
-        .map(|entry| entry.unwrap().file_name().into_string().unwrap());
-    let names = names.filter_map(|name| name.strip_suffix(".cfg").map(str::to_owned));
-    let case = |name: String| {
-        let config = fs::read_to_string(folder.join(format!("{name}.cfg"))).unwrap();
-        Case {
-            folder: folder.clone(),
-            name,
-            deadlock: config.contains(DEADLOCK),
+
+    let mut cases = Vec::new();
+    for entry in fs::read_dir(&folder).unwrap() {
+        let file = entry.unwrap().file_name().into_string().unwrap();
+        if let Some(name) = file.strip_suffix(".cfg")
+            && !name.ends_with("Bench")
+        {
+            let config = fs::read_to_string(folder.join(&file)).unwrap();
+            cases.push(Case {
+                folder: folder.clone(),
+                name: name.to_owned(),
+                deadlock: config.contains(DEADLOCK),
+            });
         }
-    };
-    let cases: Vec<Case> = names
-        .filter(|name| !name.ends_with("Bench"))
-        .map(case)
-        .collect();
+    }
+
     assert!(cases.len() > 70, "only {} specs", cases.len());
     compare(cases);
 }
@@ -264,7 +295,7 @@ fn small_specs() {
 /// Checks the specs of targets in small configurations.
 fn compare_targets(cases: &[(&str, &str)]) {
     let case = |(folder, name): &(&str, &str)| Case {
-        folder: root().join("targets").join(folder),
+        folder: root().join(folder),
         name: (*name).to_owned(),
         deadlock: true,
     };
@@ -274,10 +305,10 @@ fn compare_targets(cases: &[(&str, &str)]) {
 #[test]
 fn small_specs_of_targets() {
     compare_targets(&[
-        ("two_phase_commit", "MCTwoPhaseCommit"),
-        ("canary/spec", "Canary"),
-        ("c_register", "MCRegister"),
-        ("nats_server", "MCStream"),
+        ("targets/two_phase_commit", "MCTwoPhaseCommit"),
+        ("targets/canary/spec", "Canary"),
+        ("targets/c_register", "MCRegister"),
+        ("targets/nats_server", "MCStream"),
     ]);
 }
 
@@ -285,37 +316,41 @@ fn small_specs_of_targets() {
 #[ignore = "slow: run by .ci/nightly"]
 fn large_specs_of_targets() {
     compare_targets(&[
-        ("raft", "MCRaft"),
-        ("raft", "MCRaftPreVote"),
-        ("raft", "MCRaftTransfer"),
-        ("raft", "MCRaftMembership"),
-        ("raft", "MCRaftJoint"),
-        ("raft", "MCRaftSnapshots"),
-        ("omnipaxos", "MCOmniPaxos"),
-        ("micro_raft", "MCMicroRaft"),
-        ("c_raft", "MCCRaft"),
-        ("openraft", "MCOpenRaft"),
-        ("redis_raft", "MCRedisRaft"),
-        ("hashicorp_raft", "MCHashicorpRaft"),
-        ("hashicorp_raft", "MCHashicorpRaftMembers"),
+        ("specs/raft", "MCRaft"),
+        ("specs/raft", "MCRaftPreVote"),
+        ("specs/raft", "MCRaftTransfer"),
+        ("specs/raft", "MCRaftMembership"),
+        ("specs/raft", "MCRaftJoint"),
+        ("specs/raft", "MCRaftSnapshots"),
+        ("targets/omnipaxos", "MCOmniPaxos"),
+        ("targets/micro_raft", "MCMicroRaft"),
+        ("targets/c_raft", "MCCRaft"),
+        ("targets/openraft", "MCOpenRaft"),
+        ("targets/redis_raft", "MCRedisRaft"),
+        ("targets/hashicorp_raft", "MCHashicorpRaft"),
+        ("targets/hashicorp_raft", "MCHashicorpRaftMembers"),
     ]);
 }
 
 #[test]
-fn the_output_of_tlc_is_parsed() {
-    let text = "Error: Invariant Small is violated.\nState 1: <Initial predicate>\nn = 0\n\nState 2: <Next>\nn = 1\n\n\
-                4 states generated, 3 distinct states found, 1 states left on queue.\n";
-    let found = parse_output(text);
+fn incomplete_output_of_tlc_is_no_result() {
+    let lines = [
+        "Model checking completed. No error has been found.",
+        "4 states generated, 3 distinct states found, 0 states left on queue.",
+        "The depth of the complete state graph search is 2.",
+    ];
+    let counts = Counts {
+        generated: 4,
+        distinct: 3,
+        left_on_queue: 0,
+    };
+    let output = lines.join("\n");
     assert_eq!(
-        (found.verdict, found.length, found.generated),
-        ("violation", Some(2), Some(4))
+        parse_output(&output),
+        Some(Outcome::Success { counts, depth: 2 })
     );
-    assert_eq!(
-        (found.distinct, found.left, found.depth),
-        (Some(3), Some(1), None)
-    );
-    assert_eq!(
-        parse_output("Error: Assumption line 3, col 1 is false.").verdict,
-        "assumption"
-    );
+
+    for line in lines {
+        assert_eq!(parse_output(&output.replace(line, "")), None, "{line}");
+    }
 }

@@ -11,26 +11,24 @@ use modelfuzz_engine::scheduler::{Random, Scheduler};
 /// The number of schedules for each number of nodes.
 const SCHEDULES: u64 = 300;
 
-/// Checks that equal schedules have equal traces, on a new system and on a system that has run other schedules.
+/// Checks that equal schedules have equal traces, on a new system and on a system that has run
+/// other schedules.
 ///
 /// The command `check-target` also compares executions in different processes.
 pub fn check_determinism(target: &dyn Target, options: &Options) {
     for nodes in [3, 5] {
-        let new_system = || {
-            target
-                .system(&Options {
-                    nodes,
-                    ..options.clone()
-                })
-                .unwrap()
+        let options = Options {
+            nodes,
+            ..options.clone()
         };
-        let mut used = new_system();
+        let mut used = target.system(&options).unwrap();
+
         for seed in 0..SCHEDULES {
             let schedule = schedule(seed);
-            let trace = trace(&mut *used, &schedule);
+            let mut new = target.system(&options).unwrap();
             assert_eq!(
-                trace,
-                self::trace(&mut *new_system(), &schedule),
+                trace(&mut *used, &schedule),
+                trace(&mut *new, &schedule),
                 "schedule {seed} with {nodes} nodes"
             );
         }
@@ -56,6 +54,7 @@ fn trace(system: &mut dyn System, schedule: &Schedule) -> String {
     let mut text = String::new();
     let mut trace = Trace::new();
     system.reset(&mut trace);
+
     for choice in &schedule.0 {
         let applied = system.apply(*choice, &mut trace);
         writeln!(text, "{applied:?}").unwrap();
@@ -63,5 +62,6 @@ fn trace(system: &mut dyn System, schedule: &Schedule) -> String {
             writeln!(text, "  {event}").unwrap();
         }
     }
+
     text
 }

@@ -1,8 +1,21 @@
 //! Helpers for the tests of this workspace.
 //!
-//! The functions panic when a test fails.
+//! ```no_run
+//! # fn test(target: &dyn modelfuzz_adapter::Target) {
+//! use modelfuzz_testkit::{check_determinism, failure, options, recorded_schedule};
+//!
+//! let options = options(target, &["nodes=5"]);
+//! check_determinism(target, &options);
+//!
+//! let schedule = recorded_schedule(target, "lost_write.txt");
+//! assert!(failure(target, &schedule, &options).is_some());
+//! # }
+//! ```
+//!
+//! This test checks that a target is deterministic, and that a schedule in `tests/findings` still
+//! fails. The functions panic when a test fails.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a failed test panics")]
+#![allow(clippy::unwrap_used, reason = "a failed test panics")]
 
 mod determinism;
 mod stories;
@@ -23,6 +36,7 @@ pub use stories::{check_cluster_stories, check_stories};
 /// Returns the default options of a target with some changes, for example `retry-reads=on`.
 pub fn options(target: &dyn Target, changes: &[&str]) -> Options {
     let mut options = target.defaults();
+
     for change in changes {
         let (name, value) = change.split_once('=').unwrap();
         match name {
@@ -31,13 +45,12 @@ pub fn options(target: &dyn Target, changes: &[&str]) -> Options {
             "oracles" => options.oracles = value.parse().unwrap(),
             "inject" => options.injected_bug = Some(value.to_owned()),
             _ => {
-                *options
-                    .extra
-                    .get_mut(name)
-                    .unwrap_or_else(|| panic!("unknown option {name}")) = value.to_owned()
+                let previous = options.extra.insert(name.to_owned(), value.to_owned());
+                assert!(previous.is_some(), "unknown option {name}");
             }
         }
     }
+
     options
 }
 
@@ -57,9 +70,11 @@ pub fn recorded_schedule(target: &dyn Target, file: &str) -> Schedule {
         .join(target.name())
         .join(file);
     let bytes = fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-    match file.ends_with(".txt") {
-        true => String::from_utf8(bytes).unwrap().parse().unwrap(),
-        false => Schedule::from_bytes(&bytes, usize::MAX),
+
+    if file.ends_with(".txt") {
+        String::from_utf8(bytes).unwrap().parse().unwrap()
+    } else {
+        Schedule::from_bytes(&bytes, usize::MAX)
     }
 }
 
@@ -105,7 +120,9 @@ pub fn skip_optional(reason: &str) {
 
 /// Returns all TLA+ modules in a folder and its subfolders, in order.
 pub fn modules_below(folder: &Path) -> Vec<PathBuf> {
-    let (mut found, mut folders) = (Vec::new(), vec![folder.to_owned()]);
+    let mut found = Vec::new();
+    let mut folders = vec![folder.to_owned()];
+
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(&folder).unwrap() {
             let path = entry.unwrap().path();
@@ -116,6 +133,7 @@ pub fn modules_below(folder: &Path) -> Vec<PathBuf> {
             }
         }
     }
+
     found.sort();
     found
 }

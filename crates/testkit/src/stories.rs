@@ -21,17 +21,20 @@ pub fn check_stories<F: FnMut(&str) -> String>(folder: &str, new_run: impl Fn() 
     let folder = Path::new("tests/stories").join(folder);
     let mut differences = Vec::new();
     let mut count = 0;
+
     for entry in fs::read_dir(&folder).unwrap() {
         let path = entry.unwrap().path();
         let expected = fs::read_to_string(&path).unwrap();
         let actual = run_story(&expected, new_run());
         count += 1;
+
         if actual != expected && update() {
             fs::write(&path, actual).unwrap();
         } else if actual != expected {
             differences.push(format!("{} has this output:\n{actual}", path.display()));
         }
     }
+
     assert!(count > 0, "{} contains no stories", folder.display());
     assert!(
         differences.is_empty(),
@@ -42,20 +45,21 @@ pub fn check_stories<F: FnMut(&str) -> String>(folder: &str, new_run: impl Fn() 
 
 /// Returns a story with the actual output.
 fn run_story(story: &str, mut run: impl FnMut(&str) -> String) -> String {
-    let paragraphs = story
-        .split("\n\n")
-        .map(str::trim)
-        .filter(|paragraph| !paragraph.is_empty());
-    let actual = paragraphs.map(|paragraph| match paragraph.split_once("\n----") {
-        Some((input, _)) => {
-            format!("{input}\n----\n{}", run(input))
-                .trim_end()
-                .to_owned()
-                + "\n"
+    let mut paragraphs = Vec::new();
+
+    for paragraph in story.split("\n\n").map(str::trim) {
+        if let Some((input, _expected)) = paragraph.split_once("\n----") {
+            let actual = format!("{input}\n----\n{}", run(input));
+            paragraphs.push(format!("{}\n", actual.trim_end()));
+        } else if !paragraph.is_empty() {
+            // Without this check, a mistyped separator would turn a test into a comment.
+            let is_comment = paragraph.lines().all(|line| line.starts_with('#'));
+            assert!(is_comment, "this input has no line `----`:\n{paragraph}");
+            paragraphs.push(format!("{paragraph}\n"));
         }
-        None => format!("{paragraph}\n"),
-    });
-    actual.collect::<Vec<_>>().join("\n")
+    }
+
+    paragraphs.join("\n")
 }
 
 #[expect(
@@ -84,14 +88,16 @@ fn start(target: &dyn Target, system: &mut Option<Box<dyn System>>, line: &str) 
     let mut options = target.defaults();
     let mut words = line.split(' ');
     options.nodes = words.next().unwrap().parse().unwrap();
+
     for word in words {
         match word.split_once('=') {
             Some((option, value)) => {
-                drop(options.extra.insert(option.to_owned(), value.to_owned()))
+                options.extra.insert(option.to_owned(), value.to_owned());
             }
             None => options.injected_bug = Some(word.to_owned()),
         }
     }
+
     match target.system(&options) {
         Ok(new) => {
             system.insert(new).reset(&mut Trace::new());
@@ -109,9 +115,10 @@ fn apply(system: &mut dyn System, schedule: &str) -> String {
             Applied::Done(done) => writeln!(output, "{done}").unwrap(),
             Applied::Skipped => writeln!(output, "{choice}: skipped").unwrap(),
         }
-        trace
-            .iter()
-            .for_each(|event| writeln!(output, "  {}", event_line(event)).unwrap());
+
+        for event in &trace {
+            writeln!(output, "  {}", event_line(event)).unwrap();
+        }
     }
     output
 }
@@ -135,6 +142,8 @@ fn brief(value: &Value) -> String {
             let Value::Str(kind) = &kind.1 else {
                 panic!("{value}")
             };
+
+            // The name of each field of a message starts with `m`, which is left out.
             let rest: String = rest
                 .iter()
                 .map(|(name, value)| format!(" {}={}", &name[1..], brief(value)))

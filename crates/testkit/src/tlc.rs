@@ -16,6 +16,7 @@ pub fn jar() -> Option<PathBuf> {
     if jar.is_file() {
         return Some(jar);
     }
+
     crate::skip("TLC is missing; set TLA2TOOLS_JAR to the path of tla2tools.jar");
     None
 }
@@ -29,10 +30,14 @@ pub fn command(jar: &Path, work: &Path, library: Option<&Path>, brief: bool) -> 
     if let Some(library) = library {
         command.arg(format!("-DTLA-Library={}", library.display()));
     }
+
     // TLC unpacks its standard modules into the temporary folder and removes them at the end. Parallel runs must not
     // share this folder.
     command.arg(format!("-Djava.io.tmpdir={}", work.display()));
-    command.args(brief.then_some("-XX:TieredStopAtLevel=1"));
+    if brief {
+        command.arg("-XX:TieredStopAtLevel=1");
+    }
+
     command.args(["-XX:+UseSerialGC", "-cp"]).arg(jar);
     command
         .args(["tlc2.TLC", "-workers", "1", "-metadir"])

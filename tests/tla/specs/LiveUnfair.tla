@@ -1,0 +1,6 @@
+---- MODULE LiveUnfair ----
+\* The property is violated by stuttering.
+EXTENDS Lossy
+Spec == Safety
+Live == <>inFlight
+====
