@@ -1,22 +1,17 @@
 //! Runs `modelfuzz check` on the models of github.com/tlaplus/Examples. Compares the results with those of TLC, which are
 //! in `tests/tlaplus-examples.json`.
 //!
-//! Environment variables control the tests:
+//! `.ci/public-specs` runs these tests every night. Environment variables control them:
 //!
-//! - `TLAPLUS_EXAMPLES`: a checkout of the repository. The tests are skipped without it.
+//! - `TLAPLUS_EXAMPLES`: a checkout of the repository.
 //! - `TLAPLUS_EXAMPLES_SECONDS`: the time limit for each model (60).
 //! - `TLAPLUS_EXAMPLES_TLC_SECONDS`: skip models for which TLC needed more time.
 //! - `TLAPLUS_EXAMPLES_ONLY`: run only models whose configuration has this text in its path.
 //!
-//! Known differences have a reason in the field `differs`. The test fails at other differences, and if a known difference
-//! no longer exists. A model that reaches the time limit is not a failure.
+//! Known differences have a reason in the field `differs`. The test fails at other differences, and
+//! if a known difference no longer exists. A tenth of the models may reach the time limit.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    reason = "a test panics when it fails"
-)]
+#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 #![expect(
     clippy::disallowed_methods,
     reason = "the developer sets environment variables and time limits"
@@ -27,7 +22,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use modelfuzz_testkit::{modules_below, skip_optional};
+use modelfuzz_testkit::modules_below;
 use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::loader::{Directories, load_modules};
 use modelfuzz_tla::source::{FileId, SourceMap};
@@ -64,25 +59,29 @@ fn seconds(name: &str, default: u64) -> u64 {
     variable(name).map_or(default, number)
 }
 
+fn checkout() -> PathBuf {
+    let folder = variable("TLAPLUS_EXAMPLES")
+        .expect("set TLAPLUS_EXAMPLES to a checkout of tlaplus/Examples");
+    fs::canonicalize(folder).unwrap()
+}
+
 #[test]
-fn models_have_the_same_results_as_with_tlc() {
-    let Some(checkout) =
-        variable("TLAPLUS_EXAMPLES").map(|checkout| fs::canonicalize(checkout).unwrap())
-    else {
-        skip_optional("set TLAPLUS_EXAMPLES to a checkout of github.com/tlaplus/Examples");
-        return;
-    };
+#[ignore = "needs a checkout: run by .ci/public-specs"]
+fn tlaplus_examples_have_the_same_results_as_with_tlc() {
+    let checkout = checkout();
     assert!(
         checkout.join("specifications").is_dir(),
         "{} has no folder specifications",
         checkout.display()
     );
+
     let facts = fs::read_to_string(concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/tests/tlaplus-examples.json"
     ))
     .unwrap();
     let facts: Value = serde_json::from_str(&facts).unwrap();
+
     let only = variable("TLAPLUS_EXAMPLES_ONLY").unwrap_or_default();
     let tlc_limit = seconds("TLAPLUS_EXAMPLES_TLC_SECONDS", u64::MAX) as f64;
     let is_selected = |model: &&Value| {
@@ -97,17 +96,22 @@ fn models_have_the_same_results_as_with_tlc() {
         .iter()
         .filter(is_selected)
         .collect();
+
     let limit = Duration::from_secs(seconds("TLAPLUS_EXAMPLES_SECONDS", 60));
-    let (mut agreed, mut unfinished, mut differences) = (0, 0, Vec::new());
+    let mut agreed = 0;
+    let mut unfinished = 0;
+    let mut differences = Vec::new();
     println!(
         "{:<9} {:>8} {:>10} {:>9} {:>5}  model",
         "", "seconds", "generated", "distinct", "depth"
     );
+
     for model in &models {
         let started = Instant::now();
         let ours = run(&checkout, model, limit);
         let comparison = compare(model, ours.as_ref());
         print_row(model, ours.as_ref(), &comparison, started.elapsed());
+
         match (&comparison, model["differs"].as_str()) {
             (Comparison::Agrees, None) => agreed += 1,
             (Comparison::Agrees, Some(why)) => differences.push(format!(
@@ -121,11 +125,17 @@ fn models_have_the_same_results_as_with_tlc() {
             (Comparison::Unfinished, _) => unfinished += 1,
         }
     }
+
     println!(
         "{agreed} of {} models agree; {unfinished} reached the limit of {limit:?}",
         models.len()
     );
     assert!(differences.is_empty(), "{}", differences.join("\n"));
+    assert!(agreed > 0, "no model was compared");
+    assert!(
+        unfinished * 10 <= models.len(),
+        "too many models reached the time limit"
+    );
 }
 
 fn text<'m>(model: &'m Value, key: &str) -> &'m str {
@@ -145,6 +155,7 @@ fn print_row(model: &Value, ours: Option<&Outcome>, comparison: &Comparison, tim
         Comparison::Unfinished => ("too long", ""),
         Comparison::Differs(how) => ("DIFFERS", how.as_str()),
     };
+
     println!(
         "{word:<9} {:>8.1} {:>10} {:>9} {:>5}  {}",
         time.as_secs_f64(),
@@ -153,6 +164,7 @@ fn print_row(model: &Value, ours: Option<&Outcome>, comparison: &Comparison, tim
         number(|ours| ours.depth),
         text(model, "cfg")
     );
+
     if !why.is_empty() {
         println!("    {}", why.replace('\n', "\n    "));
     }
@@ -168,6 +180,7 @@ fn expected(model: &Value) -> Outcome {
         distinct: number("distinct"),
         depth: number("depth"),
     };
+
     match text(model, "result") {
         verdict @ ("success" | "liveness failure") => all(verdict),
         "safety failure" => Outcome {
@@ -188,6 +201,7 @@ fn compare(model: &Value, ours: Option<&Outcome>) -> Comparison {
     let Some(ours) = ours else {
         return Comparison::Unfinished;
     };
+
     let tlc = expected(model);
     let same = |ours: Option<u64>, tlc: Option<u64>| tlc.is_none() || ours == tlc;
     // TLC prints no depth if there are no states.
@@ -199,6 +213,7 @@ fn compare(model: &Value, ours: Option<&Outcome>) -> Comparison {
     {
         return Comparison::Agrees;
     }
+
     let number = |n: Option<u64>| n.map_or_else(|| "-".to_owned(), |n| n.to_string());
     let counts = |o: &Outcome| {
         format!(
@@ -219,11 +234,12 @@ fn compare(model: &Value, ours: Option<&Outcome>) -> Comparison {
 
 /// Runs `modelfuzz check`. Returns `None` if it reaches the time limit.
 fn run(checkout: &Path, model: &Value, limit: Duration) -> Option<Outcome> {
-    let work = std::env::temp_dir().join(format!("modelfuzz-examples-{}", std::process::id()));
-    fs::create_dir_all(&work).unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let work = folder.path();
     let spec = checkout.join(text(model, "spec"));
     let config = checkout.join(text(model, "cfg"));
     let (stdout, stderr) = (work.join("stdout"), work.join("stderr"));
+
     let mut child = Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
         .arg("check")
         .arg(format!("--config={}", config.display()))
@@ -239,6 +255,7 @@ fn run(checkout: &Path, model: &Value, limit: Duration) -> Option<Outcome> {
         .stderr(Stdio::from(fs::File::create(&stderr).unwrap()))
         .spawn()
         .unwrap();
+
     let started = Instant::now();
     let ended = loop {
         match child.try_wait().unwrap() {
@@ -251,10 +268,9 @@ fn run(checkout: &Path, model: &Value, limit: Duration) -> Option<Outcome> {
             None => std::thread::sleep(Duration::from_millis(20)),
         }
     };
+
     let read = |path: &Path| String::from_utf8_lossy(&fs::read(path).unwrap()).into_owned();
-    let outcome = ended.map(|status| outcome(status.code(), &read(&stdout), &read(&stderr)));
-    fs::remove_dir_all(&work).unwrap();
-    outcome
+    ended.map(|status| outcome(status.code(), &read(&stdout), &read(&stderr)))
 }
 
 fn outcome(code: Option<i32>, stdout: &str, stderr: &str) -> Outcome {
@@ -264,6 +280,7 @@ fn outcome(code: Option<i32>, stdout: &str, stderr: &str) -> Outcome {
         .find(|line| line.contains("states generated"));
     let numbers: Vec<u64> = counts.map(numbers_in).unwrap_or_default();
     let found = |index: usize| numbers.get(index).copied();
+
     let states = stdout.lines().filter_map(|line| {
         line.strip_prefix("state ")?
             .split_whitespace()
@@ -272,11 +289,13 @@ fn outcome(code: Option<i32>, stdout: &str, stderr: &str) -> Outcome {
             .ok()
     });
     let length = states.max();
+
     let assumption = stdout.lines().any(|line| line.starts_with("assumption "));
     let is_loop = |line: &str| {
         line.ends_with("and so on forever") || line.starts_with("nothing changes after state")
     };
     let is_repeated = stdout.lines().any(is_loop);
+
     let verdict = match code {
         Some(0) => "success".to_owned(),
         // The length of the counterexample is not the depth of the search.
@@ -299,6 +318,7 @@ fn outcome(code: Option<i32>, stdout: &str, stderr: &str) -> Outcome {
             )
         }
     };
+
     Outcome {
         verdict,
         generated: found(0),
@@ -313,35 +333,27 @@ fn numbers_in(line: &str) -> Vec<u64> {
         .collect()
 }
 
-/// Loads all modules of the checkouts in `TLAPLUS_EXAMPLES` and `TLAPLUS_COMMUNITY_MODULES`. Modules for the checker
-/// Apalache are only parsed: their names start with `AP`, or they extend the module Apalache.
+/// Loads all modules of the checkouts in `TLAPLUS_EXAMPLES` and, if it is set,
+/// `TLAPLUS_COMMUNITY_MODULES`. Modules for the checker Apalache are only parsed: their names start
+/// with `AP`, or they extend the module Apalache.
 #[test]
-fn all_modules_load() {
-    let folder = |(name, inner): &(&str, &str)| {
-        variable(name).map(|checkout| Path::new(&checkout).join(inner))
-    };
-    let folders = [
-        ("TLAPLUS_EXAMPLES", "specifications"),
-        ("TLAPLUS_COMMUNITY_MODULES", "modules"),
-    ];
-    let folders: Vec<PathBuf> = folders.iter().filter_map(folder).collect();
-    if folders.is_empty() {
-        skip_optional(
-            "set TLAPLUS_EXAMPLES and TLAPLUS_COMMUNITY_MODULES to checkouts of these repositories",
-        );
-        return;
+#[ignore = "needs a checkout: run by .ci/public-specs"]
+fn tlaplus_examples_load() {
+    let mut paths = modules_below(&checkout().join("specifications"));
+    if let Some(community) = variable("TLAPLUS_COMMUNITY_MODULES") {
+        paths.extend(modules_below(&Path::new(&community).join("modules")));
     }
-    let paths: Vec<PathBuf> = folders
-        .iter()
-        .flat_map(|folder| modules_below(folder))
-        .collect();
-    let (mut errors, mut parsed_only) = (Vec::new(), 0);
+    assert!(!paths.is_empty(), "the checkout has no modules");
+
+    let mut errors = Vec::new();
+    let mut parsed_only = 0;
     for path in &paths {
         let text = fs::read_to_string(path).unwrap();
         if let Err(error) = parse_module(FileId(0), &text) {
             errors.push(format!("{}: {}", path.display(), error.message));
             continue;
         }
+
         let name = path.file_name().unwrap().to_str().unwrap();
         if name.starts_with("AP")
             || text
@@ -351,10 +363,13 @@ fn all_modules_load() {
             parsed_only += 1;
             continue;
         }
+
         let loader = Directories::new(vec![path.parent().unwrap().to_owned()]);
-        errors
-            .extend(load_error(&loader, name).map(|error| format!("{}\n{error}", path.display())));
+        if let Some(error) = load_error(&loader, name) {
+            errors.push(format!("{}\n{error}", path.display()));
+        }
     }
+
     println!(
         "{} of {} modules are valid; {parsed_only} of them were only parsed",
         paths.len() - errors.len(),
@@ -372,6 +387,7 @@ fn load_error(loader: &Directories, name: &str) -> Option<String> {
         Ok(loaded) => loaded,
         Err((sources, errors)) => return first(&errors, &sources),
     };
+
     check_modules(&loaded.modules)
         .err()
         .and_then(|errors| first(&errors, &loaded.sources))

@@ -17,7 +17,6 @@ import sys
 import tempfile
 from collections import Counter
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -61,26 +60,31 @@ def read_test(path: Path) -> Model | None:
     call = re.search(r"super\((.*?)\);", text, re.DOTALL)
     call = call[1] if call else ""
     deadlock = bool(re.search(r"checkDeadLock\(\)\s*\{\s*return true", text))
+
     if base == "SuiteTestCase":
         counts = strings(call)[:3] if call else ["2", "1", "0"]
         if "-1" in counts:
             return None
         spec = path.stem.lower()
         return Model(f"suite/{spec}", spec, "suite", [], "SUCCESS", counts, deadlock, None)
+
     stats = re.search(r'TLC_STATS\s*,\s*"(\d+)"\s*,\s*"(\d+)"(?:\s*,\s*"(\d+)")?', text)
     if not stats or "abstract class" in text or base == "TTraceModelCheckerTestCase":
         return None
+
     call = call.replace("TLAConstants.Files.MODEL_CHECK_FILE_BASENAME", '"MC"')
     call = re.sub(r'"\s*\+\s*File\.separator\s*\+\s*"', "/", call)
     array = re.search(r"new String\[\]\s*\{(.*?)\}", call, re.DOTALL)
     names = strings(call.replace(array[0], "") if array else call)
     if not names:
         return None
+
     folder = "coverage" if base == "AbstractCoverageTest" else "".join(names[1:2])
     status = re.search(r"(?:VIOLATION|FAILURE)_(\w+)|ERROR\w*", call)
     status = (status[1] or "ERROR") if status else "SUCCESS"
     arguments = strings(array[1]) if array else []
     pluscal = base == "PCalModelCheckerTestCase"
+
     return Model(
         path.stem,
         names[0].removesuffix(".tla"),
@@ -105,9 +109,11 @@ def command(model: Model, models: Path, jar: Path | None, work: Path) -> list[st
         (one for one in model.arguments if one in ("-simulate", "-dfid", "-recover")), None
     ):
         return f"uses {unsupported}"
+
     folder = models / model.folder
     if not (folder / f"{model.spec}.tla").is_file():
         return "its files are missing"
+
     if model.translate is not None:
         if jar is None:
             return "needs the PlusCal translator: set TLA2TOOLS_JAR"
@@ -120,6 +126,7 @@ def command(model: Model, models: Path, jar: Path | None, work: Path) -> list[st
             stderr=subprocess.DEVNULL,
             check=False,
         )
+
     line = [f"{folder / model.spec}.tla", f"--library={models}", "--workers=1", "--no-coverage"]
     if "-config" in model.arguments:
         config = folder / model.arguments[model.arguments.index("-config") + 1]
@@ -141,10 +148,12 @@ def difference(model: Model, line: list[str], args: argparse.Namespace) -> str |
         )
     except subprocess.TimeoutExpired:
         return "too long"
+
     found = COUNTS.search(run.stdout)
     counts = list(found.groups())[: len(model.counts)] if found else []
     if counts == model.counts and run.returncode == model.code():
         return None
+
     message = next(iter((run.stdout + run.stderr).strip().splitlines()), "")
     if args.verbose:
         message = run.stderr + run.stdout
@@ -170,6 +179,7 @@ def main() -> int:
         "--verbose", action="store_true", help="print the whole output of models that differ"
     )
     args = parser.parse_args()
+
     if "TLAPLUS" not in os.environ:
         parser.error("set TLAPLUS to a checkout of github.com/tlaplus/tlaplus")
     checkout = Path(os.environ["TLAPLUS"]).resolve() / "tlatools/org.lamport.tlatools"
@@ -181,14 +191,16 @@ def main() -> int:
         if not args.names or any(name in test.name for name in args.names)
     ]
 
+    if not tests:
+        parser.error(f"no test in {checkout} is selected")
+
     def run(model: Model, work: Path) -> str | None:
         line = command(model, checkout / "test-model", jar if jar.is_file() else None, work)
         return f"cannot run: {line}" if isinstance(line, str) else difference(model, line, args)
 
-    with tempfile.TemporaryDirectory() as work, ThreadPoolExecutor(1) as pool:
-        results = list(
-            zip(tests, pool.map(lambda model: run(model, Path(work)), tests), strict=True)
-        )
+    with tempfile.TemporaryDirectory() as work:
+        results = [(model, run(model, Path(work))) for model in tests]
+
     kinds: Counter[str] = Counter()
     for model, how in results:
         reason = reasons.get(model.name)
@@ -201,6 +213,7 @@ def main() -> int:
             print(f"    TLC: {' '.join(model.counts)}, {model.status}\n    modelfuzz: {how}")
             if reason:
                 print(f"    reason: {reason}")
+
     print(", ".join(f"{count} {kind}" for kind, count in sorted(kinds.items())))
     return int(kinds["DIFFER"] + kinds["AGREE NOW"] > 0)
 

@@ -95,6 +95,7 @@ impl Node for LockNode {
             let holder = stored.holder.map_or(Value::constant("Nil"), Value::Node);
             cx.emit(Event::new("Recover").with("h", holder));
         }
+
         LockNode {
             id,
             stored,
@@ -145,6 +146,7 @@ impl Node for LockNode {
         if self.id == SERVER {
             return;
         }
+
         if self.holding {
             self.holding = false;
             cx.emit(Event::new("Release").with("i", Value::Node(self.id)));
@@ -190,6 +192,7 @@ impl LockNode {
             cx.emit(event);
             return;
         }
+
         cx.disk.write(self.stored.clone());
         self.decision = Some(event);
     }
@@ -230,6 +233,7 @@ impl Target for Lock {
 fn search(options: &Options, schedules: u64) -> Option<Failure> {
     let mut execution = Execution::new(&Lock, options).unwrap();
     let mut scheduler = Random::with_macros(10);
+
     (0..schedules).find_map(|seed| {
         let schedule = scheduler.schedule(&mut Rng::new(seed), options.choices);
         execution.run(&schedule, &mut ()).err()
@@ -247,6 +251,7 @@ fn the_injected_bug_is_found() {
         injected_bug: Some("forgetful".to_owned()),
         ..Lock.defaults()
     };
+
     let failure = search(&options, 3_000).unwrap();
     assert_eq!(
         failure.class.to_string(),

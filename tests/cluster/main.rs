@@ -1,10 +1,6 @@
 //! Tests of the simulated cluster with a small system.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test panics when it fails"
-)]
+#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
 mod toy;
 
@@ -37,6 +33,7 @@ fn start(cluster: &mut Option<Ticking>, nodes: u8) -> String {
         Ok(new) => cluster.insert(new).reset(&mut trace),
         Err(message) => return format!("error: {message}\n"),
     }
+
     lines(&trace)
 }
 
@@ -50,6 +47,7 @@ fn apply(cluster: &mut Ticking, schedule: &str) -> String {
         }
         output += &lines(&trace);
     }
+
     output
 }
 
@@ -61,6 +59,7 @@ fn lines(trace: &[Event]) -> String {
 fn run<S: System>(system: &mut S, choices: &[Choice]) -> (Trace, Vec<Choice>) {
     let mut trace = Trace::new();
     system.reset(&mut trace);
+
     let mut done = Vec::new();
     for choice in choices {
         let before = trace.len();
@@ -69,6 +68,7 @@ fn run<S: System>(system: &mut S, choices: &[Choice]) -> (Trace, Vec<Choice>) {
             Applied::Skipped => assert_eq!(trace.len(), before, "a skipped choice has events"),
         }
     }
+
     (trace, done)
 }
 
@@ -80,9 +80,11 @@ proptest! {
         second in proptest::collection::vec(any::<u8>(), 0..300),
     ) {
         let [first, second] = [first, second].map(|bytes| Schedule::from_bytes(&bytes, usize::MAX).0);
+
         let mut used = Ticking::new(nodes, ()).unwrap();
         let first_run = run(&mut used, &first);
         let second_run = run(&mut used, &second);
+
         prop_assert_eq!(run(&mut Ticking::new(nodes, ()).unwrap(), &second), second_run);
         prop_assert_eq!(run(&mut used, &first), first_run);
     }
@@ -94,6 +96,7 @@ proptest! {
     ) {
         let mut cluster = Ticking::new(nodes, ()).unwrap();
         let (trace, done) = run(&mut cluster, &Schedule::from_bytes(&bytes, usize::MAX).0);
+
         prop_assert_eq!(run(&mut cluster, &done), (trace, done.clone()));
         prop_assert_eq!(Schedule::from_bytes(&Schedule(done.clone()).to_bytes(), usize::MAX).0, done);
     }
@@ -104,12 +107,14 @@ fn most_random_choices_have_an_effect() {
     let mut cluster = Ticking::new(3, ()).unwrap();
     let schedule = Random::choices().schedule(&mut Rng::new(1), 30_000);
     let (trace, done) = run(&mut cluster, &schedule.0);
+
     let count = |name| trace.iter().filter(|event| event.name == name).count();
     assert!(
         done.len() > 24_000,
         "{} of 30,000 choices had an effect",
         done.len()
     );
+
     for name in [
         "Receive",
         "DropMessage",
@@ -128,6 +133,7 @@ fn most_random_choices_have_an_effect() {
 fn systems_without_ticks_skip_them() {
     let mut cluster: Cluster<Toy<false>> = Cluster::new(3, ()).unwrap();
     let mut trace = Trace::new();
+
     assert_eq!(
         cluster.apply("tick n1 3".parse().unwrap(), &mut trace),
         Applied::Skipped
@@ -139,6 +145,7 @@ fn systems_without_ticks_skip_them() {
 fn invalid_counts_are_replaced_by_valid_ones() {
     let mut cluster = Ticking::new(2, ()).unwrap();
     let node = modelfuzz_adapter::schedule::NodeRef(0);
+
     for (count, expected) in [(0, 1), (200, 8)] {
         let applied = cluster.apply(Choice::Tick { node, count }, &mut Trace::new());
         assert_eq!(
@@ -155,6 +162,7 @@ fn invalid_counts_are_replaced_by_valid_ones() {
 fn nodes_that_are_down_do_not_exist() {
     let mut cluster = Ticking::new(2, ()).unwrap();
     assert!(cluster.node(NodeId(1)).is_some() && cluster.node(NodeId(2)).is_none());
+
     cluster.apply("crash n2 lose".parse().unwrap(), &mut Trace::new());
     assert!(cluster.node(NodeId(1)).is_none());
 }
@@ -168,5 +176,6 @@ fn clusters_have_one_to_sixteen_nodes() {
             format!("invalid number of nodes {nodes}: expected 1 to 16")
         );
     }
+
     assert!((1..=16).all(|nodes| Ticking::new(nodes, ()).unwrap().nodes() == nodes));
 }

@@ -63,21 +63,16 @@ impl<const TICKS: bool> Node for Toy<TICKS> {
             primary: false,
             follows: false,
         };
-        let disk = Value::Seq(
-            cx.disk
-                .contents()
-                .0
-                .iter()
-                .copied()
-                .map(Value::uint)
-                .collect(),
-        );
+
+        let Values(values) = cx.disk.contents();
+        let disk = Value::Seq(values.iter().copied().map(Value::uint).collect());
         let name = if boot == Boot::First {
             "Start"
         } else {
             "Restart"
         };
         cx.emit(node.event(name).with("disk", disk));
+
         node
     }
 
@@ -88,6 +83,7 @@ impl<const TICKS: bool> Node for Toy<TICKS> {
                 .with("j", Value::Node(from))
                 .with("m", Self::describe(&message)),
         );
+
         match message {
             Message::Hello => self.follows = true,
             Message::Copy(value) => {
@@ -101,8 +97,9 @@ impl<const TICKS: bool> Node for Toy<TICKS> {
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         cx.emit(self.event("Timeout"));
         self.primary = true;
-        self.others()
-            .for_each(|other| cx.send(other, Message::Hello));
+        for other in self.others() {
+            cx.send(other, Message::Hello);
+        }
     }
 
     fn tick(&mut self, cx: &mut Context<'_, Self>) {
@@ -116,9 +113,11 @@ impl<const TICKS: bool> Node for Toy<TICKS> {
     fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
         assert!(!cx.disk.is_dirty(), "a node waits until its disk is synced");
         cx.emit(self.event("Write").with("value", Value::uint(value)));
+
         cx.disk.write(value);
-        self.others()
-            .for_each(|other| cx.send_after_sync(other, Message::Copy(value)));
+        for other in self.others() {
+            cx.send_after_sync(other, Message::Copy(value));
+        }
     }
 
     fn accepts_read(&self) -> bool {
@@ -126,12 +125,12 @@ impl<const TICKS: bool> Node for Toy<TICKS> {
     }
 
     fn read(&mut self, read: u64, cx: &mut Context<'_, Self>) {
-        let last = cx
-            .disk
-            .contents()
-            .0
-            .last()
-            .map_or(Value::constant("Nil"), |value| Value::uint(*value));
+        let Values(values) = cx.disk.contents();
+        let last = match values.last() {
+            Some(value) => Value::uint(*value),
+            None => Value::constant("Nil"),
+        };
+
         cx.emit(
             self.event("Read")
                 .with("read", Value::uint(read))
@@ -142,10 +141,11 @@ impl<const TICKS: bool> Node for Toy<TICKS> {
     fn synced(&mut self, cx: &mut Context<'_, Self>) {
         assert!(!cx.disk.is_dirty());
         cx.emit(self.event("Synced"));
-        if self.primary {
-            self.others()
-                .take(1)
-                .for_each(|other| cx.send(other, Message::Synced));
+
+        if self.primary
+            && let Some(other) = self.others().next()
+        {
+            cx.send(other, Message::Synced);
         }
     }
 

@@ -112,7 +112,9 @@ impl Node for Caller {
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
         cx.emit(self.event("Call"));
-        self.others().for_each(|other| cx.send(other, ()));
+        for other in self.others() {
+            cx.send(other, ());
+        }
     }
 
     fn accepts_write(&self) -> bool {
@@ -122,8 +124,9 @@ impl Node for Caller {
     fn write(&mut self, _: u64, cx: &mut Context<'_, Self>) {
         cx.emit(self.event("Call"));
         cx.disk.write(());
-        self.others()
-            .for_each(|other| cx.send_after_sync(other, ()));
+        for other in self.others() {
+            cx.send_after_sync(other, ());
+        }
     }
 
     fn describe((): &()) -> Value {

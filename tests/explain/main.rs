@@ -1,11 +1,6 @@
 //! Tests of the formats in which `replay` shows an execution.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    reason = "a test panics when it fails"
-)]
+#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
 mod echo;
 mod page;
@@ -60,6 +55,7 @@ fn explain_under(schedule: &Schedule, options: Options) -> Explanation {
     let mut execution = Execution::new(&Echo, &options).unwrap();
     let mut recording = Recording::new(schedule.0.len());
     let failure = execution.run(schedule, &mut recording).err();
+
     let variables = execution
         .model()
         .map(|model| model.spec().variables().to_vec())
@@ -70,6 +66,7 @@ fn explain_under(schedule: &Schedule, options: Options) -> Explanation {
         nodes: 3,
         variables,
     };
+
     Explanation::new(subject, schedule, recording, failure)
 }
 
@@ -107,6 +104,7 @@ fn all_formats_have_the_expected_output() {
         ("itf.json", itf),
         ("ndjson", ndjson),
     ];
+
     for (extension, print) in formats {
         let name = format!("tests/explain/expected/everything.{extension}");
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(&name);
@@ -114,6 +112,7 @@ fn all_formats_have_the_expected_output() {
         if update() {
             fs::write(&path, &output).unwrap();
         }
+
         let expected = fs::read_to_string(&path).unwrap();
         assert!(
             output == expected,
@@ -129,6 +128,7 @@ fn every_message_has_an_end() {
         .messages()
         .map(|m| (m.number, m.sent, m.copied, m.waits, m.end))
         .collect();
+
     let expected = [
         (1, 1, None, false, End::Delivered(8)),
         (2, 1, None, false, End::Lost(7)),
@@ -151,11 +151,13 @@ fn every_message_has_an_end() {
 fn the_cone_contains_the_steps_that_may_have_caused_the_failure() {
     let explanation = explain(EVERYTHING);
     assert_eq!(explanation.violation, Some(17));
+
     let cone: Vec<usize> = (0..explanation.steps.len())
         .filter(|position| explanation.matters(*position))
         .collect();
     // The partition, losses on other links and undelivered calls are not in the cone.
     assert_eq!(cone, [0, 1, 2, 6, 8, 9, 10, 12, 13, 14, 15, 17]);
+
     assert!(
         explain("timeout n1\ntimeout n2")
             .cone
@@ -171,6 +173,7 @@ fn losses_that_change_the_delivered_message_are_in_the_cone() {
         &("timeout n2\n".repeat(5)
             + "drop n2->n1 1\nreorder n2->n1 1\ndrop n2->n3 1\ndeliver n2->n1 3"),
     );
+
     assert_eq!(explanation.violation, Some(9));
     assert!(explanation.matters(6) && explanation.matters(7) && !explanation.matters(8));
 }
@@ -182,6 +185,7 @@ fn arrows_connect_the_send_and_the_delivery_of_a_message() {
     let (tops, _) = rows(&html);
     let mark = |step: usize| tops[step].1 + 15;
     let lane = |node: usize| 96 + 64 * node;
+
     let line = |title: &str| {
         let after = html
             .split(&format!("<title>{title}"))
@@ -198,6 +202,7 @@ fn arrows_connect_the_send_and_the_delivery_of_a_message() {
         ["x1", "y1", "x2", "y2"]
             .map(|name| attribute(&line, name).unwrap().parse::<usize>().unwrap())
     };
+
     assert_eq!(
         line("m4 n3-&gt;n1, sent at 6, delivered at 13"),
         [lane(3), mark(6), lane(1), mark(13)]
@@ -214,6 +219,7 @@ fn arrows_connect_the_send_and_the_delivery_of_a_message() {
         line("m6 n2-&gt;n1, sent at 9, lost in the crash"),
         [lane(2), mark(9), lane(1) + 14, mark(10)]
     );
+
     let band = |title: &str| {
         let before = html.split(&format!("<title>{title}")).next().unwrap();
         let rect = before.rsplit("<rect").next().unwrap();
@@ -229,11 +235,13 @@ fn arrows_connect_the_send_and_the_delivery_of_a_message() {
 fn the_page_is_well_formed_and_needs_no_other_files() {
     let html = html(&explain(EVERYTHING));
     let tags = tags(&html);
+
     let mut ids: Vec<_> = tags.iter().filter_map(|tag| attribute(tag, "id")).collect();
     let count = ids.len();
     ids.sort_unstable();
     ids.dedup();
     assert_eq!(ids.len(), count, "ids are unique");
+
     for tag in &tags {
         if let Some(href) = attribute(tag, "href") {
             assert!(
@@ -246,6 +254,7 @@ fn the_page_is_well_formed_and_needs_no_other_files() {
             "{tag} loads a file"
         );
     }
+
     // The text of the messages contains a script, which is escaped.
     assert_eq!(
         tags.iter().filter(|tag| tag.starts_with("script")).count(),
@@ -265,6 +274,7 @@ fn the_height_of_a_row_depends_on_its_lines() {
         .collect();
     let expected: Vec<usize> = lines(&html).iter().map(|lines| lines * 18 + 12).collect();
     assert_eq!(heights, expected);
+
     let (_, total) = rows(&html);
     let svg = tags(&html)
         .into_iter()
@@ -278,6 +288,7 @@ fn a_page_can_have_five_hundred_choices() {
     let schedule = Random::choices().schedule(&mut Rng::new(1), 500);
     let explanation = explain_with(&schedule, false);
     assert_eq!(explanation.steps.len(), 501);
+
     let html = html(&explanation);
     assert_eq!(rows(&html).0.len(), 501);
     assert!(html.len() < 1_500_000, "{} bytes", html.len());
@@ -289,6 +300,7 @@ fn the_shiviz_log_has_valid_vector_clocks() {
     let mut entries: BTreeMap<String, u64> = BTreeMap::new();
     let lines: Vec<&str> = log.lines().collect();
     assert!(lines.len().is_multiple_of(2) && lines.len() > 40, "{log}");
+
     for entry in lines.chunks(2) {
         let (host, clock) = entry[0].split_once(' ').unwrap();
         let clock: BTreeMap<String, u64> = serde_json::from_str(clock).unwrap();
@@ -340,10 +352,12 @@ fn ndjson_starts_with_a_version_and_every_line_has_a_kind() {
         .lines()
         .map(|line| serde_json::from_str(line).unwrap())
         .collect();
+
     assert_eq!(
         (&lines[0]["kind"], &lines[0]["version"]),
         (&"modelfuzz".into(), &1.into())
     );
+
     let count = |kind: &str| lines.iter().filter(|line| line["kind"] == kind).count();
     assert_eq!(
         lines.len(),
@@ -373,6 +387,7 @@ fn without_a_model_there_are_no_states() {
         (explanation.failure.as_ref(), explanation.violation),
         (None, None)
     );
+
     let html = html(&explanation);
     assert!(!html.contains("class=\"change\"") && !tags(&html).is_empty());
     assert_eq!(explanation.followed().0.len(), 0);
@@ -390,11 +405,13 @@ fn run_tlc(test: &str, schedule: &str) -> Option<String> {
         execution.model().unwrap().spec(),
     )
     .unwrap();
+
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
     fs::create_dir_all(&folder).unwrap();
     for (name, text) in files {
         fs::write(folder.join(name), text).unwrap();
     }
+
     let mut command = tlc::command(&jar, &folder, None, true);
     let output = command
         .arg(TRACE_MODULE)
@@ -408,11 +425,13 @@ fn run_tlc(test: &str, schedule: &str) -> Option<String> {
 fn trace_spec_with(specification: &str, schedule: &str) -> Result<Vec<(String, String)>, String> {
     let mut files = Echo.spec(&Echo.defaults()).unwrap();
     for (name, text) in &mut files.files {
-        *text = match name.ends_with(".tla") {
-            true => text.replace("\n====", &format!("\n{specification}\n====")),
-            false => text.replace("INIT Init\nNEXT Next", "SPECIFICATION Spec"),
+        *text = if name.ends_with(".tla") {
+            text.replace("\n====", &format!("\n{specification}\n===="))
+        } else {
+            text.replace("INIT Init\nNEXT Next", "SPECIFICATION Spec")
         };
     }
+
     let loader = modelfuzz_tla::loader::Memory::new(files.files.clone());
     let spec = modelfuzz_tla::Spec::load(&loader, &files.root, &files.config).unwrap();
     trace_spec(&explain(schedule), &files, &spec)
@@ -442,17 +461,19 @@ fn a_trace_spec_takes_the_initial_predicate_from_the_specification() {
             .unwrap()
             .1;
         assert!(module.contains(expected), "{module}");
+
         let Some(jar) = tlc::jar() else { continue };
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("explain-tlc-specification");
         fs::create_dir_all(&folder).unwrap();
-        files
-            .iter()
-            .for_each(|(name, text)| fs::write(folder.join(name), text).unwrap());
+        for (name, text) in &files {
+            fs::write(folder.join(name), text).unwrap();
+        }
         let output = tlc::command(&jar, &folder, None, true)
             .arg(TRACE_MODULE)
             .current_dir(&folder)
             .output()
             .expect("java runs");
+
         let output = String::from_utf8_lossy(&output.stdout).into_owned();
         assert!(
             output.contains("Model checking completed. No error has been found."),
@@ -470,6 +491,7 @@ fn the_last_state_of_a_trace_violates_the_invariant() {
         explanation.failure.as_ref().unwrap().class.to_string(),
         "invariant: Few"
     );
+
     let itf: serde_json::Value = serde_json::from_str(&itf(&explanation)).unwrap();
     let states = itf["states"].as_array().unwrap();
     assert_eq!(
@@ -482,6 +504,7 @@ fn the_last_state_of_a_trace_violates_the_invariant() {
         states[4]["heard"],
         serde_json::json!({"#map": [["n1", 0], ["n2", 2], ["n3", 0]]})
     );
+
     // Without a violation, the trace ends with the last step.
     assert_eq!(explain("timeout n1").followed().0.len(), 2);
 }
@@ -490,6 +513,7 @@ fn the_last_state_of_a_trace_violates_the_invariant() {
 fn tlc_has_the_same_verdict() {
     let allowed = EVERYTHING.replace("deliver n2->n1 2", "deliver n2->n1 1");
     assert_eq!(explain(&allowed).failure, None);
+
     let Some(output) = run_tlc("explain-tlc-allowed", &allowed) else {
         return;
     };
@@ -502,6 +526,7 @@ fn tlc_has_the_same_verdict() {
         output.contains("State 12: ") && !output.contains("State 13: "),
         "{output}"
     );
+
     let output = run_tlc("explain-tlc-forbidden", EVERYTHING).unwrap();
     // The spec does not allow the last call that n1 hears.
     assert!(
@@ -509,6 +534,7 @@ fn tlc_has_the_same_verdict() {
         "{output}"
     );
     assert!(output.contains("12 distinct states found"), "{output}");
+
     let output = run_tlc("explain-tlc-empty", "").unwrap();
     assert!(
         output.contains("Invariant TraceIsNotFollowed is violated"),

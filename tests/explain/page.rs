@@ -15,13 +15,17 @@ use crate::{EVERYTHING, explain, explain_with};
 /// match.
 pub fn tags(page: &str) -> Vec<&str> {
     const VOID: [&str; 4] = ["meta", "br", "input", "!DOCTYPE"];
-    let (mut tags, mut open, mut rest) = (Vec::new(), Vec::new(), page);
+    let mut tags = Vec::new();
+    let mut open = Vec::new();
+    let mut rest = page;
+
     while let Some(at) = rest.find('<') {
         let end = rest[at..]
             .find('>')
             .unwrap_or_else(|| panic!("a tag has no end: {}", &rest[at..]));
         let tag = &rest[at + 1..at + end];
         rest = &rest[at + end + 1..];
+
         let name = tag
             .trim_start_matches('/')
             .split([' ', '\n', '/'])
@@ -31,6 +35,7 @@ pub fn tags(page: &str) -> Vec<&str> {
             assert_eq!(open.pop(), Some(name), "</{name}> closes another element");
             continue;
         }
+
         tags.push(tag);
         if matches!(name, "script" | "style") {
             let close = format!("</{name}>");
@@ -39,6 +44,7 @@ pub fn tags(page: &str) -> Vec<&str> {
             open.push(name);
         }
     }
+
     assert_eq!(open, Vec::<&str>::new(), "elements without end tags");
     tags
 }
@@ -59,6 +65,7 @@ pub fn rows(page: &str) -> (Vec<(String, usize)>, usize) {
         rows.push((attribute(tag, "id").unwrap().to_owned(), top));
         top += pixels(attribute(tag, "style").unwrap());
     }
+
     (rows, top)
 }
 
@@ -102,6 +109,7 @@ fn chromium() -> Option<String> {
     {
         return Some(name);
     }
+
     modelfuzz_testkit::skip(&format!(
         "could not run {name}; set CHROMIUM to the path of Chromium"
     ));
@@ -111,6 +119,7 @@ fn chromium() -> Option<String> {
 /// Opens a page in the browser. Returns the report of `check.js` and the page, or `None` if there is no browser.
 fn open(test: &str, explanation: &Explanation, dark: bool) -> Option<(Value, String)> {
     let chromium = chromium()?;
+
     let page = html(explanation);
     let checked = page.replace(
         "</body>",
@@ -120,12 +129,14 @@ fn open(test: &str, explanation: &Explanation, dark: bool) -> Option<(Value, Str
     fs::create_dir_all(&folder).unwrap();
     let file = folder.join("page.html");
     fs::write(&file, checked).unwrap();
+
     let mut command = Command::new(chromium);
     // Chromium's sandbox does not work in most containers.
     command.args([
         "--headless",
         "--no-sandbox",
         "--disable-gpu",
+        "--disable-background-networking",
         "--window-size=1600,1000",
         "--dump-dom",
     ]);
@@ -141,6 +152,8 @@ fn open(test: &str, explanation: &Explanation, dark: bool) -> Option<(Value, Str
         .arg(format!("file://{}", file.display()))
         .output()
         .unwrap();
+
+    // `check.js` has written its report into the page, where the browser has escaped it.
     let dom = String::from_utf8_lossy(&output.stdout);
     let report = dom
         .split("<pre id=\"report\">")
@@ -167,8 +180,10 @@ fn the_layout_is_correct_in_light_and_dark_mode() {
         else {
             return;
         };
+
         assert!(report["texts"].as_u64().unwrap() > 60, "{report}");
         assert_eq!(report["overlaps"], serde_json::json!([]));
+
         assert_eq!(
             (&report["dark"], &report["paper"]),
             (&dark.into(), &paper.into())
@@ -186,6 +201,7 @@ fn the_layout_is_correct_in_light_and_dark_mode() {
             report["keys"],
             serde_json::json!(["#step-0", "#step-1", "#step-0"])
         );
+
         // Other tests check the coordinates of arrows relative to these rows.
         let (tops, height) = rows(&page);
         let tops: Vec<usize> = tops.into_iter().map(|(_, top)| top).collect();
@@ -207,6 +223,7 @@ fn the_texts_of_a_long_page_do_not_overlap() {
     ) else {
         return;
     };
+
     assert!(report["texts"].as_u64().unwrap() > 1500, "{report}");
     assert_eq!(report["overlaps"], serde_json::json!([]));
 }

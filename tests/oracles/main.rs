@@ -1,10 +1,6 @@
 //! Every oracle finds a bug that no other oracle finds, and accepts a system without bugs.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test panics when it fails"
-)]
+#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
 mod toy;
 
@@ -27,6 +23,7 @@ fn failures(bug: Option<&str>) -> BTreeMap<&'static str, u64> {
         ..Toy.defaults()
     };
     let mut runner = Runner::new(&Toy, &options).unwrap();
+
     let mut failures = BTreeMap::new();
     for seed in 0..EXECUTIONS {
         let schedule = Random::choices().schedule(&mut Rng::new(seed), options.choices);
@@ -34,6 +31,7 @@ fn failures(bug: Option<&str>) -> BTreeMap<&'static str, u64> {
             *failures.entry(failure.class.oracle).or_default() += 1;
         }
     }
+
     failures
 }
 
@@ -47,6 +45,7 @@ fn each_bug_is_found_by_one_oracle() {
     for (bug, description) in BUGS {
         let failures = failures(Some(bug));
         let oracles: Vec<&str> = failures.keys().copied().collect();
+
         // Each bug has the name of its oracle.
         assert_eq!(oracles, [bug], "{description}: {failures:?}");
         assert!(failures[bug] > EXECUTIONS / 100, "{bug}: {failures:?}");

@@ -85,59 +85,63 @@ impl Target for Toy {
 
 /// Converts an event into observations for the oracles.
 fn observe(event: &Event, observations: &mut Vec<Observation>) {
-    let number = |name| match event.field(name) {
-        Some(Value::Int(number)) => *number as u64,
-        _ => 0,
+    let number = |name| unsigned(event.field(name).unwrap());
+    let entry = || Entry {
+        term: 0,
+        value: number("v"),
     };
-    let node = match event.field("i") {
+    let node = || match event.field("i") {
         Some(Value::Node(node)) => *node,
-        _ => NodeId(0),
+        _ => panic!("{event} names no node"),
     };
-    let (index, entry) = (
-        number("index"),
-        Entry {
-            term: 0,
-            value: number("v"),
-        },
-    );
-    observations.extend(match event.name.as_ref() {
-        "Lead" => Some(Observation::Leader {
-            node,
+
+    observations.push(match event.name.as_ref() {
+        "Lead" => Observation::Leader {
+            node: node(),
             term: number("t"),
-        }),
-        "Store" => Some(Observation::Stored { node, index, entry }),
-        "Restart" => Some(Observation::Restarted { node }),
-        "Decide" => Some(Observation::Decided {
-            node,
-            index,
+        },
+        "Store" => Observation::Stored {
+            node: node(),
+            index: number("index"),
+            entry: entry(),
+        },
+        "Restart" => Observation::Restarted { node: node() },
+        "Decide" => Observation::Decided {
+            node: node(),
+            index: number("index"),
             voters: (0..NODES).map(NodeId).collect(),
-        }),
-        "Commit" => Some(Observation::Committed { node, index }),
-        "Apply" => Some(Observation::Applied { node, index, entry }),
-        "Ask" => Some(Observation::WriteAsked { value: entry.value }),
-        "Done" => Some(Observation::WriteDone { value: entry.value }),
-        "Read" => Some(Observation::ReadAsked { read: number("r") }),
-        "ReadDone" => Some(Observation::ReadDone {
+        },
+        "Commit" => Observation::Committed {
+            node: node(),
+            index: number("index"),
+        },
+        "Apply" => Observation::Applied {
+            node: node(),
+            index: number("index"),
+            entry: entry(),
+        },
+        "Ask" => Observation::WriteAsked { value: number("v") },
+        "Done" => Observation::WriteDone { value: number("v") },
+        "Read" => Observation::ReadAsked { read: number("r") },
+        "ReadDone" => Observation::ReadDone {
             read: number("r"),
             seen: ReadResult::Log(values(event)),
-        }),
-        _ => None,
+        },
+        _ => return,
     });
 }
 
 fn values(event: &Event) -> Vec<u64> {
     match event.field("values") {
-        Some(Value::Seq(values)) => values
-            .iter()
-            .map(|value| {
-                if let Value::Int(value) = value {
-                    *value as u64
-                } else {
-                    0
-                }
-            })
-            .collect(),
-        _ => Vec::new(),
+        Some(Value::Seq(values)) => values.iter().map(unsigned).collect(),
+        _ => panic!("{event} has no values"),
+    }
+}
+
+fn unsigned(value: &Value) -> u64 {
+    match value {
+        Value::Int(number) => *number as u64,
+        _ => panic!("{value} is not a number"),
     }
 }
 
@@ -181,6 +185,7 @@ impl System for Logs {
             Choice::Partition { .. } if self.has("progress") => self.stuck = true,
             _ => {}
         }
+
         if trace.len() == before {
             Applied::Skipped
         } else {
@@ -223,17 +228,21 @@ impl Logs {
         if self.is_down(node) || self.up().len() < 2 {
             return;
         }
-        let again = self.has("leader") && self.term == 2 && self.leader.is_some();
-        self.term += u64::from(!again);
+
+        let repeats_term = self.has("leader") && self.term == 2 && self.leader.is_some();
+        if !repeats_term {
+            self.term += 1;
+        }
         assert!(
             !self.has("crash") || self.term != 3,
             "the third leader panics"
         );
+
         for other in self.up() {
             self.store_all(other, trace);
         }
         self.leader = Some(node);
-        trace.push(of("Lead", node).with("t", Value::uint(self.term)));
+        trace.push(node_event("Lead", node).with("t", Value::uint(self.term)));
     }
 
     /// Stores all decided entries.
@@ -248,19 +257,25 @@ impl Logs {
         let Some(leader) = self.leader.filter(|_| self.up().len() > 1 && !self.stuck) else {
             return;
         };
+
         let value = self.decided.len() as u64 + 1;
         trace.push(Event::new("Ask").with("v", Value::uint(value)));
         self.decided.push(value);
         self.store_all(leader, trace);
-        let others = self.up();
-        let late = self.has("quorum");
-        others
-            .iter()
-            .filter(|_| !late)
-            .for_each(|node| self.store_all(*node, trace));
+
+        if !self.has("quorum") {
+            for node in self.up() {
+                self.store_all(node, trace);
+            }
+        }
         trace.push(entry("Decide", leader, self.decided.len() - 1, value));
         self.apply_all(leader, trace);
-        others.iter().for_each(|node| self.store_all(*node, trace));
+
+        // With the bug `quorum`, the other nodes store the entry only now.
+        for node in self.up() {
+            self.store_all(node, trace);
+        }
+
         trace.push(Event::new("Done").with("v", Value::uint(value)));
         if self.has("conformance")
             && let Some(node) = (0..NODES).map(NodeId).find(|node| self.is_down(*node))
@@ -276,6 +291,7 @@ impl Logs {
             trace.push(entry("Commit", node, index, 0));
             trace.push(entry("Apply", node, index, self.decided[index] + other));
         }
+
         self.applied[node.index()] = self.decided.len();
     }
 
@@ -284,8 +300,10 @@ impl Logs {
         if self.leader.is_none() || self.is_down(node) || !behind {
             return;
         }
+
         self.store_all(node, trace);
         self.apply_all(node, trace);
+
         if self.has("commit") && self.decided.len() > 1 {
             trace.push(entry("Commit", node, self.decided.len() - 2, 0));
         }
@@ -295,12 +313,14 @@ impl Logs {
         if self.leader.is_none() {
             return;
         }
+
         self.reads += 1;
         let missed = usize::from(self.has("linearizability") && !self.decided.is_empty());
         let values = self.decided[..self.decided.len() - missed]
             .iter()
             .map(|value| Value::uint(*value))
             .collect();
+
         trace.push(Event::new("Read").with("r", Value::uint(self.reads)));
         trace.push(
             Event::new("ReadDone")
@@ -313,13 +333,16 @@ impl Logs {
         if self.is_down(node) {
             return;
         }
+
         self.down[node.index()] = true;
         let deposed = self.leader == Some(node);
         if deposed {
             self.leader = None;
         }
+
         trace.push(
-            of("Crash", node).with("deposed", Value::Bool(deposed && !self.has("invariant"))),
+            node_event("Crash", node)
+                .with("deposed", Value::Bool(deposed && !self.has("invariant"))),
         );
     }
 
@@ -327,29 +350,29 @@ impl Logs {
         if !self.is_down(node) {
             return;
         }
+
         self.down[node.index()] = false;
         self.applied[node.index()] = 0;
-        trace.push(of("Restart", node));
+        trace.push(node_event("Restart", node));
+
         if self.has("durability") && !self.decided.is_empty() {
             let last = self.decided.len() - 1;
-            for other in self
-                .up()
-                .into_iter()
-                .filter(|other| self.stored[other.index()] > last)
-            {
-                trace.push(entry("Store", other, last, 0));
+            for other in self.up() {
+                if self.stored[other.index()] > last {
+                    trace.push(entry("Store", other, last, 0));
+                }
             }
         }
     }
 }
 
-fn of(name: &'static str, node: NodeId) -> Event {
+fn node_event(name: &'static str, node: NodeId) -> Event {
     Event::new(name).with("i", Value::Node(node))
 }
 
 /// Returns an event about an entry. The first entry has the position 0.
 fn entry(name: &'static str, node: NodeId, position: usize, value: u64) -> Event {
-    of(name, node)
+    node_event(name, node)
         .with("index", Value::uint(position as u64 + 1))
         .with("v", Value::uint(value))
 }
