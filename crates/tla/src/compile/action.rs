@@ -1,6 +1,7 @@
 //! Compiles actions: separates the parts that assign primed variables from conditions.
 //!
-//! The initial predicate is also compiled as an action. In it, each variable is treated as a primed one.
+//! The initial predicate is also compiled as an action. In it, each variable is treated as a primed
+//! one.
 
 use std::rc::Rc;
 
@@ -17,7 +18,8 @@ use super::env::{Binding, Env};
 use super::expr::release_bindings;
 use super::info::Info;
 use super::ir::{Action, ActionId, Argument, CallExpr, Entry, Kind, SlotId, UnitId, VarId};
-use super::{Compiler, Replacement, Result, internal};
+use super::replacement::Meaning;
+use super::{Compiler, Replacement, Result};
 
 /// An action with its dependencies.
 pub(super) type ActionCode = (Action, Info);
@@ -30,34 +32,28 @@ impl<'t> Compiler<'t> {
     ///
     /// Fails if the operator cannot be evaluated for a step.
     pub fn action_entry(mut self, name: &Rc<str>, def: DefId, path: &'t Path) -> Result<ActionId> {
-        let Some(definition) = self.tree.defs.get(def.0 as usize) else {
-            return Err(internal(Span::default(), "a definition is missing"));
-        };
+        let definition = self.definition(def);
         if definition.params.iter().any(|param| param.arity > 0) {
             let message = format!("`{name}` takes an operator, so it cannot be run as an action");
             return Err(Diagnostic::new(definition.span, message));
         }
-        let params: Vec<SlotId> = definition
-            .params
-            .iter()
-            .map(|_| self.frame.slot())
-            .collect();
-        let args: Vec<_> = params
-            .iter()
-            .map(|slot| {
-                Rc::new(Binding::Slot {
-                    slot: *slot,
-                    depth: 0,
-                })
-            })
-            .collect();
-        let env = self.enter_instances(path, &Env::default(), &mut Vec::new())?;
-        let act = self.def_action(def, env, args, definition.span)?;
+
+        let mut params = Vec::new();
+        let mut args = Vec::new();
+        for _ in &definition.params {
+            let (slot, binding) = self.new_slot();
+            params.push(slot);
+            args.push(binding);
+        }
+
+        let env = self.enter_instances(path, &Env::default(), &mut Vec::new());
+        let action = self.def_action(def, env, args, definition.span)?;
         self.compile_pending()?;
-        Ok(self.finish_action(name, definition.span, params, act))
+        Ok(self.finish_action(name, definition.span, params, action))
     }
 
-    /// Compiles the initial predicate or the next-state relation. Both generate the same number of states as in TLC.
+    /// Compiles the initial predicate or the next-state relation. Both generate the same number of
+    /// states as in TLC.
     ///
     /// # Errors
     ///
@@ -69,17 +65,20 @@ impl<'t> Compiler<'t> {
         path: &'t Path,
         init: bool,
     ) -> Result<ActionId> {
-        let env = self.enter_instances(path, &Env::default(), &mut Vec::new())?;
-        let span = self
-            .tree
-            .defs
-            .get(def.0 as usize)
-            .map(|def| def.span)
-            .unwrap_or_default();
-        (self.init, self.primed, self.exact) = (init, init, true);
-        let act = self.named_action(def, env, Vec::new(), !init, span)?;
+        let env = self.enter_instances(path, &Env::default(), &mut Vec::new());
+        let span = self.definition(def).span;
+        self.start_relation(init);
+
+        let action = self.named_action(def, env, Vec::new(), !init, span)?;
         self.compile_pending()?;
-        Ok(self.finish_action(name, span, Vec::new(), act))
+        Ok(self.finish_action(name, span, Vec::new(), action))
+    }
+
+    /// Prepares for the initial predicate or the next-state relation.
+    fn start_relation(&mut self, init: bool) {
+        self.init = init;
+        self.primed = init;
+        self.exact = true;
     }
 
     /// Compiles the conjunction of parts of a specification. See [`Compiler::relation`].
@@ -88,17 +87,22 @@ impl<'t> Compiler<'t> {
         parts: &[(&'t tree::Expr, Env<'t>)],
         init: bool,
     ) -> Result<ActionCode> {
-        let mut info = Info::from_parts(std::iter::empty());
-        let mut acts = Vec::new();
-        (self.init, self.primed, self.exact) = (init, init, true);
+        self.start_relation(init);
+        let with_names = !init && parts.len() == 1;
+
+        let mut info = Info::leaf();
+        let mut actions = Vec::new();
         for (expr, env) in parts {
-            let (act, of) = self.action_code(expr, env, !init && parts.len() == 1)?;
-            info.add(&of);
-            acts.push(act);
+            let (action, part_info) = self.action_code(expr, env, with_names)?;
+            info.add(&part_info);
+            actions.push(action);
         }
         self.compile_pending()?;
-        let one = if acts.len() == 1 { acts.pop() } else { None };
-        Ok((one.unwrap_or(Action::And(acts.into_boxed_slice())), info))
+
+        if actions.len() == 1 {
+            return Ok((actions.remove(0), info));
+        }
+        Ok((Action::And(actions.into_boxed_slice()), info))
     }
 
     pub(super) fn finish_action(
@@ -108,42 +112,45 @@ impl<'t> Compiler<'t> {
         params: Vec<SlotId>,
         (code, info): ActionCode,
     ) -> ActionId {
-        let frame = self.frame.slots.get() as usize;
-        let reads = info.reads.iter().map(|var| var as usize).collect();
-        let (height, repeatable) = (info.height, !info.opaque);
         self.program.actions.push(Entry {
             name: name.clone(),
             span,
             params,
-            frame,
+            frame: self.frame.size(),
             code,
-            height,
-            reads,
-            repeatable,
+            height: info.height,
+            reads: info.reads.iter().map(|var| var as usize).collect(),
+            repeatable: !info.opaque,
         });
         ActionId(self.program.actions.len() as u32 - 1)
     }
 
-    /// Compiles an expression as an action. `with_names` says whether the disjuncts keep their names.
+    /// Compiles an expression as an action. `with_names` says whether the disjuncts keep their
+    /// names.
     pub(super) fn action_code(
         &mut self,
         expr: &'t tree::Expr,
         env: &Env<'t>,
         with_names: bool,
     ) -> Result<ActionCode> {
+        // TLC generates a successor for each true disjunct of a condition. If the counts need not
+        // be those of TLC, one test of the whole condition is faster.
         if !self.exact && !self.assigns(expr, env, &mut Vec::new()) {
             return self.guard(expr, env);
         }
+
         self.nested(expr.span, |compiler| {
             compiler.decompose(expr, env, with_names)
         })
     }
 
+    /// Compiles an expression as a condition, which assigns nothing.
     pub(super) fn guard(&mut self, expr: &'t tree::Expr, env: &Env<'t>) -> Result<ActionCode> {
         let code = self.expr(expr, env)?;
         Ok((Action::Guard(code.expr), code.info))
     }
 
+    /// Compiles an action according to its outermost operator.
     fn decompose(
         &mut self,
         expr: &'t tree::Expr,
@@ -171,19 +178,21 @@ impl<'t> Compiler<'t> {
             ExprKind::Builtin(Builtin::Compose, args) => self.composition(args, env, span),
             ExprKind::Quantifier(Quantifier::Exists, binders, body) => {
                 let mut bound = self.bound_names(binders, env)?;
-                if let Some(bound) = bound.as_mut().filter(|_| !self.primed) {
+                if !self.primed
+                    && let Some(bound) = &mut bound
+                {
                     self.add_early_conditions(body, bound, false);
                 }
                 self.quantified(bound, body, with_names, Action::Exists, span)
             }
             ExprKind::Quantifier(Quantifier::All, binders, body) => {
                 let bound = self.bound_names(binders, env)?;
-                let act = self.quantified(bound, body, false, Action::All, span)?;
+                let action = self.quantified(bound, body, false, Action::All, span)?;
                 // A condition runs faster than an action.
-                if is_condition(&act.0) {
+                if is_condition(&action.0) {
                     self.guard(expr, env)
                 } else {
-                    Ok(act)
+                    Ok(action)
                 }
             }
             ExprKind::If(condition, then, otherwise) => {
@@ -192,18 +201,15 @@ impl<'t> Compiler<'t> {
             ExprKind::Case(arms, other) => self.case_action(arms, other.as_ref(), env, span),
             ExprKind::Let(defs, body) => {
                 let (inner, bound) = self.let_bindings(defs, env);
-                let act = self.action_code(body, &inner, with_names);
+                let action = self.action_code(body, &inner, with_names);
                 release_bindings(&bound);
-                Ok(self.reset_action(bound, act?))
+                Ok(self.reset_action(bound, action?))
             }
             ExprKind::Square(action, subscript) => {
                 self.square_action(action, subscript, env, with_names, span)
             }
             ExprKind::Angle(action, subscript) => self.angle_action(action, subscript, env, span),
-            ExprKind::Local(local) => match env.get(*local).cloned() {
-                Some(binding) => self.bound_action(&binding, expr, Vec::new(), env),
-                None => Err(internal(span, "a name without a binding")),
-            },
+            ExprKind::Local(local) => self.bound_action(env.binding(*local), expr, Vec::new(), env),
             ExprKind::Part(part) => self.part_action(part, env, span),
             ExprKind::Call(callee, args) => self.call_action(callee, args, expr, env, with_names),
             _ => self.guard(expr, env),
@@ -215,17 +221,18 @@ impl<'t> Compiler<'t> {
         parts: &'t [tree::Expr],
         env: &Env<'t>,
     ) -> Result<ActionCode> {
-        let mut info = Info::from_parts(std::iter::empty());
-        let mut acts = Vec::new();
+        let mut info = Info::leaf();
+        let mut actions = Vec::new();
         for part in parts {
-            let (act, of) = self.action_code(part, env, false)?;
-            info.add(&of);
-            match act {
-                Action::And(inner) => acts.extend(inner),
-                act => acts.push(act),
+            let (action, part_info) = self.action_code(part, env, false)?;
+            info.add(&part_info);
+            match action {
+                Action::And(inner) => actions.extend(inner),
+                action => actions.push(action),
             }
         }
-        Ok((Action::And(acts.into_boxed_slice()), info))
+
+        Ok((Action::And(actions.into_boxed_slice()), info))
     }
 
     pub(super) fn disjunction(
@@ -234,14 +241,15 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
         with_names: bool,
     ) -> Result<ActionCode> {
-        let mut info = Info::from_parts(std::iter::empty());
-        let mut acts = Vec::new();
+        let mut info = Info::leaf();
+        let mut actions = Vec::new();
         for part in parts {
-            let (act, of) = self.action_code(part, env, with_names)?;
-            info.add(&of);
-            acts.push(act);
+            let (action, part_info) = self.action_code(part, env, with_names)?;
+            info.add(&part_info);
+            actions.push(action);
         }
-        Ok((Action::Or(acts.into_boxed_slice()), info))
+
+        Ok((Action::Or(actions.into_boxed_slice()), info))
     }
 
     fn quantified(
@@ -262,8 +270,9 @@ impl<'t> Compiler<'t> {
             let code = self.fail(UNBOUNDED, span);
             return Ok((Action::Guard(code.expr), code.info));
         };
-        let (body, of) = self.action_code(body, &env, with_names)?;
-        info.add(&of);
+
+        let (body, part_info) = self.action_code(body, &env, with_names)?;
+        info.add(&part_info);
         info.remove_bound(slots);
         Ok((build(binders, Box::new(body)), info))
     }
@@ -274,15 +283,12 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
     ) -> Result<ActionCode> {
         let condition = self.expr(condition, env)?;
-        let (then, otherwise) = (
-            self.action_code(then, env, false)?,
-            self.action_code(otherwise, env, false)?,
-        );
-        let info = Info::from_parts([&condition.info, &then.1, &otherwise.1]);
-        Ok((
-            Action::If(Box::new((condition.expr, then.0, otherwise.0))),
-            info,
-        ))
+        let (then, then_info) = self.action_code(then, env, false)?;
+        let (otherwise, otherwise_info) = self.action_code(otherwise, env, false)?;
+
+        let info = Info::from_parts([&condition.info, &then_info, &otherwise_info]);
+        let action = Action::If(Box::new((condition.expr, then, otherwise)));
+        Ok((action, info))
     }
 
     /// Compiles `P => A` like TLC, as `IF P THEN A ELSE TRUE`.
@@ -293,20 +299,16 @@ impl<'t> Compiler<'t> {
         span: Span,
     ) -> Result<ActionCode> {
         let [condition, then] = args else {
-            return Err(internal(span, "an implication without two sides"));
+            unreachable!("an implication without two sides");
         };
+
         let condition = self.expr(condition, env)?;
-        let then = self.action_code(then, env, false)?;
-        let otherwise = self.constant_code(Value::Bool(true), span);
-        let info = Info::from_parts([&condition.info, &then.1]);
-        Ok((
-            Action::If(Box::new((
-                condition.expr,
-                then.0,
-                Action::Guard(otherwise.expr),
-            ))),
-            info,
-        ))
+        let (then, then_info) = self.action_code(then, env, false)?;
+        let otherwise = Action::Guard(self.constant_code(Value::Bool(true), span).expr);
+
+        let info = Info::from_parts([&condition.info, &then_info]);
+        let action = Action::If(Box::new((condition.expr, then, otherwise)));
+        Ok((action, info))
     }
 
     fn case_action(
@@ -316,28 +318,28 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
         span: Span,
     ) -> Result<ActionCode> {
-        let mut info = Info::from_parts(std::iter::empty());
-        let mut acts = Vec::new();
-        for (guard, act) in arms {
+        let mut info = Info::leaf();
+        let mut actions = Vec::new();
+        for (guard, action) in arms {
             let guard = self.expr(guard, env)?;
-            let (act, of) = self.action_code(act, env, false)?;
+            let (action, part_info) = self.action_code(action, env, false)?;
             info.add(&guard.info);
-            info.add(&of);
-            acts.push((guard.expr, act));
+            info.add(&part_info);
+            actions.push((guard.expr, action));
         }
-        let other = other
-            .map(|other| self.action_code(other, env, false))
-            .transpose()?;
-        let other = other.map(|(act, of)| {
-            info.add(&of);
-            Box::new(act)
-        });
-        Ok((
-            Action::Case(acts.into_boxed_slice(), other, self.site(span)),
-            info,
-        ))
+
+        let mut otherwise = None;
+        if let Some(other) = other {
+            let (action, other_info) = self.action_code(other, env, false)?;
+            info.add(&other_info);
+            otherwise = Some(Box::new(action));
+        }
+
+        let action = Action::Case(actions.into_boxed_slice(), otherwise, self.site(span));
+        Ok((action, info))
     }
 
+    /// Compiles `[A]_v` as `A \/ UNCHANGED v`.
     fn square_action(
         &mut self,
         action: &'t tree::Expr,
@@ -347,11 +349,12 @@ impl<'t> Compiler<'t> {
         span: Span,
     ) -> Result<ActionCode> {
         let (action, mut info) = self.action_code(action, env, with_names)?;
-        let (same, of) = self.unchanged_act(subscript, env, span)?;
-        info.add(&of);
+        let (same, part_info) = self.keep_unchanged(subscript, env, span)?;
+        info.add(&part_info);
         Ok((Action::Or(Box::new([action, same])), info))
     }
 
+    /// Compiles `<<A>>_v` as `A /\ v' # v`.
     pub(super) fn angle_action(
         &mut self,
         action: &'t tree::Expr,
@@ -362,39 +365,37 @@ impl<'t> Compiler<'t> {
         let (action, mut info) = self.action_code(action, env, false)?;
         let changed = self.changed(subscript, env, span)?;
         info.add(&changed.info);
-        Ok((
-            Action::And(Box::new([action, Action::Guard(changed.expr)])),
-            info,
-        ))
+
+        let conjuncts = Box::new([action, Action::Guard(changed.expr)]);
+        Ok((Action::And(conjuncts), info))
     }
 
     /// Returns an action that first empties the slots of bindings.
     pub(super) fn reset_action(
         &self,
         bindings: Vec<Rc<Binding<'t>>>,
-        (act, mut info): ActionCode,
+        (action, mut info): ActionCode,
     ) -> ActionCode {
         let slots = self.slots_of(&bindings);
         if slots.is_empty() {
-            return (act, info);
+            return (action, info);
         }
+
         info.remove_bound(slots.iter().copied());
-        (Action::Let(slots.into_boxed_slice(), Box::new(act)), info)
+        (
+            Action::Let(slots.into_boxed_slice(), Box::new(action)),
+            info,
+        )
     }
 }
 
 fn assign_subset(variable: VarId, set: super::ir::Expr) -> Action {
     let site = set.site;
-    Action::AssignIn(
-        variable,
-        super::ir::Expr {
-            kind: Kind::Unary(Unary::Powerset, Box::new(set)),
-            site,
-        },
-    )
+    let kind = Kind::Unary(Unary::Powerset, Box::new(set));
+    Action::AssignIn(variable, super::ir::Expr { kind, site })
 }
 
-/// Whether an action assigns nothing and can be true in one way only.
+/// Checks whether an action assigns nothing and can be true in one way only.
 fn is_condition(action: &Action) -> bool {
     match action {
         Action::Guard(_) => true,
@@ -416,31 +417,26 @@ impl<'t> Compiler<'t> {
         with_names: bool,
     ) -> Result<ActionCode> {
         let mut fresh = Vec::new();
-        let bindings: Vec<_> = args
-            .iter()
-            .map(|arg| self.bind_arg(arg, env, &mut fresh))
-            .collect();
-        let act = match callee {
+        let bindings = self.bind_args(args, env, &mut fresh);
+
+        let action = match callee {
             Callee::Def(def, path) => {
-                let inner = self.enter_instances(path, env, &mut fresh)?;
-                let (act, info) =
-                    self.named_action(*def, inner, bindings, with_names, expr.span)?;
-                (act, info)
+                let inner = self.enter_instances(path, env, &mut fresh);
+                self.named_action(*def, inner, bindings, with_names, expr.span)?
             }
-            Callee::Local(local) => match env.get(*local).cloned() {
-                Some(binding) => self.bound_action(&binding, expr, bindings, env)?,
-                None => return Err(internal(expr.span, "an operator without a binding")),
-            },
+            Callee::Local(local) => self.bound_action(env.binding(*local), expr, bindings, env)?,
             Callee::Decl(decl, path) => {
-                let inner = self.enter_instances(path, env, &mut fresh)?;
+                let inner = self.enter_instances(path, env, &mut fresh);
                 self.decl_action(*decl, &inner, bindings, (expr, env))?
             }
             Callee::Builtin(_) => self.guard(expr, env)?,
         };
-        Ok(self.reset_action(fresh, act))
+
+        Ok(self.reset_action(fresh, action))
     }
 
-    /// Compiles a declared operator, for which an instance or the configuration substitutes another one.
+    /// Compiles a declared operator, for which an instance or the configuration substitutes another
+    /// one.
     fn decl_action(
         &mut self,
         decl: DeclId,
@@ -452,6 +448,7 @@ impl<'t> Compiler<'t> {
             let binding = self.bind_arg(arg, &env, &mut Vec::new());
             return self.bound_action(&binding, expr, args, around);
         }
+
         match self.settings.constants.get(&decl).cloned() {
             Some(Replacement::Definition(def)) => {
                 self.def_action(def, Env::default(), args, expr.span)
@@ -469,14 +466,14 @@ impl<'t> Compiler<'t> {
         with_names: bool,
         span: Span,
     ) -> Result<ActionCode> {
-        let (act, info) = self.def_action_code(def, env, args, with_names, span)?;
-        match self.tree.defs.get(def.0 as usize) {
-            Some(def) if with_names => Ok((
-                Action::Named(Box::new((def.name.clone(), def.span, act))),
-                info,
-            )),
-            _ => Ok((act, info)),
+        let (action, info) = self.def_action_code(def, env, args, with_names, span)?;
+        if !with_names {
+            return Ok((action, info));
         }
+
+        let def = self.definition(def);
+        let named = Action::Named(Box::new((def.name.clone(), def.span, action)));
+        Ok((named, info))
     }
 
     pub(super) fn def_action(
@@ -497,23 +494,22 @@ impl<'t> Compiler<'t> {
         with_names: bool,
         span: Span,
     ) -> Result<ActionCode> {
-        let env = self.env_of(id, env);
-        let replacement = self.replacement(id, &env);
-        if let Some(Replacement::Definition(other)) = replacement
-            && other != id
-        {
-            return self.def_action_code(other, Env::default(), args, with_names, span);
-        }
-        let Some(def) = self.tree.defs.get(id.0 as usize) else {
-            return Err(internal(span, "a definition is missing"));
+        let (id, env) = match self.meaning(id, env, span) {
+            Meaning::Definition(id, env) => (id, env),
+            Meaning::Value(value) => {
+                let code = self.constant_code(value, span);
+                return Ok((Action::Guard(code.expr), code.info));
+            }
         };
+
+        let def = self.definition(id);
         match &def.body {
             Body::Expr(body) if def.recursive => {
                 let unit = self.action_unit(id, def, body, &env)?;
                 self.call_action_unit(unit, &args, span)
             }
-            Body::Expr(body) if replacement.is_none() => {
-                let inner = self.bind_params(&def.params, &env, &args, span)?;
+            Body::Expr(body) => {
+                let inner = self.bind_params(&def.params, &env, &args);
                 self.in_inlined_call(&def.name, span, |compiler| {
                     compiler.nested(span, |compiler| {
                         compiler.action_code(body, &inner, with_names)
@@ -538,6 +534,8 @@ impl<'t> Compiler<'t> {
         if self.action_units.contains(&unit) {
             return Ok(unit);
         }
+
+        // The unit is recorded first, because its body calls it.
         self.action_units.push(unit);
         self.fill_action(unit, def, body, env)?;
         Ok(unit)
@@ -550,26 +548,21 @@ impl<'t> Compiler<'t> {
         span: Span,
     ) -> Result<ActionCode> {
         let mut info = Info {
-            height: 1,
             primed: true,
-            ..Info::default()
+            ..Info::leaf()
         };
         let arities = self.unit_call_info(unit, &mut info);
         let args: Box<[Argument]> = self.arguments(args, &arities, span, &mut info)?;
-        let site = self.site(span);
-        Ok((
-            Action::Call(
-                Box::new(CallExpr {
-                    unit,
-                    hops: 0,
-                    args,
-                }),
-                site,
-            ),
-            info,
-        ))
+
+        let call = Box::new(CallExpr {
+            unit,
+            hops: 0,
+            args,
+        });
+        Ok((Action::Call(call, self.site(span)), info))
     }
 
+    /// Compiles a bound name, such as a parameter or a `LET` definition, as an action.
     pub(super) fn bound_action(
         &mut self,
         binding: &Rc<Binding<'t>>,
@@ -580,12 +573,12 @@ impl<'t> Compiler<'t> {
         match &**binding {
             Binding::Lazy(suspended) if Rc::ptr_eq(&suspended.frame, &self.frame) => {
                 let call = std::mem::replace(&mut self.call, suspended.call);
-                let act = self.action_code(suspended.expr, &suspended.env, false);
+                let action = self.action_code(suspended.expr, &suspended.env, false);
                 self.call = call;
-                act
+                action
             }
             Binding::Operator { lambda, env } => {
-                let inner = self.bind_params(&lambda.params, env, &args, expr.span)?;
+                let inner = self.bind_params(&lambda.params, env, &args);
                 self.action_code(&lambda.body, &inner, false)
             }
             Binding::Named {
@@ -593,18 +586,18 @@ impl<'t> Compiler<'t> {
                 env,
             } => {
                 let mut fresh = Vec::new();
-                let inner = self.enter_instances(path, env, &mut fresh)?;
-                let act = self.def_action(*def, inner, args, expr.span)?;
-                Ok(self.reset_action(fresh, act))
+                let inner = self.enter_instances(path, env, &mut fresh);
+                let action = self.def_action(*def, inner, args, expr.span)?;
+                Ok(self.reset_action(fresh, action))
             }
             Binding::Named {
                 callee: Callee::Decl(decl, path),
                 env: around,
             } => {
                 let mut fresh = Vec::new();
-                let inner = self.enter_instances(path, around, &mut fresh)?;
-                let act = self.decl_action(*decl, &inner, args, (expr, env))?;
-                Ok(self.reset_action(fresh, act))
+                let inner = self.enter_instances(path, around, &mut fresh);
+                let action = self.decl_action(*decl, &inner, args, (expr, env))?;
+                Ok(self.reset_action(fresh, action))
             }
             _ if args.is_empty() => self.guard(expr, env),
             _ => {

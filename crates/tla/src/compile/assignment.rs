@@ -1,4 +1,5 @@
-//! Compiles assignments (`x' = e`, `x' \in S` and `UNCHANGED`), and finds the expressions that contain them.
+//! Compiles assignments (`x' = e`, `x' \in S` and `UNCHANGED`), and finds the expressions that
+//! contain them.
 
 use std::rc::Rc;
 
@@ -10,9 +11,10 @@ use crate::source::Span;
 
 use super::action::ActionCode;
 use super::env::{Binding, Env};
+use super::expr::release_bindings;
 use super::info::Info;
 use super::ir::{Action, Kind};
-use super::{Compiler, Replacement, Result, internal};
+use super::{Compiler, Replacement, Result};
 
 /// Assignments.
 impl<'t> Compiler<'t> {
@@ -25,15 +27,17 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
     ) -> Result<ActionCode> {
         let [left, right] = args else {
-            return Err(internal(expr.span, "an equation without two sides"));
+            unreachable!("an equation without two sides");
         };
         if !may_be_variable(left) {
             return self.guard(expr, env);
         }
+
         let target = self.expr(left, env)?;
         let Kind::Primed(var) = target.expr.kind else {
             return self.guard(expr, env);
         };
+
         let value = self.expr(right, env)?;
         let info = Info::from_parts([&target.info, &value.info]);
         Ok((build(var, value.expr), info))
@@ -46,7 +50,7 @@ impl<'t> Compiler<'t> {
         span: Span,
     ) -> Result<ActionCode> {
         let [arg] = args else {
-            return Err(internal(span, "UNCHANGED without an operand"));
+            unreachable!("UNCHANGED without an operand");
         };
         if self.primed {
             return Err(Diagnostic::new(
@@ -54,129 +58,115 @@ impl<'t> Compiler<'t> {
                 "the initial predicate cannot contain UNCHANGED",
             ));
         }
-        self.unchanged_act(arg, env, span)
+
+        self.keep_unchanged(arg, env, span)
     }
 
-    pub(super) fn unchanged_act(
+    /// Compiles `UNCHANGED e`. Variables in tuples are assigned. Other parts, such as a constant
+    /// that an instance substitutes for a variable, become conditions.
+    pub(super) fn keep_unchanged(
         &mut self,
         arg: &'t tree::Expr,
         env: &Env<'t>,
         span: Span,
     ) -> Result<ActionCode> {
-        if self
-            .enabled
-            .as_ref()
-            .is_some_and(|scope| scope.instance.is_some())
-        {
-            return self.unchanged_in_refinement(arg, env, span);
-        }
         let mut vars = Vec::new();
-        if self.all_variables(arg, env, &mut vars)? {
-            let mut info = Info {
-                height: 1,
-                primed: true,
-                ..Info::default()
-            };
-            vars.iter().for_each(|var| info.reads.insert(*var));
-            if self.composition.is_some() {
-                vars.iter().for_each(|var| self.intermediate.insert(*var));
-            }
-            let site = self.site(span);
-            return Ok((Action::Unchanged(vars.into_boxed_slice(), site), info));
+        if self.is_in_refinement() || !self.all_variables(arg, env, &mut vars) {
+            return self.nested(span, |compiler| compiler.unchanged_parts(arg, env, span));
         }
-        let code = self.with_primed(false, |compiler| compiler.unchanged(arg, env, span))?;
-        Ok((Action::Guard(code.expr), code.info))
+
+        let mut info = Info::leaf();
+        info.primed = true;
+        for var in &vars {
+            info.reads.insert(*var);
+        }
+        if self.composition.is_some() {
+            self.intermediate.extend(&info.reads);
+        }
+
+        let site = self.site(span);
+        Ok((Action::Unchanged(vars.into_boxed_slice(), site), info))
     }
 
-    /// Compiles `UNCHANGED` in an `ENABLED` for which an instance may substitute expressions for variables.
-    fn unchanged_in_refinement(
+    /// Compiles `UNCHANGED e` part by part.
+    fn unchanged_parts(
         &mut self,
         arg: &'t tree::Expr,
         env: &Env<'t>,
         span: Span,
     ) -> Result<ActionCode> {
         if let ExprKind::Tuple(parts) = &*arg.kind {
-            let (mut acts, mut info) = (Vec::new(), Info::from_parts(std::iter::empty()));
+            let mut info = Info::leaf();
+            let mut actions = Vec::new();
             for part in parts {
-                let (act, of) = self.unchanged_act(part, env, span)?;
-                info.add(&of);
-                acts.push(act);
+                let (action, part_info) = self.keep_unchanged(part, env, span)?;
+                info.add(&part_info);
+                actions.push(action);
             }
-            return Ok((Action::And(acts.into_boxed_slice()), info));
+            return Ok((Action::And(actions.into_boxed_slice()), info));
         }
+
+        // A name can stand for a tuple.
         let mut fresh = Vec::new();
-        if let ExprKind::Call(..) = &*arg.kind
-            && let Some((inner, inner_env)) = self.expand_name(arg, env, &mut fresh)?
-        {
-            let act = self.unchanged_act(inner, &inner_env, span)?;
-            return Ok(self.reset_action(fresh, act));
+        if let Some((inner, inner_env)) = self.expand_name(arg, env, &mut fresh) {
+            let action = self.keep_unchanged(inner, &inner_env, span);
+            release_bindings(&fresh);
+            return Ok(self.reset_action(fresh, action?));
         }
+        if !self.is_in_refinement()
+            && let ExprKind::Decl(decl) = &*arg.kind
+            && let Some((Arg::Value(inner), inner_env)) = self.substituted(*decl, env)
+        {
+            return self.keep_unchanged(inner, &inner_env, span);
+        }
+
         let after = self.with_primed(true, |compiler| compiler.expr(arg, env))?;
         let before = self.with_primed(false, |compiler| compiler.expr(arg, env))?;
-        let info = Info::from_parts([&before.info, &after.info]);
-        match after.expr.kind {
-            Kind::Primed(variable) => Ok((Action::Assign(variable, before.expr), info)),
-            _ => {
-                let code =
-                    self.with_primed(false, |compiler| compiler.unchanged(arg, env, span))?;
-                Ok((Action::Guard(code.expr), code.info))
-            }
+        if let Kind::Primed(variable) = after.expr.kind {
+            let info = Info::from_parts([&before.info, &after.info]);
+            return Ok((Action::Assign(variable, before.expr), info));
         }
+
+        let code = self.builtin(Builtin::Equal, vec![after, before], span)?;
+        Ok((Action::Guard(code.expr), code.info))
     }
 
-    /// Collects the variables in an expression. Returns false if it is not a variable or a tuple of variables.
-    fn all_variables(
-        &mut self,
-        expr: &'t tree::Expr,
-        env: &Env<'t>,
-        vars: &mut Vec<u32>,
-    ) -> Result<bool> {
+    /// Collects the variables in an expression. Returns false if it is not a variable or a tuple of
+    /// variables.
+    fn all_variables(&mut self, expr: &'t tree::Expr, env: &Env<'t>, vars: &mut Vec<u32>) -> bool {
         match &*expr.kind {
-            ExprKind::Tuple(parts) => {
-                for part in parts {
-                    if !self.all_variables(part, env, vars)? {
-                        return Ok(false);
-                    }
-                }
-                Ok(true)
-            }
+            ExprKind::Tuple(parts) => parts.iter().all(|part| self.all_variables(part, env, vars)),
             ExprKind::Call(Callee::Def(id, path), args) if args.is_empty() => {
-                let inner = self.enter_instances(path, env, &mut Vec::new())?;
+                let inner = self.enter_instances(path, env, &mut Vec::new());
                 let inner = self.env_of(*id, inner);
-                if self.replacement(*id, &inner).is_some() {
-                    return Ok(false);
+                if self.is_replaced(*id, &inner, expr.span) {
+                    return false;
                 }
-                match self
-                    .tree
-                    .defs
-                    .get(id.0 as usize)
-                    .map(|def| (&def.body, def.recursive))
-                {
-                    Some((Body::Expr(body), false)) => self.all_variables(body, &inner, vars),
-                    _ => Ok(false),
-                }
+
+                self.plain_body(*id)
+                    .is_some_and(|body| self.all_variables(body, &inner, vars))
             }
-            ExprKind::Local(local) => match env.get(*local).cloned().as_deref() {
-                Some(Binding::Lazy(suspended)) => {
+            ExprKind::Local(local) => match &**env.binding(*local) {
+                Binding::Lazy(suspended) => {
                     self.all_variables(suspended.expr, &suspended.env, vars)
                 }
-                _ => Ok(false),
+                _ => false,
             },
             ExprKind::Decl(decl) => match self.substituted(*decl, env) {
                 Some((Arg::Value(expr), env)) => self.all_variables(expr, &env, vars),
-                Some(_) => Ok(false),
+                Some(_) => false,
                 None => {
                     let var = self.settings.variables.get(decl).copied();
                     vars.extend(var);
-                    Ok(var.is_some())
+                    var.is_some()
                 }
             },
-            _ => Ok(false),
+            _ => false,
         }
     }
 }
 
-/// Whether an expression may be a primed variable.
+/// Checks whether an expression may be a primed variable.
 fn may_be_variable(expr: &tree::Expr) -> bool {
     match &*expr.kind {
         ExprKind::Builtin(builtin, _) => *builtin == Builtin::Prime,
@@ -188,7 +178,8 @@ fn may_be_variable(expr: &tree::Expr) -> bool {
 
 /// The search for assignments.
 impl<'t> Compiler<'t> {
-    /// Whether an expression may assign primed variables. `seen` contains the definitions that are being examined.
+    /// Checks whether an expression may assign primed variables. `seen` contains the definitions
+    /// that are being examined.
     pub(super) fn assigns(
         &mut self,
         expr: &'t tree::Expr,
@@ -208,7 +199,7 @@ impl<'t> Compiler<'t> {
                 let (inner, bound) = self.let_bindings(defs, env);
                 let found = self.assigns(body, &inner, seen)
                     || defs.iter().any(|def| self.let_assigns(def, &inner, seen));
-                super::expr::release_bindings(&bound);
+                release_bindings(&bound);
                 found
             }
             _ => {
@@ -247,40 +238,33 @@ impl<'t> Compiler<'t> {
     ) -> bool {
         let found = match callee {
             Callee::Def(id, path) => {
-                let inner = self
-                    .enter_instances(path, env, &mut Vec::new())
-                    .unwrap_or_default();
+                let inner = self.enter_instances(path, env, &mut Vec::new());
                 self.def_assigns(*id, &inner, seen)
             }
             Callee::Local(local) => self.bound_assigns(env.get(*local).cloned(), seen),
             Callee::Builtin(builtin) => matches!(builtin, Builtin::Prime | Builtin::Unchanged),
             Callee::Decl(decl, path) => {
-                let inner = self
-                    .enter_instances(path, env, &mut Vec::new())
-                    .unwrap_or_default();
+                let inner = self.enter_instances(path, env, &mut Vec::new());
                 self.decl_assigns(*decl, &inner, seen)
             }
         };
-        found
-            || args.iter().any(|arg| match arg {
-                Arg::Value(expr) => self.assigns(expr, env, seen),
-                Arg::Operator(Operator::Lambda(lambda)) => self.assigns(&lambda.body, env, seen),
-                Arg::Operator(Operator::Named(callee, _)) => {
-                    self.call_assigns(callee, &[], env, seen)
-                }
-            })
+
+        found || args.iter().any(|arg| self.arg_assigns(arg, env, seen))
+    }
+
+    fn arg_assigns(&mut self, arg: &'t Arg, env: &Env<'t>, seen: &mut Vec<DefId>) -> bool {
+        match arg {
+            Arg::Value(expr) => self.assigns(expr, env, seen),
+            Arg::Operator(Operator::Lambda(lambda)) => self.assigns(&lambda.body, env, seen),
+            Arg::Operator(Operator::Named(callee, _)) => self.call_assigns(callee, &[], env, seen),
+        }
     }
 
     fn decl_assigns(&mut self, decl: DeclId, env: &Env<'t>, seen: &mut Vec<DefId>) -> bool {
         if let Some((arg, env)) = self.substituted(decl, env) {
-            return match arg {
-                Arg::Value(expr) => self.assigns(expr, &env, seen),
-                Arg::Operator(Operator::Lambda(lambda)) => self.assigns(&lambda.body, &env, seen),
-                Arg::Operator(Operator::Named(callee, _)) => {
-                    self.call_assigns(callee, &[], &env, seen)
-                }
-            };
+            return self.arg_assigns(arg, &env, seen);
         }
+
         match self.settings.constants.get(&decl).cloned() {
             Some(Replacement::Definition(def)) => self.def_assigns(def, &Env::default(), seen),
             _ => self.init && self.settings.variables.contains_key(&decl),
@@ -295,15 +279,18 @@ impl<'t> Compiler<'t> {
         if seen.contains(&id) {
             return false;
         }
-        let found = match self.tree.defs.get(id.0 as usize).map(|def| &def.body) {
-            Some(Body::Expr(body) | Body::Function(_, body)) => {
-                seen.push(id);
-                let found = self.assigns(body, env, seen);
-                seen.pop();
-                found
-            }
+
+        seen.push(id);
+        let mut found = match &self.definition(id).body {
+            Body::Expr(body) | Body::Function(_, body) => self.assigns(body, env, seen),
             _ => false,
         };
+        for other in self.settings.replacing_definitions(id) {
+            found = found || self.def_assigns(other, &Env::default(), seen);
+        }
+        seen.pop();
+
+        // The search skips the definitions in `seen`, so "no" is only certain if there are none.
         if plain && (found || seen.is_empty()) {
             self.known_assigns.insert(id, found);
         }

@@ -4,12 +4,11 @@ use std::rc::Rc;
 
 use crate::resolve::tree::{self, Body, Callee, ExprKind, LocalId, Pattern, Quantifier};
 use crate::source::Span;
-use crate::value::Value;
 
 use super::env::{Binding, Env, Frame};
 use super::info::{Code, Info};
 use super::ir::{Bind, Binder, Expr, Kind, PathExpr, RecursiveExpr, SlotId, Step, Target};
-use super::{Compiler, Result, internal};
+use super::{Compiler, Result};
 
 /// The error for a name without a set, as in `\E x : p`.
 pub(super) const UNBOUNDED: &str = "a name without a set cannot be evaluated: write x \\in S";
@@ -49,7 +48,7 @@ impl<'t> Compiler<'t> {
             ExprKind::Function(binders, body) => {
                 self.bind(binders, body, env, Kind::Function, span)
             }
-            _ => Err(super::internal(span, "an expression that binds no names")),
+            _ => unreachable!("an expression that binds no names"),
         }
     }
 
@@ -63,6 +62,7 @@ impl<'t> Compiler<'t> {
         let Some(mut bound) = self.bound_names(binders, env)? else {
             return Ok(self.fail(UNBOUNDED, span));
         };
+
         if !self.primed {
             self.add_early_conditions(body, &mut bound, true);
         }
@@ -99,10 +99,12 @@ impl<'t> Compiler<'t> {
         let body = self.expr(body, &env)?;
         info.add(&body.info);
         info.remove_bound(slots);
-        let kind = match build(Box::new(Bind {
+
+        let bind = Box::new(Bind {
             binders,
             body: body.expr,
-        })) {
+        });
+        let kind = match build(bind) {
             Kind::Function(bind) => function(*bind),
             kind => kind,
         };
@@ -119,8 +121,9 @@ impl<'t> Compiler<'t> {
             binders: Box::default(),
             env: env.clone(),
             slots: Vec::new(),
-            info: Info::from_parts(std::iter::empty()),
+            info: Info::leaf(),
         };
+
         let mut codes = Vec::new();
         for binder in binders {
             let Some(set) = &binder.set else {
@@ -134,6 +137,7 @@ impl<'t> Compiler<'t> {
                 set: set.expr,
             });
         }
+
         bound.binders = codes.into_boxed_slice();
         Ok(Some(bound))
     }
@@ -151,51 +155,44 @@ impl<'t> Compiler<'t> {
     }
 
     fn bound_name(&mut self, local: tree::LocalId, bound: &mut Bound<'t>) -> SlotId {
-        let slot = self.frame.slot();
-        let binding = Binding::Slot {
-            slot,
-            depth: self.frame.depth,
-        };
-        bound.env = bound.env.with(local, Rc::new(binding));
+        let (slot, binding) = self.new_slot();
+        bound.env = bound.env.with(local, binding);
         bound.slots.push(slot);
         slot
     }
 }
 
 /// Returns a function. `[x \in S |-> f[x]]` gets its own kind, which copies the values of `f`.
-fn function(mut bind: Bind) -> Kind {
-    let part = match (&*bind.binders, &bind.body.kind) {
-        (
-            [
-                Binder {
-                    target: Target::Slot(slot),
-                    ..
-                },
-            ],
-            Kind::Path(path),
-        ) => is_element(path, *slot),
-        _ => false,
-    };
-    if !part {
-        return Kind::Function(Box::new(bind));
-    }
-    let whole = std::mem::replace(&mut bind.body.kind, Kind::Const(Value::Bool(false)));
-    match (whole, bind.binders.into_vec().pop()) {
-        (Kind::Path(path), Some(binder)) => Kind::Restrict(Box::new([binder.set, path.root])),
-        (kind, _) => kind,
+fn function(bind: Bind) -> Kind {
+    let Bind { binders, body } = bind;
+    match body.kind {
+        Kind::Path(path) if is_element(&path, &binders) => {
+            let binder = binders.into_vec().remove(0);
+            Kind::Restrict(Box::new([binder.set, path.root]))
+        }
+        _ => Kind::Function(Box::new(Bind { binders, body })),
     }
 }
 
-/// Whether a path is `f[x]`, where `x` is this slot and `f` does not depend on it.
-fn is_element(path: &PathExpr, slot: SlotId) -> bool {
-    let index = matches!(&*path.steps, [Step::Index(Expr { kind: Kind::Slot(index), .. }, _)] if *index == slot);
-    let root = match path.root.kind {
+/// Checks whether a path is `f[x]`, where `x` is the only bound name and `f` does not depend on it.
+fn is_element(path: &PathExpr, binders: &[Binder]) -> bool {
+    let ([binder], [Step::Index(index, _)]) = (binders, &*path.steps) else {
+        return false;
+    };
+    let (Target::Slot(slot), Kind::Slot(index)) = (&binder.target, &index.kind) else {
+        return false;
+    };
+
+    let is_independent = match &path.root.kind {
         Kind::Slot(root) => root != slot,
         Kind::Const(_) | Kind::Var(_) | Kind::Lazy(..) | Kind::Param(_) => true,
         _ => false,
     };
-    index && root
+    index == slot && is_independent
 }
+
+/// The name of a function that does not refer to itself.
+const ANONYMOUS: LocalId = LocalId(u32::MAX);
 
 /// A definition of a function.
 struct Defined<'t> {
@@ -207,8 +204,8 @@ struct Defined<'t> {
 
 /// Recursive functions, and functions with an infinite domain.
 impl<'t> Compiler<'t> {
-    /// Compiles `f[x]` without creating `f`, if `f` is recursive or has an infinite domain. Returns `None` for other
-    /// functions.
+    /// Compiles `f[x]` without creating `f`, if `f` is recursive or has an infinite domain. Returns
+    /// `None` for other functions.
     pub(super) fn apply_defined(
         &mut self,
         function: &'t tree::Expr,
@@ -220,36 +217,32 @@ impl<'t> Compiler<'t> {
             let arg = self.expr(arg, env)?;
             let mut info = Info::from_parts([&arg.info]);
             let hops = self.hops_to_slot(slot, depth, &mut info);
-            return Ok(Some(self.code(
-                Kind::Memo(slot, hops, Box::new(arg.expr)),
-                info,
-                span,
-            )));
+            let kind = Kind::Memo(slot, hops, Box::new(arg.expr));
+            return Ok(Some(self.code(kind, info, span)));
         }
+
         let Some(defined) = self.defined(function, env) else {
             return Ok(None);
         };
         if !self.is_infinite(&defined) {
             return Ok(None);
         }
+
         let argument = self.expr(arg, env)?;
-        let local = defined.local.unwrap_or(LocalId(u32::MAX));
+        let local = defined.local.unwrap_or(ANONYMOUS);
         self.recursive_function(local, defined.function, &defined.env, Some(argument))
             .map(Some)
     }
 
     /// Compiles the domain of a recursive function in its own body.
     pub(super) fn memo_domain(&mut self, slot: SlotId, depth: u32, span: Span) -> Code {
-        let mut info = Info {
-            height: 1,
-            ..Info::default()
-        };
+        let mut info = Info::leaf();
         let hops = self.hops_to_slot(slot, depth, &mut info);
         self.code(Kind::MemoDomain(slot, hops), info, span)
     }
 
     /// Returns the number of links to the frame of a slot, and adds the slot to the dependencies.
-    fn hops_to_slot(&self, slot: SlotId, depth: u32, info: &mut Info) -> u32 {
+    pub(super) fn hops_to_slot(&self, slot: SlotId, depth: u32, info: &mut Info) -> u32 {
         let hops = self.frame.depth.saturating_sub(depth);
         if hops == 0 {
             info.free.insert(slot)
@@ -279,12 +272,13 @@ impl<'t> Compiler<'t> {
                 },
                 _ => None,
             },
-            ExprKind::Call(Callee::Def(id, path), _) if path.is_empty() => {
+            ExprKind::Call(Callee::Def(id, path), args) if path.is_empty() && args.is_empty() => {
                 let env = self.env_of(*id, env.outside());
-                if self.replacement(*id, &env).is_some() {
+                if self.is_replaced(*id, &env, function.span) {
                     return None;
                 }
-                match &self.tree.defs.get(id.0 as usize)?.body {
+
+                match &self.definition(*id).body {
                     Body::Function(local, function) => Some(Defined {
                         local: Some(*local),
                         function,
@@ -304,18 +298,27 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    /// Whether the domain is known to be infinite.
+    /// Checks whether the domain is known to be infinite.
     fn is_infinite(&mut self, defined: &Defined<'t>) -> bool {
         let ExprKind::Function(binders, _) = &*defined.function.kind else {
             return false;
         };
-        binders.iter().filter_map(|binder| binder.set.as_ref()).any(|set| {
-            let code = self.expr(set, &defined.env);
-            matches!(code, Ok(Code { expr: Expr { kind: Kind::Const(set), .. }, .. }) if is_infinite(&set))
-        })
+
+        for binder in binders {
+            // An error is reported later, when the function itself is compiled.
+            if let Some(set) = &binder.set
+                && let Ok(code) = self.expr(set, &defined.env)
+                && let Kind::Const(set) = &code.expr.kind
+                && matches!(set.is_finite_set(), Ok(false))
+            {
+                return true;
+            }
+        }
+        false
     }
 
-    /// Compiles a function that `local` refers to in its body. With an argument, only this value is evaluated.
+    /// Compiles a function that `local` refers to in its body. With an argument, only this value is
+    /// evaluated.
     pub(super) fn recursive_function(
         &mut self,
         local: LocalId,
@@ -325,14 +328,15 @@ impl<'t> Compiler<'t> {
     ) -> Result<Code> {
         let span = function.span;
         let ExprKind::Function(binders, body) = &*function.kind else {
-            return Err(internal(span, "a function without a body"));
+            unreachable!("a function without a body");
         };
+
         let domain = self.domain(binders, env, span)?;
         let mut info = Info::from_parts([&domain.info]);
-        let argument = argument.map(|code| {
-            info.add(&code.info);
-            code.expr
-        });
+        if let Some(argument) = &argument {
+            info.add(&argument.info);
+        }
+
         let memo = self.frame.slot();
         let inner = env.with(
             local,
@@ -342,24 +346,19 @@ impl<'t> Compiler<'t> {
             }),
         );
         let unit = self.function_unit(local, binders, body, &inner)?;
-        if let Some(of) = self
-            .program
-            .units
-            .get(unit.0 as usize)
-            .and_then(|unit| unit.info.as_ref())
-        {
-            // The body always reads this frame for the known values. The function may still be constant.
-            info.add(&Info {
-                outer: of.outer && !env.is_empty(),
-                ..of.clone()
-            });
-        }
+
+        // The body always reads this frame for the known values. The function may still be
+        // constant.
+        let mut body_info = self.unit_info(unit).clone();
+        body_info.outer &= !env.is_empty();
+        info.add(&body_info);
+
         info.remove_bound([memo]);
         let recursive = RecursiveExpr {
             domain: domain.expr,
             unit,
             memo,
-            argument,
+            argument: argument.map(|code| code.expr),
         };
         Ok(self.code(Kind::Recursive(Box::new(recursive)), info, span))
     }
@@ -367,16 +366,15 @@ impl<'t> Compiler<'t> {
     fn domain(&mut self, binders: &'t [tree::Binder], env: &Env<'t>, span: Span) -> Result<Code> {
         let sets = binders.iter().filter_map(|binder| binder.set.as_ref());
         let (codes, info) = self.exprs(sets, env)?;
-        let mut codes = codes.into_vec();
-        match codes.len() {
-            1 => match codes.pop() {
-                Some(expr) => Ok(Code { expr, info }),
-                None => Err(internal(span, "a function without a domain")),
-            },
-            _ => Ok(self.code(Kind::Product(codes.into_boxed_slice()), info, span)),
+
+        if codes.len() == 1 {
+            let expr = codes.into_vec().remove(0);
+            return Ok(Code { expr, info });
         }
+        Ok(self.code(Kind::Product(codes), info, span))
     }
 
+    /// Compiles the body of a recursive function, which runs in a frame of its own.
     fn function_unit(
         &mut self,
         local: LocalId,
@@ -388,39 +386,35 @@ impl<'t> Compiler<'t> {
         let mut inner = env.clone();
         let mut targets = Vec::new();
         for binder in binders {
-            let mut slot = |local: LocalId| -> SlotId {
+            let mut slots = Vec::new();
+            for local in binder.locals() {
                 let slot = frame.slot();
-                inner = inner.with(
-                    local,
-                    Rc::new(Binding::Slot {
-                        slot,
-                        depth: frame.depth,
-                    }),
-                );
-                slot
-            };
-            targets.push(match &binder.pattern {
-                Pattern::Name(local) => Target::Slot(slot(*local)),
-                Pattern::Tuple(locals) => {
-                    Target::Tuple(locals.iter().map(|local| slot(*local)).collect())
-                }
+                let depth = frame.depth;
+                inner = inner.with(*local, Rc::new(Binding::Slot { slot, depth }));
+                slots.push(slot);
+            }
+
+            targets.push(match binder.pattern {
+                Pattern::Name(_) => Target::Slot(slots[0]),
+                Pattern::Tuple(_) => Target::Tuple(slots.into_boxed_slice()),
             });
         }
-        let name = if local.0 == u32::MAX {
+
+        let name = if local == ANONYMOUS {
             Rc::from("function")
         } else {
             self.local_name(local)
         };
         let unit = self.empty_unit(name, Vec::new());
-        if let Some(unit) = self.program.units.get_mut(unit.0 as usize) {
-            unit.targets = Some(targets.into_boxed_slice());
-        }
+        self.program.units[unit.0 as usize].targets = Some(targets.into_boxed_slice());
+
         self.fill_unit(unit, frame, |compiler| compiler.expr(body, &inner))?;
         Ok(unit)
     }
 }
 
-/// Returns the slot and the depth of the known values, if this is the name of a recursive function in its own body.
+/// Returns the slot and the depth of the known values, if this is the name of a recursive function
+/// in its own body.
 pub(super) fn memo(function: &tree::Expr, env: &Env<'_>) -> Option<(SlotId, u32)> {
     let ExprKind::Local(local) = &*function.kind else {
         return None;
@@ -429,8 +423,4 @@ pub(super) fn memo(function: &tree::Expr, env: &Env<'_>) -> Option<(SlotId, u32)
         Binding::Memo { slot, depth } => Some((*slot, *depth)),
         _ => None,
     }
-}
-
-fn is_infinite(set: &Value) -> bool {
-    matches!(set, Value::Lazy(_)) && !set.is_finite_set().unwrap_or(true)
 }

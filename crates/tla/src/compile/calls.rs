@@ -1,5 +1,5 @@
-//! Compiles calls. Most operators are inlined. Recursive operators, and operators that are passed to them, become
-//! units.
+//! Compiles calls. Most operators are inlined. Recursive operators, and operators that are passed
+//! to them, become units.
 
 use std::rc::Rc;
 
@@ -12,10 +12,8 @@ use super::env::{Binding, Env, Frame, RecursiveOperator};
 use super::info::{Code, Info};
 use super::ir::{Argument, CallExpr, Expr, Kind, Unit, UnitId};
 use super::names::same_instance;
-use super::{
-    Compiler, ConstantValue, INLINE_DEPTH, INLINE_SITES, Pending, Replacement, ReplacementScope,
-    Result, internal,
-};
+use super::replacement::Meaning;
+use super::{Compiler, ConstantValue, MAX_INLINE_DEPTH, MAX_INLINE_SITES, Pending, Result};
 
 /// Calls.
 impl<'t> Compiler<'t> {
@@ -27,42 +25,42 @@ impl<'t> Compiler<'t> {
         args: &[Rc<Binding<'t>>],
         span: Span,
     ) -> Result<Code> {
-        let env = self.env_of(id, env);
-        match self.replacement(id, &env) {
-            Some(Replacement::Value(value)) => return Ok(self.constant_code(value, span)),
-            Some(Replacement::Definition(other)) if other != id => {
-                return self.def(other, Env::default(), args, span);
-            }
-            _ => {}
-        }
-        let memorable = args.is_empty() && env.instance.is_none();
-        if memorable && let Some(ConstantValue::Known(value)) = self.constants.get(&id).cloned() {
+        let (id, env) = match self.meaning(id, env, span) {
+            Meaning::Definition(id, env) => (id, env),
+            Meaning::Value(value) => return Ok(self.constant_code(value, span)),
+        };
+
+        // Without arguments and instances, all uses of the definition can share one value.
+        let is_shared = args.is_empty() && env.instance.is_none();
+        if is_shared && let Some(ConstantValue::Known(value)) = self.constants.get(&id).cloned() {
             return Ok(self.constant_code(value, span));
         }
+
         let mut code = self.nested(span, |compiler| compiler.body(id, &env, args, span))?;
-        if memorable && code.info.random && code.info.is_constant() {
+        if !is_shared {
+            return Ok(code);
+        }
+
+        // Like TLC, draw the random values of a constant definition only once.
+        if code.info.random && code.info.is_constant() {
             self.fold(&mut code);
         }
-        if memorable && let Kind::Const(value) = &code.expr.kind {
+        if let Kind::Const(value) = &code.expr.kind {
             self.constants
                 .insert(id, ConstantValue::Known(value.clone()));
+            return Ok(code);
         }
-        let is_late = !code.info.varies
-            && !matches!(
-                code.expr.kind,
-                Kind::Const(_) | Kind::Fail(_) | Kind::Late(..)
-            );
-        if memorable && is_late && self.settings.constant_definitions.contains(&id) {
+
+        let is_late =
+            !code.info.varies && !matches!(code.expr.kind, Kind::Fail(_) | Kind::Late(..));
+        if is_late && self.settings.constant_definitions.contains(&id) {
             return Ok(self.late_constant(id, code, span));
         }
-        Ok(if memorable {
-            self.shared(id, code)
-        } else {
-            code
-        })
+        Ok(self.shared(id, code))
     }
 
-    /// Marks the value of a definition that only depends on the variables, and that takes long to compute.
+    /// Marks the value of a definition that only depends on the variables, and that takes long to
+    /// compute.
     fn shared(&mut self, id: DefId, mut code: Code) -> Code {
         let info = &code.info;
         let depends_on_more =
@@ -78,6 +76,7 @@ impl<'t> Compiler<'t> {
                 | Kind::Higher(_)
                 | Kind::Call(_)
         );
+
         if is_slow && !depends_on_more && !is_unusual {
             let site = code.expr.site;
             code.expr = Expr {
@@ -89,16 +88,15 @@ impl<'t> Compiler<'t> {
         code
     }
 
-    /// Makes all uses of a constant definition share one value, which is computed when it is first needed.
+    /// Makes all uses of a constant definition share one value, which is computed when it is first
+    /// needed.
     fn late_constant(&mut self, id: DefId, code: Code, span: Span) -> Code {
-        let value = match self
-            .constants
-            .entry(id)
-            .or_insert_with(|| ConstantValue::Late(Rc::default()))
-        {
+        let entry = self.constants.entry(id);
+        let value = match entry.or_insert_with(|| ConstantValue::Late(Rc::default())) {
             ConstantValue::Late(value) => value.clone(),
             ConstantValue::Known(_) => return code,
         };
+
         let info = Info {
             height: code.info.height.saturating_add(1),
             late: true,
@@ -107,40 +105,14 @@ impl<'t> Compiler<'t> {
         self.code(Kind::Late(value, Box::new(code.expr)), info, span)
     }
 
-    /// Returns the environment of a definition. It is empty if the definition does not depend on instances.
+    /// Returns the environment of a definition. It is empty if the definition does not depend on
+    /// instances.
     pub(super) fn env_of(&self, id: DefId, env: Env<'t>) -> Env<'t> {
-        let closed = self
-            .tree
-            .defs
-            .get(id.0 as usize)
-            .is_some_and(|def| def.closed);
-        if closed { env.closed() } else { env }
-    }
-
-    /// Returns the replacement of a definition that is reached through the instances of `env`.
-    pub(super) fn replacement(&self, id: DefId, env: &Env<'t>) -> Option<Replacement> {
-        let (through, replacement) = self.settings.overrides.get(&id)?;
-        let through = match through {
-            ReplacementScope::Instances(through) => through,
-            ReplacementScope::Plain if env.named => return None,
-            ReplacementScope::Plain | ReplacementScope::Any => return Some(replacement.clone()),
-        };
-        let mut instance = env.instance.as_ref();
-        for id in through.iter().rev() {
-            let here = instance.filter(|here| here.instance == *id)?;
-            instance = here.env.instance.as_ref();
+        if self.definition(id).closed {
+            env.closed()
+        } else {
+            env
         }
-        instance.is_none().then(|| replacement.clone())
-    }
-
-    /// Returns the replacement of a definition for references in the file of `span`.
-    pub(super) fn scoped_replacement(&self, id: DefId, span: Span) -> Option<Replacement> {
-        let here = |(file, def, _): &&(_, DefId, _)| *file == span.file && *def == id;
-        self.settings
-            .scoped
-            .iter()
-            .find(here)
-            .map(|(_, _, replacement)| replacement.clone())
     }
 
     #[inline(never)]
@@ -151,14 +123,13 @@ impl<'t> Compiler<'t> {
         args: &[Rc<Binding<'t>>],
         span: Span,
     ) -> Result<Code> {
-        let Some(def) = self.tree.defs.get(id.0 as usize) else {
-            return Err(internal(span, "a definition is missing"));
-        };
+        let def = self.definition(id);
         match &def.body {
-            Body::Native => match standard::native(self.tree, def) {
-                Some(native) => self.native(native, args, span),
-                None => Err(internal(span, "a native operator is missing")),
-            },
+            Body::Native => {
+                let native = standard::native(self.tree, def)
+                    .expect("the resolver takes native operators from our table");
+                self.native(native, args, span)
+            }
             Body::Expr(body) if def.recursive || self.stops_inlining() => {
                 let unit = self.unit_of(id, def, body, env)?;
                 self.call_unit(unit, 0, args, span)
@@ -167,13 +138,14 @@ impl<'t> Compiler<'t> {
             Body::Function(local, function) => self.in_inlined_call(&def.name, span, |compiler| {
                 compiler.recursive_function(*local, function, env, None)
             }),
-            Body::Missing => Err(internal(span, "a definition is announced and missing")),
+            Body::Missing => unreachable!("a definition is announced and missing"),
         }
     }
 
-    /// Whether further calls become units.
+    /// Checks whether further calls become units.
     fn stops_inlining(&self) -> bool {
-        self.nesting > INLINE_DEPTH || self.program.sites.len() - self.first_site > INLINE_SITES
+        self.nesting > MAX_INLINE_DEPTH
+            || self.program.sites.len() - self.first_site > MAX_INLINE_SITES
     }
 
     #[inline(never)]
@@ -186,7 +158,7 @@ impl<'t> Compiler<'t> {
         args: &[Rc<Binding<'t>>],
         span: Span,
     ) -> Result<Code> {
-        let inner = self.bind_params(params, env, args, span)?;
+        let inner = self.bind_params(params, env, args);
         self.in_inlined_call(name, span, |compiler| compiler.expr(body, &inner))
     }
 
@@ -196,15 +168,14 @@ impl<'t> Compiler<'t> {
         params: &[Param],
         env: &Env<'t>,
         args: &[Rc<Binding<'t>>],
-        span: Span,
-    ) -> Result<Env<'t>> {
-        if params.len() != args.len() {
-            return Err(internal(span, "a call has the wrong number of arguments"));
+    ) -> Env<'t> {
+        assert_eq!(params.len(), args.len(), "the resolver checks arities");
+
+        let mut env = env.clone();
+        for (param, arg) in params.iter().zip(args) {
+            env = env.with(param.local, arg.clone());
         }
-        let bind = |env: Env<'t>, (param, arg): (&Param, &Rc<Binding<'t>>)| {
-            env.with(param.local, arg.clone())
-        };
-        Ok(params.iter().zip(args).fold(env.clone(), bind))
+        env
     }
 
     /// Compiles a call of a bound operator.
@@ -234,7 +205,7 @@ impl<'t> Compiler<'t> {
             }
             Binding::Param { slot, depth, .. } => self.apply_param(*slot, *depth, &args, span),
             _ if args.is_empty() => self.bound(binding, span),
-            _ => Err(internal(span, "a value is called like an operator")),
+            _ => unreachable!("a value is called like an operator"),
         }
     }
 
@@ -247,13 +218,9 @@ impl<'t> Compiler<'t> {
         args: &[Rc<Binding<'t>>],
         span: Span,
     ) -> Result<Code> {
-        let mut info = Info::slot(slot);
+        let mut info = Info::leaf();
         let args = self.arguments(args, &vec![0; args.len()], span, &mut info)?;
-        let hops = self.frame.depth.saturating_sub(depth);
-        if hops > 0 {
-            info.free.remove(slot);
-            info.outer = true;
-        }
+        let hops = self.hops_to_slot(slot, depth, &mut info);
         Ok(self.code(Kind::Apply(slot, hops, args), info, span))
     }
 
@@ -265,9 +232,11 @@ impl<'t> Compiler<'t> {
         span: Span,
         info: &mut Info,
     ) -> Result<Box<[Argument]>> {
-        let each = args.iter().zip(arities);
-        each.map(|(arg, arity)| self.argument(arg, *arity, span, info))
-            .collect()
+        let mut arguments = Vec::with_capacity(args.len());
+        for (arg, arity) in args.iter().zip(arities) {
+            arguments.push(self.argument(arg, *arity, span, info)?);
+        }
+        Ok(arguments.into_boxed_slice())
     }
 
     fn argument(
@@ -280,6 +249,7 @@ impl<'t> Compiler<'t> {
         if arity > 0 {
             return self.operator_argument(arg, arity, span, info);
         }
+
         let code = self.strict(arg, span)?;
         info.add(&code.info);
         if matches!(
@@ -288,6 +258,7 @@ impl<'t> Compiler<'t> {
         ) {
             return Ok(Argument::Ready(code.expr));
         }
+
         let eager = is_cheap(&code.expr);
         let lazy = self.delay(code.expr, code.info.height, code.info.is_volatile());
         Ok(if eager {
@@ -306,12 +277,7 @@ impl<'t> Compiler<'t> {
     ) -> Result<Argument> {
         match &**arg {
             Binding::Param { slot, depth, .. } => {
-                let hops = self.frame.depth.saturating_sub(*depth);
-                if hops == 0 {
-                    info.free.insert(*slot)
-                } else {
-                    info.outer = true
-                }
+                let hops = self.hops_to_slot(*slot, *depth, info);
                 Ok(Argument::Received(*slot, hops))
             }
             Binding::Recursive(operator) => {
@@ -343,7 +309,7 @@ impl<'t> Compiler<'t> {
     }
 }
 
-/// Whether an argument can be evaluated quickly, so that this is done before the call.
+/// Checks whether an argument can be evaluated quickly, so that this is done before the call.
 fn is_cheap(expr: &Expr) -> bool {
     match &expr.kind {
         Kind::Const(_)
@@ -369,6 +335,7 @@ fn is_cheap(expr: &Expr) -> bool {
 
 /// Units.
 impl<'t> Compiler<'t> {
+    /// Returns the unit of a definition. Each instance has its own unit, with and without a prime.
     pub(super) fn unit_of(
         &mut self,
         id: DefId,
@@ -376,17 +343,19 @@ impl<'t> Compiler<'t> {
         body: &'t tree::Expr,
         env: &Env<'t>,
     ) -> Result<UnitId> {
-        let known = self.units.iter().find(|(known, instance, prime, _)| {
-            *known == id
-                && *prime == self.primed
+        for (known, instance, primed, unit) in &self.units {
+            if *known == id
+                && *primed == self.primed
                 && same_instance(instance.as_ref(), env.instance.as_ref())
-        });
-        if let Some((_, _, _, unit)) = known {
-            return Ok(*unit);
+            {
+                return Ok(*unit);
+            }
         }
+
         let unit = self.new_unit(&def.name, &def.params);
         self.units
             .push((id, env.instance.clone(), self.primed, unit));
+
         let pending = Pending {
             unit,
             params: &def.params,
@@ -394,7 +363,8 @@ impl<'t> Compiler<'t> {
             env: env.clone(),
             primed: self.primed,
         };
-        if self.nesting > INLINE_DEPTH {
+        // A long chain of definitions must not overflow the stack of the compiler.
+        if self.nesting > MAX_INLINE_DEPTH {
             self.pending.push(pending);
         } else {
             self.compile_unit(&pending)?;
@@ -422,22 +392,20 @@ impl<'t> Compiler<'t> {
 
     /// Returns the unit of a recursive operator of a `LET`.
     pub(super) fn recursive_unit(&mut self, operator: &RecursiveOperator<'t>) -> Result<UnitId> {
-        let at = usize::from(self.primed);
-        let mut known = operator.unit.get();
-        if let Some(Some(unit)) = known.get(at) {
-            return Ok(*unit);
+        let index = usize::from(self.primed);
+        let mut units = operator.unit.get();
+        if let Some(unit) = units[index] {
+            return Ok(unit);
         }
+
+        // The unit is recorded first, because its body calls it.
         let unit = self.new_unit(&operator.name, &operator.lambda.params);
-        if let Some(place) = known.get_mut(at) {
-            *place = Some(unit);
-        }
-        operator.unit.set(known);
-        let Some(env) = operator.env.borrow().clone() else {
-            return Err(internal(
-                operator.lambda.span,
-                "a recursive operator has no environment",
-            ));
-        };
+        units[index] = Some(unit);
+        operator.unit.set(units);
+
+        let env = operator.env.borrow().clone();
+        let env = env.expect("the operator is only used inside of its LET");
+
         let frame = Frame::new(operator.frame.depth + 1, 1);
         let inner = bind_slots(&operator.lambda.params, &env, &frame, self.primed);
         self.fill_unit(unit, frame, |compiler| {
@@ -456,28 +424,21 @@ impl<'t> Compiler<'t> {
     ) -> Result<UnitId> {
         let unit = self.empty_unit(Rc::from("LAMBDA"), vec![0; arity]);
         let frame = Frame::new(self.frame.depth + 1, 1);
-        let depth = frame.depth;
-        let primed = self.primed;
-        let param = |_| {
-            Rc::new(Binding::Param {
-                slot: frame.slot(),
-                depth,
-                primed,
-            })
-        };
-        let args: Vec<_> = (0..arity).map(param).collect();
+        let args = (0..arity)
+            .map(|_| param_binding(&frame, self.primed))
+            .collect();
+
         self.fill_unit(unit, frame, |compiler| {
             compiler.call_bound(operator, args, span)
         })?;
-        if let Some(of) = self
-            .program
-            .units
-            .get(unit.0 as usize)
-            .and_then(|unit| unit.info.as_ref())
-        {
-            info.add(of);
-        }
+        info.add(self.unit_info(unit));
         Ok(unit)
+    }
+
+    /// Returns the dependencies of a unit whose body has been compiled.
+    pub(super) fn unit_info(&self, unit: UnitId) -> &Info {
+        let unit = &self.program.units[unit.0 as usize];
+        unit.info.as_ref().expect("the unit has been compiled")
     }
 
     /// Compiles the body of a unit as an action.
@@ -488,26 +449,27 @@ impl<'t> Compiler<'t> {
         body: &'t tree::Expr,
         env: &Env<'t>,
     ) -> Result<()> {
-        let slots = self
-            .program
-            .units
-            .get(unit.0 as usize)
-            .map_or(1, |unit| unit.frame as u32);
+        let slots = self.program.units[unit.0 as usize].frame as u32;
         let frame = Frame::new(0, 1);
         let inner = bind_slots(&def.params, env, &frame, self.primed);
         frame.slots.set(slots.max(frame.slots.get()));
+
         let outer = std::mem::replace(&mut self.frame, frame.clone());
-        let (call, composition) = (self.call.take(), self.composition.take());
+        let call = self.call.take();
+        let composition = self.composition.take();
+
         self.open_units.push(unit);
-        let act = self.action_code(body, &inner, false);
+        let result = self.action_code(body, &inner, false);
         self.open_units.pop();
-        (self.call, self.composition) = (call, composition);
+
+        self.call = call;
+        self.composition = composition;
         self.frame = outer;
-        let (act, _) = act?;
-        if let Some(unit) = self.program.units.get_mut(unit.0 as usize) {
-            unit.frame = frame.slots.get() as usize;
-            unit.action = Some(act);
-        }
+
+        let (action, _) = result?;
+        let unit = &mut self.program.units[unit.0 as usize];
+        unit.frame = frame.size();
+        unit.action = Some(action);
         Ok(())
     }
 
@@ -547,22 +509,29 @@ impl<'t> Compiler<'t> {
         } else {
             self.composition
         };
+
         self.open_units.push(unit);
         let code = make(self);
         self.open_units.pop();
-        (self.call, self.composition) = (call, composition);
+
+        self.call = call;
+        self.composition = composition;
         self.frame = outer;
-        let code = code?;
-        if let Some(unit) = self.program.units.get_mut(unit.0 as usize) {
-            let mut info = code.info;
-            info.free = Default::default();
-            unit.frame = frame.slots.get() as usize;
-            (unit.body, unit.info) = (Some(code.expr), Some(info));
-        }
+
+        let Code { expr, mut info } = code?;
+        // The slots of the unit have no meaning in the frame of a caller.
+        info.free = Default::default();
+
+        let unit = &mut self.program.units[unit.0 as usize];
+        // The body may already exist as an action, which can need more slots.
+        unit.frame = unit.frame.max(frame.size());
+        unit.body = Some(expr);
+        unit.info = Some(info);
         Ok(())
     }
 
-    /// Compiles a call of a unit. `hops` is the number of links to the frame that surrounds its definition.
+    /// Compiles a call of a unit. `hops` is the number of links to the frame that surrounds its
+    /// definition.
     pub(super) fn call_unit(
         &mut self,
         unit: UnitId,
@@ -570,31 +539,22 @@ impl<'t> Compiler<'t> {
         args: &[Rc<Binding<'t>>],
         span: Span,
     ) -> Result<Code> {
-        let mut info = Info {
-            height: 1,
-            ..Info::default()
-        };
+        let mut info = Info::leaf();
         let arities = self.unit_call_info(unit, &mut info);
-        if arities.len() != args.len() {
-            return Err(internal(span, "a call has the wrong number of arguments"));
-        }
+        assert_eq!(arities.len(), args.len(), "the resolver checks arities");
+
         let args = self.arguments(args, &arities, span, &mut info)?;
-        Ok(self.code(
-            Kind::Call(Box::new(CallExpr { unit, hops, args })),
-            info,
-            span,
-        ))
+        let call = Box::new(CallExpr { unit, hops, args });
+        Ok(self.code(Kind::Call(call), info, span))
     }
 
     /// Adds the dependencies of a call to `info`, and returns the arities of the parameters.
     pub(super) fn unit_call_info(&mut self, unit: UnitId, info: &mut Info) -> Vec<usize> {
-        let Some(of) = self.program.units.get(unit.0 as usize) else {
-            return Vec::new();
-        };
-        match &of.info {
-            Some(of) => info.add(of),
-            // A recursive call adds nothing. The dependencies of other units that are still being compiled are not
-            // known yet.
+        let callee = &self.program.units[unit.0 as usize];
+        match &callee.info {
+            Some(body_info) => info.add(body_info),
+            // A recursive call adds nothing. The dependencies of other units that are still being
+            // compiled are not known yet.
             None if self.open_units.last() == Some(&unit) => info.add(&Info::default()),
             None => {
                 info.add(&Info {
@@ -602,24 +562,29 @@ impl<'t> Compiler<'t> {
                     maybe_primed: true,
                     ..Info::default()
                 });
-                (0..self.program.variables.len() as u32).for_each(|var| info.reads.insert(var));
+                for var in 0..self.program.variables.len() {
+                    info.reads.insert(var as u32);
+                }
             }
         }
-        of.params.clone()
+
+        callee.params.clone()
     }
 }
 
-fn bind_slots<'t>(params: &[Param], env: &Env<'t>, frame: &Rc<Frame>, primed: bool) -> Env<'t> {
-    let depth = frame.depth;
-    let bind = |env: Env<'t>, param: &Param| {
-        env.with(
-            param.local,
-            Rc::new(Binding::Param {
-                slot: frame.slot(),
-                depth,
-                primed,
-            }),
-        )
-    };
-    params.iter().fold(env.clone(), bind)
+/// Binds each parameter of a unit to a new slot of its frame.
+fn bind_slots<'t>(params: &[Param], env: &Env<'t>, frame: &Frame, primed: bool) -> Env<'t> {
+    let mut env = env.clone();
+    for param in params {
+        env = env.with(param.local, param_binding(frame, primed));
+    }
+    env
+}
+
+fn param_binding<'t>(frame: &Frame, primed: bool) -> Rc<Binding<'t>> {
+    Rc::new(Binding::Param {
+        slot: frame.slot(),
+        depth: frame.depth,
+        primed,
+    })
 }

@@ -8,9 +8,10 @@ use super::action::ActionCode;
 use super::env::{Env, Suspended};
 use super::info::{Code, Info};
 use super::ir::{Action, Composition, Kind};
-use super::{Compiler, Result, internal};
+use super::{Compiler, Result};
 
-/// The amount of code after which expressions are not repeated any more in the second action of `\cdot`.
+/// The amount of code after which expressions are not repeated any more in the second action of
+/// `\cdot`.
 const MAX_REPEATED_CODE: usize = 400_000;
 
 /// The composition of actions, `A \cdot B`.
@@ -22,24 +23,30 @@ impl<'t> Compiler<'t> {
         span: Span,
     ) -> Result<ActionCode> {
         let [first, second] = args else {
-            return Err(internal(span, "a composition without two sides"));
+            unreachable!("a composition without two sides");
         };
-        let first = self.action_code(first, env, false)?;
+        let (first, first_info) = self.action_code(first, env, false)?;
+
+        // Collect the variables that the second action reads. An outer composition needs them, too.
         let outer = self.composition.replace(self.frame.depth);
         let before = std::mem::take(&mut self.intermediate);
         let second = self.action_code(second, env, false);
         self.composition = outer;
         let read: Box<[u32]> = self.intermediate.iter().collect();
         self.intermediate.extend(&before);
-        let second = second?;
-        let mut info = Info::from_parts([&first.1, &second.1]);
+        let (second, second_info) = second?;
+
+        let mut info = Info::from_parts([&first_info, &second_info]);
         // The intermediate state can contain any value of the first state.
-        (0..self.settings.variables.len()).for_each(|var| info.reads.insert(var as u32));
+        for var in 0..self.settings.variables.len() {
+            info.reads.insert(var as u32);
+        }
         info.height = info.height.saturating_add(1);
+
         let site = self.site(span);
         let composition = Composition {
-            first: first.0,
-            second: second.0,
+            first,
+            second,
             read,
         };
         Ok((Action::Compose(Box::new(composition), site), info))
@@ -59,6 +66,7 @@ impl<'t> Compiler<'t> {
                 "an expression this large",
             ));
         }
+
         let code = self.compile_suspended(suspended)?;
         if suspended.recursive.is_some() && !matches!(code.expr.kind, Kind::Const(_)) {
             return Err(not_in_composition(
@@ -66,6 +74,7 @@ impl<'t> Compiler<'t> {
                 "a recursive function of a LET",
             ));
         }
+
         Ok(self.read_in_outer_frame(suspended.frame.depth, code))
     }
 }

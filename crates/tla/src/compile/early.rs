@@ -1,15 +1,16 @@
 //! Finds conditions that decide `\E x \in S : A` without looking at any `x`.
 //!
-//! In `\E x \in S : x > limit /\ ready /\ Send(x)`, the condition `ready` does not depend on `x`. If it is false, the set
-//! is not enumerated. Specs often have such conditions in an operator that is called for many combinations of values,
-//! most of all specs that follow a log: only the action that the log names is possible.
+//! In `\E x \in S : x > limit /\ ready /\ Send(x)`, the condition `ready` does not depend on `x`.
+//! If it is false, the set is not enumerated. Specs often have such conditions in an operator that
+//! is called for many combinations of values, most of all specs that follow a log: only the action
+//! that the log names is possible.
 //!
-//! The condition is evaluated before those to its left. An error in one of them may therefore stay unnoticed in states in
-//! which the action is impossible anyway.
+//! The condition is evaluated before those to its left. An error in one of them may therefore stay
+//! unnoticed in states in which the action is impossible anyway.
 
 use std::rc::Rc;
 
-use crate::resolve::tree::{self, Arg, Body, Builtin, Callee, ExprKind, LocalId, Operator};
+use crate::resolve::tree::{self, Arg, Builtin, Callee, ExprKind, LocalId, Operator};
 use crate::value::Value;
 
 use super::Compiler;
@@ -43,8 +44,8 @@ struct EarlySearch<'t> {
 }
 
 impl<'t> Compiler<'t> {
-    /// Makes a quantifier skip its set if a condition in its body is false for every element. `reads_primed` says whether
-    /// the primed variables have their values already.
+    /// Makes a quantifier skip its set if a condition in its body is false for every element.
+    /// `reads_primed` says whether the primed variables have their values already.
     pub(super) fn add_early_conditions(
         &mut self,
         body: &'t tree::Expr,
@@ -54,6 +55,7 @@ impl<'t> Compiler<'t> {
         if self.init || self.composition.is_some() || !has_parts(body) {
             return;
         }
+
         let names = BoundSlots {
             slots: bound.slots.clone(),
             depth: self.frame.depth,
@@ -70,63 +72,55 @@ impl<'t> Compiler<'t> {
         if search.found.is_empty() {
             return;
         }
+
         let info = Info::from_parts(search.found.iter().map(|code| &code.info));
         let all = search.found.into_iter().map(|code| code.expr).collect();
         let condition = self.code(Kind::And(all), info, body.span);
         let condition = self.reset(search.fresh, condition, body.span);
-        if let Some(binder) = bound.binders.last_mut() {
-            bound.info.add(&condition.info);
-            let site = binder.set.site;
-            let set = std::mem::replace(
-                &mut binder.set,
-                Expr {
-                    kind: Kind::Const(Value::Bool(false)),
-                    site,
-                },
-            );
-            binder.set.kind = Kind::When(Box::new([condition.expr, set]));
-        }
+        bound.info.add(&condition.info);
+
+        // One empty set is enough to skip all combinations of elements.
+        let mut binders = std::mem::take(&mut bound.binders).into_vec();
+        let mut last = binders.pop().expect("a quantifier binds a name");
+        last.set = Expr {
+            site: last.set.site,
+            kind: Kind::When(Box::new([condition.expr, last.set])),
+        };
+        binders.push(last);
+        bound.binders = binders.into_boxed_slice();
     }
 
     /// Collects the conjuncts that do not depend on the names of the quantifier.
     fn collect_early(&mut self, expr: &'t tree::Expr, env: &Env<'t>, search: &mut EarlySearch<'t>) {
         if let ExprKind::And(parts) | ExprKind::Builtin(Builtin::And, parts) = &*expr.kind {
-            return parts
-                .iter()
-                .for_each(|part| self.collect_early(part, env, search));
+            for part in parts {
+                self.collect_early(part, env, search);
+            }
+            return;
         }
+
         if !depends(expr, env, &search.names, &mut search.left) {
             if search.reads_primed || !self.assigns(expr, env, &mut Vec::new()) {
                 self.add_early(expr, env, search);
             }
             return;
         }
+
+        // The expression depends on the names, but it may contain conjuncts that do not.
         match &*expr.kind {
             ExprKind::Call(Callee::Def(id, path), args) => {
-                let Some(def) = self
-                    .tree
-                    .defs
-                    .get(id.0 as usize)
-                    .filter(|def| !def.recursive)
-                else {
+                let Some(body) = self.plain_body(*id) else {
                     return;
                 };
-                let Body::Expr(body) = &def.body else { return };
-                let Ok(inner) = self.enter_instances(path, env, &mut search.fresh) else {
-                    return;
-                };
+                let inner = self.enter_instances(path, env, &mut search.fresh);
                 let inner = self.env_of(*id, inner);
-                let is_replaced = self.replacement(*id, &inner).is_some();
-                if is_replaced || self.scoped_replacement(*id, expr.span).is_some() {
+                if self.is_replaced(*id, &inner, expr.span) {
                     return;
                 }
-                let args: Vec<_> = args
-                    .iter()
-                    .map(|arg| self.bind_arg(arg, env, &mut search.fresh))
-                    .collect();
-                if let Ok(inner) = self.bind_params(&def.params, &inner, &args, expr.span) {
-                    self.collect_early(body, &inner, search);
-                }
+
+                let args = self.bind_args(args, env, &mut search.fresh);
+                let inner = self.bind_params(&self.definition(*id).params, &inner, &args);
+                self.collect_early(body, &inner, search);
             }
             ExprKind::Let(defs, body) => {
                 let (inner, bindings) = self.let_bindings(defs, env);
@@ -138,9 +132,11 @@ impl<'t> Compiler<'t> {
     }
 
     fn add_early(&mut self, expr: &'t tree::Expr, env: &Env<'t>, search: &mut EarlySearch<'t>) {
+        // An error is reported later, when the body of the quantifier is compiled.
         let Ok(code) = self.expr(expr, env) else {
             return;
         };
+
         let is_allowed = !code.info.opaque
             && !code.info.random
             && (search.reads_primed || !code.info.is_volatile());
@@ -150,7 +146,7 @@ impl<'t> Compiler<'t> {
     }
 }
 
-/// Whether a body can have several conjuncts.
+/// Checks whether a body can have several conjuncts.
 fn has_parts(body: &tree::Expr) -> bool {
     matches!(
         &*body.kind,
@@ -161,39 +157,52 @@ fn has_parts(body: &tree::Expr) -> bool {
     )
 }
 
-/// Whether the value of an expression may depend on one of these names. `left` is the number of expressions that may still
-/// be examined; after that, the answer is yes.
+/// Checks whether the value of an expression may depend on one of these names. `left` is the number
+/// of expressions that may still be examined; after that, the answer is yes.
 fn depends(expr: &tree::Expr, env: &Env<'_>, names: &BoundSlots, left: &mut usize) -> bool {
-    let Some(less) = left.checked_sub(1) else {
+    if *left == 0 {
         return true;
-    };
-    *left = less;
-    let callee_depends = |callee: &Callee, left: &mut usize| match callee {
-        Callee::Local(local) => binding_depends(*local, env, names, left),
-        Callee::Def(_, path) | Callee::Decl(_, path) => {
-            path.iter().any(|step| !step.args.is_empty())
-        }
-        Callee::Builtin(_) => false,
-    };
+    }
+    *left -= 1;
+
     match &*expr.kind {
         ExprKind::Local(local) => return binding_depends(*local, env, names, left),
         // The definitions of a LET have no bindings yet.
         ExprKind::Let(..) | ExprKind::Part(_) => return true,
         ExprKind::Call(callee, args) => {
-            let operator = |arg: &Arg, left: &mut usize| match arg {
-                Arg::Value(_) => false,
-                Arg::Operator(Operator::Named(callee, _)) => callee_depends(callee, left),
-                Arg::Operator(Operator::Lambda(lambda)) => depends(&lambda.body, env, names, left),
-            };
-            if callee_depends(callee, left) || args.iter().any(|arg| operator(arg, left)) {
+            if callee_depends(callee, env, names, left)
+                || args
+                    .iter()
+                    .any(|arg| operator_depends(arg, env, names, left))
+            {
                 return true;
             }
         }
         _ => {}
     }
+
     let mut found = false;
     expr.children(&mut |part| found = found || depends(part, env, names, left));
     found
+}
+
+fn callee_depends(callee: &Callee, env: &Env<'_>, names: &BoundSlots, left: &mut usize) -> bool {
+    match callee {
+        Callee::Local(local) => binding_depends(*local, env, names, left),
+        Callee::Def(_, path) | Callee::Decl(_, path) => {
+            path.iter().any(|step| !step.args.is_empty())
+        }
+        Callee::Builtin(_) => false,
+    }
+}
+
+fn operator_depends(arg: &Arg, env: &Env<'_>, names: &BoundSlots, left: &mut usize) -> bool {
+    match arg {
+        // `depends` visits values as children of the call.
+        Arg::Value(_) => false,
+        Arg::Operator(Operator::Named(callee, _)) => callee_depends(callee, env, names, left),
+        Arg::Operator(Operator::Lambda(lambda)) => depends(&lambda.body, env, names, left),
+    }
 }
 
 fn binding_depends(local: LocalId, env: &Env<'_>, names: &BoundSlots, left: &mut usize) -> bool {

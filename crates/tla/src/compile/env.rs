@@ -1,5 +1,5 @@
-//! Environments: the names that are bound at a place, and the code for arguments and `LET` definitions, which are
-//! evaluated when they are first needed.
+//! Environments: the names that are bound at a place, and the code for arguments and `LET`
+//! definitions, which are evaluated when they are first needed.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -16,9 +16,11 @@ use super::{Compiler, Result};
 #[derive(Clone, Default)]
 pub struct Env<'t> {
     locals: Option<Rc<Node<'t>>>,
-    /// The substitutions for the constants and variables of the module. `None` outside of instances.
+    /// The substitutions for the constants and variables of the module. `None` outside of
+    /// instances.
     pub instance: Option<Rc<Substitution<'t>>>,
-    /// Whether this is the environment of a definition that is called by the name of an instance, as in `I!Op`.
+    /// Whether this is the environment of a definition that is called by the name of an instance,
+    /// as in `I!Op`.
     pub named: bool,
 }
 
@@ -50,6 +52,11 @@ impl Frame {
             depth,
             slots: Cell::new(taken),
         })
+    }
+
+    /// Returns the number of slots so far.
+    pub fn size(&self) -> usize {
+        self.slots.get() as usize
     }
 
     /// Adds a slot.
@@ -103,12 +110,17 @@ impl<'t> Env<'t> {
         }
     }
 
-    /// Whether there are neither bound names nor instances.
+    /// Checks whether there are neither bound names nor instances.
     pub fn is_empty(&self) -> bool {
         self.locals.is_none() && self.instance.is_none()
     }
 
-    /// Returns the binding of a name.
+    /// Returns the binding of a name that the resolver has found in this scope.
+    pub fn binding(&self, local: LocalId) -> &Rc<Binding<'t>> {
+        self.get(local).expect("the name is in scope")
+    }
+
+    /// Returns the binding of a name. Analyses use this method, because they do not bind all names.
     pub fn get(&self, local: LocalId) -> Option<&Rc<Binding<'t>>> {
         let mut node = self.locals.as_ref();
         while let Some(here) = node {
@@ -237,6 +249,25 @@ impl<'t> Suspended<'t> {
 }
 
 impl<'t> Compiler<'t> {
+    /// Adds a slot to the current frame, and returns it with a binding that reads it.
+    pub(super) fn new_slot(&mut self) -> (SlotId, Rc<Binding<'t>>) {
+        let slot = self.frame.slot();
+        let depth = self.frame.depth;
+        (slot, Rc::new(Binding::Slot { slot, depth }))
+    }
+
+    /// Returns the bindings of the arguments of a call. New bindings are added to `fresh`.
+    pub(super) fn bind_args(
+        &mut self,
+        args: &'t [Arg],
+        env: &Env<'t>,
+        fresh: &mut Vec<Rc<Binding<'t>>>,
+    ) -> Vec<Rc<Binding<'t>>> {
+        args.iter()
+            .map(|arg| self.bind_arg(arg, env, fresh))
+            .collect()
+    }
+
     /// Returns the binding of an argument. New bindings are added to `fresh`.
     pub(super) fn bind_arg(
         &mut self,
@@ -276,6 +307,7 @@ impl<'t> Compiler<'t> {
         {
             return binding.clone();
         }
+
         let binding = Rc::new(Binding::Lazy(self.suspend(expr, env)));
         fresh.push(binding.clone());
         binding
@@ -288,32 +320,22 @@ impl<'t> Compiler<'t> {
     /// Returns the code that reads the value of a binding.
     pub(super) fn suspended(&mut self, suspended: &Suspended<'t>) -> Result<Code> {
         // Inside of `ENABLED`, a primed expression can have another meaning than outside.
-        let is_in_refinement = self
-            .enabled
-            .as_ref()
-            .is_some_and(|scope| scope.instance.is_some());
-        if self.composition.is_some() || (self.primed && is_in_refinement) {
+        if self.composition.is_some() || (self.primed && self.is_in_refinement()) {
             return self.recompile(suspended);
         }
-        let at = usize::from(self.primed);
-        let known = suspended
-            .code
-            .borrow()
-            .get(at)
-            .and_then(Option::as_ref)
-            .and_then(Code::leaf);
+
+        let index = usize::from(self.primed);
+        let known = suspended.code.borrow()[index].as_ref().and_then(Code::leaf);
         let code = match known {
             Some(code) => code,
             None => {
                 let code = self.compile_suspended(suspended)?;
                 let code = self.store_when_needed(code, suspended);
-                let copy = code.leaf();
-                if let Some(place) = suspended.code.borrow_mut().get_mut(at) {
-                    *place = copy;
-                }
+                suspended.code.borrow_mut()[index] = code.leaf();
                 code
             }
         };
+
         Ok(self.read_in_outer_frame(suspended.frame.depth, code))
     }
 
@@ -321,11 +343,14 @@ impl<'t> Compiler<'t> {
     pub(super) fn compile_suspended(&mut self, suspended: &Suspended<'t>) -> Result<Code> {
         let frame = std::mem::replace(&mut self.frame, suspended.frame.clone());
         let call = std::mem::replace(&mut self.call, suspended.call);
+
         let code = self.nested(suspended.expr.span, |compiler| match suspended.recursive {
             Some(local) => compiler.recursive_function(local, suspended.expr, &suspended.env, None),
             None => compiler.expr(suspended.expr, &suspended.env),
         });
-        (self.frame, self.call) = (frame, call);
+
+        self.frame = frame;
+        self.call = call;
         code
     }
 
@@ -334,10 +359,13 @@ impl<'t> Compiler<'t> {
         if code.leaf().is_some() {
             return code;
         }
-        let (site, mut info) = (code.expr.site, code.info);
+
+        let site = code.expr.site;
+        let mut info = code.info;
         let volatile = info.is_volatile();
         let lazy = self.delay(code.expr, info.height, volatile);
         info.height = 1;
+
         let kind = if volatile {
             Kind::Volatile(lazy)
         } else {
@@ -346,6 +374,7 @@ impl<'t> Compiler<'t> {
             info.free.insert(slot);
             Kind::Lazy(slot, lazy)
         };
+
         Code {
             expr: Expr { kind, site },
             info,
@@ -363,14 +392,13 @@ impl<'t> Compiler<'t> {
 
     /// Returns the slots of bindings, which must be emptied before the bindings are used.
     pub(super) fn slots_of(&self, bindings: &[Rc<Binding<'t>>]) -> Vec<SlotId> {
-        let slots = |binding: &Rc<Binding<'t>>| match &**binding {
-            Binding::Lazy(suspended)
-            | Binding::Function {
-                value: suspended, ..
-            } => suspended.slots.borrow().clone(),
-            _ => Vec::new(),
-        };
-        bindings.iter().flat_map(slots).collect()
+        let mut slots = Vec::new();
+        for binding in bindings {
+            if let Binding::Lazy(value) | Binding::Function { value, .. } = &**binding {
+                slots.extend_from_slice(&value.slots.borrow());
+            }
+        }
+        slots
     }
 
     /// Returns code that first empties the slots of bindings.
@@ -379,14 +407,13 @@ impl<'t> Compiler<'t> {
         if slots.is_empty() {
             return code;
         }
+
         let Code { expr, mut info } = code;
         info.remove_bound(slots.iter().copied());
         info.height = info.height.saturating_add(1);
-        self.code(
-            Kind::Let(slots.into_boxed_slice(), Box::new(expr)),
-            info,
-            span,
-        )
+
+        let kind = Kind::Let(slots.into_boxed_slice(), Box::new(expr));
+        self.code(kind, info, span)
     }
 
     /// Returns the value of an argument that is not used anywhere else.
@@ -405,6 +432,7 @@ impl<'t> Compiler<'t> {
     /// Returns the value of an argument that is always evaluated, and only once.
     pub(super) fn strict(&mut self, binding: &Rc<Binding<'t>>, span: Span) -> Result<Code> {
         match &**binding {
+            // Only the call and the list of new bindings refer to an argument without other uses.
             Binding::Lazy(_) if Rc::strong_count(binding) <= 2 => self.single_use(binding, span),
             _ => self.bound(binding, span),
         }

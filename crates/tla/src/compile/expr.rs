@@ -12,7 +12,7 @@ use crate::value::{Shape, Symbol, Value};
 use super::env::{Binding, Env, RecursiveOperator};
 use super::info::{Code, Info};
 use super::ir::{CaseExpr, ExceptExpr, Expr, Kind, PathExpr, Step, Update};
-use super::{Compiler, Result, internal};
+use super::{Compiler, Result};
 
 /// Expressions in general, conditionals, and `LET`.
 impl<'t> Compiler<'t> {
@@ -71,23 +71,25 @@ impl<'t> Compiler<'t> {
         span: Span,
     ) -> Result<Code> {
         let mut fresh = Vec::new();
-        let bindings = args
-            .iter()
-            .map(|arg| self.bind_arg(arg, env, &mut fresh))
-            .collect();
+        let bindings = self.bind_args(args, env, &mut fresh);
+
         let mut code = self.call_named(callee, env, bindings, span)?;
         self.place_names(&mut code, args, span);
         Ok(self.reset(fresh, code, span))
     }
 
-    /// Sets the places of the bound names in a comparison or calculation. They would have the place of the whole call, and
-    /// then an explanation could not print these names with their values.
+    /// Sets the places of the bound names in a comparison or calculation. They would have the place
+    /// of the whole call, and then an explanation could not print these names with their values.
     fn place_names(&mut self, code: &mut Code, args: &'t [Arg], span: Span) {
-        let is_inlined = self.span(code.expr.site) != span;
+        // The code of an inlined operator has other operands than the call.
+        if self.span(code.expr.site) != span {
+            return;
+        }
         let (Kind::Compare(_, pair) | Kind::Arith(_, pair)) = &mut code.expr.kind else {
             return;
         };
-        for (operand, arg) in pair.iter_mut().zip(args).filter(|_| !is_inlined) {
+
+        for (operand, arg) in pair.iter_mut().zip(args) {
             if let Arg::Value(expr) = arg
                 && let ExprKind::Local(_) = &*expr.kind
                 && let Kind::Slot(_) | Kind::Lazy(..) = operand.kind
@@ -103,16 +105,14 @@ impl<'t> Compiler<'t> {
         exprs: impl IntoIterator<Item = &'t tree::Expr>,
         env: &Env<'t>,
     ) -> Result<(Box<[super::ir::Expr]>, Info)> {
-        let mut info = Info {
-            height: 1,
-            ..Info::default()
-        };
+        let mut info = Info::leaf();
         let mut codes = Vec::new();
         for expr in exprs {
             let code = self.expr(expr, env)?;
             info.add(&code.info);
             codes.push(code.expr);
         }
+
         Ok((codes.into_boxed_slice(), info))
     }
 
@@ -140,17 +140,18 @@ impl<'t> Compiler<'t> {
         if let Some(picked) = self.pick(condition, then, otherwise, env, span) {
             return picked;
         }
+
         let condition = self.expr(condition, env)?;
         if let Kind::Const(Value::Bool(known)) = condition.expr.kind {
             return self.expr(if known { then } else { otherwise }, env);
         }
-        let (then, otherwise) = (self.expr(then, env)?, self.expr(otherwise, env)?);
+
+        let then = self.expr(then, env)?;
+        let otherwise = self.expr(otherwise, env)?;
         let info = Info::from_parts([&condition.info, &then.info, &otherwise.info]);
-        Ok(self.code(
-            Kind::If(Box::new([condition.expr, then.expr, otherwise.expr])),
-            info,
-            span,
-        ))
+
+        let kind = Kind::If(Box::new([condition.expr, then.expr, otherwise.expr]));
+        Ok(self.code(kind, info, span))
     }
 
     #[inline(never)]
@@ -161,30 +162,28 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
         span: Span,
     ) -> Result<Code> {
-        let mut info = Info {
-            height: 1,
-            ..Info::default()
-        };
+        let mut info = Info::leaf();
         let mut codes = Vec::new();
         for (guard, value) in arms {
-            let (guard, value) = (self.expr(guard, env)?, self.expr(value, env)?);
+            let guard = self.expr(guard, env)?;
+            let value = self.expr(value, env)?;
             info.add(&guard.info);
             info.add(&value.info);
             codes.push((guard.expr, value.expr));
         }
-        let other = other.map(|other| self.expr(other, env)).transpose()?;
-        let other = other.map(|code| {
+
+        let mut otherwise = None;
+        if let Some(other) = other {
+            let code = self.expr(other, env)?;
             info.add(&code.info);
-            code.expr
-        });
-        Ok(self.code(
-            Kind::Case(Box::new(CaseExpr {
-                arms: codes.into_boxed_slice(),
-                other,
-            })),
-            info,
-            span,
-        ))
+            otherwise = Some(code.expr);
+        }
+
+        let case = CaseExpr {
+            arms: codes.into_boxed_slice(),
+            other: otherwise,
+        };
+        Ok(self.code(Kind::Case(Box::new(case)), info, span))
     }
 
     #[inline(never)]
@@ -210,6 +209,8 @@ impl<'t> Compiler<'t> {
     ) -> (Env<'t>, Vec<Rc<Binding<'t>>>) {
         let mut env = env.clone();
         let mut bound = Vec::new();
+
+        // Recursive operators are bound first, because earlier definitions can call them.
         for def in defs {
             if let LetDef::Operator {
                 local,
@@ -231,14 +232,17 @@ impl<'t> Compiler<'t> {
                 env = env.with(*local, binding);
             }
         }
+
         for def in defs {
             env = self.let_binding(def, env, &mut bound);
         }
+
         for binding in &bound {
             if let Binding::Recursive(operator) = &**binding {
                 operator.env.replace(Some(env.clone()));
             }
         }
+
         (env, bound)
     }
 
@@ -276,23 +280,17 @@ impl<'t> Compiler<'t> {
                 (*local, binding)
             }
             LetDef::Instance(id) => {
-                let local = self
-                    .tree
-                    .instances
-                    .get(id.0 as usize)
-                    .and_then(|instance| instance.local);
-                let Some(local) = local else { return env };
+                let instance = &self.tree.instances[id.0 as usize];
+                let local = instance.local.expect("an instance in a LET has a name");
                 (local, Rc::new(Binding::Surroundings(env.clone())))
             }
         };
+
         env.with(local, binding)
     }
 
     pub(super) fn local_name(&self, local: tree::LocalId) -> Rc<str> {
-        self.tree
-            .locals
-            .get(local.0 as usize)
-            .map_or_else(|| Rc::from("?"), |local| local.name.clone())
+        self.tree.locals[local.0 as usize].name.clone()
     }
 
     #[inline(never)]
@@ -333,6 +331,7 @@ impl<'t> Compiler<'t> {
         if self.primed {
             return Err(double_prime(span));
         }
+
         let before = self.expr(expr, env)?;
         let after = self.with_primed(true, |compiler| compiler.expr(expr, env))?;
         self.builtin(Builtin::Equal, vec![after, before], span)
@@ -350,8 +349,8 @@ impl<'t> Compiler<'t> {
     }
 }
 
-/// Removes the environments of recursive operators. They contain the operators themselves, so they would never be
-/// freed.
+/// Removes the environments of recursive operators. They contain the operators themselves, so they
+/// would never be freed.
 pub(super) fn release_bindings(bound: &[Rc<Binding<'_>>]) {
     for binding in bound {
         if let Binding::Recursive(operator) = &**binding {
@@ -380,13 +379,12 @@ impl<'t> Compiler<'t> {
             ExprKind::Tuple(elements) => self.parts(elements, env, Kind::Tuple, span),
             ExprKind::Product(sets) => self.parts(sets, env, Kind::Product, span),
             ExprKind::FunctionSet(domain, range) => {
-                let (domain, range) = (self.expr(domain, env)?, self.expr(range, env)?);
+                let domain = self.expr(domain, env)?;
+                let range = self.expr(range, env)?;
                 let info = Info::from_parts([&domain.info, &range.info]);
-                Ok(self.code(
-                    Kind::FunctionSet(Box::new([domain.expr, range.expr])),
-                    info,
-                    span,
-                ))
+
+                let kind = Kind::FunctionSet(Box::new([domain.expr, range.expr]));
+                Ok(self.code(kind, info, span))
             }
             ExprKind::Record(fields) => self.record(fields, env, Kind::Record, span),
             ExprKind::RecordSet(fields) => self.record(fields, env, Kind::RecordSet, span),
@@ -397,14 +395,10 @@ impl<'t> Compiler<'t> {
                 let name = self.program.symbols.intern(field);
                 let site = self.site(span);
                 let info = Info::from_parts([&record.info]);
-                Ok(self.step(
-                    record.expr,
-                    Step::Field(name, Cell::new(0), site),
-                    info,
-                    span,
-                ))
+                let step = Step::Field(name, Cell::new(0), site);
+                Ok(self.step(record.expr, step, info, span))
             }
-            _ => Err(internal(span, "an unknown kind of expression")),
+            _ => unreachable!("an unknown kind of expression"),
         }
     }
 
@@ -420,12 +414,12 @@ impl<'t> Compiler<'t> {
             .iter()
             .map(|(name, _)| self.program.symbols.intern(name))
             .collect();
+
+        // A record stores its values in the order of the sorted names.
         let mut order: Vec<usize> = (0..fields.len()).collect();
-        order.sort_by(|left, right| names.get(*left).cmp(&names.get(*right)));
-        let sorted = order
-            .iter()
-            .filter_map(|at| fields.get(*at))
-            .map(|(_, value)| value);
+        order.sort_by_key(|index| &names[*index]);
+        let sorted = order.iter().map(|index| &fields[*index].1);
+
         let (codes, info) = self.exprs(sorted, env)?;
         let shape = self.shape(names);
         Ok(self.code(build(shape, codes), info, span))
@@ -437,6 +431,7 @@ impl<'t> Compiler<'t> {
         if let Some(known) = self.program.shapes.iter().find(|known| ***known == *shape) {
             return known.clone();
         }
+
         self.program.shapes.push(shape.clone());
         shape
     }
@@ -452,14 +447,12 @@ impl<'t> Compiler<'t> {
         if let Some(code) = self.apply_defined(function, arg, env, span)? {
             return Ok(code);
         }
-        let (function, arg) = (self.expr(function, env)?, self.expr(arg, env)?);
+
+        let function = self.expr(function, env)?;
+        let arg = self.expr(arg, env)?;
         let info = Info::from_parts([&function.info, &arg.info]);
-        Ok(self.step(
-            function.expr,
-            Step::Index(arg.expr, Default::default()),
-            info,
-            span,
-        ))
+        let step = Step::Index(arg.expr, Cell::new(0));
+        Ok(self.step(function.expr, step, info, span))
     }
 
     /// Adds a step to the path that leads to `root`.
@@ -495,6 +488,7 @@ impl<'t> Compiler<'t> {
         for update in updates {
             codes.push(self.update(update, env, &mut info)?);
         }
+
         let except = ExceptExpr {
             base: base.expr,
             updates: codes.into_boxed_slice(),
@@ -508,16 +502,14 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
         info: &mut Info,
     ) -> Result<Update> {
-        let (path, of) = self.exprs(&update.path, env)?;
-        info.add(&of);
-        let at = self.frame.slot();
-        let binding = Rc::new(Binding::Slot {
-            slot: at,
-            depth: self.frame.depth,
-        });
+        let (path, part_info) = self.exprs(&update.path, env)?;
+        info.add(&part_info);
+
+        let (at, binding) = self.new_slot();
         let value = self.expr(&update.value, &env.with(update.at, binding))?;
         info.add(&value.info);
         info.remove_bound([at]);
+
         Ok(Update {
             path,
             at,
@@ -529,8 +521,8 @@ impl<'t> Compiler<'t> {
 
 /// Minimum and maximum.
 impl<'t> Compiler<'t> {
-    /// Compiles `IF a < b THEN a ELSE b`, as in `Min` and `Max`, without storing `a` and `b`. Returns `None` for other
-    /// conditionals.
+    /// Compiles `IF a < b THEN a ELSE b`, as in `Min` and `Max`, without storing `a` and `b`.
+    /// Returns `None` for other conditionals.
     pub(super) fn pick(
         &mut self,
         condition: &'t tree::Expr,
@@ -539,16 +531,19 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
         span: Span,
     ) -> Option<Result<Code>> {
-        let (compare, a, b) = self.comparison(condition)?;
+        let (compare, a, b) = self.comparison(condition, env)?;
         let first = match (local(then)?, local(otherwise)?) {
             (x, y) if (x, y) == (a, b) => true,
             (x, y) if (x, y) == (b, a) => false,
             _ => return None,
         };
-        let (a, b) = (env.get(a)?, env.get(b)?);
+
+        let a = env.get(a)?;
+        let b = env.get(b)?;
         if Rc::ptr_eq(a, b) {
             return None;
         }
+
         Some(self.picked(compare, first, [a, b], span))
     }
 
@@ -559,18 +554,18 @@ impl<'t> Compiler<'t> {
         [a, b]: [&Rc<Binding<'t>>; 2],
         span: Span,
     ) -> Result<Code> {
-        let (a, b) = (self.operand(a, span)?, self.operand(b, span)?);
+        let a = self.operand(a, span)?;
+        let b = self.operand(b, span)?;
         let info = Info::from_parts([&a.info, &b.info]);
-        Ok(self.code(
-            Kind::Pick(compare, first, Box::new([a.expr, b.expr])),
-            info,
-            span,
-        ))
+
+        let kind = Kind::Pick(compare, first, Box::new([a.expr, b.expr]));
+        Ok(self.code(kind, info, span))
     }
 
     /// Compiles an operand. An argument that is not used anywhere else is evaluated in place.
     fn operand(&mut self, binding: &Rc<Binding<'t>>, span: Span) -> Result<Code> {
-        // Such an argument is only referenced by the environment, by the call, and by the list of new bindings.
+        // Such an argument is only referenced by the environment, by the call, and by the list of
+        // new bindings.
         if Rc::strong_count(binding) <= 3 {
             return self.single_use(binding, span);
         }
@@ -578,14 +573,23 @@ impl<'t> Compiler<'t> {
     }
 
     /// Returns the names in a comparison of two names.
-    fn comparison(&self, condition: &tree::Expr) -> Option<(Compare, LocalId, LocalId)> {
+    fn comparison(
+        &self,
+        condition: &tree::Expr,
+        env: &Env<'t>,
+    ) -> Option<(Compare, LocalId, LocalId)> {
         let ExprKind::Call(Callee::Def(def, _), args) = &*condition.kind else {
             return None;
         };
         let [Arg::Value(left), Arg::Value(right)] = &**args else {
             return None;
         };
-        let native = standard::native(self.tree, self.tree.defs.get(def.0 as usize)?)?;
+
+        if self.is_replaced(*def, &env.outside(), condition.span) {
+            return None;
+        }
+
+        let native = standard::native(self.tree, self.definition(*def))?;
         let Form::Compare(compare) = native.form else {
             return None;
         };

@@ -90,6 +90,7 @@ impl<'t> Compiler<'t> {
             let code = self.expr(expr, env)?;
             return self.leaf(code, expr.span, around);
         }
+
         self.nested(expr.span, |compiler| {
             compiler.temporal_formula(expr, env, around)
         })
@@ -119,16 +120,14 @@ impl<'t> Compiler<'t> {
             )),
             ExprKind::If(condition, then, otherwise) => {
                 let condition = self.formula(condition, env, around)?;
-                let (then, otherwise) = (
-                    self.formula(then, env, around)?,
-                    self.formula(otherwise, env, around)?,
-                );
+                let then = self.formula(then, env, around)?;
+                let otherwise = self.formula(otherwise, env, around)?;
                 Ok(Formula::And(vec![
                     Formula::Or(vec![condition.clone().not(), then]),
                     Formula::Or(vec![condition, otherwise]),
                 ]))
             }
-            _ => match self.expand_name(expr, env, around.fresh)? {
+            _ => match self.expand_name(expr, env, around.fresh) {
                 Some((inner, env)) => self.formula(inner, &env, around),
                 None => Err(unsupported(expr.span)),
             },
@@ -163,12 +162,14 @@ impl<'t> Compiler<'t> {
                 "the set must be constant, so that the formula can be checked for each element",
             ));
         };
+
         envs.iter()
             .map(|env| self.formula(body, env, around))
             .collect()
     }
 
-    /// Compiles `WF_v(A)` or `SF_v(A)`: if `<<A>>_v` is enabled long enough, it occurs again and again.
+    /// Compiles `WF_v(A)` or `SF_v(A)`: if `<<A>>_v` is enabled long enough, it occurs again and
+    /// again.
     fn fairness_condition(
         &mut self,
         is_strong: bool,
@@ -180,11 +181,14 @@ impl<'t> Compiler<'t> {
         let angle = |compiler: &mut Self| compiler.angle_action(action, subscript, env, span);
         let enabled = self.enabled_action(env, span, angle)?;
         let enabled = self.leaf(enabled, span, around)?;
+
         // Most steps that change nothing need no further evaluation.
-        let (changed, action) = (self.changed(subscript, env, span)?, self.expr(action, env)?);
+        let changed = self.changed(subscript, env, span)?;
+        let action = self.expr(action, env)?;
         let info = Info::from_parts([&changed.info, &action.info]);
         let occurs = self.code(Kind::And(Box::new([changed.expr, action.expr])), info, span);
         let occurs = self.leaf(occurs, span, around)?;
+
         Ok(Formula::Fairness(Box::new(Fairness {
             is_strong,
             enabled,
@@ -202,8 +206,10 @@ impl<'t> Compiler<'t> {
         if let Kind::Const(Value::Bool(value)) = code.expr.kind {
             return Ok(Formula::Bool(value));
         }
+
         let code = self.reset(around.fresh.clone(), code, span);
         self.compile_pending()?;
+
         let is_step = code.info.primed || code.info.maybe_primed;
         Ok(Formula::Condition(Condition {
             code: self.add_expression(around.name, code),
@@ -212,6 +218,7 @@ impl<'t> Compiler<'t> {
     }
 }
 
+/// Applies an operator of logic or a temporal operator. Returns `None` for other operators.
 fn combine(builtin: Builtin, args: Vec<Formula>) -> Option<Formula> {
     let mut args = args.into_iter();
     Some(match (builtin, args.next()?, args.next()) {

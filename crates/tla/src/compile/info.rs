@@ -23,10 +23,12 @@ impl Ids {
 
     /// Adds all numbers of another set.
     pub fn extend(&mut self, other: &Ids) {
-        other.0.iter().for_each(|id| self.insert(*id));
+        for id in &other.0 {
+            self.insert(*id);
+        }
     }
 
-    /// Whether the set is empty.
+    /// Checks whether the set is empty.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -48,28 +50,39 @@ pub struct Info {
     pub primed: bool,
     /// Whether the code reads frames further out.
     pub outer: bool,
-    /// Whether the code must not be evaluated in advance, because it has an effect such as printing, or because it
-    /// failed.
+    /// Whether the code must not be evaluated in advance, because it has an effect such as
+    /// printing, or because it failed.
     pub opaque: bool,
-    /// Whether the value can change although the code reads no variables, because of `TLCGet` or `ENABLED`.
+    /// Whether the value can change although the code reads no variables, because of `TLCGet` or
+    /// `ENABLED`.
     pub varies: bool,
     /// Whether the code contains a constant that is evaluated when it is first needed.
     pub late: bool,
-    /// Whether the code may read primed variables, because it calls a unit that is still being compiled.
+    /// Whether the code may read primed variables, because it calls a unit that is still being
+    /// compiled.
     pub maybe_primed: bool,
-    /// Whether the code returns random values. A constant definition is evaluated only once even then.
+    /// Whether the code returns random values. A constant definition is evaluated only once even
+    /// then.
     pub random: bool,
     /// The maximum depth of the code.
     pub height: u32,
 }
 
 impl Info {
-    /// Whether the value can change while an action runs.
+    /// Returns the dependencies of code without operands that reads nothing.
+    pub fn leaf() -> Info {
+        Self {
+            height: 1,
+            ..Self::default()
+        }
+    }
+
+    /// Checks whether the value can change while an action runs.
     pub fn is_volatile(&self) -> bool {
         self.primed || self.maybe_primed
     }
 
-    /// Whether the value never changes.
+    /// Checks whether the value never changes.
     pub fn is_constant(&self) -> bool {
         self.free.is_empty()
             && self.reads.is_empty()
@@ -95,20 +108,16 @@ impl Info {
 
     /// Returns the dependencies of code with these operands.
     pub fn from_parts<'a>(parts: impl IntoIterator<Item = &'a Info>) -> Info {
-        let mut info = Info {
-            height: 1,
-            ..Info::default()
-        };
-        parts.into_iter().for_each(|part| info.add(part));
+        let mut info = Info::leaf();
+        for part in parts {
+            info.add(part);
+        }
         info
     }
 
     /// Returns the dependencies of code that reads a slot.
     pub fn slot(slot: SlotId) -> Info {
-        let mut info = Info {
-            height: 1,
-            ..Info::default()
-        };
+        let mut info = Info::leaf();
         info.free.insert(slot);
         info
     }
@@ -116,9 +125,8 @@ impl Info {
     /// Returns the dependencies of code that reads a variable.
     pub fn variable(var: VarId, primed: bool) -> Info {
         let mut info = Info {
-            height: 1,
             primed,
-            ..Info::default()
+            ..Info::leaf()
         };
         info.reads.insert(var);
         info
@@ -126,7 +134,9 @@ impl Info {
 
     /// Removes slots that the code fills itself.
     pub fn remove_bound(&mut self, slots: impl IntoIterator<Item = SlotId>) {
-        slots.into_iter().for_each(|slot| self.free.remove(slot));
+        for slot in slots {
+            self.free.remove(slot);
+        }
     }
 }
 
@@ -150,17 +160,15 @@ impl Code {
             Kind::Volatile(lazy) => Kind::Volatile(*lazy),
             Kind::Param(slot) => Kind::Param(*slot),
             Kind::Outer(hops, inner) => {
-                let inner = Code {
-                    expr: Expr {
-                        kind: leaf_kind(&inner.kind)?,
-                        site: inner.site,
-                    },
-                    info: Info::default(),
+                let inner = Expr {
+                    kind: leaf_kind(&inner.kind)?,
+                    site: inner.site,
                 };
-                Kind::Outer(*hops, Box::new(inner.expr))
+                Kind::Outer(*hops, Box::new(inner))
             }
             _ => return None,
         };
+
         Some(Code {
             expr: Expr {
                 kind,

@@ -1,8 +1,9 @@
 //! The code that specs are compiled to: trees in which names have become slots.
 //!
-//! Code runs in frames of slots. Most operators are inlined into their callers and share one frame. Recursive
-//! operators, and operators that are passed to them, are [`Unit`]s with their own frames. Arguments and `LET`
-//! definitions are evaluated when they are first needed, and their values are then kept in a slot.
+//! Code runs in frames of slots. Most operators are inlined into their callers and share one frame.
+//! Recursive operators, and operators that are passed to them, are [`Unit`]s with their own frames.
+//! Arguments and `LET` definitions are evaluated when they are first needed, and their values are
+//! then kept in a slot.
 
 use std::cell::{Cell, OnceCell};
 use std::rc::Rc;
@@ -100,7 +101,8 @@ pub struct Entry<T> {
     pub height: u32,
     /// The variables that the code may read, in ascending order.
     pub reads: Vec<usize>,
-    /// Whether the result only depends on the variables that are read, and the code neither prints nor uses registers.
+    /// Whether the result only depends on the variables that are read, and the code neither prints
+    /// nor uses registers.
     pub repeatable: bool,
 }
 
@@ -173,7 +175,8 @@ pub enum Kind {
     Equivalent(Pair),
     /// `=`
     Equal(Pair),
-    /// `IF a < b THEN a ELSE b` with any comparison. The flag says whether a true comparison selects the first operand.
+    /// `IF a < b THEN a ELSE b` with any comparison. The flag says whether a true comparison
+    /// selects the first operand.
     Pick(Compare, bool, Pair),
     /// `<`, `<=`, `>`, `>=`
     Compare(Compare, Pair),
@@ -189,7 +192,8 @@ pub enum Kind {
     InInterval(Box<[Expr; 3]>),
     /// `e \in {x \in S : p}`, where `S` may be infinite.
     InFilter(Box<(Expr, Bind)>),
-    /// `e \in S`, where the parts of `e` are tested one by one, because `S` may have an infinite part.
+    /// `e \in S`, where the parts of `e` are tested one by one, because `S` may have an infinite
+    /// part.
     Member(Box<(Expr, Members)>),
     /// `\subseteq`
     SubsetEq(Pair),
@@ -201,10 +205,11 @@ pub enum Kind {
     Strict(&'static str, StrictFn, Box<[Expr]>),
     /// A set that is only enumerated if a condition is true; see [`early`](super::early).
     When(Pair),
-    /// A constant definition that was not evaluated during compilation. All its uses share the value.
+    /// A constant definition that was not evaluated during compilation. All its uses share the
+    /// value.
     Late(Rc<OnceCell<Value>>, Box<Expr>),
-    /// The value of a definition without parameters, given by its number. It only depends on the variables, so its uses
-    /// in one state can share it.
+    /// The value of a definition without parameters, given by its number. It only depends on the
+    /// variables, so its uses in one state can share it.
     Shared(u32, Box<Expr>),
     /// An operator of a standard module that reads the inputs of the spec.
     Input(&'static str, InputFn, Box<[Expr]>),
@@ -251,13 +256,13 @@ pub enum Kind {
     Except(Box<ExceptExpr>),
     /// A call of a unit.
     Call(Box<CallExpr>),
-    /// A call of an operator that was passed as an argument. Its slot is in the frame that is this many links further
-    /// out.
+    /// A call of an operator that was passed as an argument. Its slot is in the frame that is this
+    /// many links further out.
     Apply(SlotId, u32, Box<[Argument]>),
     /// A recursive function.
     Recursive(Box<RecursiveExpr>),
-    /// A recursive function that is applied in its own body: the slot of its known values, the number of links to that
-    /// frame, and the argument.
+    /// A recursive function that is applied in its own body: the slot of its known values, the
+    /// number of links to that frame, and the argument.
     Memo(SlotId, u32, Box<Expr>),
     /// `ENABLED A`, and the number of variables in `A` for which instances substitute expressions.
     Enabled(Box<Action>, usize),
@@ -265,7 +270,8 @@ pub enum Kind {
     Composed(Box<Action>),
     /// `SelectSeq(s, Test)`: the sequence, the slot of the element, and the test.
     Select(Box<(Expr, SlotId, Expr)>),
-    /// `SortSeq(s, Op)`: the sequence, the slots of two elements, and whether the first comes before the second.
+    /// `SortSeq(s, Op)`: the sequence, the slots of two elements, and whether the first comes
+    /// before the second.
     Sort(Box<(Expr, [SlotId; 2], Expr)>),
     /// `BagOfAll(F, b)`: the bag, the slot of the element, and the new element.
     BagOfAll(Box<(Expr, SlotId, Expr)>),
@@ -275,8 +281,8 @@ pub enum Kind {
     Print(Pair),
     /// `PrintT(out)`
     PrintT(Box<Expr>),
-    /// The domain of a recursive function in its own body: the slot of its known values, and the number of links to
-    /// that frame.
+    /// The domain of a recursive function in its own body: the slot of its known values, and the
+    /// number of links to that frame.
     MemoDomain(SlotId, u32),
     /// `Assert(condition, message)`
     Assert(Pair),
@@ -392,11 +398,14 @@ pub enum Argument {
     Ready(Expr),
     /// An expression that is evaluated when it is first needed.
     Lazy(LazyId),
-    /// An expression that is evaluated before the call. If this fails, it is evaluated again when it is needed.
+    /// An expression that is evaluated before the call. If this fails, it is evaluated again when
+    /// it is needed.
     Eager(LazyId),
-    /// A unit that is passed as an operator, and the number of links to the frame that surrounds it.
+    /// A unit that is passed as an operator, and the number of links to the frame that surrounds
+    /// it.
     Operator(UnitId, u32),
-    /// An operator that the caller has received as an argument, and the number of links to the frame that holds it.
+    /// An operator that the caller has received as an argument, and the number of links to the
+    /// frame that holds it.
     Received(SlotId, u32),
 }
 
@@ -460,12 +469,14 @@ pub enum Action {
 }
 
 impl Expr {
-    /// Returns the only disjunct that can be true, or the expression itself if there is no such disjunct. A constant of
-    /// the configuration can disable disjuncts, as in `A \/ "SomeBug" \in KnownBugs`.
+    /// Returns the only disjunct that can be true, or the expression itself if there is no such
+    /// disjunct. A constant of the configuration can disable disjuncts, as in
+    /// `A \/ "SomeBug" \in KnownBugs`.
     pub fn only_disjunct(&self) -> &Expr {
         let Kind::Or(parts) = &self.kind else {
             return self;
         };
+
         let mut possible = parts
             .iter()
             .filter(|part| !matches!(part.kind, Kind::Const(Value::Bool(false))));
@@ -475,8 +486,8 @@ impl Expr {
         }
     }
 
-    /// Calls `visit` with the operands that are evaluated in the same frame, except those that depend on names bound
-    /// here.
+    /// Calls `visit` with the operands that are evaluated in the same frame, except those that
+    /// depend on names bound here.
     pub fn operands<'e>(&'e self, visit: &mut dyn FnMut(&'e Expr)) {
         match &self.kind {
             Kind::Not(operand)
@@ -496,7 +507,7 @@ impl Expr {
             | Kind::Product(parts)
             | Kind::Random(_, _, parts)
             | Kind::Input(_, _, parts)
-            | Kind::Strict(_, _, parts) => parts.iter().for_each(visit),
+            | Kind::Strict(_, _, parts) => visit_all(parts, visit),
             Kind::Implies(pair)
             | Kind::Equivalent(pair)
             | Kind::Equal(pair)
@@ -510,17 +521,17 @@ impl Expr {
             | Kind::Restrict(pair)
             | Kind::SetRegister(pair)
             | Kind::When(pair)
-            | Kind::FunctionSet(pair) => pair.iter().for_each(visit),
-            Kind::InInterval(parts) | Kind::If(parts) => parts.iter().for_each(visit),
+            | Kind::FunctionSet(pair) => visit_all(&**pair, visit),
+            Kind::InInterval(parts) | Kind::If(parts) => visit_all(&**parts, visit),
             Kind::InEnum(element, items) => {
                 visit(element);
-                items.iter().for_each(visit);
+                visit_all(items, visit);
             }
             Kind::UpdateRegister(update) => {
                 visit(&update.key);
                 visit(&update.default);
             }
-            Kind::Higher(higher) => higher.args.iter().for_each(visit),
+            Kind::Higher(higher) => visit_all(&higher.args, visit),
             Kind::InFilter(both) => visit(&both.0),
             Kind::Member(both) => visit(&both.0),
             Kind::All(bind)
@@ -528,17 +539,27 @@ impl Expr {
             | Kind::Choose(bind)
             | Kind::Filter(bind)
             | Kind::Map(bind)
-            | Kind::Function(bind) => bind.binders.iter().for_each(|binder| visit(&binder.set)),
+            | Kind::Function(bind) => {
+                for binder in &bind.binders {
+                    visit(&binder.set);
+                }
+            }
             Kind::Path(path) => {
                 visit(&path.root);
-                path.steps.iter().for_each(|step| {
+                for step in &path.steps {
                     if let Step::Index(index, _) = step {
                         visit(index);
                     }
-                });
+                }
             }
             Kind::Except(except) => visit(&except.base),
             _ => {}
         }
+    }
+}
+
+fn visit_all<'e>(exprs: &'e [Expr], visit: &mut dyn FnMut(&'e Expr)) {
+    for expr in exprs {
+        visit(expr);
     }
 }

@@ -1,11 +1,12 @@
-//! Compiles resolved modules to code: names become slots, operators are inlined, and constants are evaluated.
+//! Compiles resolved modules to code: names become slots, operators are inlined, and constants are
+//! evaluated.
 //!
-//! Inlining binds a parameter to an expression and to the environment of that expression. It never replaces text by
-//! text, so no name is captured. The compiler also collects what each piece of code depends on (`info`). Code that
-//! depends on nothing is evaluated at once.
+//! Inlining binds a parameter to an expression and to the environment of that expression. It never
+//! replaces text by text, so no name is captured. The compiler also collects what each piece of
+//! code depends on (`info`). Code that depends on nothing is evaluated at once.
 //!
-//! Rare cases of recursive functions are in functions of their own that are never inlined, because their variables
-//! would need stack on every level.
+//! Rare cases of recursive functions are in functions of their own that are never inlined, because
+//! their variables would need stack on every level.
 
 mod action;
 mod assignment;
@@ -21,6 +22,7 @@ pub mod ir;
 mod names;
 mod operators;
 mod property;
+mod replacement;
 mod specification;
 mod temporal;
 
@@ -42,13 +44,13 @@ pub use formula::{Condition, Fairness, Formula};
 pub use property::Properties;
 
 /// The depth up to which calls are inlined. Deeper calls become units, which are compiled later.
-const INLINE_DEPTH: u32 = 100;
+const MAX_INLINE_DEPTH: u32 = 100;
 
 /// The maximum depth of nested expressions: inlined calls, and the expression in the innermost one.
-const NESTING: u32 = INLINE_DEPTH + modelfuzz_syntax::DEPTH_LIMIT + 50;
+const MAX_NESTING: u32 = MAX_INLINE_DEPTH + modelfuzz_syntax::DEPTH_LIMIT + 50;
 
 /// The amount of code for one entry point after which further calls become units.
-const INLINE_SITES: usize = 40_000;
+const MAX_INLINE_SITES: usize = 40_000;
 
 /// The values of constant definitions.
 pub type Constants = Map<DefId, ConstantValue>;
@@ -94,9 +96,13 @@ pub struct Compiler<'t> {
     intermediate: Ids,
     /// The innermost `ENABLED` that is being compiled.
     enabled: Option<EnabledScope<'t>>,
+    /// The number of sites before the current entry point.
     first_site: usize,
+    /// The units of definitions, by instance and by whether the call is primed.
     units: Vec<(DefId, Option<Rc<Substitution<'t>>>, bool, UnitId)>,
+    /// The units that are being compiled, from the outermost to the innermost.
     open_units: Vec<UnitId>,
+    /// The units that also exist as actions.
     action_units: Vec<UnitId>,
     /// Units that have not been compiled yet.
     pending: Vec<Pending<'t>>,
@@ -112,19 +118,21 @@ pub struct Compiler<'t> {
 
 /// The surroundings of an `ENABLED`.
 ///
-/// An instance may substitute an expression for a variable, as in a refinement. In `ENABLED A`, the primed variable is
-/// still a variable of its own, and not the expression in the next state.
+/// An instance may substitute an expression for a variable, as in a refinement. In `ENABLED A`, the
+/// primed variable is still a variable of its own, and not the expression in the next state.
 struct EnabledScope<'t> {
     /// The instance that contains the `ENABLED`.
     instance: Option<Rc<Substitution<'t>>>,
-    /// The substituted variables that occur with a prime. They get numbers after those of the real variables.
+    /// The substituted variables that occur with a prime. They get numbers after those of the real
+    /// variables.
     substituted: Vec<(DeclId, Rc<Substitution<'t>>)>,
 }
 
 type Result<T> = std::result::Result<T, Diagnostic>;
 
 impl<'t> Compiler<'t> {
-    /// Creates a compiler that adds code to `program`. `constants` caches the values of constant definitions.
+    /// Creates a compiler that adds code to `program`. `constants` caches the values of constant
+    /// definitions.
     pub fn new(
         tree: &'t Resolved,
         settings: &'t Settings,
@@ -168,6 +176,7 @@ impl<'t> Compiler<'t> {
             let message = format!("`{name}` must be about one state, but it has primed variables");
             return Err(Diagnostic::new(self.span(code.expr.site), message));
         }
+
         Ok(self.add_expression(name, code))
     }
 
@@ -182,13 +191,8 @@ impl<'t> Compiler<'t> {
     }
 
     fn entry(&mut self, def: DefId, path: &'t Path) -> Result<Code> {
-        let span = self
-            .tree
-            .defs
-            .get(def.0 as usize)
-            .map(|def| def.span)
-            .unwrap_or_default();
-        let env = self.enter_instances(path, &Env::default(), &mut Vec::new())?;
+        let span = self.definition(def).span;
+        let env = self.enter_instances(path, &Env::default(), &mut Vec::new());
         let code = self.def(def, env, &[], span)?;
         self.compile_pending()?;
         Ok(code)
@@ -206,36 +210,38 @@ impl<'t> Compiler<'t> {
     }
 
     fn add_expression(&mut self, name: &Rc<str>, code: Code) -> ExprId {
-        let frame = self.frame.slots.get() as usize;
         // Random values depend on the whole state.
-        let all = code.info.random.then_some(0..self.program.variables.len());
-        let reads = all.map_or_else(
-            || code.info.reads.iter().map(|var| var as usize).collect(),
-            Iterator::collect,
-        );
-        let (height, repeatable) = (code.info.height, !code.info.opaque);
-        let (span, params) = (self.span(code.expr.site), Vec::new());
-        let entry = Entry {
-            name: name.clone(),
-            span,
-            params,
-            frame,
-            code: code.expr,
-            height,
-            reads,
-            repeatable,
+        let reads = if code.info.random {
+            (0..self.program.variables.len()).collect()
+        } else {
+            code.info.reads.iter().map(|var| var as usize).collect()
         };
-        self.program.expressions.push(entry);
+
+        self.program.expressions.push(Entry {
+            name: name.clone(),
+            span: self.span(code.expr.site),
+            params: Vec::new(),
+            frame: self.frame.size(),
+            code: code.expr,
+            height: code.info.height,
+            reads,
+            repeatable: !code.info.opaque,
+        });
         ExprId(self.program.expressions.len() as u32 - 1)
     }
 
     /// Returns the value of a definition without parameters if it is constant.
     pub fn constant(mut self, def: DefId, path: &'t Path) -> Option<Value> {
         let code = self.entry(def, path).ok()?;
+        self.value_of(code)
+    }
+
+    /// Returns the value of code that does not depend on the state.
+    fn value_of(&self, code: Code) -> Option<Value> {
         match code.expr.kind {
             Kind::Const(value) => Some(value),
             Kind::Late(..) => {
-                let frame = self.frame.slots.get() as usize;
+                let frame = self.frame.size();
                 Machine::constant(self.program, &code.expr, code.info.height, frame)
             }
             _ => None,
@@ -245,17 +251,36 @@ impl<'t> Compiler<'t> {
     /// Prepares for another entry point.
     fn start_entry(&mut self) {
         self.frame = Frame::new(0, 0);
-        (self.init, self.exact, self.primed, self.call) = (false, false, false, None);
+        self.init = false;
+        self.exact = false;
+        self.primed = false;
+        self.call = None;
         self.first_site = self.program.sites.len();
         self.known_assigns.clear();
     }
 
+    fn definition(&self, id: DefId) -> &'t tree::Def {
+        &self.tree.defs[id.0 as usize]
+    }
+
+    /// Returns the body of an operator that is written in TLA+ and is not recursive.
+    fn plain_body(&self, id: DefId) -> Option<&'t tree::Expr> {
+        let def = self.definition(id);
+        match &def.body {
+            tree::Body::Expr(body) if !def.recursive => Some(body),
+            _ => None,
+        }
+    }
+
+    /// Checks whether the current code is in an `ENABLED` of an instance. See [`EnabledScope`].
+    fn is_in_refinement(&self) -> bool {
+        self.enabled
+            .as_ref()
+            .is_some_and(|scope| scope.instance.is_some())
+    }
+
     fn span(&self, site: Site) -> Span {
-        self.program
-            .sites
-            .get(site.0 as usize)
-            .map(|site| site.span)
-            .unwrap_or_default()
+        self.program.sites[site.0 as usize].span
     }
 
     fn site(&mut self, span: Span) -> Site {
@@ -273,6 +298,7 @@ impl<'t> Compiler<'t> {
             expr: Expr { kind, site },
             info,
         };
+
         if code.info.is_constant() && !code.info.random && !matches!(code.expr.kind, Kind::Const(_))
         {
             self.fold(&mut code);
@@ -280,16 +306,14 @@ impl<'t> Compiler<'t> {
         code
     }
 
+    /// Replaces constant code by its value.
     #[inline(never)]
     pub(super) fn fold(&mut self, code: &mut Code) {
-        let frame = self.frame.slots.get() as usize;
+        let frame = self.frame.size();
         match Machine::constant(self.program, &code.expr, code.info.height, frame) {
             Some(value) => {
                 code.expr.kind = Kind::Const(value);
-                code.info = Info {
-                    height: 1,
-                    ..Info::default()
-                };
+                code.info = Info::leaf();
             }
             // The evaluation failed. The error is reported if the value is ever needed.
             None => code.info.opaque = true,
@@ -297,21 +321,13 @@ impl<'t> Compiler<'t> {
     }
 
     fn constant_code(&mut self, value: Value, span: Span) -> Code {
-        self.code(
-            Kind::Const(value),
-            Info {
-                height: 1,
-                ..Info::default()
-            },
-            span,
-        )
+        self.code(Kind::Const(value), Info::leaf(), span)
     }
 
     fn fail(&mut self, message: impl Into<Box<str>>, span: Span) -> Code {
         let info = Info {
-            height: 1,
             opaque: true,
-            ..Info::default()
+            ..Info::leaf()
         };
         self.code(Kind::Fail(message.into()), info, span)
     }
@@ -328,10 +344,11 @@ impl<'t> Compiler<'t> {
             span,
             parent: self.call,
         });
+
         let outer = self.call.replace(self.program.calls.len() as u32 - 1);
-        let made = make(self);
+        let result = make(self);
         self.call = outer;
-        made
+        result
     }
 
     /// Compiles something whose variables are read with or without a prime.
@@ -341,30 +358,25 @@ impl<'t> Compiler<'t> {
         make: impl FnOnce(&mut Self) -> Result<T>,
     ) -> Result<T> {
         let outer = std::mem::replace(&mut self.primed, primed);
-        let made = make(self);
+        let result = make(self);
         self.primed = outer;
-        made
+        result
     }
 
     /// Compiles something that is nested one level deeper.
     fn nested<T>(&mut self, span: Span, make: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
-        if self.nesting >= NESTING {
+        if self.nesting >= MAX_NESTING {
             return Err(Diagnostic::new(
                 span,
-                format!("expressions nest deeper than {NESTING} levels"),
+                format!("expressions nest deeper than {MAX_NESTING} levels"),
             ));
         }
-        self.nesting += 1;
-        let made = make(self);
-        self.nesting -= 1;
-        made
-    }
-}
 
-/// Returns an error that earlier checks should have prevented.
-fn internal(span: Span, what: &str) -> Diagnostic {
-    Diagnostic::new(span, format!("internal error: {what}"))
-        .note("please report this bug together with the spec")
+        self.nesting += 1;
+        let result = make(self);
+        self.nesting -= 1;
+        result
+    }
 }
 
 /// The replacement for a constant or a definition.

@@ -1,5 +1,5 @@
-//! Compiles references to names: bound names, constants, variables, operators, and parts of definitions such as
-//! `Inv!2`.
+//! Compiles references to names: bound names, constants, variables, operators, and parts of
+//! definitions such as `Inv!2`.
 
 use std::rc::Rc;
 
@@ -16,16 +16,13 @@ use super::env::{Binding, Env, Substitution};
 use super::expr::release_bindings;
 use super::info::{Code, Info};
 use super::ir::{Expr, Kind};
-use super::{Compiler, Replacement, Result, internal};
+use super::{Compiler, Replacement, Result};
 
 /// Bound names, constants, variables and operators.
 impl<'t> Compiler<'t> {
     /// Compiles a bound name without arguments.
     pub(super) fn local(&mut self, local: LocalId, env: &Env<'t>, span: Span) -> Result<Code> {
-        let Some(binding) = env.get(local).cloned() else {
-            return Err(internal(span, "a name without a binding"));
-        };
-        let mut code = self.bound(&binding, span)?;
+        let mut code = self.bound(env.binding(local), span)?;
         if let Kind::Lazy(..) = code.expr.kind {
             // The value has the place of its definition.
             code.expr.site = self.site(span);
@@ -57,6 +54,7 @@ impl<'t> Compiler<'t> {
                         "a parameter of a recursive operator",
                     ));
                 }
+
                 let code = self.code(Kind::Param(*slot), Info::slot(*slot), span);
                 Ok(self.read_in_outer_frame(*depth, code))
             }
@@ -73,7 +71,7 @@ impl<'t> Compiler<'t> {
                 "a recursive function can only be applied in its own definition",
             )
             .note("other uses in the definition are not supported yet")),
-            Binding::Surroundings(_) => Err(internal(span, "an instance is used as a value")),
+            Binding::Surroundings(_) => unreachable!("an instance is used as a value"),
         }
     }
 
@@ -88,9 +86,11 @@ impl<'t> Compiler<'t> {
         {
             return code;
         }
+
         let site = code.expr.site;
         code.info.free = Default::default();
         code.info.outer = true;
+
         if let Kind::Outer(inner, _) = &mut code.expr.kind {
             *inner += hops;
             return code;
@@ -113,9 +113,10 @@ impl<'t> Compiler<'t> {
             }
             return match arg {
                 Arg::Value(expr) => self.nested(span, |compiler| compiler.expr(expr, &outer)),
-                Arg::Operator(_) => Err(internal(span, "an operator is substituted for a value")),
+                Arg::Operator(_) => unreachable!("an operator is substituted for a value"),
             };
         }
+
         if let Some(var) = self.settings.variables.get(&decl).copied() {
             if self.composition.is_some() && !self.primed {
                 self.intermediate.insert(var);
@@ -127,6 +128,7 @@ impl<'t> Compiler<'t> {
             };
             return Ok(self.code(kind, Info::variable(var, self.primed), span));
         }
+
         match self.settings.constants.get(&decl).cloned() {
             Some(Replacement::Value(value)) => Ok(self.constant_code(value, span)),
             Some(Replacement::Definition(def)) => self.def(def, Env::default(), &[], span),
@@ -134,63 +136,46 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    /// Returns the code for a primed variable in `ENABLED` for which an instance outside of the `ENABLED` substitutes
-    /// something. Returns `None` for all other names.
+    /// Returns the code for a primed variable in `ENABLED` for which an instance outside of the
+    /// `ENABLED` substitutes something. Returns `None` for all other names.
     fn substituted_in_enabled(&mut self, decl: DeclId, env: &Env<'t>, span: Span) -> Option<Code> {
-        if !self.primed
-            || !self
-                .tree
-                .decls
-                .get(decl.0 as usize)
-                .is_some_and(|decl| decl.variable)
-        {
+        if !self.primed || !self.tree.decls[decl.0 as usize].variable {
             return None;
         }
-        let mut scope = self.enabled.take()?;
-        let here = self
-            .substitution_of(decl, env)
-            .filter(|here| contains(scope.instance.as_ref(), here));
-        let place = here.map(|here| {
-            let is_same = |(known, at): &(DeclId, Rc<Substitution<'t>>)| {
-                *known == decl && Rc::ptr_eq(at, &here)
-            };
-            scope
-                .substituted
-                .iter()
-                .position(is_same)
-                .unwrap_or_else(|| {
-                    scope.substituted.push((decl, here));
-                    scope.substituted.len() - 1
-                })
-        });
-        self.enabled = Some(scope);
-        let variable = (self.program.variables.len() + place?) as u32;
-        Some(self.code(
-            Kind::Primed(variable),
-            Info {
-                height: 1,
-                primed: true,
-                ..Info::default()
-            },
-            span,
-        ))
+
+        let instance = self.substitution_of(decl, env)?;
+        let scope = self.enabled.as_mut()?;
+        if !contains(scope.instance.as_ref(), &instance) {
+            return None;
+        }
+
+        let known = scope
+            .substituted
+            .iter()
+            .position(|(known, owner)| *known == decl && Rc::ptr_eq(owner, &instance));
+        let index = known.unwrap_or(scope.substituted.len());
+        if known.is_none() {
+            scope.substituted.push((decl, instance));
+        }
+
+        let variable = (self.program.variables.len() + index) as u32;
+        let mut info = Info::leaf();
+        info.primed = true;
+        Some(self.code(Kind::Primed(variable), info, span))
     }
 
     pub(super) fn no_value(&self, decl: DeclId, span: Span) -> Diagnostic {
-        let name = self
-            .tree
-            .decls
-            .get(decl.0 as usize)
-            .map_or("?", |decl| &decl.name);
+        let name = &self.tree.decls[decl.0 as usize].name;
         Diagnostic::new(span, format!("constant `{name}` has no value")).note(format!(
             "assign a value in the configuration: CONSTANT {name} = ..."
         ))
     }
 
-    /// Returns the expression that an instance substitutes for a constant or variable, and its environment.
+    /// Returns the expression that an instance substitutes for a constant or variable, and its
+    /// environment.
     pub(super) fn substituted(&self, decl: DeclId, env: &Env<'t>) -> Option<(&'t Arg, Env<'t>)> {
         let here = self.substitution_of(decl, env)?;
-        let with = &self.tree.instances.get(here.instance.0 as usize)?.with;
+        let with = &self.tree.instances[here.instance.0 as usize].with;
         with.iter()
             .find(|(known, _)| *known == decl)
             .map(|(_, arg)| (arg, here.env.clone()))
@@ -200,7 +185,7 @@ impl<'t> Compiler<'t> {
     fn substitution_of(&self, decl: DeclId, env: &Env<'t>) -> Option<Rc<Substitution<'t>>> {
         let mut instance = env.instance.clone();
         while let Some(here) = instance {
-            let with = &self.tree.instances.get(here.instance.0 as usize)?.with;
+            let with = &self.tree.instances[here.instance.0 as usize].with;
             if with.iter().any(|(known, _)| *known == decl) {
                 return Some(here);
             }
@@ -209,19 +194,20 @@ impl<'t> Compiler<'t> {
         None
     }
 
-    /// Returns the environment of a definition that is reached through instances. New bindings are added to `fresh`.
+    /// Returns the environment of a definition that is reached through instances. New bindings are
+    /// added to `fresh`.
     #[inline(never)]
     pub(super) fn enter_instances(
         &mut self,
         path: &'t Path,
         env: &Env<'t>,
         fresh: &mut Vec<Rc<Binding<'t>>>,
-    ) -> Result<Env<'t>> {
+    ) -> Env<'t> {
         let mut inner = env.outside();
         for step in path.iter() {
-            inner = self.enter_step(step, env, &inner, fresh)?;
+            inner = self.enter_step(step, env, &inner, fresh);
         }
-        Ok(inner)
+        inner
     }
 
     fn enter_step(
@@ -230,30 +216,29 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
         outer: &Env<'t>,
         fresh: &mut Vec<Rc<Binding<'t>>>,
-    ) -> Result<Env<'t>> {
-        let Some(instance) = self.tree.instances.get(step.instance.0 as usize) else {
-            return Err(internal(Span::default(), "an instance is missing"));
-        };
+    ) -> Env<'t> {
+        let instance = &self.tree.instances[step.instance.0 as usize];
+
+        // Instances are compared by address, so all uses of a plain instance share one
+        // substitution.
         let plain = step.args.is_empty() && instance.local.is_none();
         if plain && let Some(known) = self.known_instance(step, outer) {
-            return Ok(Env::through(known));
+            return Env::through(known);
         }
+
         let mut surroundings = outer.outside();
         if let Some(local) = instance.local {
-            match env.get(local).map(|binding| &**binding) {
-                Some(Binding::Surroundings(env)) => surroundings = env.clone(),
-                _ => {
-                    return Err(internal(
-                        instance.span,
-                        "an instance of a LET has no environment",
-                    ));
-                }
-            }
+            let Binding::Surroundings(env) = &**env.binding(local) else {
+                unreachable!("an instance of a LET has no environment");
+            };
+            surroundings = env.clone();
         }
+
         for (param, arg) in instance.params.iter().zip(step.args.iter()) {
             let binding = self.bind_arg(arg, env, fresh);
             surroundings = surroundings.with(param.local, binding);
         }
+
         let substitution = Rc::new(Substitution {
             instance: step.instance,
             env: surroundings,
@@ -262,17 +247,17 @@ impl<'t> Compiler<'t> {
             self.instances
                 .push((step.instance, outer.instance.clone(), substitution.clone()));
         }
-        Ok(Env::through(substitution))
+        Env::through(substitution)
     }
 
     fn known_instance(&self, step: &PathStep, outer: &Env<'t>) -> Option<Rc<Substitution<'t>>> {
-        let known = |(instance, around, _): &&(_, Option<Rc<Substitution<'t>>>, _)| {
-            *instance == step.instance && same_instance(around.as_ref(), outer.instance.as_ref())
-        };
-        self.instances
-            .iter()
-            .find(known)
-            .map(|(_, _, substitution)| substitution.clone())
+        for (instance, around, substitution) in &self.instances {
+            if *instance == step.instance && same_instance(around.as_ref(), outer.instance.as_ref())
+            {
+                return Some(substitution.clone());
+            }
+        }
+        None
     }
 
     /// Compiles a call of an operator.
@@ -285,28 +270,18 @@ impl<'t> Compiler<'t> {
     ) -> Result<Code> {
         match callee {
             Callee::Def(def, path) => {
-                match self.scoped_replacement(*def, span) {
-                    Some(Replacement::Value(value)) => return Ok(self.constant_code(value, span)),
-                    Some(Replacement::Definition(by)) => {
-                        return self.def(by, Env::default(), &args, span);
-                    }
-                    None => {}
-                }
                 let mut fresh = Vec::new();
-                let inner = self.enter_instances(path, env, &mut fresh)?;
+                let inner = self.enter_instances(path, env, &mut fresh);
                 let code = self.def(*def, inner, &args, span)?;
                 Ok(self.reset(fresh, code, span))
             }
             Callee::Decl(decl, path) => {
                 let mut fresh = Vec::new();
-                let inner = self.enter_instances(path, env, &mut fresh)?;
+                let inner = self.enter_instances(path, env, &mut fresh);
                 let code = self.call_decl(*decl, &inner, args, span)?;
                 Ok(self.reset(fresh, code, span))
             }
-            Callee::Local(local) => match env.get(*local).cloned() {
-                Some(binding) => self.call_bound(&binding, args, span),
-                None => Err(internal(span, "an operator without a binding")),
-            },
+            Callee::Local(local) => self.call_bound(env.binding(*local), args, span),
             Callee::Builtin(builtin) => self.call_builtin(*builtin, &args, span),
         }
     }
@@ -322,19 +297,22 @@ impl<'t> Compiler<'t> {
         if args.is_empty() {
             return self.decl(decl, env, span);
         }
+
         if let Some((arg, env)) = self.substituted(decl, env) {
             let mut fresh = Vec::new();
             let binding = self.bind_arg(arg, &env, &mut fresh);
             return self.call_bound(&binding, args, span);
         }
+
         match self.settings.constants.get(&decl).cloned() {
             Some(Replacement::Definition(def)) => self.def(def, Env::default(), &args, span),
-            _ => Err(self.no_value(decl, span)),
+            Some(Replacement::Value(value)) => Ok(self.constant_code(value, span)),
+            None => Err(self.no_value(decl, span)),
         }
     }
 }
 
-/// Whether an instance is `inner` or one of the instances around it.
+/// Checks whether an instance is `inner` or one of the instances around it.
 fn contains<'t>(inner: Option<&Rc<Substitution<'t>>>, instance: &Rc<Substitution<'t>>) -> bool {
     let mut inner = inner;
     while let Some(here) = inner {
@@ -346,7 +324,7 @@ fn contains<'t>(inner: Option<&Rc<Substitution<'t>>>, instance: &Rc<Substitution
     false
 }
 
-/// Whether both are the same instance, or both are none.
+/// Checks whether both are the same instance, or both are none.
 pub(super) fn same_instance<'t>(
     left: Option<&Rc<Substitution<'t>>>,
     right: Option<&Rc<Substitution<'t>>>,
@@ -378,6 +356,7 @@ impl<'t> Compiler<'t> {
             Piece::Chain(_, parts) => self.parts(parts, &env, Kind::Or, span),
             piece => self.expr(piece.expr(), &env),
         };
+
         release_bindings(&fresh);
         Ok(self.reset(fresh, code?, span))
     }
@@ -389,25 +368,21 @@ impl<'t> Compiler<'t> {
         span: Span,
     ) -> Result<ActionCode> {
         let Selected { piece, env, fresh } = self.select_part(part, env, span)?;
-        let act = match piece {
+        let action = match piece {
             Piece::Chain(whole, parts) if is_conjunction(whole) => self.conjunction(parts, &env),
             Piece::Chain(_, parts) => self.disjunction(parts, &env, false),
             piece => self.action_code(piece.expr(), &env, false),
         };
+
         release_bindings(&fresh);
-        Ok(self.reset_action(fresh, act?))
+        Ok(self.reset_action(fresh, action?))
     }
 
     fn select_part(&mut self, part: &'t Part, env: &Env<'t>, span: Span) -> Result<Selected<'t>> {
         let Callee::Def(id, path) = &part.callee else {
-            return Err(internal(
-                span,
-                "a part of something that is not a definition",
-            ));
+            unreachable!("a part of something that is not a definition");
         };
-        let Some(def) = self.tree.defs.get(id.0 as usize) else {
-            return Err(internal(span, "a definition is missing"));
-        };
+        let def = self.definition(*id);
         let (Body::Expr(body) | Body::Function(_, body)) = &def.body else {
             let message = format!(
                 "`{}` has no subexpressions, because it is not defined in TLA+",
@@ -415,15 +390,13 @@ impl<'t> Compiler<'t> {
             );
             return Err(Diagnostic::new(span, message));
         };
+
         let mut fresh = Vec::new();
-        let inner = self.enter_instances(path, env, &mut fresh)?;
+        let inner = self.enter_instances(path, env, &mut fresh);
         let inner = self.env_of(*id, inner);
-        let args: Vec<_> = part
-            .args
-            .iter()
-            .map(|arg| self.bind_arg(arg, env, &mut fresh))
-            .collect();
-        let mut inner = self.bind_params(&def.params, &inner, &args, span)?;
+        let args = self.bind_args(&part.args, env, &mut fresh);
+        let mut inner = self.bind_params(&def.params, &inner, &args);
+
         let mut piece = Piece::Whole(body);
         for step in &part.steps {
             let Found {
@@ -438,14 +411,12 @@ impl<'t> Compiler<'t> {
                 fresh.extend(bound);
                 inner = within;
             }
-            let args: Vec<_> = step
-                .args
-                .iter()
-                .map(|arg| self.bind_arg(arg, env, &mut fresh))
-                .collect();
-            inner = self.bind_params(&params, &inner, &args, step.span)?;
+
+            let args = self.bind_args(&step.args, env, &mut fresh);
+            inner = self.bind_params(&params, &inner, &args);
             piece = next;
         }
+
         Ok(Selected {
             piece,
             env: inner,

@@ -5,7 +5,9 @@ use std::rc::Rc;
 use crate::diagnostic::Diagnostic;
 use crate::resolve::tree::{self, Builtin};
 use crate::source::Span;
-use crate::standard::{Arith, Binary, Form, Higher, Native, RandomFn, Special, Unary};
+use crate::standard::{
+    Arith, Binary, Form, Higher, Native, RandomFn, Special, Unary, java_property,
+};
 use crate::value::Value;
 
 use super::action::ActionCode;
@@ -14,7 +16,7 @@ use super::env::{Binding, Env};
 use super::expr::{double_prime, temporal};
 use super::info::{Code, Info};
 use super::ir::{Expr, HigherExpr, Kind, Members, RegisterUpdate, Site, Test};
-use super::{Compiler, EnabledScope, Result, internal};
+use super::{Compiler, EnabledScope, Result};
 
 /// The operators of the language.
 impl<'t> Compiler<'t> {
@@ -37,7 +39,8 @@ impl<'t> Compiler<'t> {
             (Builtin::Enabled, [arg]) => self.enabled(arg, env, span),
             (Builtin::Compose, [_, _]) if !self.primed => {
                 let (action, mut info) = self.composition(args, env, span)?;
-                (info.primed, info.opaque) = (true, true);
+                info.primed = true;
+                info.opaque = true;
                 Ok(self.code(Kind::Composed(Box::new(action)), info, span))
             }
             (Builtin::Domain, [arg]) => match memo(arg, env) {
@@ -65,6 +68,7 @@ impl<'t> Compiler<'t> {
                 "a primed ENABLED is not supported yet",
             ));
         }
+
         self.enabled_action(env, span, |compiler| {
             compiler.action_code(action, env, false)
         })
@@ -84,11 +88,14 @@ impl<'t> Compiler<'t> {
         let outer = self.enabled.replace(scope);
         let action = make(self);
         let scope = std::mem::replace(&mut self.enabled, outer);
+
         let (action, mut info) = action?;
-        let substituted = scope.map_or(0, |scope| scope.substituted.len());
+        let substituted = scope.expect("the scope was set above").substituted.len();
         info.primed = false;
-        // The result also depends on the variables that the action does not assign, so it is not constant.
-        (info.opaque, info.varies) = (true, true);
+        // The result also depends on the variables that the action does not assign, so it is not
+        // constant.
+        info.opaque = true;
+        info.varies = true;
         Ok(self.code(Kind::Enabled(Box::new(action), substituted), info, span))
     }
 
@@ -107,21 +114,18 @@ impl<'t> Compiler<'t> {
             (_, Some(left), Some(right)) => self.binary(builtin, left, right, span),
             _ => None,
         };
-        match kind {
-            Some(kind) => Ok(self.code(kind, info, span)),
-            None => match builtin {
-                Builtin::Always | Builtin::Eventually | Builtin::LeadsTo | Builtin::Guarantees => {
-                    Err(temporal(span))
-                }
-                Builtin::Compose | Builtin::Unchanged | Builtin::Enabled => Err(Diagnostic::new(
-                    span,
-                    "this operator cannot be passed as an argument",
-                )),
-                _ => Err(internal(
-                    span,
-                    "an operator has the wrong number of operands",
-                )),
-            },
+        if let Some(kind) = kind {
+            return Ok(self.code(kind, info, span));
+        }
+
+        match builtin {
+            Builtin::Always | Builtin::Eventually | Builtin::LeadsTo | Builtin::Guarantees => {
+                Err(temporal(span))
+            }
+            _ => Err(Diagnostic::new(
+                span,
+                "this operator cannot be passed as an argument",
+            )),
         }
     }
 
@@ -170,6 +174,7 @@ impl Compiler<'_> {
         if has_filter(&right) {
             return self.member_by_parts(left, right);
         }
+
         let Expr { kind, site } = right;
         match kind {
             Kind::SetEnum(elements) => Kind::InEnum(Box::new(left), elements),
@@ -182,7 +187,8 @@ impl Compiler<'_> {
         }
     }
 
-    /// Compiles `left \in right`, where `right` contains a set `{x \in S : p}` that may be infinite.
+    /// Compiles `left \in right`, where `right` contains a set `{x \in S : p}` that may be
+    /// infinite.
     fn member_by_parts(&mut self, left: Expr, right: Expr) -> Kind {
         let Expr { kind, site } = right;
         let members = match kind {
@@ -206,22 +212,21 @@ impl Compiler<'_> {
 
     fn test(&mut self, set: Expr, site: Site) -> Test {
         let slot = self.frame.slot();
-        let kind = self.member(
-            Expr {
-                kind: Kind::Slot(slot),
-                site,
-            },
-            set,
-        );
+        let element = Expr {
+            kind: Kind::Slot(slot),
+            site,
+        };
+        let kind = self.member(element, set);
         (slot, Expr { kind, site })
     }
 }
 
-/// Whether a set contains a set `{x \in S : p}`. Constant finite sets have already been evaluated.
+/// Checks whether a set contains a set `{x \in S : p}`. Constant finite sets have already been
+/// evaluated.
 fn has_filter(set: &Expr) -> bool {
     match &set.kind {
         Kind::Filter(_) => true,
-        Kind::FunctionSet(pair) => pair.iter().skip(1).any(has_filter),
+        Kind::FunctionSet(pair) => has_filter(&pair[1]),
         Kind::RecordSet(_, sets) | Kind::Product(sets) => sets.iter().any(has_filter),
         Kind::Unary(Unary::Powerset | Unary::Seq, set) => has_filter(set),
         _ => false,
@@ -248,29 +253,22 @@ impl<'t> Compiler<'t> {
             )),
             form => {
                 let (codes, info) = self.strict_args(args, span)?;
-                match strict_kind(native, form, codes) {
-                    Some(kind) => Ok(self.code(kind, info, span)),
-                    None => Err(internal(
-                        span,
-                        "an operator has the wrong number of operands",
-                    )),
-                }
+                let kind = strict_kind(native, form, codes).expect("the resolver checks arities");
+                Ok(self.code(kind, info, span))
             }
         }
     }
 
     /// Compiles arguments that are always evaluated, and returns their common dependencies.
     fn strict_args(&mut self, args: &[Rc<Binding<'t>>], span: Span) -> Result<(Vec<Expr>, Info)> {
-        let mut info = Info {
-            height: 1,
-            ..Info::default()
-        };
+        let mut info = Info::leaf();
         let mut codes = Vec::with_capacity(args.len());
         for arg in args {
             let code = self.strict(arg, span)?;
             info.add(&code.info);
             codes.push(code.expr);
         }
+
         Ok((codes, info))
     }
 
@@ -294,31 +292,12 @@ impl<'t> Compiler<'t> {
                 code.info.varies = true;
                 Ok(code)
             }
-            (Special::Register, [key]) => {
-                let mut key = self.strict(key, span)?;
-                key.info.varies = true;
-                let is_level = matches!(&key.expr.kind, Kind::Const(Value::Str(name)) if name.as_str() == "level");
-                let code = self.opaque(Kind::Register(Box::new(key.expr)), key.info, span);
-                if !(is_level && self.primed && !self.init) {
-                    return Ok(code);
-                }
-                // `TLCGet("level")'` is the level of the next state.
-                let one = self.constant_code(Value::Int(1), span);
-                let info = Info {
-                    primed: true,
-                    ..code.info
-                };
-                Ok(self.code(
-                    Kind::Arith(Arith::Add, Box::new([code.expr, one.expr])),
-                    info,
-                    span,
-                ))
-            }
+            (Special::Register, [key]) => self.register(key, span),
             (Special::RegisterOrDefault, [key, default]) => {
                 self.update_register(key, default, None, span)
             }
             (Special::UpdateRegister, [key, operator, value, default]) => {
-                let (slot, old) = self.element_slot();
+                let (slot, old) = self.new_slot();
                 let new = self.call_bound(operator, vec![old, value.clone()], span)?;
                 self.update_register(key, default, Some((slot, new)), span)
             }
@@ -331,11 +310,32 @@ impl<'t> Compiler<'t> {
                 let out = self.strict(out, span)?;
                 Ok(self.opaque(Kind::PrintT(Box::new(out.expr)), out.info, span))
             }
-            _ => Err(internal(
-                span,
-                "an operator has the wrong number of operands",
-            )),
+            _ => unreachable!("an operator has the wrong number of operands"),
         }
+    }
+
+    /// Compiles `TLCGet(key)`.
+    fn register(&mut self, key: &Rc<Binding<'t>>, span: Span) -> Result<Code> {
+        let mut key = self.strict(key, span)?;
+        let mut is_level = false;
+        if let Kind::Const(Value::Str(name)) = &key.expr.kind {
+            if let Some(value) = java_property(name.as_str()) {
+                return Ok(self.constant_code(value, span));
+            }
+            is_level = name.as_str() == "level";
+        }
+
+        key.info.varies = true;
+        let mut code = self.opaque(Kind::Register(Box::new(key.expr)), key.info, span);
+        if !is_level || !self.primed || self.init {
+            return Ok(code);
+        }
+
+        // `TLCGet("level")'` is the level of the next state.
+        code.info.primed = true;
+        let one = self.constant_code(Value::Int(1), span);
+        let kind = Kind::Arith(Arith::Add, Box::new([code.expr, one.expr]));
+        Ok(self.code(kind, code.info, span))
     }
 
     fn update_register(
@@ -345,18 +345,19 @@ impl<'t> Compiler<'t> {
         update: Option<(u32, Code)>,
         span: Span,
     ) -> Result<Code> {
-        let (key, default) = (self.strict(key, span)?, self.strict(default, span)?);
+        let key = self.strict(key, span)?;
+        let default = self.strict(default, span)?;
         let mut info = Info::from_parts([&key.info, &default.info]);
         info.varies = true;
-        let update = update.map(|(slot, new)| {
+        if let Some((slot, new)) = &update {
             info.add(&new.info);
-            info.remove_bound([slot]);
-            (slot, new.expr)
-        });
+            info.remove_bound([*slot]);
+        }
+
         let update = RegisterUpdate {
             key: key.expr,
             default: default.expr,
-            update,
+            update: update.map(|(slot, new)| (slot, new.expr)),
         };
         Ok(self.opaque(Kind::UpdateRegister(Box::new(update)), info, span))
     }
@@ -368,27 +369,17 @@ impl<'t> Compiler<'t> {
         build: fn(Box<[Expr; 2]>) -> Kind,
         span: Span,
     ) -> Result<Code> {
-        let (first, second) = (self.strict(first, span)?, self.strict(second, span)?);
+        let first = self.strict(first, span)?;
+        let second = self.strict(second, span)?;
         let info = Info::from_parts([&first.info, &second.info]);
         Ok(self.opaque(build(Box::new([first.expr, second.expr])), info, span))
     }
 
+    /// Creates code that must not be evaluated in advance.
     fn opaque(&mut self, kind: Kind, mut info: Info, span: Span) -> Code {
         info.opaque = true;
         info.height = info.height.saturating_add(1);
         self.code(kind, info, span)
-    }
-
-    /// Adds a slot for an element to which an operator is applied.
-    pub(super) fn element_slot(&mut self) -> (u32, Rc<Binding<'t>>) {
-        let slot = self.frame.slot();
-        (
-            slot,
-            Rc::new(Binding::Slot {
-                slot,
-                depth: self.frame.depth,
-            }),
-        )
     }
 
     /// Compiles an operator that applies another one to each element of a sequence or bag.
@@ -400,15 +391,14 @@ impl<'t> Compiler<'t> {
         span: Span,
     ) -> Result<Code> {
         let items = self.strict(items, span)?;
-        let (slot, element) = self.element_slot();
+        let (slot, element) = self.new_slot();
         let applied = self.call_bound(operator, vec![element], span)?;
+
         let mut info = Info::from_parts([&items.info, &applied.info]);
         info.remove_bound([slot]);
-        Ok(self.code(
-            build(Box::new((items.expr, slot, applied.expr))),
-            info,
-            span,
-        ))
+
+        let kind = build(Box::new((items.expr, slot, applied.expr)));
+        Ok(self.code(kind, info, span))
     }
 
     fn sort(
@@ -418,15 +408,15 @@ impl<'t> Compiler<'t> {
         span: Span,
     ) -> Result<Code> {
         let items = self.strict(items, span)?;
-        let ((left, first), (right, second)) = (self.element_slot(), self.element_slot());
+        let (left, first) = self.new_slot();
+        let (right, second) = self.new_slot();
         let order = self.call_bound(order, vec![first, second], span)?;
+
         let mut info = Info::from_parts([&items.info, &order.info]);
         info.remove_bound([left, right]);
-        Ok(self.code(
-            Kind::Sort(Box::new((items.expr, [left, right], order.expr))),
-            info,
-            span,
-        ))
+
+        let kind = Kind::Sort(Box::new((items.expr, [left, right], order.expr)));
+        Ok(self.code(kind, info, span))
     }
 }
 
@@ -437,6 +427,7 @@ fn strict_kind(native: &'static Native, form: Form, args: Vec<Expr>) -> Option<K
     if let Form::Input(function) = form {
         return Some(Kind::Input(native.name, function, args.into_boxed_slice()));
     }
+
     let mut args = args.into_iter();
     let first = args.next()?;
     Some(match (form, args.next()) {
@@ -460,11 +451,9 @@ impl<'t> Compiler<'t> {
     ) -> Result<Code> {
         let (codes, mut info) = self.strict_args(args, span)?;
         info.random = true;
-        Ok(self.code(
-            Kind::Random(name, draw, codes.into_boxed_slice()),
-            info,
-            span,
-        ))
+
+        let kind = Kind::Random(name, draw, codes.into_boxed_slice());
+        Ok(self.code(kind, info, span))
     }
 
     #[inline(never)]
@@ -475,10 +464,7 @@ impl<'t> Compiler<'t> {
         args: &[Rc<Binding<'t>>],
         span: Span,
     ) -> Result<Code> {
-        let mut info = Info {
-            height: 1,
-            ..Info::default()
-        };
+        let mut info = Info::leaf();
         let mut values = Vec::new();
         let mut applied = None;
         for (arg, arity) in args.iter().zip(arities) {
@@ -490,13 +476,14 @@ impl<'t> Compiler<'t> {
             info.add(&code.info);
             values.push(code.expr);
         }
-        let Some(applied) = applied else {
-            return Err(internal(span, "a fold without an operator"));
-        };
-        let ((left, first), (right, second)) = (self.element_slot(), self.element_slot());
+        let applied = applied.expect("a fold takes an operator");
+
+        let (left, first) = self.new_slot();
+        let (right, second) = self.new_slot();
         let body = self.call_bound(applied, vec![first, second], span)?;
         info.add(&body.info);
         info.remove_bound([left, right]);
+
         let expr = HigherExpr {
             operator,
             args: values.into_boxed_slice(),

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use crate::ast::Ident;
 use crate::diagnostic::Diagnostic;
-use crate::resolve::tree::{Body, Builtin, DefId, Expr, ExprKind, Path, Quantifier};
+use crate::resolve::tree::{Builtin, DefId, Expr, ExprKind, Path, Quantifier};
 use crate::source::Span;
 
 use super::env::{Binding, Env};
@@ -14,7 +14,8 @@ use super::info::Code;
 use super::ir::ExprId;
 use super::{Compiler, Result};
 
-/// The parts of all properties that can be checked for each state and step. Each has the name of its property.
+/// The parts of all properties that can be checked for each state and step. Each has the name of
+/// its property.
 #[derive(Clone, Debug, Default)]
 pub struct Properties {
     /// `P`: a predicate that initial states must satisfy.
@@ -23,8 +24,8 @@ pub struct Properties {
     pub always: Vec<(Rc<str>, ExprId)>,
     /// `[][A]_v`: a condition that all steps must satisfy.
     pub steps: Vec<(Rc<str>, ExprId)>,
-    /// The state predicate `P` of formulas such as `<>P`, which every behaviour must satisfy at some time. Trace specs
-    /// say in this way that they have read the whole log.
+    /// The state predicate `P` of formulas such as `<>P`, which every behaviour must satisfy at
+    /// some time. Trace specs say in this way that they have read the whole log.
     pub eventually: Vec<(Rc<str>, ExprId)>,
     /// The other parts, which are about whole behaviours.
     pub liveness: Vec<Liveness>,
@@ -75,68 +76,92 @@ impl<'t> Compiler<'t> {
         path: &'t Path,
         properties: &mut Properties,
     ) -> Result<()> {
-        let Some(Body::Expr(body)) = self.tree.defs.get(def.0 as usize).map(|def| &def.body) else {
-            return Err(Diagnostic::new(
-                name.span,
-                format!("`{}` is not a property", name.name),
-            ));
-        };
         // The bindings belong to the code of one part, so collect the parts again for each of them.
-        for at in 0.. {
+        for index in 0.. {
             self.start_entry();
             let mut parts = PropertyParts::default();
-            let env = self.enter_instances(path, &Env::default(), &mut parts.fresh)?;
+            let env = self.enter_instances(path, &Env::default(), &mut parts.fresh);
+
+            let Some((body, env)) = self.configured_body(def, env) else {
+                // The configuration has replaced the property by a value, such as TRUE.
+                let condition = self.expression(&name.name, def, path)?;
+                properties.initially.push((name.name.clone(), condition));
+                break;
+            };
             self.collect_property_parts(body, &env, &mut parts)?;
-            let PropertyParts { found, fresh } = parts;
-            let Some((kind, expr, env)) = found.into_iter().nth(at) else {
+
+            let PropertyParts { found, mut fresh } = parts;
+            let Some(part) = found.get(index) else {
                 release_bindings(&fresh);
                 break;
             };
-            if let Kind::Liveness | Kind::AlwaysLiveness = kind {
-                let goal = self.goal(expr, &env);
-                if let Some(code) = goal {
-                    let code = self.reset(fresh.clone(), code, expr.span);
-                    self.compile_pending()?;
-                    properties
-                        .eventually
-                        .push((name.name.clone(), self.add_expression(&name.name, code)));
-                }
-                let mut fresh = fresh;
-                let formula = self.formula(
-                    expr,
-                    &env,
-                    &mut Surroundings {
-                        name: &name.name,
-                        fresh: &mut fresh,
-                    },
-                );
-                release_bindings(&fresh);
-                let formula = if kind == Kind::Liveness {
-                    formula
-                } else {
-                    formula.map(Formula::always)
-                };
-                properties.liveness.push(Liveness {
-                    name: name.clone(),
-                    span: expr.span,
-                    formula,
-                });
-                continue;
-            }
-            let code = self.expr(expr, &env);
+
+            let result = self.property_part(name, part, &mut fresh, properties);
             release_bindings(&fresh);
-            let code = self.reset(fresh, code?, expr.span);
-            if kind != Kind::Step && code.info.primed {
-                return Err(bare_action(name, expr));
-            }
-            self.compile_pending()?;
-            let list = match kind {
-                Kind::Initially => &mut properties.initially,
-                Kind::Always => &mut properties.always,
-                Kind::Step | Kind::Liveness | Kind::AlwaysLiveness => &mut properties.steps,
-            };
-            list.push((name.name.clone(), self.add_expression(&name.name, code)));
+            result?;
         }
+
+        Ok(())
+    }
+
+    /// Compiles one part of a property and adds it to `properties`.
+    fn property_part(
+        &mut self,
+        name: &Ident,
+        part: &PropertyPart<'t>,
+        fresh: &mut Vec<Rc<Binding<'t>>>,
+        properties: &mut Properties,
+    ) -> Result<()> {
+        let (kind, expr, env) = part;
+        let list = match kind {
+            Kind::Initially => &mut properties.initially,
+            Kind::Always => &mut properties.always,
+            Kind::Step => &mut properties.steps,
+            Kind::Liveness | Kind::AlwaysLiveness => {
+                return self.liveness_part(name, part, fresh, properties);
+            }
+        };
+
+        let code = self.expr(expr, env)?;
+        let code = self.reset(fresh.clone(), code, expr.span);
+        if *kind != Kind::Step && code.info.primed {
+            return Err(bare_action(name, expr));
+        }
+
+        self.compile_pending()?;
+        list.push((name.name.clone(), self.add_expression(&name.name, code)));
+        Ok(())
+    }
+
+    fn liveness_part(
+        &mut self,
+        name: &Ident,
+        (kind, expr, env): &PropertyPart<'t>,
+        fresh: &mut Vec<Rc<Binding<'t>>>,
+        properties: &mut Properties,
+    ) -> Result<()> {
+        if let Some(code) = self.goal(expr, env) {
+            let code = self.reset(fresh.clone(), code, expr.span);
+            self.compile_pending()?;
+            let goal = self.add_expression(&name.name, code);
+            properties.eventually.push((name.name.clone(), goal));
+        }
+
+        // An error is kept for later, because the user may skip liveness properties.
+        let mut around = Surroundings {
+            name: &name.name,
+            fresh,
+        };
+        let mut formula = self.formula(expr, env, &mut around);
+        if *kind == Kind::AlwaysLiveness {
+            formula = formula.map(Formula::always);
+        }
+
+        properties.liveness.push(Liveness {
+            name: name.clone(),
+            span: expr.span,
+            formula,
+        });
         Ok(())
     }
 
@@ -147,35 +172,35 @@ impl<'t> Compiler<'t> {
         parts: &mut PropertyParts<'t>,
     ) -> Result<()> {
         match &*expr.kind {
-            ExprKind::And(all) | ExprKind::Builtin(Builtin::And, all) => all
-                .iter()
-                .try_for_each(|part| self.collect_property_parts(part, env, parts)),
-            ExprKind::Builtin(Builtin::Always, args) => args
-                .iter()
-                .try_for_each(|part| self.collect_always_parts(part, env, parts)),
+            ExprKind::And(conjuncts) | ExprKind::Builtin(Builtin::And, conjuncts) => {
+                for conjunct in conjuncts {
+                    self.collect_property_parts(conjunct, env, parts)?;
+                }
+            }
+            ExprKind::Builtin(Builtin::Always, args) => {
+                self.collect_always_parts(&args[0], env, parts)?
+            }
             ExprKind::Quantifier(Quantifier::All, binders, body) if self.is_temporal(body, env) => {
-                match self.instances(binders, env, body.span)? {
-                    Some(envs) => envs
-                        .iter()
-                        .try_for_each(|env| self.collect_property_parts(body, env, parts)),
-                    None => {
-                        parts.found.push((Kind::Liveness, expr, env.clone()));
-                        Ok(())
-                    }
+                let Some(envs) = self.instances(binders, env, body.span)? else {
+                    parts.found.push((Kind::Liveness, expr, env.clone()));
+                    return Ok(());
+                };
+                for env in &envs {
+                    self.collect_property_parts(body, env, parts)?;
                 }
             }
             _ if !self.is_temporal(expr, env) => {
-                parts.found.push((Kind::Initially, expr, env.clone()));
-                Ok(())
+                parts.found.push((Kind::Initially, expr, env.clone()))
             }
-            _ => match self.expand_name(expr, env, &mut parts.fresh)? {
-                Some((inner, env)) => self.collect_property_parts(inner, &env, parts),
-                None => {
-                    parts.found.push((Kind::Liveness, expr, env.clone()));
-                    Ok(())
-                }
+            _ => match self.expand_name(expr, env, &mut parts.fresh) {
+                Some((inner, env)) => self.nested(expr.span, |compiler| {
+                    compiler.collect_property_parts(inner, &env, parts)
+                })?,
+                None => parts.found.push((Kind::Liveness, expr, env.clone())),
             },
         }
+
+        Ok(())
     }
 
     /// Collects the parts of `F` in `[]F`.
@@ -186,41 +211,49 @@ impl<'t> Compiler<'t> {
         parts: &mut PropertyParts<'t>,
     ) -> Result<()> {
         match &*expr.kind {
-            ExprKind::And(all) | ExprKind::Builtin(Builtin::And, all) => {
-                return all
-                    .iter()
-                    .try_for_each(|part| self.collect_always_parts(part, env, parts));
-            }
             // `[](P /\ []Q)` is equivalent to `[]P /\ []Q`.
-            ExprKind::Builtin(Builtin::Always, args) => {
-                return args
-                    .iter()
-                    .try_for_each(|part| self.collect_always_parts(part, env, parts));
+            ExprKind::And(operands)
+            | ExprKind::Builtin(Builtin::And | Builtin::Always, operands) => {
+                for operand in operands {
+                    self.collect_always_parts(operand, env, parts)?;
+                }
             }
             ExprKind::Square(..) => parts.found.push((Kind::Step, expr, env.clone())),
             _ if !self.is_temporal(expr, env) => {
                 parts.found.push((Kind::Always, expr, env.clone()))
             }
-            _ => match self.expand_name(expr, env, &mut parts.fresh)? {
-                Some((inner, env)) => return self.collect_always_parts(inner, &env, parts),
+            _ => match self.expand_name(expr, env, &mut parts.fresh) {
+                Some((inner, env)) => self.nested(expr.span, |compiler| {
+                    compiler.collect_always_parts(inner, &env, parts)
+                })?,
                 None => parts.found.push((Kind::AlwaysLiveness, expr, env.clone())),
             },
         }
+
         Ok(())
     }
 
-    /// Compiles the state predicate that a liveness formula wants to become true: `P` in `<>P`, `<>[]P` and
-    /// `Q => [](TLCGet("queue") = 1 \/ P)`. Trace specs use the last form, because TLC checks it sooner.
+    /// Compiles the state predicate that a liveness formula wants to become true: `P` in `<>P`,
+    /// `<>[]P` and `Q => [](TLCGet("queue") = 1 \/ P)`. Trace specs use the last form, because TLC
+    /// checks it sooner.
     fn goal(&mut self, expr: &'t Expr, env: &Env<'t>) -> Option<Code> {
         let mut goals = Vec::new();
         for part in goal_parts(expr)? {
             if self.is_temporal(part, env) {
                 return None;
             }
-            goals.push(self.expr(part, env).ok().filter(|code| !code.info.primed)?);
+
+            let code = self.expr(part, env).ok()?;
+            if code.info.primed {
+                return None;
+            }
+            // Leave out disjuncts such as `TLCGet("queue") = 1`.
+            if !code.info.varies {
+                goals.push(code);
+            }
         }
-        goals.retain(|code| !code.info.varies);
-        goals.pop().filter(|_| goals.is_empty())
+
+        if goals.len() == 1 { goals.pop() } else { None }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use crate::diagnostic::Diagnostic;
-use crate::resolve::tree::{Body, Builtin, DefId, Expr, ExprKind, Path};
+use crate::resolve::tree::{Builtin, DefId, Expr, ExprKind, Path};
 use crate::source::Span;
 
 use super::env::{Binding, Env};
@@ -27,8 +27,8 @@ struct SpecificationParts<'t> {
 }
 
 impl<'t> Compiler<'t> {
-    /// Compiles the initial predicate and the next-state relation of a specification. Returns `None` if the spec has
-    /// neither variables nor an initial predicate.
+    /// Compiles the initial predicate and the next-state relation of a specification. Returns
+    /// `None` if the spec has neither variables nor an initial predicate.
     ///
     /// # Errors
     ///
@@ -39,15 +39,11 @@ impl<'t> Compiler<'t> {
         def: DefId,
         path: &'t Path,
     ) -> Result<Option<(ActionId, ActionId)>> {
-        let span = self
-            .tree
-            .defs
-            .get(def.0 as usize)
-            .map(|def| def.span)
-            .unwrap_or_default();
+        let span = self.definition(def).span;
         let SpecificationParts {
             init, next, fresh, ..
         } = self.specification_parts(def, path)?;
+
         if next.is_none() {
             return Err(Diagnostic::new(
                 span,
@@ -63,24 +59,26 @@ impl<'t> Compiler<'t> {
                 format!("the specification `{name}` has no initial predicate"),
             ));
         }
+
         let init = self.relation_of_parts(&init, true);
         release_bindings(&fresh);
         let init = self.reset_action(fresh, init?);
         let init = self.finish_action(&Rc::from("initial predicate"), span, Vec::new(), init);
-        // The bindings belong to the code of one relation, so collect the parts again for the other one.
+
+        // The bindings belong to the code of one relation, so collect the parts again for the other
+        // one.
         self.start_entry();
         let SpecificationParts { next, fresh, .. } = self.specification_parts(def, path)?;
         let next = self.relation_of_parts(next.as_slice(), false);
         release_bindings(&fresh);
         let next = self.reset_action(fresh, next?);
-        Ok(Some((
-            init,
-            self.finish_action(&Rc::from("next-state relation"), span, Vec::new(), next),
-        )))
+        let next = self.finish_action(&Rc::from("next-state relation"), span, Vec::new(), next);
+
+        Ok(Some((init, next)))
     }
 
-    /// Compiles the other conjuncts of a specification, which all of its behaviours satisfy. Most are fairness
-    /// conditions.
+    /// Compiles the other conjuncts of a specification, which all of its behaviours satisfy. Most
+    /// are fairness conditions.
     ///
     /// # Errors
     ///
@@ -91,6 +89,7 @@ impl<'t> Compiler<'t> {
             mut fresh,
             ..
         } = self.specification_parts(def, path)?;
+
         let mut around = Surroundings {
             name,
             fresh: &mut fresh,
@@ -99,6 +98,7 @@ impl<'t> Compiler<'t> {
             .iter()
             .map(|(expr, env)| self.formula(expr, env, &mut around));
         let formulas: Result<Vec<Formula>> = formulas.collect();
+
         release_bindings(&fresh);
         Ok(Formula::And(formulas?))
     }
@@ -108,12 +108,12 @@ impl<'t> Compiler<'t> {
         def: DefId,
         path: &'t Path,
     ) -> Result<SpecificationParts<'t>> {
-        let definition = self.tree.defs.get(def.0 as usize);
-        let Some(Body::Expr(body)) = definition.map(|def| &def.body) else {
-            return Err(no_form(definition.map(|def| def.span).unwrap_or_default()));
-        };
         let mut parts = SpecificationParts::default();
-        let env = self.enter_instances(path, &Env::default(), &mut parts.fresh)?;
+        let env = self.enter_instances(path, &Env::default(), &mut parts.fresh);
+        let Some((body, env)) = self.configured_body(def, env) else {
+            return Err(no_form(self.definition(def).span));
+        };
+
         self.collect_specification_parts(body, &env, &mut parts)?;
         Ok(parts)
     }
@@ -126,26 +126,30 @@ impl<'t> Compiler<'t> {
     ) -> Result<()> {
         match &*expr.kind {
             ExprKind::And(conjuncts) | ExprKind::Builtin(Builtin::And, conjuncts) => {
-                return conjuncts.iter().try_for_each(|conjunct| {
-                    self.collect_specification_parts(conjunct, env, parts)
-                });
+                for conjunct in conjuncts {
+                    self.collect_specification_parts(conjunct, env, parts)?;
+                }
             }
-            ExprKind::Builtin(Builtin::Always, args) => match args.first() {
-                Some(arg) if self.is_temporal(arg, env) => parts.fairness.push((expr, env.clone())),
-                Some(arg) => match &*arg.kind {
-                    ExprKind::Square(action, _) if parts.next.is_none() => {
-                        parts.next = Some((action, env.clone()))
-                    }
-                    _ => return Err(no_form(expr.span)),
-                },
-                None => return Err(no_form(expr.span)),
-            },
+            ExprKind::Builtin(Builtin::Always, args) => {
+                if self.is_temporal(&args[0], env) {
+                    parts.fairness.push((expr, env.clone()));
+                } else if let ExprKind::Square(action, _) = &*args[0].kind
+                    && parts.next.is_none()
+                {
+                    parts.next = Some((action, env.clone()));
+                } else {
+                    return Err(no_form(expr.span));
+                }
+            }
             _ if !self.is_temporal(expr, env) => parts.init.push((expr, env.clone())),
-            _ => match self.expand_name(expr, env, &mut parts.fresh)? {
-                Some((inner, env)) => return self.collect_specification_parts(inner, &env, parts),
+            _ => match self.expand_name(expr, env, &mut parts.fresh) {
+                Some((inner, env)) => self.nested(expr.span, |compiler| {
+                    compiler.collect_specification_parts(inner, &env, parts)
+                })?,
                 None => parts.fairness.push((expr, env.clone())),
             },
         }
+
         Ok(())
     }
 }

@@ -1,11 +1,11 @@
-//! Takes temporal formulas apart: finds out which expressions are temporal, and expands names and quantifiers.
+//! Takes temporal formulas apart: finds out which expressions are temporal, and expands names and
+//! quantifiers.
 
 use std::rc::Rc;
 
 use crate::diagnostic::Diagnostic;
-use crate::eval::Machine;
 use crate::resolve::tree::{
-    self, Arg, Binder, Body, Builtin, Callee, Expr, ExprKind, Operator, Pattern, Quantifier,
+    Arg, Binder, Builtin, Callee, DefId, Expr, ExprKind, LocalId, Operator, Pattern, Quantifier,
 };
 use crate::source::Span;
 use crate::standard::describe;
@@ -13,14 +13,14 @@ use crate::value::Value;
 
 use super::env::{Binding, Env};
 use super::expr::release_bindings;
-use super::ir::Kind;
+use super::replacement::Meaning;
 use super::{Compiler, Result};
 
 /// The maximum number of instances of a quantified temporal formula.
 const MAX_INSTANCES: usize = 10_000;
 
 impl<'t> Compiler<'t> {
-    /// Whether an expression contains temporal operators.
+    /// Checks whether an expression contains temporal operators.
     pub(super) fn is_temporal(&mut self, expr: &'t Expr, env: &Env<'t>) -> bool {
         match &*expr.kind {
             ExprKind::Fairness(..)
@@ -32,10 +32,10 @@ impl<'t> Compiler<'t> {
                 true
             }
             ExprKind::Call(callee, args) => {
-                self.is_temporal_operator(callee, env)
+                self.is_temporal_operator(callee, env, expr.span)
                     || args.iter().any(|arg| self.is_temporal_arg(arg, env))
             }
-            ExprKind::Local(local) => self.is_temporal_operator(&Callee::Local(*local), env),
+            ExprKind::Local(local) => self.is_temporal_name(*local, env, expr.span),
             ExprKind::Let(defs, body) => {
                 let (inner, bound) = self.let_bindings(defs, env);
                 let found = self.is_temporal(body, &inner);
@@ -53,69 +53,75 @@ impl<'t> Compiler<'t> {
     fn is_temporal_arg(&mut self, arg: &'t Arg, env: &Env<'t>) -> bool {
         match arg {
             Arg::Value(expr) => self.is_temporal(expr, env),
-            Arg::Operator(Operator::Named(callee, _)) => self.is_temporal_operator(callee, env),
+            Arg::Operator(Operator::Named(callee, _)) => {
+                self.is_temporal_operator(callee, env, arg.span())
+            }
             Arg::Operator(Operator::Lambda(lambda)) => self.is_temporal(&lambda.body, env),
         }
     }
 
-    /// Whether the body of an operator contains temporal operators. Its arguments do not count.
-    fn is_temporal_operator(&mut self, callee: &Callee, env: &Env<'t>) -> bool {
+    /// Checks whether the body of an operator contains temporal operators. Its arguments do not
+    /// count.
+    fn is_temporal_operator(&mut self, callee: &'t Callee, env: &Env<'t>, span: Span) -> bool {
         match callee {
-            Callee::Def(id, _) => {
-                if let Some(known) = self.known_temporal.get(id) {
-                    return *known;
+            Callee::Def(id, path) => {
+                let inner = self.enter_instances(path, env, &mut Vec::new());
+                match self.meaning(*id, inner, span) {
+                    Meaning::Definition(id, inner) => self.is_temporal_definition(id, &inner),
+                    Meaning::Value(_) => false,
                 }
-                let found = match self
-                    .tree
-                    .defs
-                    .get(id.0 as usize)
-                    .map(|def| (&def.body, def.recursive))
-                {
-                    Some((Body::Expr(body), false)) => self.is_temporal(body, &env.outside()),
-                    _ => false,
-                };
-                self.known_temporal.insert(*id, found);
-                found
             }
-            Callee::Local(local) => match env.get(*local).cloned().as_deref() {
-                Some(Binding::Lazy(suspended)) if suspended.recursive.is_none() => {
-                    self.is_temporal(suspended.expr, &suspended.env)
-                }
-                Some(Binding::Operator { lambda, env }) => self.is_temporal(&lambda.body, env),
-                Some(Binding::Named { callee, env }) => self.is_temporal_operator(callee, env),
-                _ => false,
-            },
+            Callee::Local(local) => self.is_temporal_name(*local, env, span),
             Callee::Decl(..) | Callee::Builtin(_) => false,
         }
     }
 
-    /// Replaces the name of a formula by its definition, and a `LET` by its body. Returns `None` for other expressions.
+    fn is_temporal_definition(&mut self, id: DefId, env: &Env<'t>) -> bool {
+        if let Some(known) = self.known_temporal.get(&id) {
+            return *known;
+        }
+
+        // A replacement can make a definition refer to itself. This entry ends the recursion.
+        self.known_temporal.insert(id, false);
+        let found = self
+            .plain_body(id)
+            .is_some_and(|body| self.is_temporal(body, env));
+        self.known_temporal.insert(id, found);
+        found
+    }
+
+    fn is_temporal_name(&mut self, local: LocalId, env: &Env<'t>, span: Span) -> bool {
+        match env.get(local).map(Rc::as_ref) {
+            Some(Binding::Lazy(suspended)) => self.is_temporal(suspended.expr, &suspended.env),
+            Some(Binding::Operator { lambda, env }) => self.is_temporal(&lambda.body, env),
+            Some(Binding::Named { callee, env }) => self.is_temporal_operator(callee, env, span),
+            _ => false,
+        }
+    }
+
+    /// Replaces the name of a formula by its definition, and a `LET` by its body. Returns `None`
+    /// for other expressions.
     pub(super) fn expand_name(
         &mut self,
         expr: &'t Expr,
         env: &Env<'t>,
         fresh: &mut Vec<Rc<Binding<'t>>>,
-    ) -> Result<Option<(&'t Expr, Env<'t>)>> {
+    ) -> Option<(&'t Expr, Env<'t>)> {
         match &*expr.kind {
             ExprKind::Call(callee, args) => {
-                let args: Vec<_> = args
-                    .iter()
-                    .map(|arg| self.bind_arg(arg, env, fresh))
-                    .collect();
+                let args = self.bind_args(args, env, fresh);
                 self.expand_call(callee, env, &args, fresh, expr.span)
             }
-            ExprKind::Local(local) => match env.get(*local).cloned().as_deref() {
-                Some(Binding::Lazy(suspended)) if suspended.recursive.is_none() => {
-                    Ok(Some((suspended.expr, suspended.env.clone())))
-                }
-                _ => Ok(None),
+            ExprKind::Local(local) => match &**env.binding(*local) {
+                Binding::Lazy(suspended) => Some((suspended.expr, suspended.env.clone())),
+                _ => None,
             },
             ExprKind::Let(defs, body) => {
                 let (inner, bound) = self.let_bindings(defs, env);
                 fresh.extend(bound);
-                Ok(Some((body, inner)))
+                Some((body, inner))
             }
-            _ => Ok(None),
+            _ => None,
         }
     }
 
@@ -126,42 +132,31 @@ impl<'t> Compiler<'t> {
         args: &[Rc<Binding<'t>>],
         fresh: &mut Vec<Rc<Binding<'t>>>,
         span: Span,
-    ) -> Result<Option<(&'t Expr, Env<'t>)>> {
+    ) -> Option<(&'t Expr, Env<'t>)> {
         match callee {
             Callee::Def(id, path) => {
-                let Some(def) = self
-                    .tree
-                    .defs
-                    .get(id.0 as usize)
-                    .filter(|def| !def.recursive)
-                else {
-                    return Ok(None);
+                let inner = self.enter_instances(path, env, fresh);
+                let Meaning::Definition(id, inner) = self.meaning(*id, inner, span) else {
+                    return None;
                 };
-                let Body::Expr(body) = &def.body else {
-                    return Ok(None);
-                };
-                let inner = self.enter_instances(path, env, fresh)?;
-                Ok(Some((
-                    body,
-                    self.bind_params(&def.params, &inner, args, span)?,
-                )))
+
+                let body = self.plain_body(id)?;
+                let inner = self.bind_params(&self.definition(id).params, &inner, args);
+                Some((body, inner))
             }
-            Callee::Local(local) => match env.get(*local).cloned().as_deref() {
-                Some(Binding::Operator { lambda, env: inner }) => Ok(Some((
-                    &lambda.body,
-                    self.bind_params(&lambda.params, inner, args, span)?,
-                ))),
-                Some(Binding::Named { callee, env }) => {
-                    self.expand_call(callee, env, args, fresh, span)
+            Callee::Local(local) => match &**env.binding(*local) {
+                Binding::Operator { lambda, env } => {
+                    Some((&lambda.body, self.bind_params(&lambda.params, env, args)))
                 }
-                _ => Ok(None),
+                Binding::Named { callee, env } => self.expand_call(callee, env, args, fresh, span),
+                _ => None,
             },
-            Callee::Decl(..) | Callee::Builtin(_) => Ok(None),
+            Callee::Decl(..) | Callee::Builtin(_) => None,
         }
     }
 
-    /// Returns the environments of the body of a quantifier, one for each combination of elements. Returns `None` if a
-    /// set depends on the state.
+    /// Returns the environments of the body of a quantifier, one for each combination of elements.
+    /// Returns `None` if a set depends on the state.
     ///
     /// # Errors
     ///
@@ -177,9 +172,11 @@ impl<'t> Compiler<'t> {
             let Some(set) = &binder.set else {
                 return Ok(None);
             };
-            let Some(set) = self.constant_value(set, env)? else {
+            let code = self.expr(set, env)?;
+            let Some(set) = self.value_of(code) else {
                 return Ok(None);
             };
+
             let elements = set
                 .as_set()
                 .map_err(|error| Diagnostic::new(span, error.to_string()))?;
@@ -187,6 +184,7 @@ impl<'t> Compiler<'t> {
                 let message = format!("a temporal formula has more than {MAX_INSTANCES} instances");
                 return Err(Diagnostic::new(span, message));
             }
+
             let mut next = Vec::with_capacity(envs.len() * elements.len());
             for env in &envs {
                 for element in elements.iter() {
@@ -195,20 +193,8 @@ impl<'t> Compiler<'t> {
             }
             envs = next;
         }
-        Ok(Some(envs))
-    }
 
-    /// Returns the value of an expression that does not depend on the state.
-    fn constant_value(&mut self, expr: &'t tree::Expr, env: &Env<'t>) -> Result<Option<Value>> {
-        let code = self.expr(expr, env)?;
-        Ok(match code.expr.kind {
-            Kind::Const(value) => Some(value),
-            Kind::Late(..) => {
-                let frame = self.frame.slots.get() as usize;
-                Machine::constant(self.program, &code.expr, code.info.height, frame)
-            }
-            _ => None,
-        })
+        Ok(Some(envs))
     }
 }
 
@@ -222,10 +208,11 @@ fn bind_element<'t>(
     match (pattern, element) {
         (Pattern::Name(local), _) => Ok(env.with(*local, constant(element))),
         (Pattern::Tuple(locals), Value::Seq(seq)) if seq.as_slice().len() == locals.len() => {
-            let pairs = locals.iter().zip(seq.as_slice());
-            Ok(pairs.fold(env.clone(), |env, (local, value)| {
-                env.with(*local, constant(value))
-            }))
+            let mut env = env.clone();
+            for (local, value) in locals.iter().zip(seq.as_slice()) {
+                env = env.with(*local, constant(value));
+            }
+            Ok(env)
         }
         (Pattern::Tuple(locals), _) => {
             let message = format!(

@@ -1,12 +1,12 @@
 //! Runs actions: finds all assignments of the primed variables for which an action is true.
 //!
-//! Conjuncts run from left to right. If a conjunct can be true in several ways, the rest runs once for each of them, as
-//! a continuation. The assignments are undone afterwards.
+//! Conjuncts run from left to right. If a conjunct can be true in several ways, the rest runs once
+//! for each of them, as a continuation. The assignments are undone afterwards.
 
 use crate::compile::ir::{Action, Binder, CallExpr, Composition, Expr, Site, VarId};
 use crate::value::Value;
 
-use super::frames::{Elements, Next};
+use super::frames::{Elements, Next, combinations};
 use super::{Eval, Machine};
 
 /// Runs after an action has become true. Returns false if no other assignments are needed.
@@ -87,15 +87,19 @@ impl<'r> Machine<'r> {
         self.conjuncts_after(parts, false, next)
     }
 
-    /// Runs conjuncts. `later` says whether other conjuncts came before them.
+    /// Runs conjuncts, and undoes their assignments. `later` says whether other conjuncts came
+    /// before them.
     fn conjuncts_after(
         &mut self,
         parts: &'r [Action],
         later: bool,
         next: Continuation<'_, 'r>,
     ) -> Eval<bool> {
-        let (mark, passed) = (self.trail.len(), self.passed);
+        let mark = self.trail.len();
+        let passed = self.passed;
+
         let more = self.conjuncts_from(parts, later, next);
+
         self.undo(mark);
         self.passed = passed;
         more
@@ -114,28 +118,32 @@ impl<'r> Machine<'r> {
                 Action::Guard(guard) => self.eval_bool(guard)?,
                 Action::Assign(var, value) => self.assign_variable(*var, value)?,
                 Action::Unchanged(vars, site) => self.unchanged(vars, *site)?,
-                // All variables are assigned. Like TLC, treat the conjunct as a condition that only needs to be true in
-                // one way.
+                // All variables are assigned. Like TLC, treat the conjunct as a condition that only
+                // needs to be true in one way.
                 _ if later && self.trail.len() == self.next.len() => self.is_possible(part)?,
                 _ => return self.alternatives(part, after, next),
             };
             later = true;
+
             if !holds {
                 if is_explained {
                     self.explain_conjunct(part);
                 }
                 return Ok(true);
             }
+
             if is_explained {
                 self.record_true_conjunct(part);
             }
             self.passed += 1;
             rest = after;
         }
+
         next(self)
     }
 
-    /// Runs a conjunct that can be true in several ways, and the remaining conjuncts for each of them.
+    /// Runs a conjunct that can be true in several ways, and the remaining conjuncts for each of
+    /// them.
     fn alternatives(
         &mut self,
         part: &'r Action,
@@ -144,6 +152,7 @@ impl<'r> Machine<'r> {
     ) -> Eval<bool> {
         let depth = self.depth;
         self.add_depth(HEIGHT, Site::default())?;
+
         let more = if after.is_empty() {
             self.run(part, next)
         } else {
@@ -152,14 +161,17 @@ impl<'r> Machine<'r> {
                 machine.conjuncts_after(after, true, next)
             })
         };
+
         self.depth = depth;
         more
     }
 
-    /// Whether an action can be true.
+    /// Checks whether an action can be true.
     pub(super) fn is_possible(&mut self, action: &'r Action) -> Eval<bool> {
         let depth = self.depth;
         self.add_depth(HEIGHT, Site::default())?;
+
+        // The continuation stops the action at its first solution.
         let more = self.run(action, &mut |_| Ok(false));
         self.depth = depth;
         Ok(!more?)
@@ -167,15 +179,15 @@ impl<'r> Machine<'r> {
 
     /// Undoes the assignments after the first `mark` ones.
     fn undo(&mut self, mark: usize) {
-        while self.trail.len() > mark {
-            let Some(var) = self.trail.pop() else { return };
-            if let Some(place) = self.next.get_mut(var as usize) {
-                *place = Next::Unknown;
-            }
+        while self.trail.len() > mark
+            && let Some(var) = self.trail.pop()
+        {
+            self.next[var as usize] = Next::Unknown;
         }
     }
 
-    /// Runs `x' = e`: assigns the variable, or compares the value if the variable is assigned already.
+    /// Runs `x' = e`: assigns the variable, or compares the value if the variable is assigned
+    /// already.
     #[inline]
     fn assign_variable(&mut self, var: VarId, expr: &'r Expr) -> Eval<bool> {
         let value = self.eval(expr)?;
@@ -184,8 +196,8 @@ impl<'r> Machine<'r> {
 
     #[inline]
     fn assign_value(&mut self, var: VarId, value: Value, site: Site) -> Eval<bool> {
-        match self.next.get_mut(var as usize) {
-            Some(place @ Next::Unknown) => {
+        match &mut self.next[var as usize] {
+            place @ Next::Unknown => {
                 *place = Next::Value(value);
                 self.trail.push(var);
                 Ok(true)
@@ -194,23 +206,21 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Whether an assigned variable has this value.
+    /// Checks whether an assigned variable has this value.
     fn is_assigned(&self, var: VarId, value: &Value, site: Site) -> Eval<bool> {
-        match self.assigned(var) {
-            Some(known) => self.equal(known, value, site),
-            None => Err(self.internal_error(site)),
-        }
+        let known = self.assigned(var).expect("the variable is assigned");
+        self.equal(known, value, site)
     }
 
     #[inline]
     fn unchanged(&mut self, vars: &'r [VarId], site: Site) -> Eval<bool> {
         for var in vars {
-            match self.next.get_mut(*var as usize) {
-                Some(place @ Next::Unknown) => {
+            match &mut self.next[*var as usize] {
+                place @ Next::Unknown => {
                     *place = Next::Same;
                     self.trail.push(*var);
                 }
-                Some(Next::Same) => {}
+                Next::Same => {}
                 _ => {
                     let value = self.variable(*var, site)?;
                     if !self.is_assigned(*var, value, site)? {
@@ -222,7 +232,8 @@ impl<'r> Machine<'r> {
         Ok(true)
     }
 
-    /// Runs `x' \in S`: assigns each element in turn, or tests the value if the variable is assigned already.
+    /// Runs `x' \in S`: assigns each element in turn, or tests the value if the variable is
+    /// assigned already.
     fn assign_in(&mut self, var: VarId, set: &'r Expr, next: Continuation<'_, 'r>) -> Eval<bool> {
         if let Some(known) = self.assigned(var).cloned() {
             let found = self
@@ -234,11 +245,9 @@ impl<'r> Machine<'r> {
             }
             return next(self);
         }
+
         let elements = self.elements(set)?;
-        for at in 0..elements.len() {
-            let Some(element) = elements.get(at) else {
-                break;
-            };
+        for element in elements.iter() {
             self.count_step(set.site)?;
             let mark = self.trail.len();
             self.assign_value(var, element, set.site)?;
@@ -248,6 +257,7 @@ impl<'r> Machine<'r> {
                 return Ok(false);
             }
         }
+
         Ok(true)
     }
 
@@ -258,20 +268,18 @@ impl<'r> Machine<'r> {
         site: Site,
         next: Continuation<'_, 'r>,
     ) -> Eval<bool> {
-        let unit = self.unit(call.unit, site)?;
-        let Some(body) = &unit.action else {
-            return Err(self.internal_error(site));
-        };
+        let unit = self.unit(call.unit);
+        let body = unit
+            .action
+            .as_ref()
+            .expect("the unit is compiled as an action");
+        let (_, height) = self.unit_body(unit, site)?;
+
         let depth = self.depth;
-        self.add_depth(
-            unit.info
-                .as_ref()
-                .map_or(1, |info| info.height)
-                .saturating_add(HEIGHT),
-            site,
-        )?;
+        self.add_depth(height.saturating_add(HEIGHT), site)?;
         let link = self.outer_frame(call.hops);
         let frame = self.push_frame(unit, link, &call.args, site)?;
+
         let caller = std::mem::replace(&mut self.base, frame);
         let more = self.run(body, &mut |machine| {
             let callee = std::mem::replace(&mut machine.base, caller);
@@ -279,23 +287,27 @@ impl<'r> Machine<'r> {
             machine.base = callee;
             more
         });
-        (self.base, self.depth) = (caller, depth);
+
+        self.base = caller;
+        self.depth = depth;
         self.slots.truncate(frame);
         more.map_err(|error| self.add_caller(error, &unit.name, site))
     }
 
-    /// Evaluates `ENABLED`. The action has this number of variables in addition to those of the state.
+    /// Evaluates `ENABLED`. The action has this number of variables in addition to those of the
+    /// state.
     #[inline(never)]
     pub fn enabled(&mut self, action: &'r Action, substituted: usize) -> Eval<bool> {
         let depth = self.depth;
         self.add_depth(HEIGHT, Site::default())?;
+
         let variables = self.program.variables.len() + substituted;
         let more = self.run_separately(action, variables, &mut |_| Ok(false));
         self.depth = depth;
         Ok(!more?)
     }
 
-    /// Whether a composed action leads to the given next state.
+    /// Checks whether a composed action leads to the given next state.
     #[inline(never)]
     pub fn composed(&mut self, action: &'r Action, site: Site) -> Eval<bool> {
         if self.next.iter().any(|next| matches!(next, Next::Unknown)) {
@@ -304,6 +316,7 @@ impl<'r> Machine<'r> {
                 "`\\cdot` cannot be a condition before all primed variables have a value",
             ));
         }
+
         Ok(!self.run(action, &mut |_| Ok(false))?)
     }
 
@@ -318,8 +331,12 @@ impl<'r> Machine<'r> {
         let assigned = std::mem::replace(self.next, unassigned);
         let trail = std::mem::take(self.trail);
         let explanation = self.explanation.take();
+
         let more = self.run(action, next);
-        (*self.next, *self.trail, self.explanation) = (assigned, trail, explanation);
+
+        *self.next = assigned;
+        *self.trail = trail;
+        self.explanation = explanation;
         more
     }
 }
@@ -343,51 +360,45 @@ impl<'r> Machine<'r> {
         body: &'r Action,
         next: Continuation<'_, 'r>,
     ) -> Eval<bool> {
-        let mut sets = Vec::with_capacity(binders.len());
-        for binder in binders {
-            sets.push(self.elements(&binder.set)?);
-        }
-        let count = sets
-            .iter()
-            .try_fold(1_usize, |count, set| count.checked_mul(set.len()))
-            .unwrap_or(usize::MAX);
+        let sets = self.binder_sets(binders)?;
+        let count = combinations(&sets);
         self.all_from(binders, &sets, (0, count), body, next)
     }
 
-    /// Runs the conjunction for the combinations of elements from number `at` on. The first name changes fastest, as in
-    /// TLC.
+    /// Runs the conjunction for the combinations of elements from number `index` on. The first name
+    /// changes fastest, as in TLC.
     fn all_from(
         &mut self,
         binders: &'r [Binder],
         sets: &[Elements<'r>],
-        (at, count): (usize, usize),
+        (mut index, count): (usize, usize),
         body: &'r Action,
         next: Continuation<'_, 'r>,
     ) -> Eval<bool> {
-        if at >= count {
+        let site = binders[0].set.site;
+
+        // After all variables are assigned, the remaining elements are only conditions, as in TLC.
+        while index > 0 && index < count && self.trail.len() == self.next.len() {
+            self.count_step(site)?;
+            self.bind_at(binders, sets, index)?;
+            if !self.is_possible(body)? {
+                return Ok(true);
+            }
+            index += 1;
+        }
+        if index >= count {
             return next(self);
         }
-        if at > 0 && self.trail.len() == self.next.len() {
-            self.bind_at(binders, sets, at)?;
-            let holds = self.is_possible(body)?;
-            return if holds {
-                self.all_from(binders, sets, (at + 1, count), body, next)
-            } else {
-                Ok(true)
-            };
-        }
+
         let depth = self.depth;
-        let site = binders
-            .first()
-            .map(|binder| binder.set.site)
-            .unwrap_or_default();
         self.count_step(site)?;
         self.add_depth(HEIGHT, site)?;
-        self.bind_at(binders, sets, at)?;
+        self.bind_at(binders, sets, index)?;
+
         let more = self.run(body, &mut |machine| {
             // The other elements run the same code, which overwrites the slots.
             let slots = machine.slots.clone();
-            let more = machine.all_from(binders, sets, (at + 1, count), body, next);
+            let more = machine.all_from(binders, sets, (index + 1, count), body, next);
             *machine.slots = slots;
             more
         });
@@ -395,14 +406,12 @@ impl<'r> Machine<'r> {
         more
     }
 
-    fn bind_at(&mut self, binders: &'r [Binder], sets: &[Elements<'r>], at: usize) -> Eval<()> {
-        let mut rest = at;
+    /// Binds the names to the combination of elements with this number.
+    fn bind_at(&mut self, binders: &'r [Binder], sets: &[Elements<'r>], index: usize) -> Eval<()> {
+        let mut rest = index;
         for (binder, set) in binders.iter().zip(sets) {
-            let size = set.len().max(1);
-            if let Some(element) = set.get(rest % size) {
-                self.bind(&binder.target, element, binder.set.site)?;
-            }
-            rest /= size;
+            self.bind(&binder.target, set.get(rest % set.len()), binder.set.site)?;
+            rest /= set.len();
         }
         Ok(())
     }
@@ -425,45 +434,53 @@ impl<'r> Machine<'r> {
         } = composition;
         let depth = self.depth;
         self.add_depth(HEIGHT, site)?;
+
         for between in self.outcomes(first, site)? {
             let state = self.intermediate_state(between, read, site)?;
             for outcome in self.second_outcomes(&state, second, site)? {
                 self.count_step(site)?;
                 let mark = self.trail.len();
-                let more = self
-                    .assign_all(outcome, site)
-                    .and_then(|holds| if holds { next(self) } else { Ok(true) });
+                let more = match self.assign_all(outcome, site) {
+                    Ok(true) => next(self),
+                    Ok(false) => Ok(true),
+                    Err(error) => Err(error),
+                };
                 self.undo(mark);
                 if !more? {
                     return Ok(false);
                 }
             }
         }
+
         self.depth = depth;
         Ok(true)
     }
 
-    /// Returns the state after the first action. Variables that it leaves open keep their values, unless the second action
-    /// reads them.
+    /// Returns the state after the first action. Variables that it leaves open keep their values,
+    /// unless the second action reads them.
     fn intermediate_state(
         &self,
         values: Vec<Option<Value>>,
         read: &[VarId],
         site: Site,
     ) -> Eval<Vec<Value>> {
-        let value = |(var, value): (usize, Option<Value>)| match value {
-            Some(value) => Ok(value),
-            None if read.contains(&(var as u32)) => {
-                let name = self.variable_name(var as u32);
-                let message = "the first action of `\\cdot` does not assign variable";
-                Err(self.error(
-                    site,
-                    format!("{message} `{name}`, which the second action reads"),
-                ))
+        let mut state = Vec::with_capacity(values.len());
+        for (var, value) in (0..).zip(values) {
+            match value {
+                Some(value) => state.push(value),
+                None if read.contains(&var) => {
+                    let name = self.variable_name(var);
+                    let message = format!(
+                        "the first action of `\\cdot` does not assign variable `{name}`, \
+                         which the second action reads"
+                    );
+                    return Err(self.error(site, message));
+                }
+                None => state.push(self.variable(var, site)?.clone()),
             }
-            None => self.variable(var as u32, site).cloned(),
-        };
-        values.into_iter().enumerate().map(value).collect()
+        }
+
+        Ok(state)
     }
 
     fn assign_all(&mut self, values: Vec<Option<Value>>, site: Site) -> Eval<bool> {
@@ -482,23 +499,24 @@ impl<'r> Machine<'r> {
         let mut found = Vec::new();
         self.run_separately(action, self.next.len(), &mut |machine| {
             machine.count_step(site)?;
-            found.push(
-                (0..machine.next.len())
-                    .map(|var| machine.assigned(var as u32).cloned())
-                    .collect(),
-            );
+            let variables = 0..machine.next.len() as u32;
+            let values = variables.map(|var| machine.assigned(var).cloned());
+            found.push(values.collect());
             Ok(true)
         })?;
+
         Ok(found)
     }
 
-    /// Returns the values that each step of the second action assigns, starting from the intermediate state.
+    /// Returns the values that each step of the second action assigns, starting from the
+    /// intermediate state.
     fn second_outcomes(
         &mut self,
         state: &[Value],
         action: &Action,
         site: Site,
     ) -> Eval<Vec<Vec<Option<Value>>>> {
+        // A machine borrows its state, so the intermediate state needs another machine.
         let (mut next, mut trail) = (vec![Next::Unknown; self.next.len()], Vec::new());
         let mut machine = Machine {
             program: self.program,
@@ -520,8 +538,10 @@ impl<'r> Machine<'r> {
             passed: 0,
             seeks_witness: false,
         };
+
         let found = machine.outcomes(action, site);
-        (self.steps, self.reserve) = (machine.steps, machine.reserve);
+        self.steps = machine.steps;
+        self.reserve = machine.reserve;
         found
     }
 }

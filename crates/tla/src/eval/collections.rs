@@ -1,4 +1,5 @@
-//! Evaluates quantifiers and `CHOOSE`, and expressions that create sets, functions, records and tuples.
+//! Evaluates quantifiers and `CHOOSE`, and expressions that create sets, functions, records and
+//! tuples.
 
 use std::rc::Rc;
 
@@ -9,11 +10,12 @@ use crate::value::{NORMAL_LIMIT, Record, Set, SetError, Shape, Value};
 use super::frames::{Elements, Slot, ValueRef};
 use super::{Eval, Machine};
 
-/// The maximum number of elements that a bound name can range over. It is higher than the limit for sets that are kept.
-const WALKED: usize = 10_000_000;
+/// The maximum number of elements that a bound name can range over. It is higher than the limit for
+/// sets that are kept.
+const MAX_ENUMERATED: usize = 10_000_000;
 
 /// The maximum number of elements for which memory is reserved in advance.
-const RESERVED: usize = 1_024;
+const MAX_RESERVED: usize = 1_024;
 
 /// Bound names, quantifiers and comprehensions.
 impl<'r> Machine<'r> {
@@ -41,12 +43,14 @@ impl<'r> Machine<'r> {
             }
             _ => {}
         }
+
         let set = self.eval_ref(expr)?;
         if let Value::Lazy(lazy) = &*set
             && let Some((low, high)) = lazy.interval()
         {
             return Ok(Elements::Interval(low, high));
         }
+
         match set {
             ValueRef::Ref(value) => match value.as_set() {
                 Ok(set) => Ok(Elements::Ref(set)),
@@ -60,25 +64,33 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Whether a condition is false. An error counts as true, because the condition is evaluated too early. So does every
-    /// condition while a reason is searched, which the body of the quantifier shows in more detail.
+    /// Checks whether a condition is false. An error counts as true, because the condition is
+    /// evaluated too early. So does every condition while a reason is searched, which the body of
+    /// the quantifier shows in more detail.
     fn is_false(&mut self, condition: &'r Expr) -> bool {
         if self.explanation.is_some() {
             return false;
         }
-        let (depth, base) = (self.depth, self.base);
+
+        let depth = self.depth;
+        let base = self.base;
         let result = self.eval_bool(condition);
-        (self.depth, self.base) = (depth, base);
+        self.depth = depth;
+        self.base = base;
         matches!(result, Ok(false))
     }
 
     /// Returns the elements of a set that is too large to be kept as a value.
     #[cold]
     fn enumerate_large(&self, set: &Value, error: &SetError, site: Site) -> Eval<Elements<'r>> {
-        if !set.cardinality().is_ok_and(|size| size <= WALKED as i64) {
+        if !set
+            .cardinality()
+            .is_ok_and(|size| size <= MAX_ENUMERATED as i64)
+        {
             return Err(self.set_error(error, site));
         }
-        set.enumerate(WALKED)
+
+        set.enumerate(MAX_ENUMERATED)
             .map(Elements::Own)
             .map_err(|error| self.set_error(&error, site))
     }
@@ -120,7 +132,8 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Calls `visit` for each combination of elements until it returns false. Returns false in this case.
+    /// Calls `visit` for each combination of elements until it returns false. Returns false in this
+    /// case.
     ///
     /// The first name changes fastest, as in TLC.
     #[inline]
@@ -133,11 +146,18 @@ impl<'r> Machine<'r> {
             let elements = self.elements(&binder.set)?;
             return self.for_each_element(binder, &elements, visit);
         }
+
+        let sets = self.binder_sets(binders)?;
+        self.for_each_of_all(binders, &sets, visit)
+    }
+
+    /// Evaluates the sets of bound names.
+    pub(super) fn binder_sets(&mut self, binders: &'r [Binder]) -> Eval<Vec<Elements<'r>>> {
         let mut sets = Vec::with_capacity(binders.len());
         for binder in binders {
             sets.push(self.elements(&binder.set)?);
         }
-        self.for_each_of_all(binders, &sets, visit)
+        Ok(sets)
     }
 
     fn for_each_of_all(
@@ -167,16 +187,15 @@ impl<'r> Machine<'r> {
         if self.explanation.is_some() && elements.len() == 0 {
             self.explain_empty_set(&binder.set);
         }
-        for at in 0..elements.len() {
-            let Some(element) = elements.get(at) else {
-                break;
-            };
+
+        for element in elements.iter() {
             self.count_step(site)?;
             self.bind(&binder.target, element, site)?;
             if !visit(self)? {
                 return Ok(false);
             }
         }
+
         Ok(true)
     }
 
@@ -191,62 +210,53 @@ impl<'r> Machine<'r> {
         Ok(!self.has_truth_for_all(bind, false)?)
     }
 
-    /// Whether the body has this truth value for all elements.
+    /// Checks whether the body has this truth value for all elements.
     fn has_truth_for_all(&mut self, bind: &'r Bind, truth: bool) -> Eval<bool> {
         let [binder] = &*bind.binders else {
             return self.for_each_binding(&bind.binders, &mut |machine| {
                 Ok(machine.eval_bool(&bind.body)? == truth)
             });
         };
+
+        // One name is the usual case. This loop avoids an indirect call for each element.
         let elements = self.elements(&binder.set)?;
-        for at in 0..elements.len() {
-            let Some(element) = elements.get(at) else {
-                break;
-            };
+        for element in elements.iter() {
             self.count_step(binder.set.site)?;
             self.bind(&binder.target, element, binder.set.site)?;
             if self.eval_bool(&bind.body)? != truth {
                 return Ok(false);
             }
         }
+
         Ok(true)
     }
 
     /// Returns the first element for which the body is true.
     #[inline(never)]
     pub fn choose(&mut self, bind: &'r Bind, site: Site) -> Eval<Value> {
-        let Some(binder) = bind.binders.first() else {
-            return Err(self.internal_error(site));
-        };
+        let binder = &bind.binders[0];
         let elements = self.elements(&binder.set)?;
-        for at in 0..elements.len() {
-            let Some(element) = elements.get(at) else {
-                break;
-            };
+        for element in elements.iter() {
             self.count_step(site)?;
             self.bind(&binder.target, element.clone(), site)?;
             if self.eval_bool(&bind.body)? {
                 return Ok(element);
             }
         }
+
         let set = Value::Set(elements.into_set());
-        Err(self.error(
-            site,
-            format!("CHOOSE finds no element of {set} that satisfies its condition"),
-        ))
+        let message = format!("CHOOSE finds no element of {set} that satisfies its condition");
+        Err(self.error(site, message))
     }
 
+    /// Evaluates `{x \in S : p}`.
     #[inline(never)]
     pub fn filter(&mut self, bind: &'r Bind, site: Site) -> Eval<Value> {
-        let Some(binder) = bind.binders.first() else {
-            return Err(self.internal_error(site));
-        };
+        let binder = &bind.binders[0];
         let elements = self.elements(&binder.set)?;
+
         let mut kept = Vec::new();
-        for at in 0..elements.len() {
-            let Some(element) = elements.get(at) else {
-                break;
-            };
+        for element in elements.iter() {
             self.count_step(site)?;
             self.bind(&binder.target, element.clone(), site)?;
             if self.eval_bool(&bind.body)? {
@@ -254,6 +264,7 @@ impl<'r> Machine<'r> {
                 kept.push(element);
             }
         }
+
         if kept.len() == elements.len() {
             return Ok(Value::Set(elements.into_set()));
         }
@@ -263,9 +274,7 @@ impl<'r> Machine<'r> {
     /// Evaluates `element \in {x \in S : p}`, where `S` may be infinite.
     #[inline(never)]
     pub fn in_filter(&mut self, element: &'r Expr, bind: &'r Bind, site: Site) -> Eval<bool> {
-        let Some(binder) = bind.binders.first() else {
-            return Err(self.internal_error(site));
-        };
+        let binder = &bind.binders[0];
         let element = self.eval(element)?;
         let set = self.eval_ref(&binder.set)?;
         if !set
@@ -274,20 +283,19 @@ impl<'r> Machine<'r> {
         {
             return Ok(false);
         }
+
         self.bind(&binder.target, element, site)?;
         self.eval_bool(&bind.body)
     }
 
+    /// Evaluates `{e : x \in S}`.
     #[inline(never)]
     pub fn map(&mut self, bind: &'r Bind, site: Site) -> Eval<Value> {
         let mut values = Vec::new();
         if let [binder] = &*bind.binders {
             let elements = self.elements(&binder.set)?;
-            values.reserve(elements.len().min(RESERVED));
-            for at in 0..elements.len() {
-                let Some(element) = elements.get(at) else {
-                    break;
-                };
+            values.reserve(elements.len().min(MAX_RESERVED));
+            for element in elements.iter() {
                 self.count_step(site)?;
                 self.check_room("this set", values.len(), site)?;
                 self.bind(&binder.target, element, site)?;
@@ -300,13 +308,14 @@ impl<'r> Machine<'r> {
                 Ok(true)
             })?;
         }
+
         self.checked_set(values, site)
     }
 }
 
 /// Sets, tuples, records and functions.
 impl<'r> Machine<'r> {
-    fn values(&mut self, items: &'r [Expr]) -> Eval<Vec<Value>> {
+    pub(super) fn values(&mut self, items: &'r [Expr]) -> Eval<Vec<Value>> {
         let mut values = Vec::with_capacity(items.len());
         for item in items {
             values.push(self.eval(item)?);
@@ -366,17 +375,17 @@ impl<'r> Machine<'r> {
         let [binder] = &*bind.binders else {
             return self.function_of_tuples(bind);
         };
+
         let elements = self.elements(&binder.set)?;
         self.check_size("this function", elements.len(), site)?;
+
         let mut values = Vec::with_capacity(elements.len());
-        for at in 0..elements.len() {
-            let Some(element) = elements.get(at) else {
-                break;
-            };
+        for element in elements.iter() {
             self.count_step(site)?;
             self.bind(&binder.target, element, site)?;
             values.push(self.eval(&bind.body)?);
         }
+
         Ok(Value::function(elements.into_set(), values))
     }
 
@@ -385,10 +394,8 @@ impl<'r> Machine<'r> {
         if len <= NORMAL_LIMIT {
             return Ok(());
         }
-        Err(self.error(
-            site,
-            format!("{what} would have {len} elements; {NORMAL_LIMIT} are allowed"),
-        ))
+        let message = format!("{what} would have {len} elements; {NORMAL_LIMIT} are allowed");
+        Err(self.error(site, message))
     }
 
     /// Fails if a value with `len` elements cannot have another one. TLC has the same limit.
@@ -397,10 +404,9 @@ impl<'r> Machine<'r> {
         if len < NORMAL_LIMIT {
             return Ok(());
         }
-        Err(self.error(
-            site,
-            format!("{what} would have more than {NORMAL_LIMIT} elements, which is the limit"),
-        ))
+        let message =
+            format!("{what} would have more than {NORMAL_LIMIT} elements, which is the limit");
+        Err(self.error(site, message))
     }
 
     /// Evaluates `[x \in S |-> f[x]]`.
@@ -412,6 +418,7 @@ impl<'r> Machine<'r> {
         if elements.is_empty() {
             return Ok(Value::seq(Vec::new()));
         }
+
         let function = self.eval_ref(function)?;
         let mut values = Vec::with_capacity(elements.len());
         for element in elements.iter() {
@@ -421,6 +428,7 @@ impl<'r> Machine<'r> {
                 None => return Err(self.no_value_at(&function, element, site)),
             }
         }
+
         Ok(Value::function(elements, values))
     }
 
@@ -438,6 +446,7 @@ impl<'r> Machine<'r> {
             entries.push((Value::seq(key), machine.eval(&bind.body)?));
             Ok(true)
         })?;
+
         entries.sort_by(|(left, _), (right, _)| left.cmp(right));
         let (keys, values): (Vec<Value>, Vec<Value>) = entries.into_iter().unzip();
         Ok(Value::function(Set::from_sorted(keys), values))
@@ -445,10 +454,7 @@ impl<'r> Machine<'r> {
 
     /// Returns the element to which names are bound.
     fn bound_value(&self, target: &Target) -> Value {
-        let value = |slot: &u32| match self.slot(*slot) {
-            Slot::Value(value) => value.clone(),
-            _ => Value::Bool(false),
-        };
+        let value = |slot: &u32| self.eval_slot(*slot);
         match target {
             Target::Slot(slot) => value(slot),
             Target::Tuple(slots) => Value::seq(slots.iter().map(value).collect()),

@@ -1,15 +1,17 @@
-//! Evaluates large disjunctions, such as a next-state relation, for a step whose states are both known.
+//! Evaluates large disjunctions, such as a next-state relation, for a step whose states are both
+//! known.
 //!
-//! One disjunct is usually true, and some of those before it take long, because they try many combinations of values. So
-//! each disjunct first gets few evaluation steps, and more of them only if no other disjunct is true. In later rounds, the
-//! elements of a small set are disjuncts of `\E`. A quantifier over a large set tries its elements from both ends, because
-//! the interesting positions of a log are at its start and its end. The disjuncts that were true for the last steps come
-//! first, because steps of the same kind follow each other.
+//! One disjunct is usually true, and some of those before it take long, because they try many
+//! combinations of values. So each disjunct first gets few evaluation steps, and more of them only
+//! if no other disjunct is true. In later rounds, the elements of a small set are disjuncts of
+//! `\E`. A quantifier over a large set tries its elements from both ends, because the interesting
+//! positions of a log are at its start and its end. The disjuncts that were true for the last steps
+//! come first, because steps of the same kind follow each other.
 
 use crate::compile::ir::{Bind, Binder, Expr, Kind, Site};
 use crate::value::Value;
 
-use super::frames::Elements;
+use super::frames::{Elements, combinations};
 use super::{Eval, Machine};
 
 /// The number of evaluation steps that each disjunct gets in the first round.
@@ -19,7 +21,7 @@ const FIRST_ROUND: u64 = 500;
 const GROWTH: u64 = 8;
 
 /// The largest number of elements for which a quantifier becomes several disjuncts.
-const SMALL: usize = 100;
+const MAX_SPLIT: usize = 100;
 
 /// One disjunct, with the names that quantifiers bind.
 struct Disjunct<'r> {
@@ -30,17 +32,13 @@ struct Disjunct<'r> {
 }
 
 impl<'r> Machine<'r> {
-    /// Returns the value of a predicate. An error in a disjunct counts only if no other disjunct is true.
+    /// Returns the value of a predicate. An error in a disjunct counts only if no other disjunct is
+    /// true.
     pub(super) fn holds_for_step(&mut self, expr: &'r Expr) -> Eval<bool> {
         let mut open = Vec::new();
         self.add_disjuncts(expr, None, &[], &mut open);
-        let age = |disjunct: &Disjunct<'r>| {
-            self.true_disjuncts
-                .iter()
-                .rev()
-                .position(|site| *site == disjunct.origin)
-        };
-        open.sort_by_key(|disjunct| age(disjunct).unwrap_or(usize::MAX));
+        open.sort_by_key(|disjunct| self.age(disjunct));
+
         let mut budget = FIRST_ROUND;
         while open.len() > 1 && budget < self.steps {
             let mut undecided = Vec::new();
@@ -59,34 +57,59 @@ impl<'r> Machine<'r> {
             open = undecided;
             budget = budget.saturating_mul(GROWTH);
         }
+
+        // The remaining disjuncts get all steps that are left.
         let mut error = None;
         for disjunct in open {
-            let (depth, base) = (self.depth, self.base);
+            let depth = self.depth;
+            let base = self.base;
             match self.holds(&disjunct) {
                 Ok(true) => return Ok(true),
                 Ok(false) => {}
                 Err(found) => {
                     error.get_or_insert(found);
-                    (self.depth, self.base) = (depth, base);
+                    self.depth = depth;
+                    self.base = base;
                 }
             }
         }
-        error.map_or(Ok(false), Err)
+
+        match error {
+            Some(error) => Err(error),
+            None => Ok(false),
+        }
+    }
+
+    /// Returns the number of other disjuncts that were true since this disjunct was true.
+    fn age(&self, disjunct: &Disjunct<'r>) -> usize {
+        let mut recent = self.true_disjuncts.iter().rev();
+        recent
+            .position(|site| *site == disjunct.origin)
+            .unwrap_or(usize::MAX)
     }
 
     /// Evaluates a disjunct with a limited number of steps. Returns `None` if they are not enough.
     fn holds_soon(&mut self, disjunct: &Disjunct<'r>, budget: u64) -> Option<Eval<bool>> {
-        let (steps, reserve) = (self.steps, self.reserve);
-        let (depth, base) = (self.depth, self.base);
-        (self.steps, self.reserve, self.seeks_witness) = (budget, 0, true);
+        let steps = self.steps;
+        let reserve = self.reserve;
+        let depth = self.depth;
+        let base = self.base;
+
+        self.steps = budget;
+        self.reserve = 0;
+        self.seeks_witness = true;
         let result = self.holds(disjunct);
         let is_exhausted = self.steps == 0 && result.is_err();
-        (self.steps, self.reserve, self.seeks_witness) =
-            (steps.saturating_sub(budget - self.steps), reserve, false);
+
+        self.steps = steps.saturating_sub(budget - self.steps);
+        self.reserve = reserve;
+        self.seeks_witness = false;
         if result.is_err() {
-            (self.depth, self.base) = (depth, base);
+            self.depth = depth;
+            self.base = base;
         }
-        (!is_exhausted).then_some(result)
+
+        if is_exhausted { None } else { Some(result) }
     }
 
     fn holds(&mut self, disjunct: &Disjunct<'r>) -> Eval<bool> {
@@ -95,9 +118,10 @@ impl<'r> Machine<'r> {
     }
 
     fn bind_all(&mut self, bound: &[(&'r Binder, Value)]) -> Eval<()> {
-        bound.iter().try_for_each(|(binder, value)| {
-            self.bind(&binder.target, value.clone(), binder.set.site)
-        })
+        for (binder, value) in bound {
+            self.bind(&binder.target, value.clone(), binder.set.site)?;
+        }
+        Ok(())
     }
 
     /// Adds the disjuncts of a predicate, from left to right.
@@ -109,9 +133,11 @@ impl<'r> Machine<'r> {
         out: &mut Vec<Disjunct<'r>>,
     ) {
         match &expr.kind {
-            Kind::Or(parts) => parts
-                .iter()
-                .for_each(|part| self.add_disjuncts(part, origin, bound, out)),
+            Kind::Or(parts) => {
+                for part in parts {
+                    self.add_disjuncts(part, origin, bound, out);
+                }
+            }
             // Values that depend on bound names cannot be kept for several disjuncts.
             Kind::Let(slots, body) if bound.is_empty() && matches!(body.kind, Kind::Or(_)) => {
                 self.clear_slots(slots);
@@ -128,27 +154,16 @@ impl<'r> Machine<'r> {
 
     /// Adds the elements of a quantifier over a small set as disjuncts, or the disjunct itself.
     fn add_elements(&mut self, disjunct: Disjunct<'r>, out: &mut Vec<Disjunct<'r>>) {
-        let Kind::Exists(bind) = &disjunct.expr.kind else {
-            return out.push(disjunct);
-        };
-        if self.bind_all(&disjunct.bound).is_err() {
-            return out.push(disjunct);
-        }
-        let sets: Eval<Vec<Elements<'r>>> = bind
-            .binders
-            .iter()
-            .map(|binder| self.elements(&binder.set))
-            .collect();
-        let size = |sets: &Vec<Elements<'r>>| {
-            sets.iter()
-                .try_fold(1_usize, |size, set| size.checked_mul(set.len()))
-        };
-        match sets {
-            Ok(sets) if size(&sets).is_some_and(|size| size <= SMALL) => {
-                let Disjunct { origin, bound, .. } = &disjunct;
-                self.add_combinations(&bind.binders, &sets, (&bind.body, *origin), bound, out);
-            }
-            _ => out.push(disjunct),
+        // An error occurs again when the whole disjunct is evaluated.
+        if let Kind::Exists(bind) = &disjunct.expr.kind
+            && self.bind_all(&disjunct.bound).is_ok()
+            && let Ok(sets) = self.binder_sets(&bind.binders)
+            && combinations(&sets) <= MAX_SPLIT
+        {
+            let Disjunct { origin, bound, .. } = &disjunct;
+            self.add_combinations(&bind.binders, &sets, (&bind.body, *origin), bound, out);
+        } else {
+            out.push(disjunct);
         }
     }
 
@@ -164,13 +179,16 @@ impl<'r> Machine<'r> {
         let ([binders @ .., binder], [sets @ .., set]) = (binders, sets) else {
             return self.add_disjuncts(body, Some(origin), bound, out);
         };
-        for element in (0..set.len()).map_while(|at| set.get(at)) {
-            let bound: Vec<_> = bound.iter().cloned().chain([(binder, element)]).collect();
+
+        for element in set.iter() {
+            let mut bound = bound.to_vec();
+            bound.push((binder, element));
             self.add_combinations(binders, sets, (body, origin), &bound, out);
         }
     }
 
-    /// Whether a conjunct says `UNCHANGED` about a variable that has changed. No expression is evaluated for this.
+    /// Checks whether a conjunct says `UNCHANGED` about a variable that has changed. No expression
+    /// is evaluated for this.
     fn is_refuted(&self, expr: &Expr) -> bool {
         match &expr.kind {
             Kind::And(parts) => parts.iter().any(|part| self.is_refuted(part)),
@@ -181,14 +199,14 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Whether two expressions are variables with and without a prime, or tuples of them, and one has changed.
+    /// Checks whether two expressions are variables with and without a prime, or tuples of them,
+    /// and one has changed.
     fn has_changed(&self, after: &Expr, before: &Expr) -> bool {
         match (&after.kind, &before.kind) {
             (Kind::Primed(after), Kind::Var(before)) if after == before => {
-                let value = self.state.get(*before as usize);
-                value
-                    .zip(self.assigned(*after))
-                    .is_some_and(|(old, new)| old.fingerprint() != new.fingerprint())
+                let old = &self.state[*before as usize];
+                self.assigned(*after)
+                    .is_some_and(|new| old.fingerprint() != new.fingerprint())
             }
             (Kind::Tuple(after), Kind::Tuple(before)) if after.len() == before.len() => after
                 .iter()
@@ -198,12 +216,9 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Whether the body of a quantifier is true for some elements.
+    /// Checks whether the body of a quantifier is true for some elements.
     pub(super) fn has_witness(&mut self, bind: &'r Bind) -> Eval<bool> {
-        let mut sets = Vec::with_capacity(bind.binders.len());
-        for binder in &bind.binders {
-            sets.push(self.elements(&binder.set)?);
-        }
+        let sets = self.binder_sets(&bind.binders)?;
         self.has_witness_in(&bind.binders, &sets, &bind.body)
     }
 
@@ -216,19 +231,23 @@ impl<'r> Machine<'r> {
         let ([binders @ .., binder], [sets @ .., set]) = (binders, sets) else {
             return self.eval_bool(body);
         };
+
         for count in 0..set.len() {
-            let at = if count % 2 == 0 {
+            // Take the elements from both ends in turn.
+            let index = if count % 2 == 0 {
                 count / 2
             } else {
                 set.len() - 1 - count / 2
             };
-            let Some(element) = set.get(at) else { break };
+            let element = set.get(index);
+
             self.count_step(binder.set.site)?;
             self.bind(&binder.target, element, binder.set.site)?;
             if self.has_witness_in(binders, sets, body)? {
                 return Ok(true);
             }
         }
+
         Ok(false)
     }
 }

@@ -89,8 +89,8 @@ impl Evaluator {
 
     /// Sets the values that `TLCGet` returns.
     ///
-    /// Without this call, `TLCGet` and `TLCSet` fail. They make a result depend on more than the state, so only a model
-    /// checker should allow them.
+    /// Without this call, `TLCGet` and `TLCSet` fail. They make a result depend on more than the
+    /// state, so only a model checker should allow them.
     pub fn set_progress(&mut self, progress: SearchStats) {
         self.scratch.registers.set_progress(progress);
     }
@@ -110,7 +110,8 @@ impl Evaluator {
         self.scratch.registers = registers;
     }
 
-    /// Returns the initial states without duplicates, in the order in which the initial predicate generates them.
+    /// Returns the initial states without duplicates, in the order in which the initial predicate
+    /// generates them.
     ///
     /// # Errors
     ///
@@ -124,6 +125,7 @@ impl Evaluator {
             }
             true
         })?;
+
         Ok(states)
     }
 
@@ -142,6 +144,7 @@ impl Evaluator {
                 "the configuration has no initial predicate: add INIT or SPECIFICATION",
             ));
         };
+
         let run = ActionRun {
             action,
             state: &[],
@@ -171,9 +174,9 @@ impl Evaluator {
             args,
             explain: false,
         };
+
         let found = self.run(spec, &run, &mut |_, state| {
-            let known = out.get(first..).is_some_and(|found| found.contains(&state));
-            if !known {
+            if !out[first..].contains(&state) {
                 out.push(state);
             }
             true
@@ -181,10 +184,11 @@ impl Evaluator {
         found.map(drop)
     }
 
-    /// Calls `visit` with each successor of a state and the name of its action, including duplicates.
+    /// Calls `visit` with each successor of a state and the name of its action, including
+    /// duplicates.
     ///
-    /// If the next-state relation is a disjunction of named actions, the name is that of the disjunct. Otherwise it is
-    /// the name of the relation.
+    /// If the next-state relation is a disjunction of named actions, the name is that of the
+    /// disjunct. Otherwise it is the name of the relation.
     ///
     /// # Errors
     ///
@@ -201,7 +205,8 @@ impl Evaluator {
         })
     }
 
-    /// Calls `visit` with each successor of a state and the name of its action, until `visit` returns false.
+    /// Calls `visit` with each successor of a state and the name of its action, until `visit`
+    /// returns false.
     ///
     /// # Errors
     ///
@@ -217,6 +222,7 @@ impl Evaluator {
                 "the configuration has no next-state relation: add NEXT or SPECIFICATION",
             ));
         };
+
         let run = ActionRun {
             action,
             state: state.values(),
@@ -228,7 +234,8 @@ impl Evaluator {
 
     /// Finds out why an action with these arguments is not possible in a state.
     ///
-    /// Returns the false condition that was reached after the most true ones, or `None` if the action is possible.
+    /// Returns the false condition that was reached after the most true ones, or `None` if the
+    /// action is possible.
     ///
     /// # Errors
     ///
@@ -251,13 +258,19 @@ impl Evaluator {
             is_possible = true;
             true
         })?;
-        Ok((!is_possible).then(|| explanation.unwrap_or_default().into_condition(spec, action)))
+        if is_possible {
+            return Ok(None);
+        }
+
+        let explanation = explanation.expect("the run asked for an explanation");
+        Ok(Some(explanation.into_condition(spec, action)))
     }
 
     /// Evaluates the conditions of an action in a state, in all parts of its disjunctions.
     ///
-    /// Returns the place of each condition that was evaluated, and whether it was false for any values of the bound
-    /// names. A condition is not evaluated if one before it is false. The places are those of [`Spec::conjuncts`].
+    /// Returns the place of each condition that was evaluated, and whether it was false for any
+    /// values of the bound names. A condition is not evaluated if one before it is false. The
+    /// places are those of [`Spec::conjuncts`].
     ///
     /// # Errors
     ///
@@ -276,7 +289,9 @@ impl Evaluator {
             explain: true,
         };
         let explanation = self.run(spec, &run, &mut |_, _| true)?;
-        Ok(explanation.unwrap_or_default().into_evaluated(spec))
+
+        let explanation = explanation.expect("the run asked for an explanation");
+        Ok(explanation.into_evaluated(spec))
     }
 
     /// Runs an action and passes each successor to `visit`, until `visit` returns false.
@@ -301,31 +316,32 @@ impl Evaluator {
     ) -> Eval<Option<Box<Explanation>>> {
         let program = spec.program();
         let mut machine = Machine::new(program, run.state, &mut self.scratch, self.limits);
-        let Some(entry) = program.actions.get(run.action.0 as usize) else {
-            return Err(Box::new(without_place(
-                "the action does not belong to this spec",
-            )));
-        };
+        let entry = &program.actions[run.action.0 as usize];
         machine.start(entry.frame, entry.height, Site::default())?;
+
         if run.args.len() != entry.params.len() {
-            let (expected, given) = (entry.params.len(), run.args.len());
+            let expected = entry.params.len();
+            let given = run.args.len();
             let message = format!(
                 "`{}` takes {expected} arguments, but {given} were given",
                 entry.name
             );
             return Err(machine.error(Site::default(), message));
         }
+
         for (slot, arg) in entry.params.iter().zip(run.args) {
             machine.set_slot(*slot, Slot::Value(arg.clone()));
         }
-        machine.explanation = run
-            .explain
-            .then(|| Box::new(Explanation::new(run.args.len())));
+        if run.explain {
+            machine.explanation = Some(Box::new(Explanation::new(run.args.len())));
+        }
+
         machine.run(&entry.code, &mut |machine| {
             let (name, span) = machine.name.unwrap_or((&entry.name, entry.span));
             let state = machine.successor(name, span)?;
             Ok(visit(name, state))
         })?;
+
         Ok(machine.explanation)
     }
 
@@ -350,7 +366,8 @@ impl Evaluator {
         result.map_err(|error| *error)
     }
 
-    /// Returns the value of an expression that may contain primed variables, for the step from `before` to `after`.
+    /// Returns the value of an expression that may contain primed variables, for the step from
+    /// `before` to `after`.
     ///
     /// # Errors
     ///
@@ -368,7 +385,7 @@ impl Evaluator {
         result.map_err(|error| *error)
     }
 
-    /// Whether a predicate is true in a state.
+    /// Checks whether a predicate is true in a state.
     ///
     /// # Errors
     ///
@@ -378,7 +395,7 @@ impl Evaluator {
         to_bool(spec, expr, value)
     }
 
-    /// Whether a condition on a step is true for the step from `before` to `after`.
+    /// Checks whether a condition on a step is true for the step from `before` to `after`.
     ///
     /// # Errors
     ///
@@ -418,11 +435,8 @@ impl Evaluator {
     ) -> Eval<T> {
         let program = spec.program();
         let mut machine = Machine::new(program, state.values(), &mut self.scratch, self.limits);
-        let Some(entry) = program.expressions.get(expr.0 as usize) else {
-            return Err(Box::new(without_place(
-                "the expression does not belong to this spec",
-            )));
-        };
+        let entry = &program.expressions[expr.0 as usize];
+
         machine.start(entry.frame, entry.height, entry.code.site)?;
         eval(&mut machine, &entry.code)
     }
@@ -458,17 +472,18 @@ fn without_place(message: &str) -> EvalError {
 impl Machine<'_> {
     /// Returns the state that the assigned variables form.
     fn successor(&self, action: &Rc<str>, span: Span) -> Eval<State> {
-        if let Some(variable) = self
+        let unassigned = self
             .next
             .iter()
-            .position(|next| matches!(next, Next::Unknown))
-        {
+            .position(|next| matches!(next, Next::Unknown));
+        if let Some(variable) = unassigned {
             let name = self.variable_name(variable as u32);
             let message = if self.state.is_empty() {
                 format!("`{action}` does not assign a value to variable `{name}`")
             } else {
                 format!(
-                    "action `{action}` does not assign variable `{name}`: add {name}' = ... or UNCHANGED {name}"
+                    "action `{action}` does not assign variable `{name}`: \
+                     add {name}' = ... or UNCHANGED {name}"
                 )
             };
             return Err(Box::new(EvalError {
@@ -477,12 +492,10 @@ impl Machine<'_> {
                 chain: Vec::new(),
             }));
         }
-        let values = self.next.iter().zip(0..).map(|(next, variable)| {
-            match (next, self.state.get(variable)) {
-                (Next::Value(value), _) => value.clone(),
-                (_, Some(value)) => value.clone(),
-                _ => Value::Bool(false),
-            }
+
+        let values = self.next.iter().enumerate().map(|(var, next)| match next {
+            Next::Value(value) => value.clone(),
+            _ => self.state[var].clone(),
         });
         Ok(State::from_values(values))
     }

@@ -16,8 +16,8 @@ const MAX_VALUES: usize = 16;
 /// The maximum depth of the subexpressions whose values are recorded.
 const MAX_DEPTH: usize = 6;
 
-/// The labels for a side of an equation that depends on the state, and for a side that only depends on the arguments of
-/// the action. The arguments are the fields of an event.
+/// The labels for a side of an equation that depends on the state, and for a side that only depends
+/// on the arguments of the action. The arguments are the fields of an event.
 const STATE_AND_EVENT: [&str; 2] = ["the spec has", "the event has"];
 
 /// The labels for the sides of other equations.
@@ -28,7 +28,8 @@ const FIRST_AND_SECOND: [&str; 2] = ["an earlier condition has", "this condition
 
 /// The condition that prevents an action.
 ///
-/// An action usually has several conjuncts. This is the false one that was reached after the most true ones.
+/// An action usually has several conjuncts. This is the false one that was reached after the most
+/// true ones.
 #[derive(Clone, Debug)]
 pub struct FailedCondition {
     /// The place of the condition.
@@ -37,7 +38,8 @@ pub struct FailedCondition {
     pub text: String,
     /// The number of conjuncts that were true before this one.
     pub progress: usize,
-    /// The source texts and the values of the subexpressions that explain why the condition is false.
+    /// The source texts and the values of the subexpressions that explain why the condition is
+    /// false.
     pub values: Vec<(String, Value)>,
     /// The two values that should be equal, if the condition is an equation.
     pub compared: Option<Comparison>,
@@ -48,7 +50,8 @@ pub struct FailedCondition {
 pub(crate) struct Explanation {
     /// The number of arguments of the action.
     arguments: usize,
-    /// The conditions that were evaluated, by the number of their [`Site`], and whether each was ever false.
+    /// The conditions that were evaluated, by the number of their [`Site`], and whether each was
+    /// ever false.
     evaluated: BTreeMap<u32, bool>,
     /// The best condition so far, and the number of conjuncts that were true before it.
     condition: Option<(Site, u32)>,
@@ -89,7 +92,11 @@ impl Explanation {
         let condition = condition.only_disjunct();
         match &condition.kind {
             Kind::Let(_, body) => self.add_true(body),
-            Kind::And(parts) => parts.iter().for_each(|part| self.add_true(part)),
+            Kind::And(parts) => {
+                for part in parts {
+                    self.add_true(part);
+                }
+            }
             _ => _ = self.evaluated.entry(condition.site.0).or_default(),
         }
     }
@@ -107,10 +114,12 @@ impl Explanation {
                 compared: None,
             };
         };
+
         let span = spec.span_of(site);
         let mut values: Vec<(String, Value)> = Vec::new();
         for (part, value) in self.values {
-            // An argument can have the place of the whole condition. Its value would look like that of the condition.
+            // An argument can have the place of the whole condition. Its value would look like that
+            // of the condition.
             if part.0 != site && part.1.is_none() && spec.span_of(part.0) == span {
                 continue;
             }
@@ -119,17 +128,12 @@ impl Explanation {
                 values.push((text, value));
             }
         }
-        let compared = self.sides.map(
-            |Sides {
-                 part,
-                 first,
-                 second,
-             }| Comparison {
-                place: part_text(spec, part),
-                first,
-                second,
-            },
-        );
+
+        let compared = self.sides.map(|sides| Comparison {
+            place: part_text(spec, sides.part),
+            first: sides.first,
+            second: sides.second,
+        });
         let text = spec.sources().text(span).to_owned();
         FailedCondition {
             span,
@@ -143,12 +147,7 @@ impl Explanation {
 
 fn part_text(spec: &Spec, (site, variable): Part) -> String {
     match variable {
-        Some(variable) => format!(
-            "{}'",
-            spec.variables()
-                .get(variable as usize)
-                .map_or("?", |name| name.as_str())
-        ),
+        Some(variable) => format!("{}'", spec.variables()[variable as usize]),
         None => spec.sources().text(spec.span_of(site)).to_owned(),
     }
 }
@@ -162,14 +161,16 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Records a false conjunct. It explains why the action is not possible, unless another one was reached after more
-    /// true conjuncts.
+    /// Records a false conjunct. It explains why the action is not possible, unless another one was
+    /// reached after more true conjuncts.
     #[cold]
     pub(super) fn explain_conjunct(&mut self, conjunct: &'r Action) {
         let depth = self.depth;
+        // The evaluations below must not add to the explanation, so take it out of the machine.
         let Some(mut explanation) = self.explanation.take() else {
             return;
         };
+
         let (site, expr, more) = match conjunct {
             Action::Guard(guard) => {
                 let (expr, more) = self.find_false_conjunct(guard, &mut explanation);
@@ -184,6 +185,7 @@ impl<'r> Machine<'r> {
                 return;
             }
         };
+
         let passed = self.passed.saturating_add(more);
         if explanation.condition.is_none_or(|(_, best)| passed > best) {
             explanation.values.clear();
@@ -191,11 +193,13 @@ impl<'r> Machine<'r> {
             explanation.sides = self.compare(conjunct, expr, explanation.arguments);
             self.record_values(conjunct, expr, &mut explanation);
         }
+
         self.depth = depth;
         self.explanation = Some(explanation);
     }
 
-    /// Records an empty set that a name ranges over, unless a condition was reached after more true conjuncts.
+    /// Records an empty set that a name ranges over, unless a condition was reached after more true
+    /// conjuncts.
     #[cold]
     pub(super) fn explain_empty_set(&mut self, set: &'r Expr) {
         let Some(mut explanation) = self.explanation.take() else {
@@ -206,6 +210,7 @@ impl<'r> Machine<'r> {
         } else {
             set
         };
+
         if explanation
             .condition
             .is_none_or(|(_, best)| self.passed > best)
@@ -216,6 +221,7 @@ impl<'r> Machine<'r> {
             self.record_value(set, &mut explanation);
             self.record_operands(set, MAX_DEPTH, &mut explanation);
         }
+
         self.explanation = Some(explanation);
     }
 
@@ -225,7 +231,8 @@ impl<'r> Machine<'r> {
         guard: &'r Expr,
         explanation: &mut Explanation,
     ) -> (&'r Expr, u32) {
-        let (mut expr, mut passed) = (guard, 0_u32);
+        let mut expr = guard;
+        let mut passed = 0_u32;
         loop {
             expr = expr.only_disjunct();
             match &expr.kind {
@@ -234,27 +241,26 @@ impl<'r> Machine<'r> {
                     expr = body;
                 }
                 Kind::And(parts) => {
-                    let Some(at) = parts
-                        .iter()
-                        .position(|part| !self.eval_bool(part).unwrap_or(true))
-                    else {
+                    let is_false = |part| matches!(self.eval_bool(part), Ok(false));
+                    let Some(index) = parts.iter().position(is_false) else {
                         break;
                     };
-                    let Some((part, before)) = parts.get(..=at).and_then(<[Expr]>::split_last)
-                    else {
-                        break;
-                    };
-                    before.iter().for_each(|part| explanation.add_true(part));
-                    passed = passed.saturating_add(at as u32);
-                    expr = part;
+
+                    for part in &parts[..at] {
+                        explanation.add_true(part);
+                    }
+                    passed = passed.saturating_add(index as u32);
+                    expr = &parts[index];
                 }
                 _ => break,
             }
         }
+
         (expr, passed)
     }
 
-    /// Returns the two sides of a false equation. If one side comes from the event, it is the second one.
+    /// Returns the two sides of a false equation. If one side comes from the event, it is the
+    /// second one.
     fn compare(
         &mut self,
         conjunct: &'r Action,
@@ -264,6 +270,7 @@ impl<'r> Machine<'r> {
         // A recursive operator has slots of its own, which are not the arguments of the action.
         let is_outermost = self.base == 0;
         let is_event = |expr: &Expr| is_outermost && is_from_arguments(expr, arguments);
+
         let (part, labels, first, second) = match (conjunct, &expr?.kind) {
             (Action::Assign(variable, value), _) => {
                 let labels = if is_event(value) {
@@ -295,6 +302,7 @@ impl<'r> Machine<'r> {
             }
             _ => return None,
         };
+
         Some(Sides {
             part,
             first: (labels[0], first),
@@ -346,6 +354,7 @@ impl<'r> Machine<'r> {
         for operand in &operands {
             self.record_value(operand, explanation);
         }
+
         if depth > 0 {
             for operand in operands {
                 self.record_operands(operand, depth - 1, explanation);
@@ -357,13 +366,15 @@ impl<'r> Machine<'r> {
         if matches!(expr.kind, Kind::Const(_)) || explanation.values.len() >= MAX_VALUES {
             return;
         }
+        // An operand can fail if the condition never evaluated it, as in a branch of an IF.
         if let Ok(value) = self.eval(expr) {
             explanation.values.push(((expr.site, None), value));
         }
     }
 }
 
-/// Whether an expression depends on the state. Names of a `LET` and calls are assumed to do so.
+/// Checks whether an expression depends on the state. Names of a `LET` and calls are assumed to do
+/// so.
 fn depends_on_state(expr: &Expr) -> bool {
     let may_depend = matches!(
         expr.kind,
@@ -379,13 +390,14 @@ fn depends_on_state(expr: &Expr) -> bool {
     if may_depend {
         return true;
     }
+
     let mut depends = false;
     expr.operands(&mut |operand| depends |= depends_on_state(operand));
     depends
 }
 
-/// Whether an expression depends on the arguments of the action, and on nothing else that changes. The arguments are in
-/// the first slots.
+/// Checks whether an expression depends on the arguments of the action, and on nothing else that
+/// changes. The arguments are in the first slots.
 fn is_from_arguments(expr: &Expr, arguments: usize) -> bool {
     fn are_slots_arguments(expr: &Expr, arguments: usize, found: &mut bool) -> bool {
         let mut valid = match expr.kind {
@@ -397,6 +409,7 @@ fn is_from_arguments(expr: &Expr, arguments: usize) -> bool {
         expr.operands(&mut |operand| valid &= are_slots_arguments(operand, arguments, found));
         valid
     }
+
     let mut found = false;
     !depends_on_state(expr) && are_slots_arguments(expr, arguments, &mut found) && found
 }

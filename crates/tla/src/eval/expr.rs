@@ -17,7 +17,7 @@ impl<'r> Machine<'r> {
             Kind::Const(value) => Ok(value.clone()),
             Kind::Var(var) => self.variable(*var, site).cloned(),
             Kind::Primed(var) => self.primed(*var, site),
-            Kind::Slot(slot) => self.eval_slot(*slot, site),
+            Kind::Slot(slot) => Ok(self.eval_slot(*slot)),
             Kind::Lazy(slot, lazy) => self.eval_lazy(*slot, *lazy, site),
             Kind::Volatile(lazy) => self.eval_delayed(*lazy, self.base as u32, site),
             Kind::Param(slot) => self.eval_param(*slot, site),
@@ -69,7 +69,8 @@ impl<'r> Machine<'r> {
                 }
             }
             Kind::SetEnum(items) => self.set_enum(items, site),
-            // Quantifiers use `elements`. Only an explanation needs the set as a value, whatever the condition is.
+            // Quantifiers use `elements`. Only an explanation needs the set as a value, whatever
+            // the condition is.
             Kind::When(pair) => self.eval(&pair[1]),
             Kind::FunctionSet(pair) => self.function_set(pair, site),
             Kind::RecordSet(shape, sets) => self.record_set(shape, sets, site),
@@ -95,14 +96,15 @@ impl<'r> Machine<'r> {
             Kind::Fails(operand) => Ok(Value::Bool(self.eval(operand).is_err())),
             Kind::Print(pair) => self.print(pair),
             Kind::PrintT(out) => self.print_t(out),
-            Kind::MemoDomain(slot, hops) => self.memo_domain(*slot, *hops, site),
+            Kind::MemoDomain(slot, hops) => Ok(self.memo_at(*slot, *hops).domain.clone()),
             Kind::Assert(pair) => self.assert(pair, site),
             Kind::Fail(message) => Err(self.error(site, &**message)),
             _ => self.eval_bool(expr).map(Value::Bool),
         }
     }
 
-    /// Returns the value of an expression. Constants and parts of the state are borrowed, not cloned.
+    /// Returns the value of an expression. Constants and parts of the state are borrowed, not
+    /// cloned.
     #[inline]
     pub fn eval_ref(&mut self, expr: &'r Expr) -> Eval<ValueRef<'r>> {
         match &expr.kind {
@@ -181,15 +183,15 @@ impl<'r> Machine<'r> {
     #[cold]
     fn unassigned(&self, var: u32, site: Site) -> Box<EvalError> {
         let name = self.variable_name(var);
-        // The initial predicate runs without a state, and its variables are not written with a prime.
+        // The initial predicate runs without a state, and its variables are not written with a
+        // prime.
         let prime = if self.state.is_empty() { "" } else { "'" };
-        self.error(
-            site,
-            format!("`{name}{prime}` is read before it is assigned"),
-        )
+        let message = format!("`{name}{prime}` is read before it is assigned");
+        self.error(site, message)
     }
 
     pub fn variable_name(&self, var: u32) -> &'r str {
+        // The variables that an instance adds in `ENABLED` have no names.
         self.program
             .variables
             .get(var as usize)
@@ -197,19 +199,11 @@ impl<'r> Machine<'r> {
     }
 
     #[inline]
-    fn eval_slot(&self, slot: SlotId, site: Site) -> Eval<Value> {
+    pub(super) fn eval_slot(&self, slot: SlotId) -> Value {
         match self.slot(slot) {
-            Slot::Value(value) => Ok(value.clone()),
-            _ => Err(self.internal_error(site)),
+            Slot::Value(value) => value.clone(),
+            _ => unreachable!("a name is read before it is bound"),
         }
-    }
-
-    #[cold]
-    pub fn internal_error(&self, site: Site) -> Box<EvalError> {
-        self.error(
-            site,
-            "internal error: a slot has an unexpected value; please report this bug together with the spec",
-        )
     }
 
     /// Returns the value of a slot that is filled when it is first needed.
@@ -218,6 +212,7 @@ impl<'r> Machine<'r> {
         if let Slot::Value(value) = self.slot(slot) {
             return Ok(value.clone());
         }
+
         let value = self.eval_delayed(lazy, self.base as u32, site)?;
         self.set_slot(slot, Slot::Value(value.clone()));
         Ok(value)
@@ -226,15 +221,16 @@ impl<'r> Machine<'r> {
     /// Evaluates a delayed expression in its frame.
     #[inline(never)]
     pub fn eval_delayed(&mut self, lazy: LazyId, base: u32, site: Site) -> Eval<Value> {
-        let Some(delayed) = self.program.lazies.get(lazy.0 as usize) else {
-            return Err(self.internal_error(site));
-        };
-        let (outer, depth) = (self.base, self.depth);
+        let delayed = &self.program.lazies[lazy.0 as usize];
+        let outer = self.base;
+        let depth = self.depth;
         self.count_step(site)?;
         self.add_depth(delayed.height, site)?;
+
         self.base = base as usize;
         let value = self.eval(&delayed.expr);
-        (self.base, self.depth) = (outer, depth);
+        self.base = outer;
+        self.depth = depth;
         value
     }
 
@@ -243,19 +239,15 @@ impl<'r> Machine<'r> {
         match self.slot(slot) {
             Slot::Value(value) => Ok(value.clone()),
             Slot::Delayed(lazy, base) => {
-                let (lazy, base) = (*lazy, *base);
+                let lazy = *lazy;
+                let base = *base;
                 let value = self.eval_delayed(lazy, base, site)?;
-                if self
-                    .program
-                    .lazies
-                    .get(lazy.0 as usize)
-                    .is_some_and(|delayed| !delayed.volatile)
-                {
+                if !self.program.lazies[lazy.0 as usize].volatile {
                     self.set_slot(slot, Slot::Value(value.clone()));
                 }
                 Ok(value)
             }
-            _ => Err(self.internal_error(site)),
+            _ => unreachable!("a parameter has no argument"),
         }
     }
 
@@ -273,14 +265,16 @@ impl<'r> Machine<'r> {
             Kind::Const(Value::Int(value)) => Ok(*value),
             Kind::Arith(operator, pair) => {
                 let [left, right] = &**pair;
-                let (left, right) = (self.eval_int(left)?, self.eval_int(right)?);
+                let left = self.eval_int(left)?;
+                let right = self.eval_int(right)?;
                 operator
                     .apply(left, right)
                     .map_err(|message| self.error(expr.site, message))
             }
             Kind::Pick(compare, first, pair) => {
                 let [left, right] = &**pair;
-                let (left, right) = (self.eval_int(left)?, self.eval_int(right)?);
+                let left = self.eval_int(left)?;
+                let right = self.eval_int(right)?;
                 Ok(if compare.holds(left, right) == *first {
                     left
                 } else {
@@ -317,10 +311,8 @@ impl<'r> Machine<'r> {
 
     #[cold]
     fn not_int(&self, value: &Value, site: Site) -> Box<EvalError> {
-        self.error(
-            site,
-            format!("expected an integer, found {}", describe(value)),
-        )
+        let message = format!("expected an integer, found {}", describe(value));
+        self.error(site, message)
     }
 }
 
@@ -337,6 +329,7 @@ impl<'r> Machine<'r> {
                 None => self.eval_ref(&path.root)?,
             },
         };
+
         for step in &path.steps {
             at = match at {
                 ValueRef::Ref(value) => ValueRef::Ref(self.step(value, step, site)?),
@@ -381,6 +374,7 @@ impl<'r> Machine<'r> {
                 if let Some(found) = self.peek_index(value, index, hint) {
                     return Ok(found);
                 }
+
                 let key = self.eval_ref(index)?;
                 match value.apply(&key) {
                     Some(found) => Ok(found),
@@ -406,16 +400,16 @@ impl<'r> Machine<'r> {
         if value.is_function() {
             return self.no_value_at(value, &Value::Str(name.clone()), site);
         }
-        self.error(
-            site,
-            format!(
-                "expected a record with the field `{name}`, found {}",
-                describe(value)
-            ),
-        )
+
+        let message = format!(
+            "expected a record with the field `{name}`, found {}",
+            describe(value)
+        );
+        self.error(site, message)
     }
 
-    /// Returns the error for a function that is applied outside its domain, or for a value that is not a function.
+    /// Returns the error for a function that is applied outside its domain, or for a value that is
+    /// not a function.
     #[cold]
     pub fn no_value_at(&self, value: &Value, key: &Value, site: Site) -> Box<EvalError> {
         let message = match value {
@@ -448,6 +442,7 @@ fn field_near<'v>(value: &'v Value, name: &Symbol, hint: &Cell<usize>) -> Option
     let Value::Record(record) = value else {
         return None;
     };
+
     let at = match record.shape().names().get(hint.get()) {
         Some(known) if known.same(name) => hint.get(),
         _ => {
@@ -465,6 +460,7 @@ impl<'r> Machine<'r> {
         let [first, rest @ ..] = &*except.updates else {
             return self.eval(&except.base);
         };
+
         let base = self.eval_ref(&except.base)?;
         let mut value = self.updated(&base, &first.path, first)?;
         for update in rest {
@@ -473,11 +469,11 @@ impl<'r> Machine<'r> {
         Ok(value)
     }
 
-    /// Returns a copy of a value in which one part is replaced. A path outside the domain changes nothing.
+    /// Returns a copy of a value in which one part is replaced. A path outside the domain changes
+    /// nothing.
     fn updated(&mut self, value: &Value, path: &'r [Expr], update: &'r Update) -> Eval<Value> {
-        let [step, rest @ ..] = path else {
-            return Err(self.internal_error(update.site));
-        };
+        let (step, rest) = path.split_first().expect("an update has a path");
+
         let place = match self.peek(step) {
             Some(key) => place_of(value, key),
             None => place_of(value, &*self.eval_ref(step)?),
@@ -493,9 +489,8 @@ impl<'r> Machine<'r> {
                 return Err(self.error(update.site, message));
             }
         };
-        let Some(old) = value.range().and_then(|values| values.get(place)) else {
-            return Err(self.internal_error(update.site));
-        };
+
+        let old = &value.range().expect("the value is a function")[place];
         let new = self.replacement(old, rest, update)?;
         Ok(with_at(value, place, new))
     }
@@ -515,7 +510,7 @@ fn with_at(value: &Value, place: usize, new: Value) -> Value {
         Value::Function(function) => Value::Function(function.with_at(place, new)),
         Value::Record(record) => Value::Record(record.with_at(place, new)),
         Value::Seq(seq) => Value::Seq(seq.with(place as i64 + 1, new)),
-        other => other.clone(),
+        _ => unreachable!("only functions have parts to replace"),
     }
 }
 
@@ -534,10 +529,9 @@ fn place_of(value: &Value, key: &Value) -> Place {
     let found = match (value, key) {
         (Value::Function(function), key) => function.domain().position(key),
         (Value::Record(record), Value::Str(name)) => record.position(name),
-        (Value::Seq(seq), Value::Int(index)) => usize::try_from(*index)
-            .ok()
-            .and_then(|index| index.checked_sub(1))
-            .filter(|at| *at < seq.len()),
+        (Value::Seq(seq), Value::Int(index)) if (1..=seq.len() as i64).contains(index) => {
+            Some(*index as usize - 1)
+        }
         (Value::Record(_) | Value::Seq(_), _) => None,
         _ => return Place::NoFunction,
     };

@@ -105,14 +105,19 @@ impl Elements<'_> {
         }
     }
 
-    /// Returns the element at a position.
+    /// Returns the element at a position below `len()`.
     #[inline]
-    pub fn get(&self, at: usize) -> Option<Value> {
+    pub fn get(&self, index: usize) -> Value {
         match self {
-            Elements::Ref(set) => set.as_slice().get(at).cloned(),
-            Elements::Own(set) => set.as_slice().get(at).cloned(),
-            Elements::Interval(low, _) => low.checked_add(at as i64).map(Value::Int),
+            Elements::Ref(set) => set.as_slice()[index].clone(),
+            Elements::Own(set) => set.as_slice()[index].clone(),
+            Elements::Interval(low, _) => Value::Int(low + index as i64),
         }
+    }
+
+    #[inline]
+    pub fn iter(&self) -> impl Iterator<Item = Value> {
+        (0..self.len()).map(|index| self.get(index))
     }
 
     /// Returns the elements as a set.
@@ -123,6 +128,13 @@ impl Elements<'_> {
             Elements::Interval(low, high) => Set::interval(low, high),
         }
     }
+}
+
+/// Returns the number of ways to take one element from each set, but at most `usize::MAX`.
+pub(super) fn combinations(sets: &[Elements<'_>]) -> usize {
+    sets.iter()
+        .map(Elements::len)
+        .fold(1, usize::saturating_mul)
 }
 
 /// Calls of units.
@@ -141,13 +153,15 @@ impl<'r> Machine<'r> {
         args: &'r [Argument],
         site: Site,
     ) -> Eval<Value> {
-        match self.slots.get(self.outer_frame(hops) + slot as usize) {
-            Some(Slot::Operator(unit, link)) => {
-                let (unit, link) = (*unit, *link as usize);
-                self.call_unit(unit, link, args, site)
-            }
-            _ => Err(self.internal_error(site)),
-        }
+        let Slot::Operator(unit, link) = *self.outer_slot(slot, hops) else {
+            unreachable!("the argument is not an operator");
+        };
+        self.call_unit(unit, link as usize, args, site)
+    }
+
+    /// Returns a slot of the frame that is `hops` links further out.
+    fn outer_slot(&self, slot: SlotId, hops: u32) -> &Slot {
+        &self.slots[self.outer_frame(hops) + slot as usize]
     }
 
     fn call_unit(
@@ -157,26 +171,34 @@ impl<'r> Machine<'r> {
         args: &'r [Argument],
         site: Site,
     ) -> Eval<Value> {
-        let unit = self.unit(id, site)?;
-        let Some(body) = &unit.body else {
-            return Err(self.internal_error(site));
-        };
-        let height = unit.info.as_ref().map_or(1, |info| info.height);
+        let unit = self.unit(id);
+        let (body, height) = self.unit_body(unit, site)?;
+
         let frame = self.push_frame(unit, link, args, site)?;
-        let (base, depth) = (std::mem::replace(&mut self.base, frame), self.depth);
+        let base = std::mem::replace(&mut self.base, frame);
+        let depth = self.depth;
         let value = match self.add_depth(height, site) {
             Ok(()) => self.eval(body),
             Err(error) => Err(error),
         };
-        (self.base, self.depth) = (base, depth);
+
+        self.base = base;
+        self.depth = depth;
         self.slots.truncate(frame);
         value.map_err(|error| self.add_caller(error, &unit.name, site))
     }
 
-    pub fn unit(&self, id: UnitId, site: Site) -> Eval<&'r Unit> {
-        match self.program.units.get(id.0 as usize) {
-            Some(unit) => Ok(unit),
-            None => Err(self.internal_error(site)),
+    pub fn unit(&self, id: UnitId) -> &'r Unit {
+        &self.program.units[id.0 as usize]
+    }
+
+    /// Returns the body of a unit and its height.
+    pub fn unit_body(&self, unit: &'r Unit, site: Site) -> Eval<(&'r Expr, u32)> {
+        match (&unit.body, &unit.info) {
+            (Some(body), Some(info)) => Ok((body, info.height)),
+            // The compiler tries to evaluate a constant call such as `F(0)` even in the body of
+            // `F`.
+            _ => Err(self.error(site, format!("`{}` is not compiled", unit.name))),
         }
     }
 
@@ -189,21 +211,16 @@ impl<'r> Machine<'r> {
         site: Site,
     ) -> Eval<usize> {
         self.count_step(site)?;
+
         let frame = self.slots.len();
         self.slots
             .resize(frame + unit.frame.max(args.len() + 1), Slot::Empty);
-        self.put(frame, Slot::Link(link as u32));
-        for (at, arg) in args.iter().enumerate() {
-            let slot = self.argument(arg, site)?;
-            self.put(frame + 1 + at, slot);
+        self.slots[frame] = Slot::Link(link as u32);
+
+        for (index, arg) in args.iter().enumerate() {
+            self.slots[frame + 1 + index] = self.argument(arg, site)?;
         }
         Ok(frame)
-    }
-
-    fn put(&mut self, at: usize, slot: Slot) {
-        if let Some(place) = self.slots.get_mut(at) {
-            *place = slot;
-        }
     }
 
     fn argument(&mut self, arg: &'r Argument, site: Site) -> Eval<Slot> {
@@ -215,18 +232,14 @@ impl<'r> Machine<'r> {
                 let depth = self.depth;
                 let value = self.eval_delayed(*lazy, base, site);
                 self.depth = depth;
-                // An argument that fails is evaluated again when it is needed. Only then does the error count.
+                // An argument that fails is evaluated again when it is needed. Only then does the
+                // error count.
                 Ok(value.map_or(Slot::Delayed(*lazy, base), Slot::Value))
             }
             Argument::Operator(unit, hops) => {
                 Ok(Slot::Operator(*unit, self.outer_frame(*hops) as u32))
             }
-            Argument::Received(slot, hops) => {
-                match self.slots.get(self.outer_frame(*hops) + *slot as usize) {
-                    Some(slot @ Slot::Operator(..)) => Ok(slot.clone()),
-                    _ => Err(self.internal_error(site)),
-                }
-            }
+            Argument::Received(slot, hops) => Ok(self.outer_slot(*slot, *hops).clone()),
         }
     }
 }
@@ -246,10 +259,12 @@ impl<'r> Machine<'r> {
             known,
         });
         self.set_slot(recursive.memo, Slot::Memo(memo.clone()));
+
         if let Some(argument) = &recursive.argument {
             let argument = self.eval(argument)?;
             return self.value_at(&memo, argument, site);
         }
+
         let domain = memo
             .domain
             .as_set()
@@ -265,20 +280,15 @@ impl<'r> Machine<'r> {
     #[inline(never)]
     pub fn memo(&mut self, slot: SlotId, hops: u32, argument: &'r Expr, site: Site) -> Eval<Value> {
         let argument = self.eval(argument)?;
-        match self.slots.get(self.outer_frame(hops) + slot as usize) {
-            Some(Slot::Memo(memo)) => {
-                let memo = memo.clone();
-                self.value_at(&memo, argument, site)
-            }
-            _ => Err(self.internal_error(site)),
-        }
+        let memo = self.memo_at(slot, hops).clone();
+        self.value_at(&memo, argument, site)
     }
 
-    /// Evaluates `DOMAIN f` in the body of `f`.
-    pub fn memo_domain(&mut self, slot: SlotId, hops: u32, site: Site) -> Eval<Value> {
-        match self.slots.get(self.outer_frame(hops) + slot as usize) {
-            Some(Slot::Memo(memo)) => Ok(memo.domain.clone()),
-            _ => Err(self.internal_error(site)),
+    /// Returns a recursive function that is being evaluated.
+    pub fn memo_at(&self, slot: SlotId, hops: u32) -> &Rc<Memo> {
+        match self.outer_slot(slot, hops) {
+            Slot::Memo(memo) => memo,
+            _ => unreachable!("the slot holds no recursive function"),
         }
     }
 
@@ -286,6 +296,7 @@ impl<'r> Machine<'r> {
         if let Some(value) = memo.known.borrow().get(&argument) {
             return Ok(value.clone());
         }
+
         if !memo
             .domain
             .contains(&argument)
@@ -297,24 +308,27 @@ impl<'r> Machine<'r> {
             );
             return Err(self.error(site, message));
         }
+
         let value = self.body_at(memo, argument.clone(), site)?;
         memo.known.borrow_mut().insert(argument, value.clone());
         Ok(value)
     }
 
     fn body_at(&mut self, memo: &Memo, argument: Value, site: Site) -> Eval<Value> {
-        let unit = self.unit(memo.unit, site)?;
-        let (Some(body), Some(targets)) = (&unit.body, &unit.targets) else {
-            return Err(self.internal_error(site));
-        };
-        let height = unit.info.as_ref().map_or(1, |info| info.height);
+        let unit = self.unit(memo.unit);
+        let (body, height) = self.unit_body(unit, site)?;
+        let targets = unit.targets.as_ref().expect("a function binds names");
+
         let frame = self.push_frame(unit, memo.link as usize, &[], site)?;
-        let (base, depth) = (std::mem::replace(&mut self.base, frame), self.depth);
+        let base = std::mem::replace(&mut self.base, frame);
+        let depth = self.depth;
         let value = self.bind_argument(targets, argument, site).and_then(|()| {
             self.add_depth(height, site)?;
             self.eval(body)
         });
-        (self.base, self.depth) = (base, depth);
+
+        self.base = base;
+        self.depth = depth;
         self.slots.truncate(frame);
         value.map_err(|error| self.add_caller(error, &unit.name, site))
     }
@@ -323,11 +337,14 @@ impl<'r> Machine<'r> {
         if let [target] = targets {
             return self.bind(target, argument, site);
         }
+
         match &argument {
-            Value::Seq(parts) if parts.len() == targets.len() => targets
-                .iter()
-                .zip(parts.iter())
-                .try_for_each(|(target, part)| self.bind(target, part.clone(), site)),
+            Value::Seq(parts) if parts.len() == targets.len() => {
+                for (target, part) in targets.iter().zip(parts.iter()) {
+                    self.bind(target, part.clone(), site)?;
+                }
+                Ok(())
+            }
             other => {
                 let message = format!(
                     "expected {} arguments, found {}",

@@ -43,6 +43,7 @@ impl<'r> Machine<'r> {
                         .contains(element)
                         .map_err(|error| self.set_error(&error, expr.site));
                 }
+
                 let element = self.eval_ref(element)?;
                 let set = self.eval_ref(set)?;
                 set.contains(&element)
@@ -106,10 +107,8 @@ impl<'r> Machine<'r> {
 
     #[cold]
     fn not_bool(&self, value: &Value, site: Site) -> Box<EvalError> {
-        self.error(
-            site,
-            format!("expected TRUE or FALSE, found {}", describe(value)),
-        )
+        let message = format!("expected TRUE or FALSE, found {}", describe(value));
+        self.error(site, message)
     }
 
     #[cold]
@@ -122,12 +121,15 @@ impl<'r> Machine<'r> {
         if let (Some(left), Some(right)) = (self.peek(left), self.peek(right)) {
             return self.equal(left, right, site);
         }
+
+        // Specs often compare parts of two logs. Equal parts need not be copied.
         if let (Kind::Strict("SubSeq", _, left), Kind::Strict("SubSeq", _, right)) =
             (&left.kind, &right.kind)
             && self.has_equal_part(left, right)?
         {
             return Ok(true);
         }
+
         let left = self.eval_ref(left)?;
         if let Some(right) = self.peek(right) {
             return self.equal(&left, right, site);
@@ -136,20 +138,25 @@ impl<'r> Machine<'r> {
         self.equal(&left, &right, site)
     }
 
-    /// Whether `SubSeq(s, a, b) = SubSeq(t, c, d)` is true, without creating these sequences. The result is also false if the
-    /// operands have other types.
+    /// Checks whether `SubSeq(s, a, b) = SubSeq(t, c, d)` is true, without creating these
+    /// sequences. The result is also false if the operands have other types.
     fn has_equal_part(&mut self, left: &'r [Expr], right: &'r [Expr]) -> Eval<bool> {
         let ([first, from, to], [second, from_other, to_other]) = (left, right) else {
             return Ok(false);
         };
-        let (from, to) = (self.eval_int(from)?, self.eval_int(to)?);
-        let (from_other, to_other) = (self.eval_int(from_other)?, self.eval_int(to_other)?);
+
+        let from = self.eval_int(from)?;
+        let to = self.eval_int(to)?;
+        let from_other = self.eval_int(from_other)?;
+        let to_other = self.eval_int(to_other)?;
         let (Some(Value::Seq(first)), Some(Value::Seq(second))) =
             (self.peek(first), self.peek(second))
         else {
             return Ok(false);
         };
-        let (first, second) = (slice(first, from, to), slice(second, from_other, to_other));
+
+        let first = slice(first, from, to);
+        let second = slice(second, from_other, to_other);
         Ok(first.is_some() && first == second)
     }
 
@@ -169,11 +176,13 @@ impl<'r> Machine<'r> {
                 }
                 continue;
             }
+
             let item = self.eval_ref(item)?;
             if self.equal(&element, &item, site)? {
                 return Ok(true);
             }
         }
+
         Ok(false)
     }
 
@@ -184,6 +193,7 @@ impl<'r> Machine<'r> {
         {
             return Ok(found);
         }
+
         let element = self.eval_ref(element)?;
         let function = self.eval_ref(function)?;
         match function.in_domain(&element) {
@@ -194,17 +204,17 @@ impl<'r> Machine<'r> {
 
     #[cold]
     pub fn no_domain(&self, value: &Value, site: Site) -> Box<EvalError> {
-        self.error(
-            site,
-            format!("DOMAIN: expected a function, found {}", describe(value)),
-        )
+        let message = format!("DOMAIN: expected a function, found {}", describe(value));
+        self.error(site, message)
     }
 
     #[inline(never)]
     fn in_interval(&mut self, parts: &'r [Expr; 3], site: Site) -> Eval<bool> {
         let [element, low, high] = parts;
         let element = self.eval_ref(element)?;
-        let (low, high) = (self.eval_int(low)?, self.eval_int(high)?);
+        let low = self.eval_int(low)?;
+        let high = self.eval_int(high)?;
+
         match &*element {
             Value::Int(value) => Ok(low <= *value && *value <= high),
             Value::Model(_) => Ok(false),
@@ -225,11 +235,12 @@ impl<'r> Machine<'r> {
         match members {
             Members::Functions(domain, test) => {
                 let domain = self.eval(domain)?;
-                let Some(own) = element.domain() else {
+                let (Some(arguments), Some(values)) = (element.domain(), element.range()) else {
                     return Ok(false);
                 };
-                let same = self.equal(&Value::Set(own), &domain, site)?;
-                Ok(same && self.all_pass(element.range().unwrap_or(&[]), test, site)?)
+
+                let has_domain = self.equal(&Value::Set(arguments), &domain, site)?;
+                Ok(has_domain && self.all_pass(values, test, site)?)
             }
             Members::Records(shape, tests) => match &element {
                 Value::Record(record) if **record.shape() == **shape => {
@@ -254,7 +265,7 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Whether all values pass the same test.
+    /// Checks whether all values pass the same test.
     fn all_pass(&mut self, values: &[Value], test: &'r Test, site: Site) -> Eval<bool> {
         for value in values {
             if !self.passes(value, test, site)? {
@@ -264,7 +275,7 @@ impl<'r> Machine<'r> {
         Ok(true)
     }
 
-    /// Whether each value passes its own test.
+    /// Checks whether each value passes its own test.
     fn each_passes(&mut self, values: &[Value], tests: &'r [Test], site: Site) -> Eval<bool> {
         for (value, test) in values.iter().zip(tests) {
             if !self.passes(value, test, site)? {
@@ -283,6 +294,7 @@ impl<'r> Machine<'r> {
 
 /// Returns the elements of a sequence from one index to another, if all of them exist.
 fn slice(seq: &Seq, from: i64, to: i64) -> Option<&[Value]> {
-    seq.as_slice()
-        .get(usize::try_from(from).ok()?.checked_sub(1)?..usize::try_from(to).ok()?)
+    let start = usize::try_from(from).ok()?.checked_sub(1)?;
+    let end = usize::try_from(to).ok()?;
+    seq.as_slice().get(start..end)
 }

@@ -1,9 +1,9 @@
 //! Evaluates compiled code.
 //!
-//! A `Machine` walks through the code of one expression or action in one state. It recurses, but the depth is
-//! limited. The compiler computes the height of each piece of code, and the machine adds these heights up at each call
-//! and each delayed expression. Rare cases are in functions of their own that are never inlined, so that one level of
-//! recursion needs little stack.
+//! A `Machine` walks through the code of one expression or action in one state. It recurses, but
+//! the depth is limited. The compiler computes the height of each piece of code, and the machine
+//! adds these heights up at each call and each delayed expression. Rare cases are in functions of
+//! their own that are never inlined, so that one level of recursion needs little stack.
 
 mod action;
 mod collections;
@@ -34,9 +34,11 @@ pub use registers::SearchStats;
 /// Bounds on one evaluation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The maximum number of steps. Calls, delayed expressions and visited elements of sets count as steps.
+    /// The maximum number of steps. Calls, delayed expressions and visited elements of sets count
+    /// as steps.
     pub steps: u64,
-    /// The maximum depth of nested code, including calls. One level needs at most about 500 bytes of stack.
+    /// The maximum depth of nested code, including calls. One level needs at most about 500 bytes
+    /// of stack.
     pub depth: u32,
 }
 
@@ -50,15 +52,16 @@ impl Default for Limits {
     }
 }
 
-/// A callback that an evaluation calls from time to time. The evaluation stops with an error if it returns true.
+/// A callback that an evaluation calls from time to time. The evaluation stops with an error if it
+/// returns true.
 pub type Interrupt = Arc<dyn Fn() -> bool + Send + Sync>;
 
 /// The number of steps between two calls of an [`Interrupt`]. They take a few milliseconds.
-const SLICE: u64 = 1 << 20;
+const INTERRUPT_INTERVAL: u64 = 1 << 20;
 
-/// Bounds on the evaluation of constants during compilation. A constant that exceeds them is evaluated when it is
-/// needed.
-const CONSTANT: Limits = Limits {
+/// Bounds on the evaluation of constants during compilation. A constant that exceeds them is
+/// evaluated when it is needed.
+const CONSTANT_LIMITS: Limits = Limits {
     steps: 4_000_000,
     depth: 1_500,
 };
@@ -67,7 +70,7 @@ const CONSTANT: Limits = Limits {
 const HUGE: u64 = 1_000_000;
 
 /// The maximum number of lines that a spec can print. Further lines are dropped.
-const OUTPUT: usize = 10_000;
+const MAX_OUTPUT: usize = 10_000;
 
 /// The memory of an evaluator. It is reused, so that evaluations need not allocate it again.
 #[derive(Default)]
@@ -106,7 +109,8 @@ pub(crate) struct Machine<'r> {
     pub limits: Limits,
     /// The innermost named part of the next-state relation that is running.
     pub name: Option<(&'r Rc<str>, Span)>,
-    /// The search for the condition that prevents the action. `None` if nobody asked for the reason.
+    /// The search for the condition that prevents the action. `None` if nobody asked for the
+    /// reason.
     pub explanation: Option<Box<explain::Explanation>>,
     /// The number of conjuncts that were true on the way to the current one.
     pub passed: u32,
@@ -131,11 +135,13 @@ impl<'r> Machine<'r> {
             interrupt,
             true_disjuncts,
         } = scratch;
+
         let steps = if interrupt.is_some() {
-            limits.steps.min(SLICE)
+            limits.steps.min(INTERRUPT_INTERVAL)
         } else {
             limits.steps
         };
+
         Machine {
             program,
             state,
@@ -158,10 +164,11 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Evaluates code that does not depend on a state. Returns `None` if this fails or takes too long.
+    /// Evaluates code that does not depend on a state. Returns `None` if this fails or takes too
+    /// long.
     pub fn constant(program: &Program, expr: &Expr, height: u32, frame: usize) -> Option<Value> {
         let mut scratch = Scratch::default();
-        let mut machine = Machine::new(program, &[], &mut scratch, CONSTANT);
+        let mut machine = Machine::new(program, &[], &mut scratch, CONSTANT_LIMITS);
         machine.start(frame, height, expr.site).ok()?;
         machine.eval(expr).ok()
     }
@@ -186,22 +193,24 @@ impl<'r> Machine<'r> {
         }
     }
 
-    /// Takes more steps from the reserve. Fails if there are too few, or if the evaluation is interrupted.
+    /// Takes more steps from the reserve. Fails if there are too few, or if the evaluation is
+    /// interrupted.
     #[cold]
     #[inline(never)]
     fn refill_steps(&mut self, needed: u64, site: Site) -> Eval<()> {
         let left = self.steps.saturating_add(self.reserve).checked_sub(needed);
-        (self.steps, self.reserve) = (0, 0);
+        self.steps = 0;
+        self.reserve = 0;
+
         let Some(left) = left else {
-            return Err(self.error(
-                site,
-                format!("the evaluation takes more than {} steps", self.limits.steps),
-            ));
+            let message = format!("the evaluation takes more than {} steps", self.limits.steps);
+            return Err(self.error(site, message));
         };
         if self.interrupt.is_some_and(|interrupt| interrupt()) {
             return Err(self.error(site, "the evaluation was interrupted"));
         }
-        self.steps = left.min(SLICE);
+
+        self.steps = left.min(INTERRUPT_INTERVAL);
         self.reserve = left - self.steps;
         Ok(())
     }
@@ -214,7 +223,8 @@ impl<'r> Machine<'r> {
             .saturating_sub(self.reserve)
     }
 
-    /// Counts one step for each part of a new value. This bounds both the time and the memory of an evaluation.
+    /// Counts one step for each part of a new value. This bounds both the time and the memory of an
+    /// evaluation.
     #[inline]
     pub fn count_size(&mut self, value: &Value, site: Site) -> Eval<()> {
         let parts = value.parts_count() as u64;
@@ -224,6 +234,7 @@ impl<'r> Machine<'r> {
         } else {
             parts
         };
+
         match self.steps.checked_sub(steps) {
             Some(left) if left > 0 => self.steps = left,
             _ => {
@@ -249,10 +260,9 @@ impl<'r> Machine<'r> {
     #[cold]
     fn too_deep(&self, site: Site) -> Box<EvalError> {
         let limit = self.limits.depth;
-        self.error(
-            site,
-            format!("evaluation nests deeper than {limit} levels: the recursion may be infinite"),
-        )
+        let message =
+            format!("evaluation nests deeper than {limit} levels: the recursion may be infinite");
+        self.error(site, message)
     }
 
     /// Returns an error at a place in the source, with the inlined calls that contain it.
@@ -265,6 +275,8 @@ impl<'r> Machine<'r> {
             span: Default::default(),
             chain: Vec::new(),
         };
+
+        // An error without a place has the default site, which an empty program does not have.
         if let Some(info) = self.program.sites.get(site.0 as usize) {
             error.span = info.span;
             self.add_inlined_calls(info.call, &mut error);
@@ -272,9 +284,9 @@ impl<'r> Machine<'r> {
         Box::new(error)
     }
 
-    fn add_inlined_calls(&self, call: Option<u32>, error: &mut EvalError) {
-        let mut call = call;
-        while let Some(here) = call.and_then(|at| self.program.calls.get(at as usize)) {
+    fn add_inlined_calls(&self, mut call: Option<u32>, error: &mut EvalError) {
+        while let Some(index) = call {
+            let here = &self.program.calls[index as usize];
             error.called(&here.name, here.span);
             call = here.parent;
         }
@@ -288,26 +300,20 @@ impl<'r> Machine<'r> {
         name: &Rc<str>,
         site: Site,
     ) -> Box<EvalError> {
-        if let Some(info) = self.program.sites.get(site.0 as usize) {
-            error.called(name, info.span);
-            self.add_inlined_calls(info.call, &mut error);
-        }
+        let info = &self.program.sites[site.0 as usize];
+        error.called(name, info.span);
+        self.add_inlined_calls(info.call, &mut error);
         error
     }
 
     #[inline]
     pub fn slot(&self, slot: SlotId) -> &Slot {
-        self.slots
-            .get(self.base + slot as usize)
-            .unwrap_or(&Slot::Empty)
+        &self.slots[self.base + slot as usize]
     }
 
     #[inline]
     pub fn set_slot(&mut self, slot: SlotId, value: Slot) {
-        let at = self.base + slot as usize;
-        if let Some(place) = self.slots.get_mut(at) {
-            *place = value;
-        }
+        self.slots[self.base + slot as usize] = value;
     }
 
     /// Empties some slots.
@@ -325,6 +331,8 @@ impl<'r> Machine<'r> {
         for _ in 0..hops {
             match self.slots.get(base) {
                 Some(Slot::Link(outer)) => base = *outer as usize,
+                // The compiler evaluates a constant call without the outer frames. The call never
+                // reads them.
                 _ => return base,
             }
         }
@@ -333,7 +341,7 @@ impl<'r> Machine<'r> {
 }
 
 /// The maximum number of calls in an error.
-const CHAIN: usize = 20;
+const MAX_CHAIN: usize = 20;
 
 /// An error that occurred while a spec was evaluated.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -342,15 +350,15 @@ pub struct EvalError {
     pub message: String,
     /// The expression that failed.
     pub span: Span,
-    /// The operators that were being evaluated and the places of their calls, beginning with the innermost. Only the
-    /// first 20 are kept.
+    /// The operators that were being evaluated and the places of their calls, beginning with the
+    /// innermost. Only the first 20 are kept.
     pub chain: Vec<(Rc<str>, Span)>,
 }
 
 impl EvalError {
     /// Adds a call that surrounds the others.
     pub(crate) fn called(&mut self, name: &Rc<str>, span: Span) {
-        if self.chain.len() < CHAIN {
+        if self.chain.len() < MAX_CHAIN {
             self.chain.push((name.clone(), span));
         }
     }
@@ -358,27 +366,28 @@ impl EvalError {
     /// Converts the error to a diagnostic that shows the source.
     pub fn to_diagnostic(&self) -> Diagnostic {
         let mut diagnostic = Diagnostic::new(self.span, self.message.clone());
-        for (at, call) in self.chain.iter().enumerate() {
+        for (index, call) in self.chain.iter().enumerate() {
             let (name, span) = call;
             // A recursive operator calls itself at the same place again and again.
-            if !self.chain.iter().take(at).any(|before| before == call) {
+            if !self.chain[..at].contains(call) {
                 diagnostic = diagnostic.label(*span, format!("in `{name}`, called here"));
             }
         }
-        if self.chain.len() == CHAIN {
-            diagnostic = diagnostic.note(format!("only the innermost {CHAIN} calls are shown"));
+
+        if self.chain.len() == MAX_CHAIN {
+            diagnostic = diagnostic.note(format!("only the innermost {MAX_CHAIN} calls are shown"));
         }
         diagnostic
     }
 }
 
 /// The maximum length of a message in bytes. The values in it may be much longer.
-const MESSAGE: usize = 4_000;
+const MAX_MESSAGE: usize = 4_000;
 
 /// Cuts a message that is too long.
 fn shorten_message(mut message: String) -> String {
-    if message.len() > MESSAGE {
-        message.truncate(floor_char_boundary(&message, MESSAGE));
+    if message.len() > MAX_MESSAGE {
+        message.truncate(floor_char_boundary(&message, MAX_MESSAGE));
         message.push_str("... (cut)");
     }
     message

@@ -8,13 +8,13 @@ use crate::standard::{Binary, Higher, InputFn, RandomFn, StrictFn, Unary, bags, 
 use crate::value::{Seq, Set, Value};
 
 use super::frames::{Next, Slot};
-use super::{Eval, EvalError, Machine, OUTPUT};
+use super::{Eval, EvalError, MAX_OUTPUT, Machine};
 
 /// The maximum length of a value that `Print` and `PrintT` print, in bytes.
-const PRINTED: usize = 1 << 20;
+const MAX_PRINTED: usize = 1 << 20;
 
 /// The maximum length of the message of `Assert`, in bytes.
-const ASSERTED: usize = 10_000;
+const MAX_ASSERT_MESSAGE: usize = 10_000;
 
 /// The operators of the language and of the standard modules.
 impl<'r> Machine<'r> {
@@ -26,6 +26,7 @@ impl<'r> Machine<'r> {
                 .map(Value::Int)
                 .ok_or_else(|| self.error(site, format!("-({value}) does not fit into 64 bits")));
         }
+
         if let Some(value) = self.peek(operand) {
             return self.unary_of(operator, value, site);
         }
@@ -73,7 +74,7 @@ impl<'r> Machine<'r> {
             Unary::Seq => value
                 .sequences()
                 .map_err(|error| self.set_error(&error, site)),
-            Unary::Negate => Err(self.internal_error(site)),
+            Unary::Negate => unreachable!("`unary` negates integers itself"),
         }
     }
 
@@ -90,7 +91,9 @@ impl<'r> Machine<'r> {
             let low = self.eval_int(left)?;
             return Ok(Value::interval(low, self.eval_int(right)?));
         }
+
         let left = self.eval_ref(left)?;
+        // `S \cup {x}` and `f @@ (k :> v)` are frequent. Their right operands are not created.
         if let (Kind::SetEnum(items), Value::Set(set)) = (&right.kind, &*left)
             && let [item] = &**items
             && let Binary::Union | Binary::Difference = operator
@@ -104,6 +107,7 @@ impl<'r> Machine<'r> {
             let merged = left.merge_entry(&key, &value);
             return merged.ok_or_else(|| self.no_merge(&left, &left, site));
         }
+
         let right = self.eval_ref(right)?;
         match operator {
             Binary::Union => left
@@ -136,7 +140,7 @@ impl<'r> Machine<'r> {
             Binary::Merge => left
                 .merge(&right)
                 .ok_or_else(|| self.no_merge(&left, &right, site)),
-            Binary::Interval => Err(self.internal_error(site)),
+            Binary::Interval => unreachable!("intervals are handled above"),
         }
     }
 
@@ -149,29 +153,27 @@ impl<'r> Machine<'r> {
         site: Site,
     ) -> Eval<Value> {
         let item = self.eval(item)?;
-        let changed = if operator == Binary::Union {
+        if operator == Binary::Union {
             let set = set.insert(item);
             set.check_uniform()
                 .map_err(|error| self.error(site, error.to_string()))?;
-            set
-        } else if Value::Set(set.clone())
-            .contains(&item)
-            .map_err(|error| self.set_error(&error, site))?
-        {
-            set.remove(&item)
-        } else {
-            set.clone()
-        };
-        Ok(Value::Set(changed))
+            return Ok(Value::Set(set));
+        }
+
+        // Unlike `remove`, this test fails if the item cannot be compared with the elements.
+        let whole = Value::Set(set.clone());
+        match whole.contains(&item) {
+            Ok(true) => Ok(Value::Set(set.remove(&item))),
+            Ok(false) => Ok(whole),
+            Err(error) => Err(self.set_error(&error, site)),
+        }
     }
 
     #[cold]
     fn no_merge(&self, left: &Value, right: &Value, site: Site) -> Box<EvalError> {
         let wrong = if left.is_function() { right } else { left };
-        self.error(
-            site,
-            format!("@@: expected two functions, found {}", describe(wrong)),
-        )
+        let message = format!("@@: expected two functions, found {}", describe(wrong));
+        self.error(site, message)
     }
 
     #[inline]
@@ -193,29 +195,28 @@ impl<'r> Machine<'r> {
         args: &'r [Expr],
         site: Site,
     ) -> Eval<Value> {
-        let mut values = Vec::with_capacity(args.len());
-        for arg in args {
-            values.push(self.eval(arg)?);
-        }
+        let values = self.values(args)?;
+
         let value =
             function(&values).map_err(|message| self.error(site, format!("{name}: {message}")))?;
         self.count_size(&value, site)?;
         Ok(value)
     }
 
-    /// Evaluates a constant definition once. The number of steps is not limited, because no other evaluation needs them
-    /// again.
+    /// Evaluates a constant definition once. The number of steps is not limited, because no other
+    /// evaluation needs them again.
     #[inline(never)]
     pub fn late(&mut self, value: &OnceCell<Value>, code: &'r Expr) -> Eval<Value> {
         if let Some(value) = value.get() {
             return Ok(value.clone());
         }
-        let (steps, reserve) = (
-            self.steps,
-            std::mem::replace(&mut self.reserve, u64::MAX / 2),
-        );
+
+        let steps = self.steps;
+        let reserve = std::mem::replace(&mut self.reserve, u64::MAX / 2);
         let found = self.eval(code);
-        (self.steps, self.reserve) = (steps, reserve);
+        self.steps = steps;
+        self.reserve = reserve;
+
         let found = found?;
         Ok(value.get_or_init(|| found).clone())
     }
@@ -229,10 +230,7 @@ impl<'r> Machine<'r> {
         args: &'r [Expr],
         site: Site,
     ) -> Eval<Value> {
-        let values = args
-            .iter()
-            .map(|arg| self.eval(arg))
-            .collect::<Eval<Vec<Value>>>()?;
+        let values = self.values(args)?;
         function(&values, self.program)
             .map_err(|message| self.error(site, format!("{name}: {message}")))
     }
@@ -243,13 +241,13 @@ impl<'r> Machine<'r> {
         let [out, value] = &**pair;
         let out = self.eval(out)?;
         let value = self.eval(value)?;
-        self.print_line(|| format!("{}  {}", out.brief(PRINTED), value.brief(PRINTED)));
+        self.print_line(|| format!("{}  {}", out.brief(MAX_PRINTED), value.brief(MAX_PRINTED)));
         Ok(value)
     }
 
     /// Prints a line, unless the spec has printed too many.
     fn print_line(&mut self, line: impl FnOnce() -> String) {
-        if self.output.len() < OUTPUT {
+        if self.output.len() < MAX_OUTPUT {
             self.output.push(line());
         }
     }
@@ -258,7 +256,7 @@ impl<'r> Machine<'r> {
     #[inline(never)]
     pub fn print_t(&mut self, out: &'r Expr) -> Eval<Value> {
         let out = self.eval(out)?;
-        self.print_line(|| out.brief(PRINTED).to_string());
+        self.print_line(|| out.brief(MAX_PRINTED).to_string());
         Ok(Value::Bool(true))
     }
 
@@ -269,14 +267,13 @@ impl<'r> Machine<'r> {
         if self.eval_bool(condition)? {
             return Ok(Value::Bool(true));
         }
+
         let message = self.eval(message)?;
-        Err(self.error(
-            site,
-            format!(
-                "an assertion of the spec failed: {}",
-                message.brief(ASSERTED)
-            ),
-        ))
+        let message = format!(
+            "an assertion of the spec failed: {}",
+            message.brief(MAX_ASSERT_MESSAGE)
+        );
+        Err(self.error(site, message))
     }
 }
 
@@ -291,70 +288,48 @@ enum ResultSide {
 impl<'r> Machine<'r> {
     #[inline(never)]
     pub fn higher(&mut self, higher: &'r HigherExpr, site: Site) -> Eval<Value> {
-        let mut args = Vec::with_capacity(higher.args.len());
-        for arg in &higher.args {
-            args.push(self.eval(arg)?);
-        }
-        let folded = match (higher.operator, &*args) {
+        use ResultSide::{First, Second};
+
+        let args = self.values(&higher.args)?;
+        match (higher.operator, &*args) {
             (Higher::FoldSet, [base, set]) => {
                 let set = set.as_set().map_err(|error| self.set_error(&error, site))?;
-                self.fold(higher, ResultSide::Second, base, set.iter().cloned(), site)?
+                self.fold(higher, Second, base, set.iter().cloned(), site)
             }
             (Higher::FoldFunction, [base, function]) => {
                 let values = self.values_of(function, site)?;
-                self.fold(
-                    higher,
-                    ResultSide::Second,
-                    base,
-                    values.iter().cloned(),
-                    site,
-                )?
+                self.fold(higher, Second, base, values.iter().cloned(), site)
             }
             (Higher::FoldFunctionOnSet, [base, function, set]) => {
                 let values = self.values_on(function, set, site)?;
-                self.fold(higher, ResultSide::Second, base, values.into_iter(), site)?
+                self.fold(higher, Second, base, values.into_iter(), site)
             }
-            (Higher::FoldLeft | Higher::FoldLeftDomain, [base, items]) => {
+            (Higher::FoldLeft, [base, items]) => {
                 let items = self.seq(items, "FoldLeft", site)?;
-                let indices = higher.operator == Higher::FoldLeftDomain;
-                let each = items.iter().zip(1..).map(|(item, at)| {
-                    if indices {
-                        Value::Int(at)
-                    } else {
-                        item.clone()
-                    }
-                });
-                self.fold(higher, ResultSide::First, base, each, site)?
+                self.fold(higher, First, base, items.iter().cloned(), site)
             }
-            (Higher::FoldRight | Higher::FoldRightDomain, [items, base]) => {
+            (Higher::FoldLeftDomain, [base, items]) => {
+                let indices = 1..=self.seq(items, "FoldLeft", site)?.len() as i64;
+                self.fold(higher, First, base, indices.map(Value::Int), site)
+            }
+            (Higher::FoldRight, [items, base]) => {
                 let items = self.seq(items, "FoldRight", site)?;
-                let indices = higher.operator == Higher::FoldRightDomain;
-                let each = (1..).zip(items.iter()).map(|(at, item)| {
-                    if indices {
-                        Value::Int(at)
-                    } else {
-                        item.clone()
-                    }
-                });
-                let each: Vec<Value> = each.collect();
-                self.fold(
-                    higher,
-                    ResultSide::Second,
-                    base,
-                    each.into_iter().rev(),
-                    site,
-                )?
+                self.fold(higher, Second, base, items.iter().rev().cloned(), site)
+            }
+            (Higher::FoldRightDomain, [items, base]) => {
+                let indices = 1..=self.seq(items, "FoldRight", site)?.len() as i64;
+                self.fold(higher, Second, base, indices.rev().map(Value::Int), site)
             }
             (Higher::FoldBag, [base, bag]) => {
                 let entries = bags::entries(bag)
                     .map_err(|message| self.error(site, format!("FoldBag: {message}")))?;
-                let each = entries.into_iter();
-                let each = each.flat_map(|(item, count)| (0..count).map(move |_| item.clone()));
-                self.fold(higher, ResultSide::First, base, each, site)?
+                let copies = entries
+                    .into_iter()
+                    .flat_map(|(item, count)| std::iter::repeat_n(item, count as usize));
+                self.fold(higher, First, base, copies, site)
             }
-            _ => return Err(self.internal_error(site)),
-        };
-        Ok(folded)
+            _ => unreachable!("a fold has the wrong number of arguments"),
+        }
     }
 
     fn fold(
@@ -370,6 +345,7 @@ impl<'r> Machine<'r> {
             ResultSide::First => (left, right),
             ResultSide::Second => (right, left),
         };
+
         let mut folded = base.clone();
         for item in each {
             self.count_step(site)?;
@@ -388,15 +364,16 @@ impl<'r> Machine<'r> {
     fn values_on(&self, function: &Value, set: &Value, site: Site) -> Eval<Vec<Value>> {
         self.values_of(function, site)?;
         let set = set.as_set().map_err(|error| self.set_error(&error, site))?;
-        let at = |argument: &Value| {
-            let message =
-                || format!("{argument} is not in the domain of the function that is folded");
-            function
-                .apply(argument)
-                .cloned()
-                .ok_or_else(|| self.error(site, message()))
-        };
-        set.iter().map(at).collect()
+
+        let mut values = Vec::with_capacity(set.len());
+        for argument in set {
+            let Some(value) = function.apply(argument) else {
+                let message = format!("{argument} is not in the domain of the folded function");
+                return Err(self.error(site, message));
+            };
+            values.push(value.clone());
+        }
+        Ok(values)
     }
 }
 
@@ -408,6 +385,7 @@ impl<'r> Machine<'r> {
         let (items, slot, test) = select;
         let items = self.eval_ref(items)?;
         let items = self.seq(&items, "SelectSeq", site)?.clone();
+
         let mut kept = Vec::new();
         for item in items.iter() {
             self.count_step(site)?;
@@ -416,6 +394,7 @@ impl<'r> Machine<'r> {
                 kept.push(item.clone());
             }
         }
+
         Ok(if kept.len() == items.len() {
             Value::Seq(items)
         } else {
@@ -430,18 +409,21 @@ impl<'r> Machine<'r> {
         let bag = self.eval(bag)?;
         let entries = bags::entries(&bag)
             .map_err(|message| self.error(site, format!("BagOfAll: {message}")))?;
+
         let mut mapped = Vec::with_capacity(entries.len());
         for (element, count) in entries {
             self.count_step(site)?;
             self.set_slot(*slot, Slot::Value(element));
             mapped.push((self.eval(value)?, count));
         }
+
         bags::sum(mapped).map_err(|message| self.error(site, format!("BagOfAll: {message}")))
     }
 
     /// Evaluates `SortSeq(s, Op)`.
     ///
-    /// This is a stable merge sort. The functions of the standard library cannot stop when the comparison fails.
+    /// This is a stable merge sort. The functions of the standard library cannot stop when the
+    /// comparison fails.
     #[inline(never)]
     pub fn sort(&mut self, sort: &'r (Expr, [SlotId; 2], Expr), site: Site) -> Eval<Value> {
         let (items, slots, order) = sort;
@@ -451,6 +433,7 @@ impl<'r> Machine<'r> {
             .iter()
             .map(|item| vec![item.clone()])
             .collect();
+
         while runs.len() > 1 {
             let mut merged = Vec::with_capacity(runs.len().div_ceil(2));
             let mut rest = runs.into_iter();
@@ -462,6 +445,8 @@ impl<'r> Machine<'r> {
             }
             runs = merged;
         }
+
+        // The empty sequence has no run.
         Ok(Value::seq(runs.pop().unwrap_or_default()))
     }
 
@@ -474,7 +459,9 @@ impl<'r> Machine<'r> {
     ) -> Eval<Vec<Value>> {
         let [first, second] = slots;
         let mut merged = Vec::with_capacity(left.len() + right.len());
-        let (mut left, mut right) = (left.into_iter().peekable(), right.into_iter().peekable());
+        let mut left = left.into_iter().peekable();
+        let mut right = right.into_iter().peekable();
+
         while let (Some(a), Some(b)) = (left.peek(), right.peek()) {
             self.count_step(order.site)?;
             // The right element only comes first if it must, so that the sort is stable.
@@ -487,13 +474,15 @@ impl<'r> Machine<'r> {
             };
             merged.extend(next);
         }
+
         merged.extend(left);
         merged.extend(right);
         Ok(merged)
     }
 }
 
-/// Random values. They depend on the state and on the progress of the evaluation, so each run gets the same ones.
+/// Random values. They depend on the state and on the progress of the evaluation, so each run gets
+/// the same ones.
 impl<'r> Machine<'r> {
     #[inline(never)]
     pub fn random(
@@ -503,28 +492,25 @@ impl<'r> Machine<'r> {
         args: &'r [Expr],
         site: Site,
     ) -> Eval<Value> {
-        let mut values = Vec::with_capacity(args.len());
-        for arg in args {
-            values.push(self.eval(arg)?);
-        }
+        let values = self.values(args)?;
         self.count_step(site)?;
         draw(&values, self.seed()).map_err(|message| self.error(site, format!("{name}: {message}")))
     }
 
     fn seed(&self) -> u64 {
-        let mut bytes = Vec::new();
-        let mut take = |number: u64| bytes.extend_from_slice(&number.to_le_bytes());
-        take(self.steps_taken());
-        self.state
-            .iter()
-            .for_each(|value| take(value.fingerprint()));
-        for next in self.next.iter() {
-            take(if let Next::Value(value) = next {
-                value.fingerprint()
-            } else {
-                0
-            });
+        let mut bytes = self.steps_taken().to_le_bytes().to_vec();
+        for value in self.state {
+            bytes.extend(value.fingerprint().to_le_bytes());
         }
+
+        for next in self.next.iter() {
+            let fingerprint = match next {
+                Next::Value(value) => value.fingerprint(),
+                Next::Unknown | Next::Same => 0,
+            };
+            bytes.extend(fingerprint.to_le_bytes());
+        }
+
         stable64(&bytes)
     }
 }

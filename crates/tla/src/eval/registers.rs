@@ -1,14 +1,14 @@
 //! `TLCGet` and `TLCSet`: registers, and the statistics of a search.
 //!
-//! These operators make the result of an evaluation depend on more than the state. They therefore only work during
-//! model checking.
+//! These operators make the result of an evaluation depend on more than the state. They therefore
+//! only work during model checking.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use crate::compile::ir::{Expr, Pair, RegisterUpdate, Site};
 use crate::hash::Map;
-use crate::standard::describe;
+use crate::standard::{describe, java_property};
 use crate::value::{Symbol, Value};
 
 use super::frames::Slot;
@@ -41,7 +41,8 @@ pub(crate) struct Registers {
     values: Rc<RefCell<Map<i64, Value>>>,
     /// `None` if there is no search.
     progress: Rc<Cell<Option<SearchStats>>>,
-    /// Whether the spec has ended the search with `TLCSet("exit", TRUE)`. `None` if it cannot do so.
+    /// Whether the spec has ended the search with `TLCSet("exit", TRUE)`. `None` if it cannot do
+    /// so.
     exit: Rc<Cell<Option<bool>>>,
     /// The `_POSSIBLE` conditions, and how often each was true.
     possible: Rc<RefCell<Vec<(Symbol, Value)>>>,
@@ -73,11 +74,9 @@ impl Registers {
 
     /// Sets the level of the current state.
     pub fn set_level(&self, level: u64) {
-        self.progress.set(
-            self.progress
-                .get()
-                .map(|progress| SearchStats { level, ..progress }),
-        );
+        if let Some(progress) = self.progress.get() {
+            self.progress.set(Some(SearchStats { level, ..progress }));
+        }
     }
 
     /// Returns the registers and their values, in the order of their numbers.
@@ -86,9 +85,9 @@ impl Registers {
             .values
             .borrow()
             .iter()
-            .map(|(at, value)| (*at, value.clone()))
+            .map(|(index, value)| (*index, value.clone()))
             .collect();
-        values.sort_unstable_by_key(|(at, _)| *at);
+        values.sort_unstable_by_key(|(index, _)| *index);
         values
     }
 
@@ -97,7 +96,8 @@ impl Registers {
     }
 }
 
-const ONLY_IN_CHECK: &str = "TLCGet and TLCSet can only be used with `modelfuzz check`, because they depend on more than the state";
+const ONLY_IN_CHECK: &str = "TLCGet and TLCSet can only be used with `modelfuzz check`, \
+                             because they depend on more than the state";
 
 impl SearchStats {
     fn number(&self, name: &str) -> Option<u64> {
@@ -126,6 +126,7 @@ impl SearchStats {
                 ("depth", number(depth)),
             ]),
         }
+
         Value::record(
             fields
                 .into_iter()
@@ -136,18 +137,12 @@ impl SearchStats {
 
     /// Returns the value of `TLCGet("stats")`.
     fn all(&self) -> Value {
-        let number = |name: &str| {
-            let number = self.number(name).unwrap_or_default();
-            (
-                Symbol::new(name),
-                Value::Int(i64::try_from(number).unwrap_or(i64::MAX)),
-            )
-        };
-        Value::record(
-            ["diameter", "distinct", "generated", "level", "queue"]
-                .map(number)
-                .to_vec(),
-        )
+        let mut fields = Vec::new();
+        for name in ["diameter", "distinct", "generated", "level", "queue"] {
+            let number = self.number(name).expect("`number` knows all these names");
+            fields.push((Symbol::new(name), Value::Int(number as i64)));
+        }
+        Value::record(fields)
     }
 }
 
@@ -156,9 +151,16 @@ impl<'r> Machine<'r> {
     #[inline(never)]
     pub fn register(&mut self, key: &'r Expr, site: Site) -> Eval<Value> {
         let key = self.eval(key)?;
+        if let Value::Str(name) = &key
+            && let Some(value) = java_property(name.as_str())
+        {
+            return Ok(value);
+        }
+
         let Some(progress) = self.registers.progress.get() else {
             return Err(self.error(site, ONLY_IN_CHECK));
         };
+
         match &key {
             Value::Int(register) => match self.registers.values.borrow().get(register) {
                 Some(value) => Ok(value.clone()),
@@ -177,11 +179,12 @@ impl<'r> Machine<'r> {
             Value::Str(name) => match progress.number(name.as_str()) {
                 Some(number) => Ok(Value::Int(i64::try_from(number).unwrap_or(i64::MAX))),
                 None => {
-                    let known = "\"level\", \"diameter\", \"generated\", \"distinct\", \"queue\", \"stats\" or \"config\"";
-                    Err(self.error(
-                        site,
-                        format!("TLCGet(\"{name}\") is not supported: use the number of a register, or {known}"),
-                    ))
+                    let message = format!(
+                        "TLCGet(\"{name}\") is not supported: use the number of a register, or \
+                         \"level\", \"diameter\", \"generated\", \"distinct\", \"queue\", \
+                         \"stats\" or \"config\""
+                    );
+                    Err(self.error(site, message))
                 }
             },
             other => {
@@ -202,19 +205,19 @@ impl<'r> Machine<'r> {
             return Err(self.error(site, ONLY_IN_CHECK));
         }
         let Value::Int(register) = key else {
-            return Err(self.error(
-                site,
-                format!(
-                    "expected the number of a register, found {}",
-                    describe(&key)
-                ),
-            ));
+            let message = format!(
+                "expected the number of a register, found {}",
+                describe(&key)
+            );
+            return Err(self.error(site, message));
         };
+
         let known = self.registers.values.borrow().get(&register).cloned();
         let old = match known {
             Some(value) => value,
             None => self.eval(&update.default)?,
         };
+
         if let Some((slot, new)) = &update.update {
             self.set_slot(*slot, Slot::Value(old.clone()));
             let new = self.eval(new)?;
@@ -227,10 +230,12 @@ impl<'r> Machine<'r> {
     #[inline(never)]
     pub fn set_register(&mut self, pair: &'r Pair, site: Site) -> Eval<Value> {
         let [key, value] = &**pair;
-        let (key, value) = (self.eval(key)?, self.eval(value)?);
+        let key = self.eval(key)?;
+        let value = self.eval(value)?;
         if self.registers.progress.get().is_none() {
             return Err(self.error(site, ONLY_IN_CHECK));
         }
+
         match key {
             Value::Int(register) if register >= 0 => {
                 self.registers.set(register, value);

@@ -8,8 +8,8 @@ use crate::compile::{Replacement, ReplacementScope, Settings};
 use crate::diagnostic::{Diagnostic, nearest};
 use crate::hash::Set;
 use crate::level::{Level, Levels};
-use crate::resolve::tree::{DeclId, DefId, Entity, Path, Resolved};
-use crate::source::Span;
+use crate::resolve::tree::{DeclId, Def, DefId, Entity, Path, Resolved};
+use crate::source::{FileId, Span};
 use crate::value::{Symbols, Value};
 
 /// The constants and replacements of a configuration, and the model values that it mentions.
@@ -44,58 +44,65 @@ pub(super) fn configure(
         unknown: Vec::new(),
         errors: Vec::new(),
     };
-    configurator.variables();
-    config
-        .assignments
-        .iter()
-        .for_each(|assignment| configurator.assign(assignment));
-    config
-        .substitutions
-        .iter()
-        .for_each(|substitution| configurator.substitute(substitution));
-    configurator.complete();
+
+    configurator.number_variables();
+    for assignment in &config.assignments {
+        configurator.assign(assignment);
+    }
+    for substitution in &config.substitutions {
+        configurator.substitute(substitution);
+    }
+
+    configurator.report_missing_values();
+    configurator.report_cycle();
     configurator.warn();
+    if !configurator.errors.is_empty() {
+        return Err(configurator.errors);
+    }
+
     let mut configured = configurator.configured;
     configured.settings.constant_definitions =
         constant_definitions(tree, levels, &configured.settings);
-    if configurator.errors.is_empty() {
-        Ok(configured)
-    } else {
-        Err(configurator.errors)
-    }
+    Ok(configured)
 }
 
-/// Returns the definitions without parameters whose value never changes. There are none if the configuration replaces a
-/// constant by something that does change.
+/// Returns the definitions without parameters whose value never changes. There are none if the
+/// configuration replaces a constant by something that does change.
 fn constant_definitions(tree: &Resolved, levels: &Levels, settings: &Settings) -> Set<DefId> {
-    let is_constant = |id: &DefId| levels.of(*id) == Level::Constant;
-    let keeps_level = |replaced: bool, by: &Replacement| match by {
-        Replacement::Value(_) => true,
-        Replacement::Definition(by) => !replaced || is_constant(by),
-    };
-    let overrides = settings
-        .overrides
-        .iter()
-        .map(|(id, (_, by))| (is_constant(id), by));
-    let scoped = settings
-        .scoped
-        .iter()
-        .map(|(_, id, by)| (is_constant(id), by));
-    let mut replacements = overrides
-        .chain(scoped)
-        .chain(settings.constants.values().map(|by| (true, by)));
-    if !replacements.all(|(replaced, by)| keeps_level(replaced, by)) {
-        return Set::default();
+    let is_constant = |id: DefId| levels.of(id) == Level::Constant;
+
+    let mut replacements: Vec<&Replacement> = settings.constants.values().collect();
+    for (id, (_, replacement)) in &settings.overrides {
+        if is_constant(*id) {
+            replacements.push(replacement);
+        }
     }
-    let plain = tree
-        .defs
-        .iter()
-        .enumerate()
-        .filter(|(_, def)| def.params.is_empty());
-    plain
-        .map(|(id, _)| DefId(id as u32))
-        .filter(is_constant)
-        .collect()
+    for (_, id, replacement) in &settings.scoped {
+        if is_constant(*id) {
+            replacements.push(replacement);
+        }
+    }
+
+    for replacement in replacements {
+        if let Replacement::Definition(id) = replacement
+            && !is_constant(*id)
+        {
+            return Set::default();
+        }
+    }
+
+    let mut constants = Set::default();
+    for (id, def) in (0..).map(DefId).zip(&tree.defs) {
+        if def.params.is_empty() && is_constant(id) {
+            constants.insert(id);
+        }
+    }
+    constants
+}
+
+/// Returns the number of parameters of each parameter of a definition.
+fn arities(def: &Def) -> Vec<usize> {
+    def.params.iter().map(|param| param.arity).collect()
 }
 
 struct Configurator<'c> {
@@ -110,23 +117,17 @@ struct Configurator<'c> {
 }
 
 impl Configurator<'_> {
-    fn variables(&mut self) {
-        let variables = self
-            .tree
-            .root_decls
-            .iter()
-            .filter(|id| self.is_variable(**id));
-        self.configured.settings.variables = variables
-            .enumerate()
-            .map(|(at, id)| (*id, at as u32))
-            .collect();
+    fn number_variables(&mut self) {
+        for id in &self.tree.root_decls {
+            if self.is_variable(*id) {
+                let variables = &mut self.configured.settings.variables;
+                variables.insert(*id, variables.len() as u32);
+            }
+        }
     }
 
     fn is_variable(&self, id: DeclId) -> bool {
-        self.tree
-            .decls
-            .get(id.0 as usize)
-            .is_some_and(|decl| decl.variable)
+        self.tree.decls[id.0 as usize].variable
     }
 
     fn entity(&mut self, name: &Ident) -> Option<Entity> {
@@ -145,18 +146,21 @@ impl Configurator<'_> {
                 "TLC rejects this, too; define an operator in the spec and write `{} <- Operator`",
                 name.name
             );
-            return self
-                .errors
+            self.errors
                 .push(Diagnostic::new(name.span, message).note(note));
+            return;
         }
-        if let Some(module) = &assignment.module {
-            let value = Replacement::Value(self.value(&assignment.value));
-            return self.replace_in(module, name, &value, 0);
-        }
+
         let value = self.value(&assignment.value);
+        if let Some(module) = &assignment.module {
+            self.replace_in(module, name, &Replacement::Value(value));
+            return;
+        }
+
         match self.tree.entity(&name.name).cloned() {
-            Some(entity) => self.replace(name, entity, Replacement::Value(value), 0),
-            // Like TLC, accept values for names that do not occur in the spec. `a = a` only declares a model value.
+            Some(entity) => self.replace(name, entity, Replacement::Value(value)),
+            // Like TLC, accept values for names that do not occur in the spec. `a = a` only
+            // declares a model value.
             None if matches!(&value, Value::Model(model) if model.as_str() == &*name.name) => {}
             None => self.unknown.push(name.clone()),
         }
@@ -167,6 +171,7 @@ impl Configurator<'_> {
         let Some(first) = self.unknown.first() else {
             return;
         };
+
         let names: Vec<String> = self
             .unknown
             .iter()
@@ -179,6 +184,7 @@ impl Configurator<'_> {
                 names.join(", ")
             ),
         };
+
         let visible = || self.tree.visible.iter().map(|(known, _)| &**known);
         let near = self
             .unknown
@@ -224,69 +230,64 @@ impl Configurator<'_> {
     }
 
     fn substitute(&mut self, substitution: &Substitution) {
-        let (name, replacement) = (&substitution.name, &substitution.replacement);
-        let Some(by) = self.entity(replacement) else {
+        let Some(by) = self.replacement(&substitution.replacement) else {
             return;
         };
-        let (by, arity) = match by {
-            Entity::Def(def, path) if path.is_empty() => {
-                let arity = self
-                    .tree
-                    .defs
-                    .get(def.0 as usize)
-                    .map_or(0, |def| def.params.len());
-                (Replacement::Definition(def), arity)
-            }
+
+        let name = &substitution.name;
+        if let Some(module) = &substitution.module {
+            self.replace_in(module, name, &by);
+        } else if let Some(entity) = self.entity(name) {
+            self.replace(name, entity, by);
+        }
+    }
+
+    /// Looks up the right side of `<-`. Reports an error and returns `None` if it is not valid.
+    fn replacement(&mut self, name: &Ident) -> Option<Replacement> {
+        // TLC treats these three keywords as definitions.
+        match &*name.name {
+            "TRUE" => return Some(Replacement::Value(Value::Bool(true))),
+            "FALSE" => return Some(Replacement::Value(Value::Bool(false))),
+            "BOOLEAN" => return Some(Replacement::Value(Value::booleans())),
+            _ => {}
+        }
+
+        match self.entity(name)? {
+            Entity::Def(def, path) if path.is_empty() => Some(Replacement::Definition(def)),
             Entity::Decl(decl) if !self.is_variable(decl) => {
-                match self.configured.settings.constants.get(&decl).cloned() {
-                    Some(value) => (value, 0),
-                    None => {
-                        return self
-                            .unsupported(replacement, "replacements by constants without a value");
-                    }
+                let value = self.configured.settings.constants.get(&decl).cloned();
+                if value.is_none() {
+                    self.unsupported(name, "replacements by constants without a value");
                 }
+                value
             }
             _ => {
-                return self.unsupported(
-                    replacement,
+                self.unsupported(
+                    name,
                     "replacements by names that the root module does not define",
                 );
+                None
             }
-        };
-        if let Some(module) = &substitution.module {
-            return self.replace_in(module, name, &by, arity);
         }
-        let Some(entity) = self.entity(name) else {
-            return;
-        };
-        self.replace(name, entity, by, arity);
     }
 
     /// Replaces a constant or a definition.
-    fn replace(&mut self, name: &Ident, entity: Entity, by: Replacement, arity: usize) {
+    fn replace(&mut self, name: &Ident, entity: Entity, by: Replacement) {
         match entity {
             Entity::Decl(id) if !self.is_variable(id) => {
-                let takes = self
-                    .tree
-                    .decls
-                    .get(id.0 as usize)
-                    .map_or(0, |decl| decl.arity);
-                self.check_arity(name, takes, arity);
+                let arity = self.tree.decls[id.0 as usize].arity;
+                self.check_parameters(name, &vec![0; arity], &by);
                 self.configured.settings.constants.insert(id, by);
             }
             Entity::Def(id, path) => {
-                let takes = self
-                    .tree
-                    .defs
-                    .get(id.0 as usize)
-                    .map_or(0, |def| def.params.len());
-                self.check_arity(name, takes, arity);
-                // A definition that the root module has itself, or by EXTENDS, is also replaced where instances use it.
-                let scope = match path.is_empty() {
-                    true => ReplacementScope::Plain,
-                    false => {
-                        ReplacementScope::Instances(path.iter().map(|step| step.instance).collect())
-                    }
+                self.check_parameters(name, &arities(&self.tree.defs[id.0 as usize]), &by);
+
+                // A definition that the root module has itself, or by EXTENDS, is also replaced
+                // where instances use it.
+                let scope = if path.is_empty() {
+                    ReplacementScope::Plain
+                } else {
+                    ReplacementScope::Instances(path.iter().map(|step| step.instance).collect())
                 };
                 self.configured.settings.overrides.insert(id, (scope, by));
             }
@@ -300,67 +301,38 @@ impl Configurator<'_> {
         }
     }
 
-    /// Replaces a constant or a definition of one module, which the root module need not see. If the module only
-    /// refers to a definition of this name, the replacement applies to these references.
-    fn replace_in(&mut self, module: &Ident, name: &Ident, by: &Replacement, arity: usize) {
-        let Some(at) = self
-            .tree
-            .modules
-            .iter()
-            .position(|known| *known == module.name)
-        else {
-            let error = Diagnostic::new(
-                module.span,
-                format!("the spec has no module `{}`", module.name),
-            );
-            let near = nearest(&module.name, self.tree.modules.iter().map(|name| &**name));
-            let note = |near| error.clone().note(format!("did you mean `{near}`?"));
-            return self.errors.push(near.map_or(error.clone(), note));
+    /// Replaces a constant or a definition of one module, which the root module need not see. If
+    /// the module only refers to a definition of this name, the replacement applies to these
+    /// references.
+    fn replace_in(&mut self, module: &Ident, name: &Ident, by: &Replacement) {
+        let Some((module_index, file)) = self.find_module(module) else {
+            return;
         };
-        let file = self
-            .tree
-            .defs
-            .iter()
-            .find(|def| def.module.0 as usize == at && def.span != Span::default());
-        let Some(file) = file.map(|def| def.span.file) else {
-            return self.unsupported(
-                module,
-                "replacements in a module without definitions of its own",
-            );
-        };
+
         let mut found = false;
-        let named = self
-            .tree
-            .defs
-            .iter()
-            .enumerate()
-            .filter(|(_, def)| def.name == name.name);
-        for (id, def) in named
-            .map(|(id, def)| (DefId(id as u32), def))
-            .collect::<Vec<_>>()
-        {
-            if def.module.0 as usize == at {
-                self.check_arity(name, def.params.len(), arity);
-                self.configured
-                    .settings
-                    .overrides
-                    .insert(id, (ReplacementScope::Any, by.clone()));
-            } else if def.params.len() == arity {
-                self.configured.settings.scoped.push((file, id, by.clone()));
-            } else {
+        for (id, def) in (0..).map(DefId).zip(&self.tree.defs) {
+            if def.name != name.name {
                 continue;
             }
-            found = true;
-        }
-        for (id, decl) in self.tree.decls.iter().enumerate() {
-            if decl.name == name.name && decl.span.file == file && !decl.variable {
+
+            if def.module.0 as usize == module_index {
+                self.check_parameters(name, &arities(def), by);
+                let replacement = (ReplacementScope::Any, by.clone());
+                self.configured.settings.overrides.insert(id, replacement);
                 found = true;
-                self.configured
-                    .settings
-                    .constants
-                    .insert(DeclId(id as u32), by.clone());
+            } else if self.mismatch(name, &arities(def), by).is_none() {
+                self.configured.settings.scoped.push((file, id, by.clone()));
+                found = true;
             }
         }
+
+        for (id, decl) in (0..).map(DeclId).zip(&self.tree.decls) {
+            if decl.name == name.name && decl.span.file == file && !decl.variable {
+                self.replace(name, Entity::Decl(id), by.clone());
+                found = true;
+            }
+        }
+
         if !found {
             let message = format!(
                 "`{}` is not known in the module `{}`",
@@ -370,30 +342,91 @@ impl Configurator<'_> {
         }
     }
 
-    fn check_arity(&mut self, name: &Ident, takes: usize, given: usize) {
-        if takes != given {
-            let message = format!(
-                "`{}` takes {takes} arguments, but its replacement takes {given}",
+    /// Returns the index and the file of a module. Reports an error if either is unknown.
+    fn find_module(&mut self, module: &Ident) -> Option<(usize, FileId)> {
+        let modules = &self.tree.modules;
+        let Some(index) = modules.iter().position(|known| *known == module.name) else {
+            let message = format!("the spec has no module `{}`", module.name);
+            let mut error = Diagnostic::new(module.span, message);
+            if let Some(near) = nearest(&module.name, modules.iter().map(|name| &**name)) {
+                error = error.note(format!("did you mean `{near}`?"));
+            }
+            self.errors.push(error);
+            return None;
+        };
+
+        for def in &self.tree.defs {
+            if def.module.0 as usize == index && def.span != Span::default() {
+                return Some((index, def.span.file));
+            }
+        }
+
+        self.unsupported(
+            module,
+            "replacements in a module without definitions of its own",
+        );
+        None
+    }
+
+    fn check_parameters(&mut self, name: &Ident, expected: &[usize], by: &Replacement) {
+        self.errors.extend(self.mismatch(name, expected, by));
+    }
+
+    /// Returns an error if a replacement does not have parameters with the expected arities.
+    fn mismatch(&self, name: &Ident, expected: &[usize], by: &Replacement) -> Option<Diagnostic> {
+        // As in TLC, a value can replace any operator. The arguments are ignored.
+        let Replacement::Definition(by) = by else {
+            return None;
+        };
+        let given = arities(&self.tree.defs[by.0 as usize]);
+        if given == expected {
+            return None;
+        }
+
+        let message = if given.len() == expected.len() {
+            format!(
+                "`{}` and its replacement must take the same kinds of operators as arguments",
                 name.name
-            );
-            self.errors.push(Diagnostic::new(name.span, message));
+            )
+        } else {
+            format!(
+                "`{}` takes {} arguments, but its replacement takes {}",
+                name.name,
+                expected.len(),
+                given.len()
+            )
+        };
+        Some(Diagnostic::new(name.span, message))
+    }
+
+    /// Reports replacements that form a cycle, such as `A <- B` and `B <- A`.
+    fn report_cycle(&mut self) {
+        let overrides = &self.configured.settings.overrides;
+        for (mut id, def) in (0..).map(DefId).zip(&self.tree.defs) {
+            let mut visited = Set::default();
+            while let Some((_, Replacement::Definition(next))) = overrides.get(&id)
+                && *next != id
+            {
+                if !visited.insert(id) {
+                    let message = format!("the replacements of `{}` form a cycle", def.name);
+                    let note = "remove one of the replacements from the configuration";
+                    self.errors
+                        .push(Diagnostic::new(def.span, message).note(note));
+                    return;
+                }
+                id = *next;
+            }
         }
     }
 
     /// Reports constants without a value.
-    fn complete(&mut self) {
+    fn report_missing_values(&mut self) {
         for id in &self.tree.root_decls {
-            let Some(decl) = self
-                .tree
-                .decls
-                .get(id.0 as usize)
-                .filter(|decl| !decl.variable)
-            else {
-                continue;
-            };
-            if self.configured.settings.constants.contains_key(id) {
+            let decl = &self.tree.decls[id.0 as usize];
+            if decl.variable || self.configured.settings.constants.contains_key(id) {
                 continue;
             }
+
             let name = &decl.name;
             let how = if decl.arity == 0 {
                 format!("{name} = ...")

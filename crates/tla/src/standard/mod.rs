@@ -18,6 +18,8 @@ use crate::compile::ir::Program;
 use crate::resolve::tree::{Body, Def, Resolved};
 use crate::value::{Set, Value};
 
+pub(crate) use tlc::java_property;
+
 /// A function from evaluated arguments to a value or an error message.
 pub type StrictFn = fn(&[Value]) -> Result<Value, String>;
 

@@ -71,6 +71,17 @@ pub(super) static TLC: &[Native] = &[
     },
 ];
 
+/// Returns the value of `TLCGet("-Dname")`, with which a spec reads a Java property of TLC. Returns
+/// `None` for other keys.
+pub(crate) fn java_property(key: &str) -> Option<Value> {
+    match key.strip_prefix("-D")? {
+        // This property enables `\cdot`, which modelfuzz always supports.
+        "tlc2.tool.impl.Tool.cdot" => Some(Value::string("true")),
+        // TLC returns the key itself for a property that is not set.
+        _ => Some(Value::string(key)),
+    }
+}
+
 /// The largest number of permutations that `Permutations` returns: those of 8 elements.
 const PERMUTATIONS: usize = 40_320;
 
