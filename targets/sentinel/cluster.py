@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
-"""Runs three sentinels and three Redis servers, stops and restarts some of them, and keeps the logs of the sentinels.
+"""Runs three sentinels and three Redis servers, kills some of them, and keeps the logs.
 
     cluster.py FOLDER [--quorum=N] [--rounds=N] [--seed=N]
 
-In each round, the script kills the current master with SIGKILL. It also kills a sentinel at a random time, and starts
-both again.
+In each round, the script kills the current master with SIGKILL. It also kills a sentinel at a
+random time, and starts both again.
 
-FOLDER/n1.log, n2.log and n3.log are the logs of the sentinels. FOLDER/all.log has the lines of all sentinels in the
-order in which they were written, with the name of the sentinel in each line.
+FOLDER/n1.log, n2.log and n3.log are the logs of the sentinels. FOLDER/all.log has the lines of all
+sentinels in the order in which they were written, with the name of the sentinel in each line.
 """
 
 import argparse
@@ -32,6 +32,7 @@ class Cluster:
         self.ports = {node: first_port + at for at, node in enumerate(SENTINELS + SERVERS)}
         self.processes = {}
         self.sentinels = {}  # The sentinel of each process id.
+
         for node in self.ports:
             (self.folder / node).mkdir()
         for node in SENTINELS:
@@ -44,6 +45,7 @@ class Cluster:
         values.update({f"port.{other}": str(port) for other, port in self.ports.items()})
         for name, value in values.items():
             text = text.replace("{" + name + "}", value)
+
         monitor = f"sentinel monitor mymaster 127.0.0.1 {self.ports['n4']} "
         return text.replace(f"{monitor}2", f"{monitor}{quorum}")
 
@@ -61,6 +63,7 @@ class Cluster:
             command += ["--dir", str(self.folder / node), "--repl-diskless-sync-delay", "0"]
             command += ["--replicaof", f"127.0.0.1 {self.ports[master]}"] if master else []
             process = subprocess.Popen(command, stdout=subprocess.DEVNULL)
+
         self.processes[node] = process
         wait_until(lambda: self.call(node, "PING"), f"{node} answers")
 
@@ -70,12 +73,14 @@ class Cluster:
             self.start(node, master=None if node == "n4" else "n4")
         for node in SENTINELS:
             self.start(node)
-        for node in SENTINELS:
-            complete = [b"num-slaves\r\n$1\r\n2\r\n", b"num-other-sentinels\r\n$1\r\n2\r\n"]
-            state = lambda: self.call(node, "SENTINEL", "MASTER", "mymaster")
-            wait_until(
-                lambda: all(part in state() for part in complete), f"{node} knows the cluster"
-            )
+
+        wait_until(lambda: all(map(self.knows_cluster, SENTINELS)), "all sentinels are ready")
+
+    def knows_cluster(self, sentinel):
+        """Returns whether a sentinel has found both replicas and both other sentinels."""
+        state = self.call(sentinel, "SENTINEL", "MASTER", "mymaster")
+        counts = [b"num-slaves\r\n$1\r\n2\r\n", b"num-other-sentinels\r\n$1\r\n2\r\n"]
+        return all(count in state for count in counts)
 
     def kill(self, node):
         """Kills a process with SIGKILL."""
@@ -86,7 +91,7 @@ class Cluster:
         self.processes[node].send_signal(number)
 
     def call(self, node, *words):
-        """Sends a command and returns the answer as bytes, or nothing if the node does not answer."""
+        """Sends a command and returns the answer, which is empty if the node does not answer."""
         request = f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
         try:
             with socket.create_connection(("127.0.0.1", self.ports[node]), timeout=1) as connection:
@@ -97,22 +102,36 @@ class Cluster:
 
     def master(self, sentinel):
         """Returns the node that a sentinel considers the master."""
-        answer = (
-            self.call(sentinel, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster").decode().split()
-        )
-        return next((node for node, port in self.ports.items() if str(port) in answer), None)
+        answer = self.call(sentinel, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
+        words = answer.decode().split()
+        for node, port in self.ports.items():
+            if str(port) in words:
+                return node
+        return None
+
+    def has_replaced(self, old_master):
+        """Returns whether all sentinels agree on a new master."""
+        masters = {self.master(node) for node in SENTINELS}
+        return len(masters) == 1 and masters.isdisjoint({old_master, None})
 
     def lines(self):
         """Returns pairs of a sentinel and a line that it logged, in the order of time."""
         lines = (self.folder / "output").read_text().splitlines()
+        # A line of a sentinel starts with its process id and `:X`.
         return [(self.sentinels[line.split(":")[0]], line) for line in lines if ":X " in line]
+
+    def print_events(self, *events):
+        """Prints the lines that contain one of the events."""
+        for node, line in self.lines():
+            if any(event in line for event in events):
+                print(node, line)
 
     def write_logs(self):
         lines = self.lines()
         for node in SENTINELS:
-            (self.folder / f"{node}.log").write_text(
-                "".join(f"{line}\n" for other, line in lines if other == node)
-            )
+            text = "".join(f"{line}\n" for writer, line in lines if writer == node)
+            (self.folder / f"{node}.log").write_text(text)
+
         all_lines = [line.replace(" # ", f" {node} # ", 1) for node, line in lines]
         (self.folder / "all.log").write_text("\n".join(all_lines) + "\n")
 
@@ -134,6 +153,25 @@ def wait_until(condition, description, seconds=60):
         time.sleep(0.05)
 
 
+def run_round(cluster, generator):
+    """Kills the master, and restarts a sentinel during the failover."""
+    observer, victim = generator.sample(SENTINELS, 2)
+    old_master = cluster.master(observer)
+    cluster.kill(old_master)
+
+    time.sleep(generator.uniform(0.9, 3))
+    cluster.kill(victim)
+    time.sleep(generator.uniform(0, 1))
+    cluster.start(victim)
+
+    wait_until(lambda: cluster.has_replaced(old_master), "the sentinels agree on a new master")
+    new_master = cluster.master(observer)
+    print(f"{old_master} was killed, and {new_master} is the new master")
+
+    cluster.start(old_master, master=new_master)
+    time.sleep(2)
+
+
 def main():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
@@ -143,25 +181,12 @@ def main():
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
-    choose = random.Random(options.seed)
+
+    generator = random.Random(options.seed)
     with Cluster(options.folder, quorum=options.quorum) as cluster:
         cluster.start_all()
         for _ in range(options.rounds):
-            observer, victim = choose.sample(SENTINELS, 2)
-            master = cluster.master(observer)
-            cluster.kill(master)
-            time.sleep(choose.uniform(0.9, 3))
-            cluster.kill(victim)
-            time.sleep(choose.uniform(0, 1))
-            cluster.start(victim)
-            agreed = lambda: len({cluster.master(node) for node in SENTINELS} - {master, None}) == 1
-            wait_until(
-                lambda: agreed() and master != cluster.master(observer),
-                "the sentinels agree on a new master",
-            )
-            print(f"{master} was killed, and {cluster.master(observer)} is the new master")
-            cluster.start(master, master=cluster.master(observer))
-            time.sleep(2)
+            run_round(cluster, generator)
 
 
 if __name__ == "__main__":

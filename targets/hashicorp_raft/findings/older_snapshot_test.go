@@ -7,9 +7,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// losesAnswer returns a transport that loses one answer of its server: the one to the first entries after a snapshot.
+// losesAnswer returns a transport that loses the answer to the first entries after a snapshot.
 func losesAnswer(transport *raft.InmemTransport) raft.Transport {
-	one := &lossy{transport, make(chan raft.RPC)}
+	lossy := &filtered{transport, make(chan raft.RPC)}
+
 	go func() {
 		installed, lost := false, false
 		for request := range transport.Consumer() {
@@ -19,23 +20,22 @@ func losesAnswer(transport *raft.InmemTransport) raft.Transport {
 			case *raft.AppendEntriesRequest:
 				if installed && !lost && len(command.Entries) > 0 {
 					lost = true
+					// Nobody reads this channel.
 					request.RespChan = make(chan raft.RPCResponse, 1)
 				}
 			}
-			one.requests <- request
+			lossy.requests <- request
 		}
 	}()
-	return one
+	return lossy
 }
 
 // A follower must keep the entries that it has applied, and accept later ones.
 func TestOlderSnapshotReplacesNewerState(t *testing.T) {
 	servers := start(t, 300*time.Millisecond, losesAnswer)
-	leader := leader(t, servers)
-	follower := servers[0]
-	if follower == leader {
-		follower = servers[1]
-	}
+	leader := waitForLeader(t, servers)
+	follower := without(servers, leader)[0]
+
 	write := func(entries int) {
 		var last raft.ApplyFuture
 		for range entries {
@@ -47,16 +47,16 @@ func TestOlderSnapshotReplacesNewerState(t *testing.T) {
 	}
 
 	// The follower misses entries that the leader then replaces by a snapshot.
-	address := follower.transport.LocalAddr()
-	leader.transport.Disconnect(address)
+	leader.transport.Disconnect(follower.address())
 	write(int(raft.DefaultConfig().TrailingLogs) + 100)
 	if err := leader.Snapshot().Error(); err != nil {
 		t.Fatal(err)
 	}
 	write(10)
 
-	// The follower receives the snapshot and the last 10 entries. The leader does not get its answer and tries again.
-	leader.transport.Connect(address, follower.transport)
+	// The follower receives the snapshot and the last 10 entries. The leader does not get the
+	// answer and tries again.
+	leader.transport.Connect(follower.address(), follower.transport)
 	most := 0
 	for range 10000 {
 		applied := len(follower.machine.Logs())
@@ -67,6 +67,7 @@ func TestOlderSnapshotReplacesNewerState(t *testing.T) {
 		most = applied
 		time.Sleep(time.Millisecond)
 	}
+
 	write(1)
 	time.Sleep(2 * time.Second)
 	if missing := len(leader.machine.Logs()) - len(follower.machine.Logs()); missing > 0 {

@@ -1,4 +1,3 @@
-// Package findings repeats findings of modelfuzz with the published library, without modelfuzz. FINDINGS.md describes them.
 package findings
 
 import (
@@ -17,8 +16,12 @@ type slow struct {
 	held chan raft.ServerAddress
 }
 
-func (s *slow) AppendEntries(id raft.ServerID, to raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
+func (s *slow) AppendEntries(
+	id raft.ServerID, to raft.ServerAddress,
+	request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse,
+) error {
 	err := s.InmemTransport.AppendEntries(id, to, request, response)
+
 	select {
 	case <-s.holds:
 		if err == nil {
@@ -30,7 +33,9 @@ func (s *slow) AppendEntries(id raft.ServerID, to raft.ServerAddress, request *r
 	return err
 }
 
-func (s *slow) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+func (s *slow) AppendEntriesPipeline(
+	raft.ServerID, raft.ServerAddress,
+) (raft.AppendPipeline, error) {
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
@@ -38,21 +43,20 @@ func (s *slow) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.Ap
 func TestVerifyLeaderCountsResponsesFromBeforeTheRead(t *testing.T) {
 	transports := map[raft.ServerAddress]*slow{}
 	servers := start(t, time.Second, func(transport *raft.InmemTransport) raft.Transport {
-		one := &slow{transport, make(chan struct{}), make(chan struct{}), make(chan raft.ServerAddress, 100)}
-		transports[transport.LocalAddr()] = one
-		return one
-	})
-	old := leader(t, servers)
-	slow := transports[old.transport.LocalAddr()]
-	if err := old.Apply([]byte("first"), time.Second).Error(); err != nil {
-		t.Fatal(err)
-	}
-	var others []*server
-	for _, s := range servers {
-		if s != old {
-			others = append(others, s)
+		wrapped := &slow{
+			InmemTransport: transport,
+			holds:          make(chan struct{}),
+			release:        make(chan struct{}),
+			held:           make(chan raft.ServerAddress, 100),
 		}
-	}
+		transports[transport.LocalAddr()] = wrapped
+		return wrapped
+	})
+
+	old := waitForLeader(t, servers)
+	others := without(servers, old)
+	slow := transports[old.address()]
+	old.write(t, "first")
 
 	// A follower answers a heartbeat, but the answer is slow.
 	close(slow.holds)
@@ -60,17 +64,17 @@ func TestVerifyLeaderCountsResponsesFromBeforeTheRead(t *testing.T) {
 
 	// The leadership moves to another server, and the old leader does not notice.
 	for _, s := range others {
-		s.transport.Disconnect(old.transport.LocalAddr())
+		s.transport.Disconnect(old.address())
 	}
-	next := others[0].transport.LocalAddr()
-	request := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
-	if err := old.transport.TimeoutNow(raft.ServerID(next), next, request, &raft.TimeoutNowResponse{}); err != nil {
+	next := others[0]
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+	request := &raft.TimeoutNowRequest{RPCHeader: header}
+	err := old.transport.TimeoutNow(next.id(), next.address(), request, &raft.TimeoutNowResponse{})
+	if err != nil {
 		t.Fatal(err)
 	}
 	old.transport.DisconnectAll()
-	if err := leader(t, others).Apply([]byte("second"), time.Second).Error(); err != nil {
-		t.Fatal(err)
-	}
+	waitForLeader(t, others).write(t, "second")
 
 	// A client wants to read from the old leader. Then the slow answer arrives.
 	verified := old.VerifyLeader()
