@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from dataclasses import dataclass
 from itertools import combinations
 
@@ -10,13 +11,25 @@ import numpy as np
 from . import stats
 from .report import Table, number, p_value, percent
 from .stats import ALPHA, Estimate, Times
-from .trial import SAMPLE, STATES_KEPT
+from .trial import MAX_STATES, SAMPLE
 
-# The units of effort: the name, the field of a trial that has the total, and the column of its samples with a factor.
+
+@dataclass(frozen=True)
+class Unit:
+    """A unit of effort."""
+
+    name: str
+    # The field of a trial that has the total effort.
+    total: str
+    # The column of the samples, and the value of one unit in this column.
+    column: int
+    scale: int
+
+
 UNITS = (
-    ("executions", "executions", 0, 1),
-    ("seconds", "seconds", 1, 1000),
-    ("CPU seconds", "cpu_seconds", 2, 1000),
+    Unit("executions", "executions", SAMPLE.index("executions"), 1),
+    Unit("seconds", "seconds", SAMPLE.index("millis"), 1000),
+    Unit("CPU seconds", "cpu_seconds", SAMPLE.index("cpu_millis"), 1000),
 )
 
 # The coverage that is compared, with the column of a sample.
@@ -55,128 +68,136 @@ class Comparison:
         )
 
 
+@dataclass
+class PairTest:
+    """A statistical test of two contenders."""
+
+    # The bug or the measure of coverage.
+    subject: str
+    pair: tuple[str, str]
+    estimates: list[Estimate]
+    # The probability that the first contender is better.
+    effect: Estimate
+    p_value: float
+
+
 def bug_tables(comparison: Comparison) -> list[Table]:
     """Returns how soon each contender finds each bug, and how the contenders differ."""
     tables = []
-    for unit, key, _, _ in UNITS if comparison.bugs else ():
-        rows, pairs = [], []
-        for bug in comparison.bugs:
-            groups = {name: comparison.times(name, bug, key) for name in comparison.contenders}
-            end = stats.horizon(list(groups.values()))
-            for name, times in groups.items():
-                found, count = int(times.found.sum()), len(times.time)
-                rows.append([
-                    bug, name, f"{found}/{count}", percent(stats.share(found, count)), times.median(),
-                    stats.time_per_bug(float(times.time.sum()), found), times.mean(end)[0], end,
-                ])  # fmt: skip
-            for first, second in comparison.pairs():
-                pairs.append([bug, *compare_times(first, groups[first], second, groups[second])])
-        columns = [
-            "bug",
-            "contender",
-            "found",
-            "share",
-            f"median {unit}",
-            f"{unit} per bug",
-            f"mean {unit}, at most the limit",
-            "limit",
-        ]
-        tables.append(Table(f"{unit[0].upper()}{unit[1:]} until the bug is found", columns, rows))
-        columns = [
-            "bug",
-            "pair",
-            "ratio of means",
-            "difference of means",
-            "A12: first is sooner",
-            "log-rank p",
-        ]
-        tables.append(Table("", [*columns, "corrected p", "sooner"], correct(pairs)))
+    for unit in UNITS:
+        tables += [effort_table(comparison, unit), effort_test_table(comparison, unit)]
     return tables
 
 
-def compare_times(first: str, a: Times, second: str, b: Times) -> list:
-    """Compares how soon two contenders find a bug."""
-    end = stats.horizon([a, b])
-    # Trials that did not find the bug before the limit count as later than all others.
-    sooner_a, sooner_b = (
-        np.where(times.found & (times.time <= end), times.time, 1e300).tolist() for times in (a, b)
-    )
-    effect = stats.a12(sooner_b, sooner_a)
-    return [
-        (first, second),
-        stats.ratio(a, b),
-        stats.difference(a, b),
-        effect,
-        stats.log_rank(a, b),
-    ]
+def effort_table(comparison: Comparison, unit: Unit) -> Table:
+    """Returns the effort of each contender for each bug."""
+    rows = []
+    for bug in comparison.bugs:
+        groups = {name: comparison.times(name, bug, unit.total) for name in comparison.contenders}
+        limit = stats.horizon(list(groups.values()))
+
+        for name, times in groups.items():
+            found = int(times.found.sum())
+            count = len(times.time)
+            share = percent(stats.share(found, count))
+            per_bug = stats.time_per_bug(float(times.time.sum()), found)
+            mean, _ = times.mean(limit)
+            rows.append(
+                [bug, name, f"{found}/{count}", share, times.median(), per_bug, mean, limit]
+            )
+
+    columns = ["bug", "contender", "found", "share", f"median {unit.name}", f"{unit.name} per bug"]
+    columns += [f"mean {unit.name}, at most the limit", "limit"]
+    return Table(f"{unit.name[0].upper()}{unit.name[1:]} until the bug is found", columns, rows)
+
+
+def effort_test_table(comparison: Comparison, unit: Unit) -> Table:
+    """Returns which contender of each pair finds each bug sooner."""
+    tests = []
+    for bug in comparison.bugs:
+        for pair in comparison.pairs():
+            first = comparison.times(pair[0], bug, unit.total)
+            second = comparison.times(pair[1], bug, unit.total)
+            limit = stats.horizon([first, second])
+
+            estimates = [stats.ratio(first, second), stats.difference(first, second)]
+            effect = stats.a12(ranked_times(second, limit), ranked_times(first, limit))
+            tests.append(PairTest(bug, pair, estimates, effect, stats.log_rank(first, second)))
+
+    columns = ["bug", "pair", "ratio of means", "difference of means", "A12: first is sooner"]
+    columns += ["log-rank p", "corrected p", "sooner"]
+    return Table("", columns, verdict_rows(tests))
+
+
+def ranked_times(times: Times, limit: float) -> list[float]:
+    """Returns times for a rank test. Trials without the bug before the limit come last."""
+    return np.where(times.found & (times.time <= limit), times.time, 1e300).tolist()
 
 
 def coverage_tables(comparison: Comparison) -> list[Table]:
     """Returns the coverage after equal numbers of executions, seconds and CPU seconds."""
+    sampled = [trial for trial in comparison.trials if trial["bug"] is None and trial["samples"]]
+    if not sampled:
+        return []
+
     tables = []
-    trials = {name: comparison.of(name, None) for name in comparison.contenders}
-    every = [trial for group in trials.values() for trial in group if trial["samples"]]
-    for unit, key, column, factor in UNITS if every else ():
-        end = min(trial["samples"][-1][column] for trial in every) / factor
-        measures = {
-            name: {
-                who: [at(trial, column, field, end * factor) for trial in group]
-                for who, group in trials.items()
-            }
-            for name, field in MEASURES
-        }
-        if key != "executions":
-            measures[f"executions per {unit[:-1]}"] = {
-                who: [trial["executions"] / trial[key] for trial in group]
-                for who, group in trials.items()
-            }
-        rows, pairs = [], []
-        for name, groups in measures.items():
-            if not any(map(any, groups.values())):
+    for unit in UNITS:
+        # Contenders are compared at the greatest effort that all trials have reached.
+        effort = min(trial["samples"][-1][unit.column] for trial in sampled)
+
+        rows, tests = [], []
+        for measure, groups in coverage_values(comparison, unit, effort).items():
+            if not any(any(values) for values in groups.values()):
                 continue  # A spec need not have coverage keys.
-            for who, values in groups.items():
-                rows.append([name, who, stats.median(values), min(values), max(values)])
-            for first, second in comparison.pairs():
-                a, b = groups[first], groups[second]
-                pairs.append([name, (first, second), stats.a12(a, b), stats.mann_whitney(a, b)])
-        tables.append(
-            Table(
-                f"Coverage after {number(end)} {unit}",
-                ["measure", "contender", "median", "least", "greatest"],
-                rows,
-            )
-        )
-        columns = [
-            "measure",
-            "pair",
-            "A12: first has more",
-            "Mann-Whitney p",
-            "corrected p",
-            "more",
-        ]
-        tables.append(Table("", columns, correct(pairs)))
+
+            for name, values in groups.items():
+                rows.append([measure, name, stats.median(values), min(values), max(values)])
+            for pair in comparison.pairs():
+                first, second = groups[pair[0]], groups[pair[1]]
+                effect = stats.a12(first, second)
+                tests.append(PairTest(measure, pair, [], effect, stats.mann_whitney(first, second)))
+
+        title = f"Coverage after {number(effort / unit.scale)} {unit.name}"
+        tables.append(Table(title, ["measure", "contender", "median", "least", "greatest"], rows))
+        columns = ["measure", "pair", "A12: first has more", "Mann-Whitney p", "corrected p"]
+        tables.append(Table("", [*columns, "more"], verdict_rows(tests)))
     return tables
 
 
-def at(trial: dict, column: int, field: int, place: float) -> float:
-    """Returns the coverage of a trial at a place of its curve, interpolated between samples."""
+def coverage_values(comparison: Comparison, unit: Unit, effort: int) -> dict[str, dict]:
+    """Returns the values of all trials, by measure and contender."""
+    values = defaultdict(dict)
+    for name in comparison.contenders:
+        trials = comparison.of(name, None)
+        for measure, column in MEASURES:
+            values[measure][name] = [coverage_at(trial, unit, effort, column) for trial in trials]
+
+        if unit.name != "executions":
+            speeds = [trial["executions"] / trial[unit.total] for trial in trials]
+            values[f"executions per {unit.name.removesuffix('s')}"][name] = speeds
+    return values
+
+
+def coverage_at(trial: dict, unit: Unit, effort: int, column: int) -> float:
+    """Returns the coverage of a trial after some effort, interpolated between samples."""
     samples = np.array([[0] * len(SAMPLE), *trial["samples"]], dtype=float)
-    return float(np.interp(place, samples[:, column], samples[:, field]))
+    return float(np.interp(effort, samples[:, unit.column], samples[:, column]))
 
 
-def correct(pairs: list[list]) -> list[list]:
-    """Replaces the last value, a p-value, by the p-value, the corrected one, and the better contender.
+def verdict_rows(tests: list[PairTest]) -> list[list]:
+    """Returns a row for each test. The verdict `~` means that the difference is not significant."""
+    corrected_values = stats.holm([test.p_value for test in tests])
 
-    The value before must be the effect size. `~` means that the difference is not significant.
-    """
     rows = []
-    for row, corrected in zip(pairs, stats.holm([row[-1] for row in pairs])):
-        pair = next(value for value in row if isinstance(value, tuple))
-        effect = next(value for value in reversed(row) if isinstance(value, Estimate)).value
-        better = f"{pair[0] if effect > 0.5 else pair[1]} ({stats.magnitude(effect)})"
-        verdict = better if corrected < ALPHA and stats.magnitude(effect) else "~"
-        row = [" : ".join(value) if isinstance(value, tuple) else value for value in row[:-1]]
-        rows.append([*row, p_value(pairs[len(rows)][-1]), p_value(corrected), verdict])
+    for test, corrected in zip(tests, corrected_values, strict=True):
+        magnitude = stats.magnitude(test.effect.value)
+        verdict = "~"
+        if corrected < ALPHA and magnitude:
+            better = test.pair[0] if test.effect.value > 0.5 else test.pair[1]
+            verdict = f"{better} ({magnitude})"
+
+        row = [test.subject, " : ".join(test.pair), *test.estimates, test.effect]
+        rows.append([*row, p_value(test.p_value), p_value(corrected), verdict])
     return rows
 
 
@@ -187,33 +208,42 @@ def failure_table(comparison: Comparison) -> Table:
         for name in comparison.contenders:
             found = [trial for trial in comparison.of(name, bug) if trial["found"] is not None]
             lengths = [trial["minimised"] for trial in found if trial["minimised"] is not None]
-            for failure in sorted({trial["found"] for trial in found}):
-                count = sum(trial["found"] == failure for trial in found)
-                rows.append(
-                    [bug, name, failure, count, float(np.median(lengths)) if lengths else "-"]
-                )
-    return Table(
-        "Failures", ["bug", "contender", "failure", "trials", "choices after minimising"], rows
-    )
+            length = float(np.median(lengths)) if lengths else "-"
+
+            for failure, count in sorted(Counter(trial["found"] for trial in found).items()):
+                rows.append([bug, name, failure, count, length])
+
+    columns = ["bug", "contender", "failure", "trials", "choices after minimising"]
+    return Table("Failures", columns, rows)
+
+
+def reached_by(comparison: Comparison, contender: str) -> tuple[set[int], set[str]]:
+    """Returns a sample of the states of a contender, and the names of its actions and failures."""
+    states, names = set(), set()
+    for trial in comparison.trials:
+        if trial["contender"] != contender:
+            continue
+
+        names.update(f"failure {other}" for other in trial["others"])
+        if trial["bug"] is None:
+            names.update(f"action {action}" for action in trial["actions"])
+            states.update(trial["states"])
+
+    return set(sorted(states)[:MAX_STATES]), names
 
 
 def overlap_table(comparison: Comparison) -> Table:
-    """Returns what only one contender of each pair reached, in all of its trials."""
+    """Returns the states, actions and failures that only one contender of a pair reached."""
     rows = []
-    for pair in comparison.pairs():
-        states = [set(), set()]
-        others = [set(), set()]
-        for side, name in enumerate(pair):
-            for trial in comparison.trials:
-                if trial["contender"] == name:
-                    others[side] |= {f"failure {other}" for other in trial["others"]}
-                    if trial["bug"] is None:
-                        others[side] |= {f"action {action}" for action in trial["actions"]}
-                        states[side] |= set(trial["states"])
-        smallest = [set(sorted(part)[:STATES_KEPT]) for part in states]
-        only_first, both, only_second = stats.overlap(*smallest, kept=STATES_KEPT)
-        first, second = (", ".join(sorted(a - b)) or "-" for a, b in (others, others[::-1]))
-        rows.append([" : ".join(pair), only_first, both, only_second, first, second])
+    for first, second in comparison.pairs():
+        first_states, first_names = reached_by(comparison, first)
+        second_states, second_names = reached_by(comparison, second)
+
+        counts = stats.overlap(first_states, second_states, kept=MAX_STATES)
+        only_first = ", ".join(sorted(first_names - second_names)) or "-"
+        only_second = ", ".join(sorted(second_names - first_names)) or "-"
+        rows.append([f"{first} : {second}", *counts, only_first, only_second])
+
     columns = [
         "pair",
         "states: only the first",
@@ -226,20 +256,18 @@ def overlap_table(comparison: Comparison) -> Table:
 
 
 def warnings(comparison: Comparison, trials: int) -> list[str]:
-    """Returns what limits the results."""
+    """Returns the limits of the results."""
     notes = []
     tests = len(comparison.pairs()) * max(len(comparison.bugs), 1)
     if tests and stats.smallest_p(trials, trials) * tests >= ALPHA:
         notes.append(f"{trials} trials are too few for a significant difference")
     elif tests and trials < 20:
         notes.append(f"{trials} trials show only large differences: 20 to 30 trials are usual")
+
     for bug in comparison.bugs:
-        if not any(
-            trial["found"] for name in comparison.contenders for trial in comparison.of(name, bug)
-        ):
+        if not any(trial["found"] for trial in comparison.trials if trial["bug"] == bug):
             notes.append(f"no contender found `{bug}`: the budget is too small to compare them")
+
     if others := sum(bool(trial["others"]) for trial in comparison.trials):
-        notes.append(
-            f"{others} trials had other failures; each costs a trial the time to start a new process"
-        )
+        notes.append(f"{others} trials had other failures, and each failure starts a new process")
     return notes

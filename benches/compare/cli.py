@@ -7,6 +7,7 @@ import os
 import sys
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from dataclasses import dataclass
+from itertools import product
 from pathlib import Path
 
 from . import analysis, known_bugs, report
@@ -18,9 +19,12 @@ EXAMPLE = """example:
   python3 benches/compare.py micro_raft --contender "guided:" --contender "random: random" \\
       --inject none,applied_twice --trials 4 --runs 500 --out target/comparison
 
-Each contender is a name and options for the target binary. With `random` as the first option, the binary runs random
-schedules without coverage feedback. --binary=FILE among the options of a contender selects another binary.
-Run the command again with the same --out to resume a comparison, or with more trials, contenders or bugs to extend it.
+Each contender is a name and options for the target binary. With `random` as the first option, the
+binary runs random schedules without coverage feedback. --binary=FILE among the options of a
+contender selects another binary.
+
+Run the command again with the same --out to resume a comparison. Add trials, contenders or bugs to
+extend it.
 """
 
 
@@ -35,7 +39,7 @@ class Contender:
 
 @dataclass
 class Goal:
-    """The bug that trials look for. Without a name, they look for none and show the growth of coverage."""
+    """The bug that trials look for. Without a name, the trials measure the growth of coverage."""
 
     name: str | None
     binary: Path
@@ -43,22 +47,24 @@ class Goal:
     classes: list[str]
 
 
-def contender(text: str) -> Contender:
+def parse_contender(text: str) -> Contender:
     """Parses `NAME: OPTIONS`."""
     name, colon, rest = text.partition(":")
-    options = rest.split()
-    if not colon or not name.strip() or " " in name.strip():
+    name = name.strip()
+    if not colon or not name or " " in name:
         raise argparse.ArgumentTypeError(f"invalid contender '{text}': expected 'NAME: OPTIONS'")
-    for option in options[options[:1] == ["random"] :]:
-        if not option.startswith("-"):
+
+    parsed = Contender(name, [], None)
+    for index, option in enumerate(rest.split()):
+        if option.startswith("--binary="):
+            parsed.binary = Path(option.removeprefix("--binary="))
+        elif option.startswith("-") or (index == 0 and option == "random"):
+            parsed.options.append(option)
+        else:
             raise argparse.ArgumentTypeError(
                 f"invalid option '{option}' of `{name}`: write --KEY=VALUE"
             )
-    binaries = [
-        Path(option.partition("=")[2]) for option in options if option.startswith("--binary=")
-    ]
-    options = [option for option in options if not option.startswith("--binary=")]
-    return Contender(name.strip(), options, binaries[-1] if binaries else None)
+    return parsed
 
 
 def positive(text: str) -> int:
@@ -76,16 +82,19 @@ def names(text: str) -> list[str]:
 def parse(arguments: list[str] | None) -> argparse.Namespace:
     """Parses the command line."""
     parser = argparse.ArgumentParser(
-        prog="compare.py", description="Compare configurations of the fuzzer by repeated trials.", epilog=EXAMPLE,
+        prog="compare.py",
+        description="Compare configurations of the fuzzer by repeated trials.",
+        epilog=EXAMPLE,
         formatter_class=argparse.RawDescriptionHelpFormatter,
-    )  # fmt: skip
+    )
+
     add = parser.add_argument
     add("target", help="fuzz target, such as micro_raft")
     add(
         "--contender",
         action="append",
         required=True,
-        type=contender,
+        type=parse_contender,
         metavar="'NAME: OPTIONS'",
         help="repeat for each configuration",
     )
@@ -145,10 +154,12 @@ def parse(arguments: list[str] | None) -> argparse.Namespace:
         metavar="FOLDER",
         help="folder for trials and results [default: target/comparisons/TARGET]",
     )
+
     args = parser.parse_args(arguments)
-    called = [one.name for one in args.contender]
+    called = [contender.name for contender in args.contender]
     if len(set(called)) < len(called):
         parser.error(f"each contender needs a name of its own: {', '.join(called)}")
+
     if args.runs is None and args.seconds is None:
         args.runs = 100_000
     args.inject = args.inject or ([] if args.known else ["none"])
@@ -162,41 +173,40 @@ def goals(args: argparse.Namespace, store: Store) -> list[Goal]:
     if args.inject:
         binary = store.keep_binary(args.binary or build_target(args.target), args.target)
         for name in args.inject:
-            is_bug = name != "none"
-            options, classes = ([INJECT.format(name)], ANY_FAILURE) if is_bug else ([], [])
-            found.append(Goal(name if is_bug else None, binary, options, classes))
+            if name == "none":
+                found.append(Goal(None, binary, [], []))
+            else:
+                found.append(Goal(name, binary, [INJECT.format(name)], ANY_FAILURE))
+
     for bug in known_bugs.read(args.known) if args.known else []:
         if bug.target != args.target:
             raise TargetError(f"`{bug.name}` is a bug of {bug.target}, not of {args.target}")
-        found.append(
-            Goal(bug.name, store.keep_binary(bug.build(), bug.name), bug.options, bug.classes)
-        )
+        binary = store.keep_binary(bug.build(), bug.name)
+        found.append(Goal(bug.name, binary, bug.options, bug.classes))
     return found
 
 
 def run_trials(args: argparse.Namespace, store: Store, goals: list[Goal]) -> list[dict]:
     """Runs the trials that are missing and returns all trials of this comparison."""
-    budget, trials, missing = Budget(args.runs, args.seconds), [], []
-    own = {
-        one.name: store.keep_binary(one.binary, f"of-{one.name}")
-        for one in args.contender
-        if one.binary
-    }
+    budget = Budget(args.runs, args.seconds)
+    own_binaries = {}
+    for contender in args.contender:
+        if contender.binary:
+            kept = store.keep_binary(contender.binary, f"of-{contender.name}")
+            own_binaries[contender.name] = kept
+
     # Contenders take turns, so that a change in the load of the machine affects all of them.
-    for seed in range(args.seed, args.seed + args.trials):
-        for goal in goals:
-            for one in args.contender:
-                options = [*one.options, *args.options.split(), *goal.options]
-                if trial := store.find(one.name, goal.name, seed, options, budget):
-                    trials.append(trial)
-                    continue
-                binary = own.get(one.name, goal.binary)
-                missing.append(
-                    (
-                        (one.name, goal.name, seed, options, budget),
-                        Trial(binary, options, seed, budget, goal.classes),
-                    )
-                )
+    trials, missing = [], []
+    seeds = range(args.seed, args.seed + args.trials)
+    for seed, goal, contender in product(seeds, goals, args.contender):
+        options = [*contender.options, *args.options.split(), *goal.options]
+        key = (contender.name, goal.name, seed, options, budget)
+        if trial := store.find(*key):
+            trials.append(trial)
+        else:
+            binary = own_binaries.get(contender.name, goal.binary)
+            missing.append((key, Trial(binary, options, seed, budget, goal.classes)))
+
     if missing:
         print(f"{len(missing)} trials to run, {args.jobs} at a time", file=sys.stderr)
     with ThreadPoolExecutor(args.jobs) as pool:
@@ -206,6 +216,7 @@ def run_trials(args: argparse.Namespace, store: Store, goals: list[Goal]) -> lis
                 trials.append(store.add(*running[future], future.result()))
                 print(f"{done}/{len(missing)} {describe(trials[-1])}", file=sys.stderr)
         except BaseException:
+            # After an error or Ctrl-C, the pool would otherwise run all remaining trials.
             pool.shutdown(wait=True, cancel_futures=True)
             raise
     return trials
@@ -219,6 +230,18 @@ def describe(trial: dict) -> str:
     return f"{trial['contender']}{bug}, seed {trial['seed']}: {effort}{found}"
 
 
+def title(args: argparse.Namespace) -> str:
+    """Returns the first line of a report."""
+    limits = []
+    if args.runs:
+        limits.append(f"{args.runs} executions")
+    if args.seconds:
+        limits.append(f"{args.seconds} s")
+
+    budget = " or ".join(limits)
+    return f"# {args.target}: {args.trials} trials each, of {budget}, from seed {args.seed}\n"
+
+
 def compare(args: argparse.Namespace) -> str:
     """Runs a comparison and returns its report."""
     store = Store(args.out)
@@ -227,24 +250,24 @@ def compare(args: argparse.Namespace) -> str:
         trials = run_trials(args, store, bugs)
     finally:
         store.close()
+
     comparison = analysis.Comparison(
-        [one.name for one in args.contender],
+        [contender.name for contender in args.contender],
         [goal.name for goal in bugs if goal.name],
         trials,
         args.all_pairs,
     )
-    budget = [f"{args.runs} executions"] * bool(args.runs) + [f"{args.seconds} s"] * bool(
-        args.seconds
-    )
-    title = f"# {args.target}: {args.trials} trials each, of {' or '.join(budget)}, from seed {args.seed}\n"
+
     rows = [
-        [one.name, f"`{' '.join([*one.options, *args.options.split()])}`"] for one in args.contender
+        [contender.name, f"`{' '.join([*contender.options, *args.options.split()])}`"]
+        for contender in args.contender
     ]
     tables = [report.Table("Contenders", ["contender", "options"], rows)]
     tables += [*analysis.bug_tables(comparison), *analysis.coverage_tables(comparison)]
     tables += [analysis.failure_table(comparison), analysis.overlap_table(comparison)]
     notes = [f"Warning: {warning}.\n" for warning in analysis.warnings(comparison, args.trials)]
-    text = "\n".join([title, *notes, *(str(table) for table in tables if table.rows)])
+    text = "\n".join([title(args), *notes, *(str(table) for table in tables if table.rows)])
+
     (store.folder / "comparison.md").write_text(text, encoding="utf-8")
     report.draw(comparison, store.folder)
     return text

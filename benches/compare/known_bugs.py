@@ -1,4 +1,4 @@
-"""Builds versions of systems that have known bugs. `benches/known_bugs/bugs.toml` has the table of the bugs."""
+"""Builds the versions of systems that `benches/known_bugs/bugs.toml` lists."""
 
 from __future__ import annotations
 
@@ -50,10 +50,10 @@ class Bug:
         name = f"{target}_{version}".replace(".", "_").replace("-", "_")
         if self.package:
             return build_apart(target, name, self.package, version)
+
+        # The build of the next version replaces the binary, so keep a copy.
         binary = build_target(target, {self.variable: version} if self.variable else None)
-        kept = (
-            OUTPUT / "binaries" / name
-        )  # The next build, of another version, replaces the binary.
+        kept = OUTPUT / "binaries" / name
         kept.parent.mkdir(parents=True, exist_ok=True)
         kept.unlink(missing_ok=True)
         return Path(shutil.copy(binary, kept))
@@ -73,27 +73,32 @@ def read(names: list[str] | None = None) -> list[Bug]:
 def build_apart(target: str, name: str, package: str, version: str) -> Path:
     """Builds a target with another version of a crate.
 
-    One lock file cannot have two compatible versions of a crate, so this function creates a workspace of its own from
-    the manifests of the project.
+    One lock file cannot have two compatible versions of a crate, so this function creates a
+    separate workspace from the manifests of the project.
     """
     adapter = tomllib.loads(TABLE.read_text(encoding="utf-8"))["adapters"][target]
     folder = OUTPUT / name
+
     workspace, manifest = manifests(name, adapter, package, version)
     write(folder / "Cargo.toml", to_toml(workspace))
     write(folder / "adapter/Cargo.toml", to_toml(manifest))
     if not (folder / "Cargo.lock").exists():  # All other crates keep the versions of the project.
         shutil.copy(PROJECT / "Cargo.lock", folder / "Cargo.lock")
+
     flags = [*os.environ.get("RUSTFLAGS", "").split(), *adapter.get("rustflags", [])]
     environment = {"CARGO_ENCODED_RUSTFLAGS": "\x1f".join(flags)} if flags else None
     return build(name, ["--target-dir", str(PROJECT / "target")], environment, folder)
 
 
 def manifests(name: str, adapter: dict, package: str, version: str) -> tuple[dict, dict]:
-    """Returns the manifest of the separate workspace, which has the fuzz binary, and that of the adapter in it."""
+    """Returns the manifests of the separate workspace and of the adapter in it."""
     project = tomllib.loads((PROJECT / "Cargo.toml").read_text(encoding="utf-8"))
     source = PROJECT / adapter["folder"]
     manifest = tomllib.loads((source / "Cargo.toml").read_text(encoding="utf-8"))
     manifest["lib"]["path"] = str(source / manifest["lib"]["path"])
+    # The paths of these entries are relative to the original folder, and nothing here builds them.
+    manifest.pop("test", None)
+    manifest.pop("bench", None)
 
     dependencies = {
         key: absolute(value) for key, value in project["workspace"]["dependencies"].items()
@@ -109,17 +114,25 @@ def manifests(name: str, adapter: dict, package: str, version: str) -> tuple[dic
     features = [version] if version in manifest.get("features", {}) else []
     workspace = {
         "workspace": {
-            "members": ["adapter"], "resolver": project["workspace"]["resolver"], "dependencies": dependencies,
-            "package": project["workspace"]["package"], "lints": project["workspace"]["lints"],
+            "members": ["adapter"],
+            "resolver": project["workspace"]["resolver"],
+            "dependencies": dependencies,
+            "package": project["workspace"]["package"],
+            "lints": project["workspace"]["lints"],
         },
-        "package": {"name": f"modelfuzz-{name}", "version": "0.1.0", "edition": "2024", "publish": False},
+        "package": {
+            "name": f"modelfuzz-{name}",
+            "version": "0.1.0",
+            "edition": "2024",
+            "publish": False,
+        },
         "bin": [{"name": name, "path": str(PROJECT / adapter["fuzz_target"])}],
         "dependencies": {
             "modelfuzz-libfuzzer": {"workspace": True},
             manifest["package"]["name"]: {"path": "adapter", "features": features},
         },
         "profile": {"release": project["profile"]["release"]},
-    }  # fmt: skip
+    }
     return workspace, manifest
 
 
@@ -131,23 +144,22 @@ def absolute(dependency: str | dict) -> str | dict:
 
 def to_toml(manifest: dict) -> str:
     """Returns a manifest as TOML, with one line for each table."""
+    return "".join(f"{key} = {toml_value(item)}\n" for key, item in manifest.items())
 
-    def value(item) -> str:
-        if isinstance(item, dict):
-            return (
-                "{"
-                + ", ".join(f"{json.dumps(key)} = {value(inner)}" for key, inner in item.items())
-                + "}"
-            )
-        if isinstance(item, list):
-            return "[" + ", ".join(map(value, item)) + "]"
-        return json.dumps(item)
 
-    return "".join(f"{key} = {value(item)}\n" for key, item in manifest.items())
+def toml_value(item) -> str:
+    if isinstance(item, dict):
+        fields = [f"{json.dumps(key)} = {toml_value(value)}" for key, value in item.items()]
+        return "{" + ", ".join(fields) + "}"
+    if isinstance(item, list):
+        return "[" + ", ".join(map(toml_value, item)) + "]"
+
+    # Strings, numbers and booleans look the same in JSON and in TOML.
+    return json.dumps(item)
 
 
 def write(path: Path, text: str) -> None:
-    """Writes a file unless it has this text already, because cargo rebuilds what is newer."""
+    """Writes a file only if its text changes, because cargo rebuilds after each write."""
     if not path.exists() or path.read_text(encoding="utf-8") != text:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, encoding="utf-8")

@@ -6,7 +6,10 @@ import math
 from dataclasses import dataclass
 from pathlib import Path
 
+from matplotlib.figure import Figure
+
 from .stats import Estimate
+from .trial import SAMPLE
 
 
 @dataclass
@@ -40,7 +43,12 @@ def number(value: float) -> str:
         return "-"
     if math.isinf(value):
         return "∞"
-    digits = 0 if abs(value) >= 100 else 1 if abs(value) >= 10 else 2 if abs(value) >= 1 else 3
+
+    digits = 3
+    for bound in (1, 10, 100):
+        if abs(value) >= bound:
+            digits -= 1
+
     text = f"{value:,.{digits}f}"
     return text.rstrip("0").rstrip(".") if "." in text else text
 
@@ -55,38 +63,28 @@ def percent(share: Estimate) -> str:
     return f"{100 * share.low:.0f} % to {100 * share.high:.0f} %"
 
 
-def draw(comparison, folder: Path) -> list[Path]:
-    """Draws a curve for each bug and one for the growth of the model states. Needs matplotlib."""
-    import matplotlib  # Only needed here.
-
-    matplotlib.use("svg")
-    from matplotlib import pyplot
-
-    paths = []
-    for bug in [*comparison.bugs, None]:
-        figure, axes = pyplot.subplots(figsize=(8, 5))
+def draw(comparison, folder: Path) -> None:
+    """Draws a chart for each bug, and a chart of the growth of the model states."""
+    for bug in comparison.bugs:
+        axes = Figure(figsize=(8, 5)).subplots()
         for name in comparison.contenders:
-            if bug:
-                comparison.times(name, bug, "executions").curve().plot_survival_function(
-                    ax=axes, label=name
-                )
-            for index, trial in enumerate([] if bug else comparison.of(name, None)):
-                color = f"C{comparison.contenders.index(name)}"
-                samples = trial["samples"]
-                axes.plot(
-                    [s[0] for s in samples],
-                    [s[3] for s in samples],
-                    color,
-                    lw=0.8,
-                    label="" if index else name,
-                )
-        if axes.has_data():
-            axes.set(
-                xlabel="executions",
-                ylabel=f"share of trials without {bug}" if bug else "model states",
-            )
-            axes.legend()
-            paths.append(folder / f"{bug or 'states'}.svg")
-            figure.savefig(paths[-1])
-        pyplot.close(figure)
-    return paths
+            curve = comparison.times(name, bug, "executions").curve()
+            curve.plot_survival_function(ax=axes, label=name)
+        save_chart(axes, f"share of trials without {bug}", folder / f"{bug}.svg")
+
+    axes = Figure(figsize=(8, 5)).subplots()
+    for colour, name in enumerate(comparison.contenders):
+        for index, trial in enumerate(comparison.of(name, None)):
+            executions = [sample[SAMPLE.index("executions")] for sample in trial["samples"]]
+            states = [sample[SAMPLE.index("states")] for sample in trial["samples"]]
+            # The legend names each contender once.
+            axes.plot(executions, states, f"C{colour}", lw=0.8, label=name if index == 0 else "")
+
+    if axes.has_data():
+        save_chart(axes, "model states", folder / "states.svg")
+
+
+def save_chart(axes, label: str, path: Path) -> None:
+    axes.set(xlabel="executions", ylabel=label)
+    axes.legend()
+    axes.figure.savefig(path)

@@ -1,7 +1,7 @@
-"""Stores the trials of a comparison in a folder, so that the comparison can be resumed and extended.
+"""Stores the trials of a comparison in a folder, so that you can resume and extend it.
 
-The folder has `trials.jsonl`, with one trial a line, and copies of the binaries, so that a new build does not change a
-comparison that has begun.
+The folder has `trials.jsonl`, with one trial a line. It also has copies of the binaries, so that a
+new build does not change a comparison that has begun.
 """
 
 from __future__ import annotations
@@ -28,9 +28,12 @@ class Store:
             raise TargetError(
                 f"{folder} has files, but no {TRIALS}: choose another folder with --out"
             )
+
         folder.mkdir(parents=True, exist_ok=True)
-        self.folder, self.path = folder.resolve(), folder.resolve() / TRIALS
+        self.folder = folder.resolve()
+        self.path = self.folder / TRIALS
         self.path.touch()
+
         self._lock = open(self.path, encoding="utf-8")
         try:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -38,6 +41,7 @@ class Store:
             raise TargetError(
                 f"another process is adding trials to {folder}: wait until it ends, or change --out"
             ) from None
+
         text = self.path.read_text(encoding="utf-8")
         whole = text[: text.rfind("\n") + 1]
         if whole != text:  # The process was killed while it wrote the last line.
@@ -53,19 +57,21 @@ class Store:
     ) -> dict | None:
         """Returns a stored trial.
 
-        Raises an error if this contender has trials with other options or another budget, because such trials cannot be
-        compared.
+        Raises an error if the contender has trials with other options or another budget, because
+        these trials cannot be compared.
         """
         asked = {"options": options, "runs": budget.runs, "seconds_max": budget.seconds}
         for trial in self.trials:
             if (trial["contender"], trial["bug"]) != (contender, bug):
                 continue
+
             for key, value in asked.items():
                 if trial[key] != value:
                     raise TargetError(
-                        f"{self.path} has trials of `{contender}` with {key} = {trial[key]}, not {value}: "
-                        "choose another name for the contender, or another folder with --out"
+                        f"{self.path} has trials of `{contender}` with {key} = {trial[key]}, "
+                        f"not {value}: rename the contender, or choose another folder with --out"
                     )
+
             if trial["seed"] == seed:
                 return trial
         return None
@@ -82,13 +88,14 @@ class Store:
         """Stores a trial."""
         key = {"contender": contender, "bug": bug, "seed": seed, "options": options}
         trial = {**key, "runs": budget.runs, "seconds_max": budget.seconds, **asdict(result)}
+
         with open(self.path, "a", encoding="utf-8") as file:
             file.write(json.dumps(trial) + "\n")
         self.trials.append(trial)
         return trial
 
     def keep_binary(self, binary: Path, name: str) -> Path:
-        """Copies a binary to the folder and returns the copy. If trials have used another binary, that one remains."""
+        """Returns a copy of a binary. If trials have used an earlier copy, it remains."""
         kept = self.folder / "binaries" / name
         if kept.exists() and filecmp.cmp(binary, kept, shallow=False):
             return kept
@@ -97,6 +104,8 @@ class Store:
                 f"note: {binary} has changed; the comparison continues with {kept}", file=sys.stderr
             )
             return kept
+
+        # The copy gets its name only when it is complete.
         kept.parent.mkdir(exist_ok=True)
         part = kept.with_suffix(".part")
         shutil.copy(binary, part)

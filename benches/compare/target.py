@@ -1,4 +1,4 @@
-"""The interface of target binaries: how to build them, their options, and the lines that they print.
+"""The interface of target binaries: their build, their options and the lines that they print.
 
 If an option or a message of the target binaries changes, only this file must follow.
 """
@@ -19,7 +19,12 @@ LOG = "--log={}"
 # A target binary exits when the process with this id is gone.
 PARENT_VARIABLE = "MODELFUZZ_PARENT"
 
-# A failure that ends a libFuzzer process. The target names its class before libFuzzer reports the signal.
+# The exit codes of a complete replay: no failure, a failure, and events that differ from the file.
+REPLAY_CODES = (0, 1, 3)
+# The exit code after a bug in modelfuzz itself.
+INTERNAL_ERROR = 4
+
+# A failure that ends a libFuzzer process. The target names its class before libFuzzer reports it.
 CLASS = re.compile(r"failure: (.*)")
 CRASH = re.compile(r"SUMMARY: (.*)|error: (the system ended the process|an execution does not end)")
 # The number of executions, at the end of a libFuzzer process.
@@ -46,23 +51,27 @@ def fuzz_arguments(
         "-reload=0",
         f"-artifact_prefix={artifacts}/",
     ]
-    flags += [f"-runs={runs}"] if runs else []
-    flags += [f"-max_total_time={seconds}"] if seconds else []
+    if runs:
+        flags.append(f"-runs={runs}")
+    if seconds:
+        flags.append(f"-max_total_time={seconds}")
     return [*flags, str(corpus)]
 
 
 def random_arguments(
     seed: int, first: int, runs: int | None, seconds: int | None, classes: list[str], out: Path
 ) -> list[str]:
-    """Returns the arguments of `random`. The command stops at a failure whose class contains one of `classes`."""
+    """Returns the arguments of `random`, which stops at a failure with one of the classes."""
     arguments = [
         f"--seed={seed}",
         f"--first={first}",
         f"--runs={runs or 2**64 - 1}",
         f"--out={out}",
     ]
-    arguments += [f"--seconds={seconds}"] if seconds else []
-    arguments += [f"--until={','.join(classes)}"] if classes else []
+    if seconds:
+        arguments.append(f"--seconds={seconds}")
+    if classes:
+        arguments.append(f"--until={','.join(classes)}")
     return arguments
 
 
@@ -90,6 +99,7 @@ def build(
         text=True,
         check=False,
     )
+
     messages = [json.loads(line) for line in output.stdout.splitlines() if line.startswith("{")]
     built = [message["executable"] for message in messages if message.get("executable")]
     if output.returncode != 0 or not built:

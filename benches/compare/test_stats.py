@@ -34,20 +34,24 @@ def test_restricted_means():
     assert TREATED.mean(20)[0] == pytest.approx(16.116526611)
     assert PLACEBO.mean(20)[0] == pytest.approx(8.428571429)
     assert TREATED.mean(35)[0] == pytest.approx(23.287394958)
+
     # Without censoring, the variance is that of a mean.
     assert PLACEBO.mean(24)[1] == pytest.approx(np.var(PLACEBO.time) / 21)
-    # The published standard error of the treated group up to week 35 is 2.83 (Klein and Moeschberger, example 4.3).
+    # Klein and Moeschberger (example 4.3) give the standard error 2.83 up to week 35.
     assert math.sqrt(TREATED.mean(35)[1]) == pytest.approx(2.83, abs=0.005)
+
     assert stats.difference(TREATED, PLACEBO).low > 0
     assert stats.ratio(TREATED, PLACEBO).low > 1
 
 
 def test_log_rank():
     assert stats.log_rank(TREATED, PLACEBO) == pytest.approx(4.168809109e-5)  # chi square 16.79
+
     first, second = (Times(np.array(time), np.ones(3)) for time in ([1, 2, 3], [4, 5, 6]))
     assert stats.log_rank(first, second) == pytest.approx(0.1), (
         "2 of the 20 orders of the six values"
     )
+
     censored = Times(np.array([5, 5]), np.zeros(2))
     assert stats.log_rank(censored, censored) == 1
 
@@ -91,6 +95,7 @@ def test_intervals():
 
 def test_overlap():
     assert stats.overlap({1, 2, 3}, {3, 4}, kept=10) == (2, 1, 1)
+
     generator = np.random.default_rng(1)
     hashes = [int(value) for value in generator.integers(0, 2**64, 30_000, dtype=np.uint64)]
     samples = [set(sorted(part)[:1024]) for part in (hashes[:20_000], hashes[10_000:])]

@@ -1,10 +1,10 @@
-"""Runs trials with a shell in place of a fuzz binary, and a small comparison with the target `canary`."""
+"""Runs trials with a shell in place of a fuzz binary, and a comparison with the target `canary`."""
 
 import json
 import os
-import warnings
 from pathlib import Path
 
+import measure
 import pytest
 
 from compare import cli, known_bugs
@@ -12,7 +12,7 @@ from compare.store import Store
 from compare.target import PROJECT, TargetError
 from compare.trial import Budget, Result, Trial, read_log
 
-CANARY = Path(os.environ.get("CANARY", PROJECT / "target/release/canary"))
+CANARY = Path(os.environ.get("CANARY", PROJECT / "target/debug/canary"))
 
 
 def run_shell(script: str, classes: list[str], seconds: int = 60) -> Result:
@@ -20,11 +20,15 @@ def run_shell(script: str, classes: list[str], seconds: int = 60) -> Result:
 
 
 def test_a_trial_continues_after_other_failures():
-    # The last argument is the corpus. The first process leaves a file there, which the second one finds.
+    # The last argument is the corpus. The first process leaves a file there for the second one.
     result = run_shell(
-        """for last; do :; done; echo "stat::number_of_executed_units: 10" >&2
-        if [ -e "$last/seen" ]; then echo "failure: wanted bug" >&2; else echo "failure: other" >&2; fi
-        touch "$last/seen"; exit 77""",
+        """
+        for last; do :; done
+        echo "stat::number_of_executed_units: 10" >&2
+        if [ -e "$last/seen" ]; then echo "failure: wanted bug"; else echo "failure: other"; fi >&2
+        touch "$last/seen"
+        exit 77
+        """,
         ["wanted"],
     )
     assert (result.found, result.executions, result.others) == ("wanted bug", 20, {"other": 1})
@@ -40,6 +44,11 @@ def test_rejected_options_are_an_error():
         run_shell("echo no such option >&2; exit 2", [])
 
 
+def test_an_internal_error_is_not_a_bug():
+    with pytest.raises(TargetError, match="exit status 4"):
+        run_shell("echo SUMMARY: libFuzzer: fuzz target exited >&2; exit 4", [""])
+
+
 def test_the_log_of_two_processes(tmp_path):
     sample = {
         "executions": 5,
@@ -48,10 +57,12 @@ def test_the_log_of_two_processes(tmp_path):
         "states": 7,
         "transitions": 8,
         "features": 9,
+        "coverage_keys": 0,
     }
     lines = ["start", {"sample": sample}, "start", {"sample": {**sample, "states": 3}}]
     text = "".join(json.dumps(line) + "\n" for line in lines)
     (tmp_path / "log").write_text(text + '{"reached": {"actions": ["A"], "states": [2, 1]}}\n{"sam')
+
     samples, actions, states = read_log(tmp_path / "log")
     assert samples == [[5, 10, 10, 7, 8, 9, 0], [10, 20, 20, 7, 8, 9, 0]]
     assert (actions, states) == (["A"], [1, 2])
@@ -61,14 +72,17 @@ def test_a_store_keeps_trials_and_files(tmp_path):
     (tmp_path / "mine").write_text("text")
     with pytest.raises(TargetError, match="has files, but no trials.jsonl"):
         Store(tmp_path)
+
     budget, folder = Budget(runs=5), tmp_path / "new"
     store = Store(folder)
     with pytest.raises(TargetError, match="another process"):
         Store(folder)
+
     store.add("a", None, 1, ["--nodes=3"], budget, Result(executions=5))
     store.close()
     with open(folder / "trials.jsonl", "a", encoding="utf-8") as file:
         file.write('{"contender": "a", "bu')
+
     store = Store(folder)
     assert store.find("a", None, 1, ["--nodes=3"], budget)["executions"] == 5
     assert store.find("a", None, 2, ["--nodes=3"], budget) is None
@@ -77,52 +91,40 @@ def test_a_store_keeps_trials_and_files(tmp_path):
 
 
 def test_the_table_of_known_bugs_is_complete():
-    for bug in known_bugs.read():
+    bugs = known_bugs.read()
+    assert bugs
+    for bug in bugs:
         assert bug.classes and bug.reference and not (bug.package and bug.variable), bug.name
         assert bug.schedule is None or (known_bugs.TABLE.parent / bug.schedule).is_file(), bug.name
+
     with pytest.raises(TargetError, match="no such known bug: `B0`"):
         known_bugs.read(["B0"])
 
 
 def test_comparing_configurations_of_the_canary(tmp_path, capsys):
-    if not CANARY.exists():
-        warnings.warn(f"SKIPPED: {CANARY} does not exist; build the target `canary` or set CANARY")
-        pytest.skip("no canary")
-    arguments = [
-        "canary",
-        "--binary",
-        str(CANARY),
-        "--out",
-        str(tmp_path / "out"),
-        "--runs",
-        "2000",
-        "--jobs",
-        "2",
-    ]
-    arguments += [
-        "--contender",
-        "guided:",
-        "--contender",
-        "random: random",
-        "--inject",
-        "none,panic",
-    ]
+    assert CANARY.exists(), "run `cargo build -p modelfuzz-fuzz --bin canary`, or set CANARY"
+
+    arguments = ["canary", f"--binary={CANARY}", f"--out={tmp_path / 'out'}", "--jobs=2"]
+    arguments += ["--contender=guided:", "--contender=random: random"]
+    arguments += ["--runs=200", "--inject=none,panic"]
     assert cli.main([*arguments, "--trials", "2"]) == 0
+
     trials = [json.loads(line) for line in (tmp_path / "out/trials.jsonl").read_text().splitlines()]
     assert len(trials) == 8
     for trial in trials:
         if trial["bug"]:
-            assert trial["executions"] == 2000 or "panic" in trial["found"], trial
+            assert trial["executions"] == 200 or "panic" in trial["found"], trial
         else:
-            assert trial["executions"] == 2000 and "Add" in trial["actions"], trial
+            assert trial["executions"] == 200 and "Add" in trial["actions"], trial
             assert trial["samples"][-1][3] == len(trial["states"]) > 100, trial
+
     output = capsys.readouterr()
     assert output.err.startswith("8 trials to run, 2 at a time\n")
-    assert (
-        "| panic | guided | 2/2 |" in output.out
-        and "## Coverage after 2,000 executions" in output.out
-    )
+    assert "| panic | guided | 2/2 |" in output.out
+    assert "## Coverage after 200 executions" in output.out
     assert (tmp_path / "out/states.svg").exists()
+    assert "| panic | guided | 2/2 |" in measure.summarise_comparisons(tmp_path)
+
     # Another run only adds what is missing.
     assert cli.main([*arguments, "--trials", "3", "--minimise"]) == 0
     assert capsys.readouterr().err.startswith("4 trials to run")

@@ -1,4 +1,4 @@
-"""Runs one trial: a fuzzing run with an empty corpus, until it finds the bug or its budget is used up."""
+"""Runs one trial: a fuzz run from an empty corpus, until the bug or the end of its budget."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import os
 import subprocess
 import tempfile
 import time
-from collections import Counter
+from collections import Counter, deque
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -25,24 +25,28 @@ SAMPLE = (
     "coverage_keys",
 )
 
+# The first fields of a sample measure effort, and the others measure coverage.
+EFFORT_FIELDS = 3
+
 # A log has the smallest 1,024 hashes of the model states that the run visited.
-STATES_KEPT = 1024
+MAX_STATES = 1024
 
 # The trial stops after this many failures that are not the bug it looks for.
-OTHERS_MAX = 1000
+MAX_OTHER_FAILURES = 1000
 
+# The class of every failure contains the empty string.
 ANY_FAILURE = [""]
 
 
 @dataclass(frozen=True)
 class Budget:
-    """The end of a trial: a number of executions, a number of seconds, or whichever comes first."""
+    """The limits of a trial. The trial ends at the first limit that it reaches."""
 
     runs: int | None = None
     seconds: int | None = None
 
     def rest(self, runs: int, seconds: float) -> Budget | None:
-        """Returns the budget that remains after `runs` executions and `seconds`, or `None` if it is used up."""
+        """Returns the remaining budget, or `None` if it is used up."""
         left = Budget(
             None if self.runs is None else self.runs - runs,
             None if self.seconds is None else self.seconds - int(seconds),
@@ -86,20 +90,23 @@ class Exit:
 class Trial:
     """One trial of one configuration.
 
-    `options` are those of the target binary. With `random` as the first option, the binary runs schedules without
-    coverage feedback. `classes` has parts of the names of the failures that count as the bug. An empty list means that
-    the trial looks for no bug and always uses its whole budget.
+    `options` are passed to the target binary. With `random` as the first option, the binary runs
+    schedules without coverage feedback. `classes` has parts of the names of the failures that count
+    as the bug. With an empty list, the trial looks for no bug and uses its whole budget.
     """
 
     def __init__(
         self, binary: Path, options: list[str], seed: int, budget: Budget, classes: list[str]
     ):
-        self.binary, self.seed, self.budget, self.classes = binary, seed, budget, classes
+        self.binary = binary
+        self.seed = seed
+        self.budget = budget
+        self.classes = classes
         self.is_random = "random" in options
         self.options = [option for option in options if option != "random"]
 
     def run(self, minimise: bool = False) -> Result:
-        """Runs the trial. After a failure of another class, it continues with the same corpus and another seed."""
+        """Runs the trial. After another failure, it continues with its corpus and a new seed."""
         with tempfile.TemporaryDirectory(prefix="modelfuzz-trial-") as name:
             result = self._search(Path(name))
             if minimise and result.schedule:
@@ -107,31 +114,44 @@ class Trial:
             return result
 
     def _search(self, folder: Path) -> Result:
-        result, others, start, rounds = Result(), Counter(), time.monotonic(), 0
-        while (
-            rest := self.budget.rest(result.executions, time.monotonic() - start)
-        ) and rounds < OTHERS_MAX:
-            end = self._run_process(folder, rounds, result.executions, rest, start)
-            result.samples, result.actions, result.states = read_log(folder / "log")
-            logged = result.samples[-1][0] if result.samples else 0
-            result.executions = (
-                logged if end.executions is None else result.executions + end.executions
-            )
+        result = Result()
+        others = Counter()
+        start = time.monotonic()
+
+        for restarts in range(MAX_OTHER_FAILURES):
+            rest = self.budget.rest(result.executions, time.monotonic() - start)
+            if rest is None:
+                break
+
+            command = self._prepare_process(folder, restarts, result.executions, rest)
+            end = self._run_process(folder, command, start)
             others += end.others
+
+            result.samples, result.actions, result.states = read_log(folder / "log")
+            if end.executions is not None:
+                result.executions += end.executions
+            elif result.samples:
+                # The process died before it printed its count, so the last sample must do.
+                result.executions = result.samples[-1][SAMPLE.index("executions")]
+
             if end.found is None:
                 break
+            if not self._is_wanted(end.found):
+                others[end.found] += 1
+                continue
+
+            # libFuzzer checks the clock once a second, so it may find a bug too late.
             result.seconds = end.seconds or time.monotonic() - start
-            if self._is_wanted(end.found):
-                # libFuzzer checks the clock once a second, so it may find a bug after the end of the budget.
-                if self.budget.seconds is None or result.seconds <= self.budget.seconds:
-                    result.found, result.schedule = end.found, read_schedule(folder / "failures")
-                break
-            others[end.found] += 1
-            rounds += 1
+            if self.budget.seconds is None or result.seconds <= self.budget.seconds:
+                result.found = end.found
+                result.schedule = read_schedule(folder / "failures")
+            break
+
         if result.found is None:
             result.seconds = time.monotonic() - start
             if self.classes and self.budget.seconds:
                 result.seconds = min(result.seconds, self.budget.seconds)
+
         result.others = dict(others)
         result.cpu_seconds = cpu_seconds(result)
         return result
@@ -139,53 +159,67 @@ class Trial:
     def _is_wanted(self, name: str) -> bool:
         return any(part in name for part in self.classes)
 
-    def _run_process(
-        self, folder: Path, rounds: int, done: int, rest: Budget, start: float
-    ) -> Exit:
-        failures, corpus = folder / "failures", folder / "corpus"
-        for path in (failures, corpus):
-            path.mkdir(exist_ok=True)
+    def _prepare_process(self, folder: Path, restarts: int, done: int, rest: Budget) -> list[str]:
+        """Creates the folders of the next process and returns its command."""
+        corpus = folder / "corpus"
+        corpus.mkdir(exist_ok=True)
+        failures = folder / "failures"
+        failures.mkdir(exist_ok=True)
         for path in failures.iterdir():
             path.unlink()
-        log = target.LOG.format(folder / "log")
+
+        options = [*self.options, target.LOG.format(folder / "log")]
         if self.is_random:
-            more = target.random_arguments(
+            options += target.random_arguments(
                 self.seed, done, rest.runs, rest.seconds, self.classes, failures
             )
-            command = [str(self.binary), "random", *self.options, log, *more]
-        else:
-            more = target.fuzz_arguments(
-                self.seed + rounds * 1_000_000, rest.runs, rest.seconds, corpus, failures
-            )
-            command = [str(self.binary), *self.options, log, *more]
+            return [str(self.binary), "random", *options]
+
+        # The same seed would lead to the same failure, and the next seeds belong to other trials.
+        seed = self.seed + restarts * 1_000_000
+        options += target.fuzz_arguments(seed, rest.runs, rest.seconds, corpus, failures)
+        return [str(self.binary), *options]
+
+    def _run_process(self, folder: Path, command: list[str], start: float) -> Exit:
         environment = {**os.environ, target.PARENT_VARIABLE: str(os.getpid())}
-        with (
-            open(folder / "out", "w+", encoding="utf-8", errors="replace") as out,
-            subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.PIPE, env=environment, text=True,
+        with open(folder / "out", "wb") as out:
+            process = subprocess.Popen(
+                command,
+                stdin=subprocess.DEVNULL,
+                stdout=out,
+                stderr=subprocess.PIPE,
+                env=environment,
+                text=True,
                 errors="replace",
-            ) as process,
-        ):  # fmt: skip
-            lines, end = [], Exit()
+            )
+
+        # The time of a failure is the time of its line, so read the lines as they arrive.
+        end = Exit()
+        lines = deque(maxlen=20)
+        with process:
             for line in process.stderr:
-                lines = [*lines[-19:], line]
+                lines.append(line)
                 read_line(line, end, start)
-            code = process.wait()
-            out.seek(0)
-            if self.is_random:
-                end = self._read_random(out.read(), end)
-        if code != 0 and end.found is None and not (self.is_random and code == 1):
+
+        if self.is_random:
+            end = self._read_random((folder / "out").read_text("utf-8", "replace"), end)
+
+        # `random` exits with 1 after any failure. An error of modelfuzz never counts as a bug.
+        code = process.returncode
+        is_explained = code == 0 or end.found is not None or (self.is_random and code == 1)
+        if code == target.INTERNAL_ERROR or not is_explained:
             raise TargetError(
                 f"`{' '.join(command)}` failed with exit status {code}:\n{''.join(lines)}"
             )
         return end
 
     def _read_random(self, text: str, died: Exit) -> Exit:
-        """Reads the results of `random`. Without a summary, the system under test has ended the process."""
+        """Reads the results of `random`. Without a summary, the system has ended the process."""
         lines = text.splitlines()
         summary = target.RANDOM_SUMMARY.match(lines[-1]) if lines else None
         if not summary:
             return died
+
         end = Exit(executions=int(summary[1]))
         for line in lines:
             if (count := target.RANDOM_COUNT.match(line)) and not self._is_wanted(count[2]):
@@ -198,19 +232,26 @@ class Trial:
         """Returns the length of the minimised schedule."""
         path = folder / "schedule.txt"
         path.write_text(schedule, encoding="utf-8")
+
         options = [option for option in self.options if option.startswith("--")]
         out = folder / "minimised"
         command = [str(self.binary), *target.MINIMISE, str(path), f"--out={out}", *options]
         subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False)
-        text = out.with_name("minimised.txt")  # A line for each choice, and comments.
-        lines = text.read_text(encoding="utf-8").splitlines() if text.exists() else []
-        return sum(bool(line) and not line.startswith("#") for line in lines) if lines else None
+
+        minimised = out.with_name("minimised.txt")
+        if not minimised.exists():
+            return None
+
+        # The file has comments, and a line for each choice.
+        lines = minimised.read_text(encoding="utf-8").splitlines()
+        return len([line for line in lines if line and not line.startswith("#")])
 
 
 def read_line(line: str, end: Exit, start: float) -> None:
     """Reads a line that a fuzzing process writes to standard error."""
     if executed := target.EXECUTED.match(line):
         end.executions = int(executed[1])
+
     name = target.CLASS.match(line)
     crash = target.CRASH.match(line)
     if end.found is None and (name or crash):
@@ -227,32 +268,41 @@ def read_schedule(failures: Path) -> str | None:
 def read_log(path: Path) -> tuple[list[list[int]], list[str], list[int]]:
     """Reads the samples, the actions and the states of a log.
 
-    A log may have the output of several processes that share a corpus. Each process counts from zero, so its numbers
-    are added to those of the process before. States are not added, because a process visits the states of its corpus
-    again.
+    A log may have the output of several processes that share a corpus. Each process counts from
+    zero, so its effort is added to the effort of the process before. Coverage is not added, because
+    a process visits the states of its corpus again.
     """
-    samples, actions, states, before = [], set(), set(), [0] * len(SAMPLE)
+    samples = []
+    actions, states = set(), set()
+    before = [0] * len(SAMPLE)
+
     lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
     for line in filter(None, lines):
         try:
             entry = json.loads(line)
         except ValueError:
             continue  # A process that was killed may leave an incomplete line.
+
         if entry == "start":
             before = samples[-1] if samples else before
         elif "sample" in entry:
-            sample = [entry["sample"].get(name, 0) for name in SAMPLE]
-            sums = [old + new for old, new in zip(before[:3], sample[:3])]
-            samples.append(sums + [max(old, new) for old, new in zip(before[3:], sample[3:])])
+            sample = []
+            for index, name in enumerate(SAMPLE):
+                old, new = before[index], entry["sample"][name]
+                sample.append(old + new if index < EFFORT_FIELDS else max(old, new))
+            samples.append(sample)
         elif "reached" in entry:
             actions.update(entry["reached"]["actions"])
             states.update(entry["reached"]["states"])
-    return samples, sorted(actions), sorted(states)[:STATES_KEPT]
+
+    return samples, sorted(actions), sorted(states)[:MAX_STATES]
 
 
 def cpu_seconds(result: Result) -> float:
-    """Returns the CPU time of a trial. After a crash, the last sample is up to a twelfth of the run old."""
+    """Returns the CPU time of a trial."""
     if not result.samples:
         return result.seconds
-    last = dict(zip(SAMPLE, result.samples[-1]))
+
+    # After a crash, the last sample is up to a twelfth of the run old, so extrapolate.
+    last = dict(zip(SAMPLE, result.samples[-1], strict=True))
     return last["cpu_millis"] / 1000 * max(1.0, result.executions / max(1, last["executions"]))
