@@ -1,5 +1,6 @@
 """Checks that measure.py changes only its section, and records only valid results."""
 
+import sys
 from pathlib import Path
 
 import measure
@@ -45,3 +46,15 @@ def test_searches_must_find_the_same_states():
     assert measure.distinct_states(Path("A.tla"), [five, five]) == 5
     with pytest.raises(MeasurementError, match="differ"):
         measure.distinct_states(Path("A.tla"), [five, six])
+
+
+def test_the_time_of_an_orphan_counts():
+    script = """
+import os, time
+if os.fork():
+    print("1 executions, 0 failures")
+else:
+    while time.process_time() < 0.3:
+        pass
+"""
+    assert measure.run_random([sys.executable, "-c", script], 1).cpu_seconds >= 0.3

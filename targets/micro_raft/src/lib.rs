@@ -1,6 +1,6 @@
 //! A small implementation of Raft with injected bugs, which shows what modelfuzz finds.
 //!
-//! README.md describes how it works and lists measurements.
+//! README.md describes how it works.
 
 mod election;
 mod follower;

@@ -1,6 +1,6 @@
 //! A small implementation of two-phase commit with injected bugs, which shows what modelfuzz finds.
 //!
-//! README.md describes how it works and lists measurements.
+//! README.md describes how it works.
 
 mod disk;
 mod injected_bugs;
