@@ -6,7 +6,7 @@ use modelfuzz_adapter::cluster::{Boot, Cluster, Context, Durable, Node, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Rng;
 use modelfuzz_adapter::trace::{Event, Value};
-use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::oracle::Failure;
 use modelfuzz_engine::scheduler::{Random, Scheduler};
@@ -209,7 +209,7 @@ impl Target for Lock {
         &[("forgetful", "the server writes nothing to its disk")]
     }
 
-    fn spec(&self, _: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
         Ok(SpecFiles::new(
             [("Lock.tla", SPEC)],
             "Lock.tla",
@@ -221,7 +221,7 @@ impl Target for Lock {
         &["DropMessage", "DuplicateMessage"]
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         Ok(Box::new(Cluster::<LockNode>::new(
             options.nodes,
             options.injected_bug.is_some(),

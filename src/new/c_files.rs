@@ -6,7 +6,7 @@ use super::names::distinct_names;
 use super::outline::Outline;
 
 /// The code in `src/lib.rs` that creates the system.
-const LINKED_SYSTEM: &str = r#"let library = linked_library!().map_err(|error| error.to_string())?;
+const LINKED_SYSTEM: &str = r#"let library = linked_library!()?;
         let settings = Settings {
             library,
             seed: 0,

@@ -4,7 +4,7 @@
 use modelfuzz_adapter::cluster::{Boot, Cluster, Context, Durable, Node, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Event, Value};
-use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 
 const SPEC: &str = "---- MODULE Echo ----
 EXTENDS Naturals
@@ -38,7 +38,7 @@ impl Target for Echo {
         }
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let invariant = options
             .extra
             .get("invariant")
@@ -59,7 +59,7 @@ impl Target for Echo {
         &["Start", "DropMessage", "DuplicateMessage"]
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         Ok(Box::new(Cluster::<Caller>::new(options.nodes, ())?))
     }
 }

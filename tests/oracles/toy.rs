@@ -6,7 +6,7 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::observation::{Entry, Observation, Observe, ReadResult};
 use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 
 /// The injected bugs. Each one has the name of the only oracle that finds it.
 pub const BUGS: [(&str, &str); 10] = [
@@ -53,7 +53,7 @@ impl Target for Toy {
         &BUGS
     }
 
-    fn spec(&self, _: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
         let files = vec![
             ("Toy.tla".to_owned(), include_str!("Toy.tla").to_owned()),
             ("Toy.cfg".to_owned(), include_str!("Toy.cfg").to_owned()),
@@ -75,7 +75,7 @@ impl Target for Toy {
         Some(observe)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         Ok(Box::new(Logs {
             bug: options.injected_bug.clone(),
             ..Logs::default()

@@ -14,7 +14,7 @@
 ///
 /// assert_eq!(Bug::from_name("vote_twice"), Ok(Bug::VoteTwice));
 /// assert_eq!(DESCRIPTIONS[0], ("vote_twice", "a node votes for every candidate"));
-/// let error = Bug::from_name("six").unwrap_err();
+/// let error = Bug::from_name("six").unwrap_err().to_string();
 /// assert_eq!(error, "my_raft has no injected bug `six`: expected one of vote_twice, even_quorum");
 /// ```
 #[macro_export]
@@ -28,10 +28,14 @@ macro_rules! injected_bugs {
         pub const DESCRIPTIONS: &[(&str, &str)] = &[$(($name, $description)),+];
 
         impl Bug {
-            pub fn from_name(name: &str) -> Result<Bug, String> {
+            pub fn from_name(name: &str) -> Result<Bug, $crate::TargetError> {
                 match name {
                     $($name => Ok(Bug::$bug),)+
-                    _ => Err($crate::injected_bug::unknown($target, DESCRIPTIONS, name)),
+                    _ => Err($crate::TargetError::UnknownBug {
+                        target: $target,
+                        name: name.to_owned(),
+                        known: DESCRIPTIONS,
+                    }),
                 }
             }
         }
@@ -43,16 +47,7 @@ macro_rules! injected_bugs {
                 assert!(!description.is_empty(), "{name}");
                 assert_eq!(Bug::from_name(name).map(|bug| bug as usize), Ok(index), "{name}");
             }
-            assert!(Bug::from_name("nonsense").unwrap_err().contains(DESCRIPTIONS[0].0));
+            assert!(Bug::from_name("nonsense").unwrap_err().to_string().contains(DESCRIPTIONS[0].0));
         }
     };
-}
-
-/// Returns the error for an unknown name, which lists the known names.
-pub fn unknown(target: &str, descriptions: &[(&str, &str)], name: &str) -> String {
-    let names: Vec<&str> = descriptions.iter().map(|(name, _)| *name).collect();
-    format!(
-        "{target} has no injected bug `{name}`: expected {}",
-        crate::target::one_of(&names)
-    )
 }

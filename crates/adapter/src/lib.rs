@@ -10,7 +10,7 @@
 //! use modelfuzz_adapter::node::NodeId;
 //! use modelfuzz_adapter::schedule::Choice;
 //! use modelfuzz_adapter::trace::{Event, Trace, Value};
-//! use modelfuzz_adapter::{Options, SpecFiles, Target};
+//! use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 //!
 //! /// The contents of a node's disk: the last value.
 //! #[derive(Default)]
@@ -68,7 +68,7 @@
 //!         "registers"
 //!     }
 //!
-//!     fn spec(&self, _: &Options) -> Result<SpecFiles, String> {
+//!     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
 //!         Ok(SpecFiles::new([("Register.tla", SPEC)], "Register.tla", ("Register.cfg", CONFIG)))
 //!     }
 //!
@@ -76,7 +76,7 @@
 //!         &["Crash"]
 //!     }
 //!
-//!     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+//!     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
 //!         Ok(Box::new(Cluster::<RegisterNode>::new(options.nodes, ())?))
 //!     }
 //! }
@@ -86,13 +86,14 @@
 //! let mut trace = Trace::new();
 //! system.apply("write n2".parse::<Choice>().unwrap(), &mut trace);
 //! assert_eq!(trace[0].to_string(), "Write(i = n2, v = 1)");
-//! # Ok::<(), String>(())
+//! # Ok::<(), TargetError>(())
 //! ```
 //!
 //! The fuzzer checks that each event is a step of the action with the same name: here, `Write(n2, 1)`.
 
 pub mod cluster;
-pub mod injected_bug;
+mod error;
+mod injected_bug;
 pub mod node;
 pub mod observation;
 pub mod oracle;
@@ -100,4 +101,5 @@ pub mod schedule;
 mod target;
 pub mod trace;
 
+pub use error::{CheckError, TargetError};
 pub use target::{Options, SpecFiles, Target, configuration, unused};

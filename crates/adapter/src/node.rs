@@ -21,15 +21,27 @@ impl fmt::Display for NodeId {
 }
 
 impl FromStr for NodeId {
-    type Err = String;
+    type Err = ParseNodeError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, ParseNodeError> {
         let number = text
             .strip_prefix('n')
             .and_then(|digits| digits.parse::<u16>().ok());
         match number {
             Some(number @ 1..=256) => Ok(NodeId((number - 1) as u8)),
-            _ => Err(format!("invalid node `{text}`: expected n1 to n256")),
+            _ => Err(ParseNodeError(text.to_owned())),
         }
     }
 }
+
+/// A text that is not the name of a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ParseNodeError(String);
+
+impl fmt::Display for ParseNodeError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "invalid node `{}`: expected n1 to n256", self.0)
+    }
+}
+
+impl std::error::Error for ParseNodeError {}

@@ -59,7 +59,7 @@ impl Kind {
 ///
 /// let selection: Selection = "agreement,leader".parse()?;
 /// assert!(selection.has(Kind::Leader) && !selection.has(Kind::Conformance));
-/// # Ok::<(), String>(())
+/// # Ok::<(), modelfuzz_adapter::oracle::UnknownOracle>(())
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Selection(u16);
@@ -107,25 +107,43 @@ impl fmt::Display for Selection {
 }
 
 impl FromStr for Selection {
-    type Err = String;
+    type Err = UnknownOracle;
 
-    fn from_str(text: &str) -> Result<Selection, String> {
-        match text {
-            "all" => Ok(Kind::ALL.into_iter().fold(Selection::NONE, Selection::with)),
-            "none" => Ok(Selection::NONE),
-            _ => {
-                text.split(',')
-                    .try_fold(Selection::NONE, |selection, name| {
-                        let found = Kind::ALL.into_iter().find(|kind| kind.name() == name);
-                        found.map(|kind| selection.with(kind)).ok_or_else(|| {
-                    let names = Kind::ALL.map(Kind::name).join(", ");
-                    format!("unknown oracle `{name}`: expected `all`, `none`, or some of {names}")
-                })
-                    })
-            }
+    fn from_str(text: &str) -> Result<Selection, UnknownOracle> {
+        if text == "all" {
+            return Ok(Kind::ALL.into_iter().fold(Selection::NONE, Selection::with));
         }
+        if text == "none" {
+            return Ok(Selection::NONE);
+        }
+
+        let mut selection = Selection::NONE;
+        for name in text.split(',') {
+            let Some(kind) = Kind::ALL.into_iter().find(|kind| kind.name() == name) else {
+                return Err(UnknownOracle(name.to_owned()));
+            };
+            selection = selection.with(kind);
+        }
+        Ok(selection)
     }
 }
+
+/// A text that is not the name of an oracle.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnknownOracle(String);
+
+impl fmt::Display for UnknownOracle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let names = Kind::ALL.map(Kind::name).join(", ");
+        write!(
+            f,
+            "unknown oracle `{}`: expected `all`, `none`, or some of {names}",
+            self.0
+        )
+    }
+}
+
+impl std::error::Error for UnknownOracle {}
 
 #[cfg(test)]
 mod tests {
@@ -150,7 +168,10 @@ mod tests {
 
     #[test]
     fn the_error_for_an_unknown_oracle_lists_the_known_ones() {
-        let message = "agreement,luck".parse::<Selection>().unwrap_err();
+        let message = "agreement,luck"
+            .parse::<Selection>()
+            .unwrap_err()
+            .to_string();
         assert!(
             message.starts_with("unknown oracle `luck`: expected `all`, `none`, or some of "),
             "{message}"

@@ -1,9 +1,10 @@
 //! A target: an adapter to a system, together with the TLA+ spec of the system.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
+use std::{fs, io};
 
+use crate::TargetError;
 use crate::cluster::System;
 use crate::observation::Observe;
 use crate::oracle::Selection;
@@ -53,7 +54,7 @@ impl SpecFiles {
     /// # Errors
     ///
     /// Returns a message for the user if a file cannot be read.
-    pub fn read(root: &Path, config: &Path) -> Result<SpecFiles, String> {
+    pub fn read(root: &Path, config: &Path) -> Result<SpecFiles, TargetError> {
         let (name, config_name) = (file_name(root)?, file_name(config)?);
         let mut files = vec![
             (name.clone(), read_text(root)?),
@@ -63,8 +64,7 @@ impl SpecFiles {
             .parent()
             .filter(|folder| !folder.as_os_str().is_empty())
             .unwrap_or(Path::new("."));
-        let entries =
-            fs::read_dir(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+        let entries = fs::read_dir(folder).map_err(|error| read_error(folder, &error))?;
         let mut modules: Vec<_> = entries
             .filter_map(|entry| entry.ok().map(|entry| entry.path()))
             .collect();
@@ -86,18 +86,25 @@ impl SpecFiles {
     }
 }
 
-fn file_name(path: &Path) -> Result<String, String> {
+fn file_name(path: &Path) -> Result<String, TargetError> {
     let name = path
         .file_name()
         .map(|name| name.to_string_lossy().into_owned());
-    name.ok_or_else(|| format!("{} is not a file", path.display()))
+    name.ok_or_else(|| format!("{} is not a file", path.display()).into())
 }
 
-fn read_text(path: &Path) -> Result<String, String> {
-    if path.exists() && !path.is_file() {
-        return Err(format!("{} is not a file", path.display()));
+fn read_error(path: &Path, error: &io::Error) -> TargetError {
+    TargetError::Read {
+        path: path.to_owned(),
+        reason: error.to_string(),
     }
-    fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+fn read_text(path: &Path) -> Result<String, TargetError> {
+    if path.exists() && !path.is_file() {
+        return Err(format!("{} is not a file", path.display()).into());
+    }
+    fs::read_to_string(path).map_err(|error| read_error(path, &error))
 }
 
 /// The default of [`Options::choices`].
@@ -178,7 +185,7 @@ pub trait Target {
     /// # Errors
     ///
     /// Returns a message for the user if there is no spec for these options, for example for this number of nodes.
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String>;
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError>;
 
     /// Lists the names of events that have no action in the spec. The model ignores them.
     ///
@@ -214,11 +221,12 @@ pub trait Target {
     /// # Errors
     ///
     /// Returns a message for the user if there is no such script for this target.
-    fn script(&self, _: &Options, _: &Schedule) -> Result<String, String> {
+    fn script(&self, _: &Options, _: &Schedule) -> Result<String, TargetError> {
         Err(format!(
             "the target {} runs inside modelfuzz, so no script can repeat a schedule",
             self.name()
-        ))
+        )
+        .into())
     }
 
     /// Returns whether the system takes longer than its model.
@@ -234,7 +242,7 @@ pub trait Target {
     /// # Errors
     ///
     /// Returns a message for the user if there is no system for these options.
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String>;
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError>;
 }
 
 /// Lists the kinds of choice that executions of a target skip or that schedulers do not draw.
@@ -265,7 +273,7 @@ pub fn configuration(
     target: &str,
     nodes: u8,
     all: &[(u8, &'static str)],
-) -> Result<&'static str, String> {
+) -> Result<&'static str, TargetError> {
     let found = all.iter().find(|(number, _)| *number == nodes);
     found.map(|(_, text)| *text).ok_or_else(|| {
         let numbers: Vec<String> = all.iter().map(|(number, _)| number.to_string()).collect();
@@ -273,6 +281,7 @@ pub fn configuration(
             "{target} has no configuration for {nodes} nodes: expected {}",
             one_of(&numbers)
         )
+        .into()
     })
 }
 
@@ -292,7 +301,9 @@ mod tests {
 
     #[test]
     fn the_error_for_a_missing_configuration_lists_the_numbers_of_nodes() {
-        let message = configuration("toy", 6, &[(3, "three"), (4, "four")]).unwrap_err();
+        let message = configuration("toy", 6, &[(3, "three"), (4, "four")])
+            .unwrap_err()
+            .to_string();
         assert_eq!(
             message,
             "toy has no configuration for 6 nodes: expected one of 3, 4"

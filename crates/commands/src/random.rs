@@ -87,7 +87,9 @@ fn create_scheduler(
     text: &str,
 ) -> Result<Box<dyn Scheduler>, CommandError> {
     let with_system = |chooser: Box<dyn Chooser>| -> Result<Box<dyn Scheduler>, CommandError> {
-        let system = target.system(options).map_err(CommandError::Usage)?;
+        let system = target
+            .system(options)
+            .map_err(|error| CommandError::Usage(error.to_string()))?;
         Ok(Box::new(SystemScheduler::new(system, chooser)))
     };
     let optional = target.optional_choices(options);

@@ -31,7 +31,7 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
     if args.format == ReplayFormat::Script {
         let script = target
             .script(&input.settings.options, &input.schedule)
-            .map_err(CommandError::Usage)?;
+            .map_err(|error| CommandError::Usage(error.to_string()))?;
         files::print_or_write(out, &script, console)?;
         return Ok(Exit::Success);
     }
@@ -194,7 +194,7 @@ fn write_trace_spec(
         .ok_or_else(|| CommandError::usage("'--format=tla' needs a spec"))?;
     let files = target
         .spec(&input.settings.options)
-        .map_err(CommandError::Usage)?;
+        .map_err(|error| CommandError::Usage(error.to_string()))?;
     let files = trace_spec(&explanation, &files, spec)
         .map_err(|why| CommandError::usage(format!("--format=tla: {why}")))?;
     let folder = files::create_folder(out)?;

@@ -4,7 +4,7 @@ use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 
 /// A counter modulo 8. Each write adds 1.
 #[derive(Debug)]
@@ -47,7 +47,7 @@ impl Target for Toy {
         ]
     }
 
-    fn spec(&self, _: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
         let files = vec![
             ("Toy.tla".to_owned(), SPEC.to_owned()),
             ("Toy.cfg".to_owned(), CONFIG.to_owned()),
@@ -63,7 +63,7 @@ impl Target for Toy {
         &[]
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         match options.nodes {
             3 | 4 => Ok(Box::new(Counter {
                 nodes: options.nodes,

@@ -118,7 +118,7 @@ fn suggest_mapping(args: &SuggestMapping) -> Result<bool, String> {
             .ok_or_else(|| format!("{} has no option `{key}`", args.target))?;
         value.clone_into(option);
     }
-    let files = target.spec(&options)?;
+    let files = target.spec(&options).map_err(|error| error.to_string())?;
     check_names(&args.hide, &files)?;
     if let Some(out) = args.out.as_ref().filter(|out| out.exists()) {
         return Err(format!("{} already exists", out.display()));

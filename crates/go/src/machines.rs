@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use modelfuzz_adapter::TargetError;
 use modelfuzz_adapter::cluster::{Cluster, NODES, System};
 use modelfuzz_adapter::node::NodeId;
 
@@ -54,7 +55,7 @@ pub fn cluster(
     program: &Program,
     nodes: u8,
     options: &[(String, String)],
-) -> Result<Box<dyn System>, String> {
+) -> Result<Box<dyn System>, TargetError> {
     let options: String = options
         .iter()
         .map(|(name, value)| format!("{name}={value}\n"))

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use modelfuzz_adapter::CheckError;
 use modelfuzz_adapter::cluster::{Boot, Context, Durable, Node};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Unsynced;
@@ -240,8 +241,11 @@ impl Node for GoNode {
         }
     }
 
-    fn check(&mut self) -> Result<(), String> {
-        self.ended.clone().map_or(Ok(()), Err)
+    fn check(&mut self) -> Result<(), CheckError> {
+        match self.ended.clone() {
+            Some(message) => Err(message.into()),
+            None => Ok(()),
+        }
     }
 
     fn describe(message: &Message) -> Value {

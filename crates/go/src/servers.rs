@@ -1,5 +1,6 @@
 //! A cluster of whole servers. They exchange many messages for each request, so a tick lets all of them work together.
 
+use modelfuzz_adapter::CheckError;
 use modelfuzz_adapter::cluster::{Applied, Cluster, Movement, Pending, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
@@ -71,7 +72,7 @@ impl System for Servers {
         })
     }
 
-    fn check(&mut self) -> Result<(), String> {
+    fn check(&mut self) -> Result<(), CheckError> {
         self.0.check()
     }
 

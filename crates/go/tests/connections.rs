@@ -128,6 +128,7 @@ fn connections_transfer_everything_or_break() {
         assert!(
             ends.check()
                 .unwrap_err()
+                .message()
                 .starts_with("panic: node panics\n")
         );
     }

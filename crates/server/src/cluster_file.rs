@@ -183,7 +183,9 @@ impl ClusterFile {
             .config
             .clone()
             .unwrap_or_else(|| spec.with_extension("cfg"));
-        SpecFiles::read(&self.folder.join(spec), &self.folder.join(config)).map(Some)
+        SpecFiles::read(&self.folder.join(spec), &self.folder.join(config))
+            .map(Some)
+            .map_err(|error| error.to_string())
     }
 
     /// Reads the description of the output. Without one, each line with an event is a JSON object.

@@ -24,7 +24,7 @@ use std::path::Path;
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::{Observe, declared};
 use modelfuzz_adapter::schedule::{Kind, Schedule};
-use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_validate::EventReader;
@@ -63,7 +63,7 @@ impl Target for Server {
         &OPTION_HELP
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         if let Some(files) = cluster_file(options)?.spec()? {
             return Ok(files);
         }
@@ -97,17 +97,17 @@ impl Target for Server {
         Some(declared)
     }
 
-    fn script(&self, options: &Options, schedule: &Schedule) -> Result<String, String> {
+    fn script(&self, options: &Options, schedule: &Schedule) -> Result<String, TargetError> {
         let file = cluster_file(options)?;
         let nodes = file.nodes.unwrap_or(options.nodes);
-        script::write(&file, nodes, schedule)
+        Ok(script::write(&file, nodes, schedule)?)
     }
 
     fn is_slow(&self) -> bool {
         true
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         let file = cluster_file(options)?;
         let reader = match file.spec()? {
             Some(SpecFiles {

@@ -4,6 +4,7 @@ use std::io::{self, Write};
 use std::process::Child;
 use std::rc::Rc;
 
+use modelfuzz_adapter::CheckError;
 use modelfuzz_adapter::cluster::{Applied, Moved, Movement, Pending, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, DiskFault, LinkRef, NodeRef, Unsynced};
@@ -215,8 +216,11 @@ impl System for Servers {
             .map_or(Applied::Skipped, Applied::Done)
     }
 
-    fn check(&mut self) -> Result<(), String> {
-        self.failure().map_or(Ok(()), Err)
+    fn check(&mut self) -> Result<(), CheckError> {
+        match self.failure() {
+            Some(message) => Err(message.into()),
+            None => Ok(()),
+        }
     }
 
     fn digest(&mut self) -> Option<u64> {

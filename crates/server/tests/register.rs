@@ -221,7 +221,7 @@ fn a_server_that_ends_is_a_failure_with_its_last_words() {
     std::fs::write(&file, text).unwrap();
     let mut system = Server.system(&options(&file)).unwrap();
     events(&mut *system, "read n3");
-    let message = system.check().unwrap_err();
+    let message = system.check().unwrap_err().to_string();
     let first = message.lines().next().unwrap();
     assert!(
         first.starts_with("a server was killed by signal 6 (SIGABRT): Assertion `"),
@@ -336,7 +336,7 @@ fn errors_of_a_cluster_file_name_the_file_or_the_program() {
     let error = |lines: &str| {
         let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("wrong.toml");
         std::fs::write(&file, lines).unwrap();
-        Server.system(&options(&file)).err().unwrap()
+        Server.system(&options(&file)).err().unwrap().to_string()
     };
     for (lines, expected) in [
         (
@@ -353,7 +353,7 @@ fn errors_of_a_cluster_file_name_the_file_or_the_program() {
         let message = error(lines);
         assert!(message.contains(expected), "{lines}: {message}");
     }
-    let missing = Server.system(&Server.defaults()).err().unwrap();
+    let missing = Server.system(&Server.defaults()).err().unwrap().to_string();
     assert!(
         missing.starts_with("missing option `--cluster=FILE`"),
         "{missing}"

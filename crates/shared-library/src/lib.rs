@@ -10,7 +10,7 @@ use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::cluster::foreign::{Foreign, Library, Settings};
 use modelfuzz_adapter::observation::{Observe, declared};
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 
 /// The target `shared_library`.
 #[derive(Clone, Copy, Debug, Default)]
@@ -59,7 +59,7 @@ impl Target for SharedLibrary {
         &OPTION_HELP
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let spec = named(
             options,
             "spec",
@@ -87,7 +87,7 @@ impl Target for SharedLibrary {
         Some(declared)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         let path = named(
             options,
             "library",

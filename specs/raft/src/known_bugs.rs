@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::Options;
+use modelfuzz_adapter::{Options, TargetError};
 
 /// The name of the option.
 const OPTION: &str = "ignore-bug";
@@ -31,34 +31,28 @@ pub fn configure(
     config: &str,
     options: &Options,
     known: &[(&str, &str)],
-) -> Result<String, String> {
+) -> Result<String, TargetError> {
     let value = options.extra.get(OPTION).map_or(NOTHING, String::as_str);
-    let names = value.split(',').filter(|name| *name != NOTHING);
-    let elements = names
-        .map(|name| element(name, known))
-        .collect::<Result<Vec<_>, String>>();
-    let elements = elements
-        .map_err(|message| format!("invalid value `{value}` for `--{OPTION}`: {message}"))?;
-    Ok(config.replace(
-        "KnownBugs = {}",
-        &format!("KnownBugs = {{{}}}", elements.join(", ")),
-    ))
-}
 
-/// Returns a bug as an element of the set in the spec.
-fn element(name: &str, known: &[(&str, &str)]) -> Result<String, String> {
-    let found = known.iter().find(|(option, _)| *option == name);
-    found.map(|(_, spec)| format!("\"{spec}\"")).ok_or_else(|| {
-        let names: Vec<&str> = known.iter().map(|(option, _)| *option).collect();
-        format!("expected {NOTHING} or some of {}", names.join(", "))
-    })
+    let mut ignored = Vec::new();
+    for name in value.split(',').filter(|name| *name != NOTHING) {
+        let Some((_, name_in_spec)) = known.iter().find(|(bug, _)| *bug == name) else {
+            let names: Vec<&str> = known.iter().map(|(bug, _)| *bug).collect();
+            let expected = format!("{NOTHING} or some of {}", names.join(", "));
+            return Err(TargetError::invalid_value(OPTION, value, expected));
+        };
+        ignored.push(format!("\"{name_in_spec}\""));
+    }
+
+    let constant = format!("KnownBugs = {{{}}}", ignored.join(", "));
+    Ok(config.replace("KnownBugs = {}", &constant))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn ignoring(value: &str) -> Result<String, String> {
+    fn ignoring(value: &str) -> Result<String, TargetError> {
         let extra = BTreeMap::from([(OPTION.to_owned(), value.to_owned())]);
         let options = Options {
             extra,
@@ -78,7 +72,7 @@ mod tests {
             ignoring("another,one_thing"),
             Ok(r#"KnownBugs = {"Another", "OneThing"}"#.to_owned())
         );
-        let message = ignoring("another,other").unwrap_err();
+        let message = ignoring("another,other").unwrap_err().to_string();
         assert_eq!(
             message,
             "invalid value `another,other` for `--ignore-bug`: expected nothing or some of one_thing, another"

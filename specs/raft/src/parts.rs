@@ -1,7 +1,7 @@
 //! Optional parts of Raft. Each part is an option of a target and a module of the spec.
 
-use modelfuzz_adapter::Options;
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::{Options, TargetError};
 
 use crate::modules;
 
@@ -72,7 +72,7 @@ impl Parts {
     /// # Errors
     ///
     /// Returns a message for the user if an option has an invalid value.
-    pub fn from_options(options: &Options) -> Result<Parts, String> {
+    pub fn from_options(options: &Options) -> Result<Parts, TargetError> {
         let says = |name: &str| options.extra.get(name).map_or(OFF, String::as_str);
         for (name, _, _) in ALL {
             let mut known = vec![OFF];
@@ -83,9 +83,7 @@ impl Parts {
             );
             if !known.contains(&says(name)) {
                 let (value, expected) = (says(name), known.join(" or "));
-                return Err(format!(
-                    "invalid value `{value}` for `--{name}`: expected {expected}"
-                ));
+                return Err(TargetError::invalid_value(name, value, expected));
             }
         }
         let on = ALL.iter().filter(|(name, value, _)| says(name) == *value);
@@ -309,14 +307,14 @@ mod tests {
             .extra
             .insert("membership".to_owned(), "maybe".to_owned());
         assert_eq!(
-            Parts::from_options(&options).unwrap_err(),
+            Parts::from_options(&options).unwrap_err().to_string(),
             "invalid value `maybe` for `--membership`: expected off or on or joint"
         );
         options
             .extra
             .insert("retry-reads".to_owned(), "joint".to_owned());
         assert_eq!(
-            Parts::from_options(&options).unwrap_err(),
+            Parts::from_options(&options).unwrap_err().to_string(),
             "invalid value `joint` for `--retry-reads`: expected off or on"
         );
     }

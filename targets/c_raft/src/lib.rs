@@ -4,7 +4,7 @@
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
 use raft_spec::known_bugs::{self, NOTHING};
 use raft_spec::{EVENTS, PAPER, RAFT};
 
@@ -60,7 +60,7 @@ impl Target for CRaft {
         ]
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let config = known_bugs::configure(configuration(options.nodes)?, options, &KNOWN_BUGS)?;
         Ok(SpecFiles::new(
@@ -84,7 +84,7 @@ impl Target for CRaft {
         Some(raft_spec::observe)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         configuration(options.nodes)?;
         let bug = options
             .extra
@@ -96,17 +96,19 @@ impl Target for CRaft {
                 options.nodes,
                 vec![("patch-bug".to_owned(), PATCHED.to_owned())],
             ),
-            _ => Err(format!(
-                "invalid value `{bug}` for `--patch-bug`: expected {NOTHING} or {PATCHED}"
+            _ => Err(TargetError::invalid_value(
+                "patch-bug",
+                bug,
+                format!("{NOTHING} or {PATCHED}"),
             )),
         }
     }
 }
 
 #[cfg(libraft)]
-fn system(nodes: u8, options: Vec<(String, String)>) -> Result<Box<dyn System>, String> {
+fn system(nodes: u8, options: Vec<(String, String)>) -> Result<Box<dyn System>, TargetError> {
     use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
-    let library = modelfuzz_adapter::linked_library!().map_err(|error| error.to_string())?;
+    let library = modelfuzz_adapter::linked_library!()?;
     Ok(Box::new(Foreign::new(
         nodes,
         Settings {
@@ -118,13 +120,10 @@ fn system(nodes: u8, options: Vec<(String, String)>) -> Result<Box<dyn System>, 
 }
 
 #[cfg(not(libraft))]
-fn system(_: u8, _: Vec<(String, String)>) -> Result<Box<dyn System>, String> {
-    Err(
-        "this build does not contain C-Raft: install libraft-dev (Debian) and build again"
-            .to_owned(),
-    )
+fn system(_: u8, _: Vec<(String, String)>) -> Result<Box<dyn System>, TargetError> {
+    Err("this build does not contain C-Raft: install libraft-dev (Debian) and build again".into())
 }
 
-fn configuration(nodes: u8) -> Result<&'static str, String> {
+fn configuration(nodes: u8) -> Result<&'static str, TargetError> {
     target::configuration("c_raft", nodes, &CONFIGURATIONS)
 }

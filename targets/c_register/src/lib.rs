@@ -5,7 +5,7 @@ use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
 use modelfuzz_adapter::linked_library;
 use modelfuzz_adapter::observation::{Observe, declared};
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 
 /// The target `c_register`.
 #[derive(Clone, Copy, Debug, Default)]
@@ -33,15 +33,15 @@ impl Target for CRegister {
         ]
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let config = match options.nodes {
             3 => include_str!("../Nodes3.cfg"),
             4 => include_str!("../Nodes4.cfg"),
             5 => include_str!("../Nodes5.cfg"),
             nodes => {
-                return Err(format!(
+                return Err(TargetError::Other(format!(
                     "c_register has no configuration for {nodes} nodes: expected one of 3, 4, 5"
-                ));
+                )));
             }
         };
         let file = format!("Nodes{}.cfg", options.nodes);
@@ -62,8 +62,8 @@ impl Target for CRegister {
         Some(declared)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
-        let library = linked_library!().map_err(|error| error.to_string())?;
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        let library = linked_library!()?;
         let bug = options
             .injected_bug
             .iter()

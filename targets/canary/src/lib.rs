@@ -6,7 +6,7 @@ mod system;
 
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 
 pub use injected_bugs::Bug;
 
@@ -34,7 +34,7 @@ impl Target for Canary {
         injected_bugs::NAMES
     }
 
-    fn spec(&self, _: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
         let module = ("Canary.tla", include_str!("../spec/Canary.tla"));
         Ok(SpecFiles::new(
             [module],
@@ -57,12 +57,12 @@ impl Target for Canary {
         ]
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         if options.nodes != NODES {
-            return Err(format!(
+            return Err(TargetError::Other(format!(
                 "canary has no configuration for {} nodes: expected {NODES}",
                 options.nodes
-            ));
+            )));
         }
         let bug = options
             .injected_bug

@@ -3,7 +3,7 @@
 
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, PAPER, Parts, RAFT, RETRIED_READS};
 
 /// The target `etcd_raft`.
@@ -45,7 +45,7 @@ impl Target for EtcdRaft {
         &Parts::HELP
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let config = configuration(options)?;
         let parts = Parts::from_options(options)?.modules();
@@ -72,16 +72,16 @@ impl Target for EtcdRaft {
         Some(raft_spec::observe)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         configuration(options)?;
         system(options)
     }
 }
 
 #[cfg(go)]
-fn system(options: &Options) -> Result<Box<dyn System>, String> {
+fn system(options: &Options) -> Result<Box<dyn System>, TargetError> {
     use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
-    let library = modelfuzz_adapter::linked_library!().map_err(|error| error.to_string())?;
+    let library = modelfuzz_adapter::linked_library!()?;
     let settings = Settings {
         library,
         seed: 0,
@@ -91,14 +91,14 @@ fn system(options: &Options) -> Result<Box<dyn System>, String> {
 }
 
 #[cfg(not(go))]
-fn system(_: &Options) -> Result<Box<dyn System>, String> {
-    Err(format!(
+fn system(_: &Options) -> Result<Box<dyn System>, TargetError> {
+    Err(TargetError::Other(format!(
         "this build does not contain etcd_raft: {}",
         env!("ETCD_RAFT_LEFT_OUT")
-    ))
+    )))
 }
 
-fn configuration(options: &Options) -> Result<String, String> {
+fn configuration(options: &Options) -> Result<String, TargetError> {
     let config = target::configuration("etcd_raft", options.nodes, &CONFIGURATIONS)?;
     // Since release 3.7, heartbeats contain the number of reads in the current term, so a repeated read is a new read in
     // the spec. Before 3.7, heartbeats contained the context, which is the same for a repeated read.

@@ -5,7 +5,7 @@ use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::{Entry, Observation, Observe, declared};
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::trace::{Event, Fields};
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, RAFT, known_bugs};
 
 /// The target `hashicorp_raft`.
@@ -98,7 +98,7 @@ impl Target for HashicorpRaft {
         &HELP
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let config = configuration(options)?;
         Ok(SpecFiles::new(
@@ -122,14 +122,14 @@ impl Target for HashicorpRaft {
         Some(observe)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         configuration(options)?;
         system(options)
     }
 }
 
 #[cfg(go)]
-fn system(options: &Options) -> Result<Box<dyn System>, String> {
+fn system(options: &Options) -> Result<Box<dyn System>, TargetError> {
     use std::path::Path;
     let included: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm"));
     let cache = Path::new(env!("OUT_DIR"));
@@ -151,14 +151,14 @@ fn system(options: &Options) -> Result<Box<dyn System>, String> {
 }
 
 #[cfg(not(go))]
-fn system(_: &Options) -> Result<Box<dyn System>, String> {
-    Err(format!(
+fn system(_: &Options) -> Result<Box<dyn System>, TargetError> {
+    Err(TargetError::Other(format!(
         "this build does not contain hashicorp_raft: {}",
         env!("LEFT_OUT")
-    ))
+    )))
 }
 
-fn configuration(options: &Options) -> Result<String, String> {
+fn configuration(options: &Options) -> Result<String, TargetError> {
     let config = target::configuration("hashicorp_raft", options.nodes, &CONFIGURATIONS)?;
     let mut config = known_bugs::configure(config, options, &KNOWN_BUGS)?;
     for (name, _, addition) in PARTS {
@@ -166,9 +166,7 @@ fn configuration(options: &Options) -> Result<String, String> {
             "off" => {}
             "on" => config.push_str(addition),
             value => {
-                return Err(format!(
-                    "invalid value `{value}` for `--{name}`: expected on or off"
-                ));
+                return Err(TargetError::invalid_value(name, value, "on or off"));
             }
         }
     }

@@ -15,7 +15,7 @@ mod report;
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
 
 use injected_bugs::Bug;
 use node::{MicroRaft as Node, Settings};
@@ -57,7 +57,7 @@ impl Target for MicroRaft {
         injected_bugs::DESCRIPTIONS
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let modules = raft_spec::SHARED.into_iter().chain(MODULES);
         Ok(SpecFiles::new(
@@ -82,7 +82,7 @@ impl Target for MicroRaft {
         Some(observe::observe)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         configuration(options.nodes)?;
         let bug = options
             .injected_bug
@@ -96,6 +96,6 @@ impl Target for MicroRaft {
     }
 }
 
-fn configuration(nodes: u8) -> Result<&'static str, String> {
+fn configuration(nodes: u8) -> Result<&'static str, TargetError> {
     target::configuration("micro_raft", nodes, &CONFIGURATIONS)
 }

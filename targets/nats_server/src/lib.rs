@@ -4,7 +4,7 @@ use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::{Entry, Observation, Observe};
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::trace::{Event, Fields, Value};
-use modelfuzz_adapter::{Options, SpecFiles, Target, configuration};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError, configuration};
 
 /// The target `nats_server`.
 #[derive(Clone, Copy, Debug, Default)]
@@ -54,7 +54,7 @@ impl Target for NatsServer {
         &HELP
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let config = configuration("nats_server", options.nodes, &CONFIGURATIONS)?;
         Ok(SpecFiles::new(
             [("Stream.tla", include_str!("../Stream.tla"))],
@@ -76,14 +76,16 @@ impl Target for NatsServer {
         Some(observe)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         configuration("nats_server", options.nodes, &CONFIGURATIONS)?;
         for (name, values) in [("sync", ["always", "interval"]), ("log", ["on", "off"])] {
             let value = options.extra.get(name).map_or(values[0], String::as_str);
             if !values.contains(&value) {
                 let [one, other] = values;
-                return Err(format!(
-                    "invalid value `{value}` for `--{name}`: expected {one} or {other}"
+                return Err(TargetError::invalid_value(
+                    name,
+                    value,
+                    format!("{one} or {other}"),
                 ));
             }
         }
@@ -92,7 +94,7 @@ impl Target for NatsServer {
 }
 
 #[cfg(go)]
-fn system(options: &Options) -> Result<Box<dyn System>, String> {
+fn system(options: &Options) -> Result<Box<dyn System>, TargetError> {
     let program: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm"));
     let program = modelfuzz_go::Program::load(program, std::path::Path::new(env!("OUT_DIR")))?;
     let options_of_node: Vec<_> = options
@@ -104,11 +106,11 @@ fn system(options: &Options) -> Result<Box<dyn System>, String> {
 }
 
 #[cfg(not(go))]
-fn system(_: &Options) -> Result<Box<dyn System>, String> {
-    Err(format!(
+fn system(_: &Options) -> Result<Box<dyn System>, TargetError> {
+    Err(TargetError::Other(format!(
         "this build does not contain nats_server: {}",
         env!("LEFT_OUT")
-    ))
+    )))
 }
 
 /// Translates events into observations.

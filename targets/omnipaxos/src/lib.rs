@@ -12,7 +12,7 @@ mod storage;
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
 
 use injected_bugs::Bug;
 use node::{Server, Settings};
@@ -52,7 +52,7 @@ impl Target for OmniPaxos {
         injected_bugs::DESCRIPTIONS
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let file = format!("Nodes{}.cfg", options.nodes);
         Ok(SpecFiles::new(
             MODULES,
@@ -76,7 +76,7 @@ impl Target for OmniPaxos {
         Some(observe::observe)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         configuration(options.nodes)?;
         let bug = options
             .injected_bug
@@ -90,6 +90,6 @@ impl Target for OmniPaxos {
     }
 }
 
-fn configuration(nodes: u8) -> Result<&'static str, String> {
+fn configuration(nodes: u8) -> Result<&'static str, TargetError> {
     target::configuration("omnipaxos", nodes, &CONFIGURATIONS)
 }

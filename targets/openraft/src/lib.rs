@@ -17,7 +17,7 @@ mod watched;
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, RAFT, known_bugs};
 
 use injected_bugs::Bug;
@@ -60,7 +60,7 @@ impl Target for OpenRaft {
         injected_bugs::DESCRIPTIONS
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let file = format!("Nodes{}.cfg", options.nodes);
         Ok(SpecFiles::new(
             RAFT.into_iter().chain([EVENTS, ROOT]),
@@ -82,7 +82,7 @@ impl Target for OpenRaft {
         Some(raft_spec::observe)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         configuration(options)?;
         let bug = options
             .injected_bug
@@ -98,7 +98,7 @@ impl Target for OpenRaft {
     }
 }
 
-fn configuration(options: &Options) -> Result<String, String> {
+fn configuration(options: &Options) -> Result<String, TargetError> {
     let config = target::configuration("openraft", options.nodes, &CONFIGURATIONS)?;
     known_bugs::configure(config, options, &KNOWN_BUGS)
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use modelfuzz_adapter::CheckError;
 use modelfuzz_adapter::cluster::{Boot, Context, Node};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Event, Value};
@@ -184,8 +185,11 @@ impl Node for Server {
         }
     }
 
-    fn check(&mut self) -> Result<(), String> {
-        self.wrong.clone().map_or(Ok(()), Err)
+    fn check(&mut self) -> Result<(), CheckError> {
+        match self.wrong.clone() {
+            Some(message) => Err(message.into()),
+            None => Ok(()),
+        }
     }
 
     fn describe(message: &Wire) -> Value {

@@ -14,7 +14,7 @@ mod storage;
 
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, Parts, RAFT, RETRIED_READS, WITH_PARTS, known_bugs};
 use slog::{Discard, Logger};
 
@@ -70,7 +70,7 @@ impl Target for RaftRs {
         injected_bugs::DESCRIPTIONS
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let config = configuration(options)?;
         let file = format!("Nodes{}.cfg", options.nodes);
         let parts = Parts::from_options(options)?.modules();
@@ -91,7 +91,7 @@ impl Target for RaftRs {
         Some(raft_spec::observe)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         configuration(options)?;
         let bug = options
             .injected_bug
@@ -107,7 +107,7 @@ impl Target for RaftRs {
     }
 }
 
-fn configuration(options: &Options) -> Result<String, String> {
+fn configuration(options: &Options) -> Result<String, TargetError> {
     let config = target::configuration("raft_rs", options.nodes, &CONFIGURATIONS)?;
     let config = known_bugs::configure(config, options, &KNOWN_BUGS)?;
     Ok(Parts::from_options(options)?.configure(&config, RETRIED_READS))

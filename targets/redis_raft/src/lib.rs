@@ -4,7 +4,7 @@
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, PAPER, RAFT, known_bugs};
 
 /// The target `redis_raft`.
@@ -46,7 +46,7 @@ impl Target for RedisRaft {
         &[known_bugs::HELP]
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let config = known_bugs::configure(configuration(options.nodes)?, options, &KNOWN_BUGS)?;
         Ok(SpecFiles::new(
@@ -69,16 +69,16 @@ impl Target for RedisRaft {
         Some(raft_spec::observe)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         configuration(options.nodes)?;
         system(options.nodes)
     }
 }
 
 #[cfg(redis_raft)]
-fn system(nodes: u8) -> Result<Box<dyn System>, String> {
+fn system(nodes: u8) -> Result<Box<dyn System>, TargetError> {
     use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
-    let library = modelfuzz_adapter::linked_library!().map_err(|error| error.to_string())?;
+    let library = modelfuzz_adapter::linked_library!()?;
     Ok(Box::new(Foreign::new(
         nodes,
         Settings {
@@ -90,13 +90,13 @@ fn system(nodes: u8) -> Result<Box<dyn System>, String> {
 }
 
 #[cfg(not(redis_raft))]
-fn system(_: u8) -> Result<Box<dyn System>, String> {
+fn system(_: u8) -> Result<Box<dyn System>, TargetError> {
     let missing = "this build does not contain RedisRaft's library: set the environment variable REDIS_RAFT_DIR to a folder ";
-    Err(format!(
+    Err(TargetError::Other(format!(
         "{missing}that contains its raft.h, raft_types.h and libraft.a, and build again"
-    ))
+    )))
 }
 
-fn configuration(nodes: u8) -> Result<&'static str, String> {
+fn configuration(nodes: u8) -> Result<&'static str, TargetError> {
     target::configuration("redis_raft", nodes, &CONFIGURATIONS)
 }

@@ -14,7 +14,7 @@ mod resource;
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
 
 use injected_bugs::Bug;
 use node::{Settings, TwoPhaseCommit as Node};
@@ -39,7 +39,7 @@ impl Target for TwoPhaseCommit {
         injected_bugs::DESCRIPTIONS
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let module = ("TwoPhaseCommit.tla", include_str!("../TwoPhaseCommit.tla"));
         Ok(SpecFiles::new(
@@ -63,7 +63,7 @@ impl Target for TwoPhaseCommit {
         Some(observe::observe)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         configuration(options.nodes)?;
         let bug = options
             .injected_bug
@@ -78,6 +78,6 @@ impl Target for TwoPhaseCommit {
 }
 
 /// Selects the configuration of the spec. One of the nodes is the transaction manager.
-fn configuration(nodes: u8) -> Result<&'static str, String> {
+fn configuration(nodes: u8) -> Result<&'static str, TargetError> {
     target::configuration("two_phase_commit", nodes, &CONFIGURATIONS)
 }

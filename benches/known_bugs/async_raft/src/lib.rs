@@ -13,7 +13,7 @@ mod storage;
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
 
 use node::{Server, Settings};
 
@@ -31,7 +31,7 @@ impl Target for AsyncRaft {
         "async_raft"
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let module = (
             "ReplicatedLog.tla",
@@ -66,7 +66,7 @@ impl Target for AsyncRaft {
         Some(report::observe)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         configuration(options)?;
         let settings = Settings {
             config: server::configuration()?,
@@ -76,6 +76,6 @@ impl Target for AsyncRaft {
     }
 }
 
-fn configuration(options: &Options) -> Result<&'static str, String> {
+fn configuration(options: &Options) -> Result<&'static str, TargetError> {
     target::configuration("async_raft", options.nodes, &CONFIGURATIONS)
 }

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use async_raft::Config;
+use modelfuzz_adapter::CheckError;
 use modelfuzz_adapter::cluster::{Boot, Context, Node};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Text, Value};
@@ -157,8 +158,8 @@ impl Node for Server {
         self.settle(cx);
     }
 
-    fn check(&mut self) -> Result<(), String> {
-        self.wrong.clone().map_or(Ok(()), Err)
+    fn check(&mut self) -> Result<(), CheckError> {
+        match self.wrong.clone() { Some(message) => Err(message.into()), None => Ok(()), }
     }
 
     fn describe(message: &Wire) -> Value {

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 
 use node::Server;
 
@@ -37,7 +37,7 @@ impl Target for OmniPaxosEarly {
         }
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let module = ("ReplicatedLog.tla", include_str!("../ReplicatedLog.tla"));
         Ok(SpecFiles::new(
@@ -67,20 +67,20 @@ impl Target for OmniPaxosEarly {
         Some(observe::observe)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         configuration(options)?;
         Ok(Box::new(Cluster::<Server>::new(options.nodes, ())?))
     }
 }
 
-fn configuration(options: &Options) -> Result<String, String> {
+fn configuration(options: &Options) -> Result<String, TargetError> {
     let config = match options.nodes {
         3 => include_str!("../Nodes3.cfg"),
         5 => include_str!("../Nodes5.cfg"),
         nodes => {
-            return Err(format!(
+            return Err(TargetError::Other(format!(
                 "omnipaxos_early has no configuration for {nodes} nodes: give 3 or 5 nodes"
-            ));
+            )));
         }
     };
     let allowed = match options
@@ -91,9 +91,7 @@ fn configuration(options: &Options) -> Result<String, String> {
         NOTHING => "",
         DECIDED_GOES_BACK => "\"DecidedGoesBack\"",
         other => {
-            return Err(format!(
-                "invalid value `{other}` for `--ignore-bug`: expected {NOTHING} or {DECIDED_GOES_BACK}"
-            ));
+            return Err(TargetError::invalid_value("ignore-bug", other, format!("{NOTHING} or {DECIDED_GOES_BACK}")));
         }
     };
     Ok(config.replace("KnownBugs = {}", &format!("KnownBugs = {{{allowed}}}")))

@@ -13,7 +13,7 @@ mod storage;
 
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target};
+use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, PAPER, PRE_VOTE, RAFT, known_bugs};
 
 use message::HAS_COMMIT_INDEX;
@@ -59,7 +59,7 @@ impl Target for RaftEarly {
         }
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let file = format!("Nodes{}.cfg", options.nodes);
         let modules = RAFT
             .into_iter()
@@ -81,7 +81,7 @@ impl Target for RaftEarly {
         Some(raft_spec::observe)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         configuration(options)?;
         Ok(Box::new(Cluster::<RaftNode>::new(
             options.nodes,
@@ -90,7 +90,7 @@ impl Target for RaftEarly {
     }
 }
 
-fn configuration(options: &Options) -> Result<String, String> {
+fn configuration(options: &Options) -> Result<String, TargetError> {
     let config = target::configuration("raft_early", options.nodes, &CONFIGURATIONS)?;
     let mut config = known_bugs::configure(config, options, &KNOWN_BUGS)?;
     let settings = Settings::of(options)?;

@@ -1,6 +1,6 @@
 //! Options of the target.
 
-use modelfuzz_adapter::Options;
+use modelfuzz_adapter::{Options, TargetError};
 use modelfuzz_adapter::node::NodeId;
 
 use crate::node::config;
@@ -23,7 +23,7 @@ impl Settings {
     /// # Errors
     ///
     /// Returns an error if a value is neither `on` nor `off`.
-    pub fn of(options: &Options) -> Result<Settings, String> {
+    pub fn of(options: &Options) -> Result<Settings, TargetError> {
         let [pre_vote, forwards, leases] = SWITCHES.map(|name| is_on(options, name));
         let mut settings = Settings {
             pre_vote: pre_vote?,
@@ -35,12 +35,10 @@ impl Settings {
     }
 }
 
-fn is_on(options: &Options, name: &str) -> Result<bool, String> {
+fn is_on(options: &Options, name: &str) -> Result<bool, TargetError> {
     match options.extra.get(name).map_or("off", String::as_str) {
         "on" => Ok(true),
         "off" => Ok(false),
-        other => Err(format!(
-            "invalid value `{other}` for `--{name}`: expected `on` or `off`"
-        )),
+        other => Err(TargetError::invalid_value(name, other, "on or off")),
     }
 }

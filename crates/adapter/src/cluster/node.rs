@@ -1,5 +1,6 @@
 //! The interface of a node, and the disk on which it stores its state.
 
+use crate::CheckError;
 use crate::node::NodeId;
 use crate::schedule::Unsynced;
 use crate::trace::{Event, Value};
@@ -219,7 +220,7 @@ pub trait Node: Sized {
     /// # Errors
     ///
     /// Returns a description of the bug. Failures with the same first line count as the same bug.
-    fn check(&mut self) -> Result<(), String> {
+    fn check(&mut self) -> Result<(), CheckError> {
         Ok(())
     }
 

@@ -5,6 +5,8 @@ use std::ops::RangeInclusive;
 use super::network::{Network, Route};
 use super::node::{Boot, Context, Disk, Node, SendWhen};
 use super::system::{Applied, Moved, Movement, Pending, System};
+use crate::CheckError;
+use crate::TargetError;
 use crate::node::NodeId;
 use crate::schedule::{Choice, LinkRef, NodeRef, Unsynced};
 use crate::trace::{Event, Trace, Value};
@@ -55,12 +57,12 @@ impl<N: Node> Cluster<N> {
     /// # Errors
     ///
     /// Returns a message for the user if `nodes` is not within [`NODES`].
-    pub fn new(nodes: u8, options: N::Options) -> Result<Cluster<N>, String> {
+    pub fn new(nodes: u8, options: N::Options) -> Result<Cluster<N>, TargetError> {
         if !NODES.contains(&nodes) {
-            let (least, most) = (NODES.start(), NODES.end());
-            return Err(format!(
-                "invalid number of nodes {nodes}: expected {least} to {most}"
-            ));
+            return Err(TargetError::Nodes {
+                nodes,
+                supported: NODES,
+            });
         }
         let hosts = (0..nodes).map(|_| Host::default()).collect();
         let network = Network::new(nodes);
@@ -123,7 +125,7 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Checks the invariants of every running node.
-    fn check_nodes(&mut self) -> Result<(), String> {
+    fn check_nodes(&mut self) -> Result<(), CheckError> {
         self.hosts
             .iter_mut()
             .filter_map(|host| host.node.as_mut())
@@ -290,7 +292,7 @@ impl<N: Node> System for Cluster<N> {
         open.map(pending).collect()
     }
 
-    fn check(&mut self) -> Result<(), String> {
+    fn check(&mut self) -> Result<(), CheckError> {
         self.check_nodes()
     }
 

@@ -1,5 +1,6 @@
 //! The interface of a whole system that executes choices.
 
+use crate::CheckError;
 use crate::node::NodeId;
 use crate::schedule::Choice;
 use crate::trace::{Trace, Value};
@@ -85,7 +86,7 @@ pub trait System {
     /// # Errors
     ///
     /// Returns a description of the bug. Failures with the same first line count as the same bug.
-    fn check(&mut self) -> Result<(), String> {
+    fn check(&mut self) -> Result<(), CheckError> {
         Ok(())
     }
 

@@ -17,7 +17,7 @@ use modelfuzz_adapter::observation::{Observation, Observe};
 use modelfuzz_adapter::oracle::{Kind, Selection};
 use modelfuzz_adapter::schedule::{Choice, Kind as ChoiceKind, Rng, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_adapter::{Options, Target, TargetError};
 use modelfuzz_tla::LoadError;
 use progress::Progress;
 
@@ -51,7 +51,7 @@ impl std::error::Error for SetUpError {}
 /// use modelfuzz_adapter::cluster::{Applied, System};
 /// use modelfuzz_adapter::schedule::Choice;
 /// use modelfuzz_adapter::trace::{Event, Trace, Value};
-/// use modelfuzz_adapter::{Options, SpecFiles, Target};
+/// use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 ///
 /// /// Should count writes, but never gets beyond 1.
 /// struct Counter;
@@ -82,12 +82,12 @@ impl std::error::Error for SetUpError {}
 ///     fn name(&self) -> &'static str {
 ///         "counter"
 ///     }
-///     fn spec(&self, _: &Options) -> Result<SpecFiles, String> {
+///     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
 ///         let config = "INIT Init\nNEXT Next\n";
 ///         let files = vec![("Counter.tla".into(), SPEC.into()), ("Counter.cfg".into(), config.into())];
 ///         Ok(SpecFiles { files, root: "Counter.tla".into(), config: "Counter.cfg".into() })
 ///     }
-///     fn system(&self, _: &Options) -> Result<Box<dyn System>, String> {
+///     fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
 ///         Ok(Box::new(Counter))
 ///     }
 /// }
@@ -124,7 +124,9 @@ impl Execution {
     ///
     /// Fails if the options do not fit the target or the spec has errors.
     pub fn new(target: &dyn Target, options: &Options) -> Result<Execution, SetUpError> {
-        let system = target.system(options).map_err(SetUpError::Options)?;
+        let system = target
+            .system(options)
+            .map_err(|error| SetUpError::Options(error.to_string()))?;
         let (nodes, most) = (options.nodes, SYMMETRIC_NODES_MAX);
         if options.symmetry && nodes > most {
             let message =
@@ -133,7 +135,9 @@ impl Execution {
         }
         let model = match options.model {
             true => {
-                let files = target.spec(options).map_err(SetUpError::Options)?;
+                let files = target
+                    .spec(options)
+                    .map_err(|error| SetUpError::Options(error.to_string()))?;
                 Some(
                     Model::load(&files, target.ignored_events(), options)
                         .map_err(SetUpError::Spec)?,
@@ -268,7 +272,7 @@ impl Execution {
             self.accept_model_failure(begun)?;
         }
         self.check_events(observer)?;
-        self.system.check().map_err(|message| wrong(&message))
+        self.system.check().map_err(|error| wrong(error.message()))
     }
 
     /// Ends an execution after `count` choices. Checks progress if the options ask for it.
@@ -314,7 +318,7 @@ impl Execution {
             .for_each(|movement| observer.movement(movement));
         let checked = self
             .check_events(observer)
-            .and_then(|()| self.system.check().map_err(|message| wrong(&message)));
+            .and_then(|()| self.system.check().map_err(|error| wrong(error.message())));
         checked.map_err(|failure| Failure {
             choice: Some(index),
             ..failure

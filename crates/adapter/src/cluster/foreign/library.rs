@@ -7,6 +7,7 @@ use std::rc::Rc;
 
 use super::abi::{ABI, Functions};
 use super::records::{self, Line, SchemaError};
+use crate::TargetError;
 
 /// A library that can create clusters.
 #[derive(Clone, Debug)]
@@ -54,6 +55,12 @@ impl fmt::Display for LibraryError {
 }
 
 impl std::error::Error for LibraryError {}
+
+impl From<LibraryError> for TargetError {
+    fn from(error: LibraryError) -> TargetError {
+        TargetError::other(error)
+    }
+}
 
 /// Returns the message of the operating system, which names the file.
 fn reason(error: &libloading::Error) -> String {

@@ -22,6 +22,8 @@ pub use library::{Library, LibraryError};
 pub use records::SchemaError;
 
 use super::{Applied, Cluster, Movement, Pending, System};
+use crate::CheckError;
+use crate::TargetError;
 use crate::schedule::Choice;
 use crate::trace::Trace;
 use instance::{Instance, Plan};
@@ -51,7 +53,7 @@ impl Foreign {
     ///
     /// Returns a message for the user if an option is invalid, if the library cannot create the cluster, or if
     /// [`Cluster::new`] fails.
-    pub fn new(nodes: u8, settings: Settings) -> Result<Foreign, String> {
+    pub fn new(nodes: u8, settings: Settings) -> Result<Foreign, TargetError> {
         let options = settings
             .options
             .iter()
@@ -89,8 +91,8 @@ impl System for Foreign {
         self.cluster.pending()
     }
 
-    fn check(&mut self) -> Result<(), String> {
-        self.instance.borrow().check()
+    fn check(&mut self) -> Result<(), CheckError> {
+        Ok(self.instance.borrow().check()?)
     }
 
     fn digest(&mut self) -> Option<u64> {
