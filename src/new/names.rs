@@ -4,7 +4,7 @@ use modelfuzz_tla::hash::Set;
 
 /// Names that a target cannot have. They are folders or features of a cargo-fuzz package, names that Rust reserves for
 /// crates, or folders in which cargo builds.
-const RESERVED: [&str; 16] = [
+const RESERVED: [&str; 14] = [
     "artifacts",
     "build",
     "corpus",
@@ -25,7 +25,7 @@ const RESERVED: [&str; 16] = [
 const TYPES: &str = "AsMut AsRef Boot Box Clone Cluster Context Copy Debug Default DoubleEndedIterator Drop Durable Eq Err Event \
                      ExactSizeIterator Execution Extend Fn FnMut FnOnce Foreign From FromIterator Hash Into IntoIterator Iterator Kind Node \
                      NodeId None Observe Ok Option Options Ord PartialEq PartialOrd Path Program Random Result Rng Scheduler Self Send Settings Sized Some \
-                     SpecFiles String Sync System Target ToOwned ToString TryFrom TryInto Unpin Value Vec Write";
+                     SpecFiles String Sync System Target TargetError ToOwned ToString TryFrom TryInto Unpin Value Vec Write";
 
 /// The keywords of Rust that could be names in a spec.
 const KEYWORDS: [&str; 49] = [

@@ -54,8 +54,8 @@ impl Settings {
         options.view = args.view.clone().or(options.view.take());
         if let Some(names) = &args.oracles {
             options.oracles = names
-                .parse()
-                .map_err(|why: String| invalid("oracles", names, &why))?;
+                .parse::<modelfuzz_adapter::oracle::Selection>()
+                .map_err(|why| invalid("oracles", names, &why.to_string()))?;
         }
         if let Some(bug) = &args.inject {
             options.injected_bug = Some(injected_bug(target, bug)?);

@@ -70,7 +70,7 @@ impl Target for Toy {
                 bug: options.injected_bug.clone(),
                 writes: 0,
             })),
-            nodes => Err(format!("--nodes={nodes}: toy has 3 or 4 nodes")),
+            nodes => Err(format!("--nodes={nodes}: toy has 3 or 4 nodes").into()),
         }
     }
 }

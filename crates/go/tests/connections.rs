@@ -101,12 +101,12 @@ fn connections_transfer_everything_or_break() {
         .unwrap();
     let expected =
         "panic: modelfuzz: node 0 cannot send to node 0: expected another node from 0 to 1\n";
-    assert!(sends.starts_with(expected), "{sends}");
+    assert!(sends.to_string().starts_with(expected), "{sends}");
 
     let waits = modelfuzz_go::cluster(&program, 2, &[("waits".to_owned(), "1".to_owned())]).err();
     let expected = "the cluster is not ready after 1000 ticks: `Formed` returns false on n2\n\
                     latest output of a node:\nno leader";
-    assert_eq!(waits.as_deref(), Some(expected));
+    assert_eq!(waits.unwrap().to_string(), expected);
 
     // The connection breaks while the server has not read all data.
     let mut ends =

@@ -158,7 +158,8 @@ impl ClusterFile {
             ));
         }
         for node in self.commands.keys() {
-            node.parse::<modelfuzz_adapter::node::NodeId>()?;
+            node.parse::<modelfuzz_adapter::node::NodeId>()
+                .map_err(|error| error.to_string())?;
         }
         self.form
             .iter()
@@ -205,7 +206,9 @@ impl ClusterFile {
             .split_once(' ')
             .ok_or_else(|| format!("invalid request `{request}`: expected a node and a request"))?;
         Ok((
-            node.parse::<modelfuzz_adapter::node::NodeId>()?.index(),
+            node.parse::<modelfuzz_adapter::node::NodeId>()
+                .map_err(|error| error.to_string())?
+                .index(),
             request,
         ))
     }

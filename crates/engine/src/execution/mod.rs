@@ -17,7 +17,7 @@ use modelfuzz_adapter::observation::{Observation, Observe};
 use modelfuzz_adapter::oracle::{Kind, Selection};
 use modelfuzz_adapter::schedule::{Choice, Kind as ChoiceKind, Rng, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
-use modelfuzz_adapter::{Options, Target, TargetError};
+use modelfuzz_adapter::{Options, Target};
 use modelfuzz_tla::LoadError;
 use progress::Progress;
 
