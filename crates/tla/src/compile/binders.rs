@@ -7,7 +7,7 @@ use crate::source::Span;
 
 use super::env::{Binding, Env, Frame};
 use super::info::{Code, Info};
-use super::ir::{Bind, Binder, Expr, Kind, PathExpr, RecursiveExpr, SlotId, Step, Target};
+use super::ir::{Bind, Binder, Kind, PathExpr, RecursiveExpr, SlotId, Step, Target};
 use super::{Compiler, Result};
 
 /// The error for a name without a set, as in `\E x : p`.

@@ -246,7 +246,7 @@ impl<'r> Machine<'r> {
                         break;
                     };
 
-                    for part in &parts[..at] {
+                    for part in &parts[..index] {
                         explanation.add_true(part);
                     }
                     passed = passed.saturating_add(index as u32);

@@ -369,7 +369,7 @@ impl EvalError {
         for (index, call) in self.chain.iter().enumerate() {
             let (name, span) = call;
             // A recursive operator calls itself at the same place again and again.
-            if !self.chain[..at].contains(call) {
+            if !self.chain[..index].contains(call) {
                 diagnostic = diagnostic.label(*span, format!("in `{name}`, called here"));
             }
         }
