@@ -1,25 +1,24 @@
 //! Differences between values, described by the innermost parts that differ.
 
-use std::fmt::Write;
-
 use crate::State;
 use crate::value::{Set, Symbol, Value};
 
 /// The number of differences that are listed.
-const LISTED: usize = 12;
+const MAX_LISTED: usize = 12;
 
-/// The number of differences after which the search stops. Parts that a value shares are compared each time, so there can
-/// be a huge number of differences.
+/// The number of differences after which the search stops. Parts that a value shares are compared
+/// each time, so there can be a huge number of differences.
 const MAX_FOUND: usize = 1_000;
 
-/// The length of a path such as `log[2].term`, in bytes, above which parts are not compared one by one.
+/// The length of a path such as `log[2].term`, in bytes, above which parts are not compared one by
+/// one.
 const MAX_PATH: usize = 1_000;
 
 /// The length of a value in [`Comparison::differences`], in bytes.
-const DIFFERENCE_VALUE: usize = 300;
+const MAX_DIFFERENCE_VALUE: usize = 300;
 
 /// The length of a value in [`changes`], in bytes.
-const CHANGE_VALUE: usize = 10_000;
+const MAX_CHANGE_VALUE: usize = 10_000;
 
 /// Two values that should be equal.
 #[derive(Clone, Debug)]
@@ -33,7 +32,8 @@ pub struct Comparison {
 }
 
 impl Comparison {
-    /// Describes the differences, one per line, such as `log[2].term: the spec has 1, the event has 2`.
+    /// Describes the differences, one per line, such as
+    /// `log[2].term: the spec has 1, the event has 2`.
     pub fn differences(&self) -> Vec<String> {
         let mut lines = Vec::new();
         self.compare(
@@ -45,12 +45,14 @@ impl Comparison {
         shortened(lines, &self.place, "differences")
     }
 
-    /// Returns whether one of the values has parts. Otherwise, the differences say no more than the two values.
+    /// Returns whether one of the values has parts. Otherwise, the differences say no more than the
+    /// two values.
     pub fn has_parts(&self) -> bool {
         has_parts(&self.first.1) || has_parts(&self.second.1)
     }
 
-    /// Checks whether [`Comparison::differences`] describes `value`: it is one of the two values, and it has parts.
+    /// Checks whether [`Comparison::differences`] describes `value`: it is one of the two values,
+    /// and it has parts.
     pub fn covers(&self, value: &Value) -> bool {
         has_parts(value) && (*value == self.first.1 || *value == self.second.1)
     }
@@ -62,31 +64,29 @@ impl Comparison {
         second: Option<&Value>,
         lines: &mut Vec<String>,
     ) {
-        match (first, second) {
-            (Some(first), Some(second)) if first == second => {}
-            _ if lines.len() >= MAX_FOUND => {}
-            (Some(_), Some(_)) if place.len() > MAX_PATH => {
-                self.push_difference(place, first, second, lines)
-            }
-            (Some(Value::Set(first)), Some(Value::Set(second))) => {
-                self.compare_sets(place, first, second, lines)
-            }
-            (Some(one), Some(other)) => match (one.domain(), other.domain()) {
-                (Some(domain), Some(others)) => {
-                    let more = others.iter().filter(|argument| !domain.contains(argument));
-                    for argument in domain.iter().chain(more) {
-                        self.compare(
-                            &path_to(place, argument, DIFFERENCE_VALUE),
-                            one.apply(argument),
-                            other.apply(argument),
-                            lines,
-                        );
-                    }
-                }
-                _ => self.push_difference(place, first, second, lines),
-            },
-            _ => self.push_difference(place, first, second, lines),
+        if first == second || lines.len() >= MAX_FOUND {
+            return;
         }
+
+        if let (Some(first), Some(second)) = (first, second)
+            && place.len() <= MAX_PATH
+        {
+            if let (Value::Set(first), Value::Set(second)) = (first, second) {
+                self.compare_sets(place, first, second, lines);
+                return;
+            }
+
+            if let (Some(domain), Some(other_domain)) = (first.domain(), second.domain()) {
+                let added = other_domain.iter().filter(|key| !domain.contains(key));
+                for key in domain.iter().chain(added) {
+                    let path = path_to(place, key, MAX_DIFFERENCE_VALUE);
+                    self.compare(&path, first.apply(key), second.apply(key), lines);
+                }
+                return;
+            }
+        }
+
+        self.push_difference(place, first, second, lines);
     }
 
     fn push_difference(
@@ -96,11 +96,11 @@ impl Comparison {
         second: Option<&Value>,
         lines: &mut Vec<String>,
     ) {
-        let shown = |value: Option<&Value>| {
-            value.map_or("nothing".to_owned(), |value| {
-                value.brief(DIFFERENCE_VALUE).to_string()
-            })
+        let shown = |value: Option<&Value>| match value {
+            Some(value) => value.brief(MAX_DIFFERENCE_VALUE).to_string(),
+            None => "nothing".to_owned(),
         };
+
         lines.push(format!(
             "{place}: {} {}, {} {}",
             self.first.0,
@@ -117,7 +117,7 @@ impl Comparison {
         ] {
             let only = set.iter().filter(|element| !other.contains(element));
             let only: Vec<String> = only
-                .map(|element| element.brief(DIFFERENCE_VALUE).to_string())
+                .map(|element| element.brief(MAX_DIFFERENCE_VALUE).to_string())
                 .collect();
             if !only.is_empty() {
                 lines.push(format!("{place}: only {word}: {}", only.join(", ")));
@@ -131,20 +131,22 @@ fn has_parts(value: &Value) -> bool {
     value.as_set().is_ok() || value.domain().is_some()
 }
 
-/// Describes the changes from one state to the next, one per line, like [`changes`]. `variables` has the names of the
-/// variables in the order of their values.
+/// Describes the changes from one state to the next, one per line, like [`changes`]. `variables`
+/// has the names of the variables in the order of their values.
 pub fn state_changes(variables: &[Symbol], before: &State, after: &State) -> Vec<String> {
     let values = before.values().iter().zip(after.values());
-    variables
-        .iter()
-        .zip(values)
-        .flat_map(|(name, (old, new))| changes(name.as_str(), old, new))
-        .collect()
+
+    let mut lines = Vec::new();
+    for (name, (old, new)) in variables.iter().zip(values) {
+        lines.extend(changes(name.as_str(), old, new));
+    }
+    lines
 }
 
 /// Describes the changes of a variable, one per line.
 ///
-/// A line is `term[n1]: 1 -> 2` for a new value, or `votes: -n1 +n2` for elements that a set has lost and gained.
+/// A line is `term[n1]: 1 -> 2` for a new value, or `votes: -n1 +n2` for elements that a set has
+/// lost and gained.
 pub fn changes(name: &str, old: &Value, new: &Value) -> Vec<String> {
     let mut lines = Vec::new();
     compare(name, old, new, &mut lines);
@@ -155,6 +157,7 @@ fn compare(place: &str, old: &Value, new: &Value, lines: &mut Vec<String>) {
     if old == new || lines.len() >= MAX_FOUND {
         return;
     }
+
     match (old, new) {
         (Value::Set(before), Value::Set(after)) => compare_sets(place, before, after, lines),
         (Value::Seq(_), Value::Seq(_)) => lines.push(replacement(place, old, new)),
@@ -171,18 +174,18 @@ fn compare(place: &str, old: &Value, new: &Value, lines: &mut Vec<String>) {
 fn replacement(place: &str, old: &Value, new: &Value) -> String {
     format!(
         "{place}: {} -> {}",
-        old.brief(CHANGE_VALUE),
-        new.brief(CHANGE_VALUE)
+        old.brief(MAX_CHANGE_VALUE),
+        new.brief(MAX_CHANGE_VALUE)
     )
 }
 
 fn compare_sets(place: &str, before: &Set, after: &Set, lines: &mut Vec<String>) {
     let mut line = format!("{place}:");
     for removed in before.iter().filter(|element| !after.contains(element)) {
-        let _ = write!(line, " -{}", removed.brief(CHANGE_VALUE));
+        line += &format!(" -{}", removed.brief(MAX_CHANGE_VALUE));
     }
     for added in after.iter().filter(|element| !before.contains(element)) {
-        let _ = write!(line, " +{}", added.brief(CHANGE_VALUE));
+        line += &format!(" +{}", added.brief(MAX_CHANGE_VALUE));
     }
     lines.push(line);
 }
@@ -193,43 +196,40 @@ fn compare_functions(
     (new, after): (&Value, &Set),
     lines: &mut Vec<String>,
 ) {
-    for argument in before.iter() {
-        match (old.apply(argument), new.apply(argument)) {
-            (Some(value), None) => lines.push(format!(
-                "{place}: -{} (was {})",
-                argument.brief(CHANGE_VALUE),
-                value.brief(CHANGE_VALUE)
-            )),
-            (Some(value), Some(changed)) => compare(
-                &path_to(place, argument, CHANGE_VALUE),
+    for key in before.iter() {
+        let value = old.apply(key).expect("the key is in the domain");
+        if let Some(changed) = new.apply(key) {
+            compare(
+                &path_to(place, key, MAX_CHANGE_VALUE),
                 value,
                 changed,
                 lines,
-            ),
-            _ => {}
+            );
+        } else {
+            let key = key.brief(MAX_CHANGE_VALUE);
+            let value = value.brief(MAX_CHANGE_VALUE);
+            lines.push(format!("{place}: -{key} (was {value})"));
         }
     }
-    for argument in after.iter().filter(|argument| !before.contains(argument)) {
-        if let Some(value) = new.apply(argument) {
-            lines.push(format!(
-                "{place}: +{} (is {})",
-                argument.brief(CHANGE_VALUE),
-                value.brief(CHANGE_VALUE)
-            ));
-        }
+
+    for key in after.iter().filter(|key| !before.contains(key)) {
+        let value = new.apply(key).expect("the key is in the domain");
+        let key = key.brief(MAX_CHANGE_VALUE);
+        let value = value.brief(MAX_CHANGE_VALUE);
+        lines.push(format!("{place}: +{key} (is {value})"));
     }
 }
 
 /// Keeps the first lines and counts the others.
 fn shortened(mut lines: Vec<String>, place: &str, what: &str) -> Vec<String> {
-    if lines.len() > LISTED {
-        let more = lines.len() - LISTED;
+    if lines.len() > MAX_LISTED {
+        let more = lines.len() - MAX_LISTED;
         let at_least = if lines.len() < MAX_FOUND {
             ""
         } else {
             "at least "
         };
-        lines.truncate(LISTED);
+        lines.truncate(MAX_LISTED);
         lines.push(format!("{place}: {at_least}{more} more {what}"));
     }
     lines
@@ -242,6 +242,7 @@ fn path_to(place: &str, argument: &Value, limit: usize) -> String {
     } else {
         place.to_owned()
     };
+
     match argument {
         Value::Str(field) => format!("{place}.{field}"),
         other => format!("{place}[{}]", other.brief(limit)),
@@ -285,6 +286,7 @@ mod tests {
             differences(entry(1), entry(2)),
             ["x.term: A has 1, B has 2"]
         );
+
         let logs = (
             Value::seq(vec![entry(1), entry(1)]),
             Value::seq(vec![entry(3)]),
@@ -316,6 +318,7 @@ mod tests {
             lines.len() == 1 && lines[0].starts_with("x[1][1]") && lines[0].len() < 3 * MAX_PATH,
             "{lines:?}"
         );
+
         let shared = |end: i64| {
             (0..60).fold(Value::Int(end), |value, _| {
                 Value::seq(vec![value.clone(), value])
@@ -328,7 +331,8 @@ mod tests {
         );
     }
 
-    /// Nests pairs of two equal values. The text of the result is exponentially longer than its memory.
+    /// Nests pairs of two equal values. The text of the result is exponentially longer than its
+    /// memory.
     fn doubled(times: usize) -> Value {
         (0..times).fold(Value::Int(1), |value, _| {
             Value::seq(vec![value.clone(), value])
@@ -339,7 +343,7 @@ mod tests {
     fn changes_print_only_the_beginning_of_huge_values() {
         let lines = changes("x", &doubled(60), &doubled(61));
         assert!(
-            lines.len() == 1 && lines[0].len() < 3 * CHANGE_VALUE,
+            lines.len() == 1 && lines[0].len() < 3 * MAX_CHANGE_VALUE,
             "{}",
             lines[0].len()
         );

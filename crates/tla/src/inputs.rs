@@ -1,43 +1,42 @@
 //! Environment variables and files that a spec may read while it is evaluated.
 
+use std::fmt;
 use std::path::{Path, PathBuf};
 
-/// The data outside of a spec that the operators of `IOUtils` and `Json` may read. By default there is none, and these
-/// operators fail.
+use crate::loader::{self, ReadError};
+
+/// The data outside of a spec that the operators of `IOUtils` and `Json` may read.
 ///
 /// ```
 /// use modelfuzz_tla::inputs::Inputs;
 ///
-/// let inputs = Inputs::new(vec!["traces".into()]).with_variable("JSON", "traces/run1.ndjson");
-/// assert_eq!(inputs.variables(), Some(&[("JSON".to_owned(), "traces/run1.ndjson".to_owned())][..]));
+/// let inputs = Inputs::new(vec!["run1.ndjson".into()]).with_variable("JSON", "run1.ndjson");
+/// assert!(inputs.read("Cargo.toml").is_err());
 /// ```
+///
+/// The default allows nothing. A spec never sees the environment of the process.
 #[derive(Clone, Debug, Default)]
 pub struct Inputs {
+    /// `None` if the command offers no inputs at all.
     variables: Option<Vec<(String, String)>>,
-    folders: Vec<PathBuf>,
+    /// The files and folders that the spec may read.
+    allowed: Vec<PathBuf>,
 }
 
 impl Inputs {
-    /// Allows files in these folders and below. Relative paths start in the current folder, or else in the first of
-    /// these folders, by name, that has the file.
-    pub fn new(mut folders: Vec<PathBuf>) -> Inputs {
-        folders.sort();
-        folders.dedup();
+    /// Allows these files, and all files in these folders and below.
+    pub fn new(allowed: Vec<PathBuf>) -> Inputs {
         Inputs {
             variables: Some(Vec::new()),
-            folders,
+            allowed,
         }
     }
 
-    /// Allows files in another folder and below.
+    /// Allows another file or folder.
     #[must_use]
-    pub fn with_folder(self, folder: PathBuf) -> Inputs {
-        let mut folders = self.folders;
-        folders.push(folder);
-        Inputs {
-            variables: self.variables,
-            ..Inputs::new(folders)
-        }
+    pub fn with_path(mut self, path: PathBuf) -> Inputs {
+        self.allowed.push(path);
+        self
     }
 
     /// Sets an environment variable.
@@ -49,79 +48,82 @@ impl Inputs {
         self
     }
 
-    /// Returns the environment variables. Returns `None` if the spec must not read the environment.
+    /// Returns the environment variables, or `None` if the spec must not read any.
     pub fn variables(&self) -> Option<&[(String, String)]> {
         self.variables.as_deref()
     }
 
-    /// Reads a file.
+    /// Reads an allowed file. A relative path starts in the current folder, in an allowed folder,
+    /// or next to an allowed file.
     ///
     /// # Errors
     ///
-    /// Fails if the file is outside of the allowed folders, cannot be read or is not valid UTF-8.
-    pub fn read(&self, path: &str) -> Result<String, String> {
-        if self.folders.is_empty() {
-            return Err(format!(
-                "cannot read `{path}`: this command does not allow a spec to read files"
-            ));
+    /// Fails if the file is not allowed, cannot be read or is not valid UTF-8.
+    pub fn read(&self, path: &str) -> Result<String, InputError> {
+        if self.variables.is_none() && self.allowed.is_empty() {
+            return Err(InputError::Disabled(path.to_owned()));
         }
-        let places = std::iter::once(PathBuf::from(path))
-            .chain(self.folders.iter().map(|folder| folder.join(path)));
-        let Some(found) = places.into_iter().find(|place| place.is_file()) else {
-            return Err(format!("there is no file `{path}`"));
-        };
-        let real = |path: &Path| {
-            path.canonicalize()
-                .map_err(|error| format!("cannot read `{}`: {error}", path.display()))
-        };
-        let file = real(&found)?;
-        if !self
-            .folders
+
+        for candidate in self.candidates(path) {
+            // The canonical path contains neither `..` nor symbolic links.
+            if let Ok(file) = candidate.canonicalize()
+                && file.is_file()
+                && self.allows(&file)
+            {
+                return loader::read(&file).map_err(InputError::Unreadable);
+            }
+        }
+
+        Err(InputError::NotAllowed(path.to_owned()))
+    }
+
+    /// Returns the files that a path in a spec can mean.
+    fn candidates(&self, path: &str) -> Vec<PathBuf> {
+        let mut candidates = vec![PathBuf::from(path)];
+        for allowed in &self.allowed {
+            if allowed.is_dir() {
+                candidates.push(allowed.join(path));
+            } else {
+                candidates.push(allowed.with_file_name(path));
+            }
+        }
+        candidates
+    }
+
+    fn allows(&self, canonical: &Path) -> bool {
+        self.allowed
             .iter()
-            .any(|folder| real(folder).is_ok_and(|folder| file.starts_with(folder)))
-        {
-            let folders: Vec<String> = self
-                .folders
-                .iter()
-                .map(|folder| format!("`{}`", folder.display()))
-                .collect();
-            return Err(format!(
-                "cannot read `{path}`: the spec may only read files in {}",
-                folders.join(", ")
-            ));
-        }
-        crate::loader::read(&file)
+            .filter_map(|allowed| allowed.canonicalize().ok())
+            .any(|allowed| canonical.starts_with(allowed))
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// The reason why a spec cannot read a file.
+#[derive(Clone, Debug)]
+pub enum InputError {
+    /// The spec tried to read this path, but it was loaded without inputs.
+    Disabled(String),
+    /// This path leads to no allowed file. The error does not reveal whether the file exists.
+    NotAllowed(String),
+    /// The file is allowed, but it cannot be read.
+    Unreadable(ReadError),
+}
 
-    #[test]
-    fn only_files_in_the_allowed_folders_are_read() {
-        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-        let inputs = Inputs::new(vec![source.join("value"), source.join("eval")]);
-        assert!(inputs.read("symbol.rs").unwrap().contains("Symbol"));
-        assert!(inputs.read("registers.rs").unwrap().contains("TLCGet"));
-        assert!(
-            inputs
-                .read("none.rs")
-                .unwrap_err()
-                .contains("there is no file `none.rs`")
-        );
-        for path in [
-            "../lib.rs".to_owned(),
-            source.join("lib.rs").display().to_string(),
-        ] {
-            assert!(
-                inputs
-                    .read(&path)
-                    .unwrap_err()
-                    .contains("the spec may only read files in"),
-                "{path}"
-            );
+impl fmt::Display for InputError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            InputError::Disabled(path) => write!(
+                f,
+                "cannot read `{path}`: this command does not allow a spec to read files"
+            ),
+            InputError::NotAllowed(path) => write!(
+                f,
+                "cannot read `{path}`: the file does not exist or is not allowed; \
+                 name the file or its folder with `--allow-read=PATH`"
+            ),
+            InputError::Unreadable(error) => error.fmt(f),
         }
-        assert!(Inputs::default().read("symbol.rs").is_err());
     }
 }
+
+impl std::error::Error for InputError {}

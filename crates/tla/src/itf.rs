@@ -1,68 +1,71 @@
-//! Traces as JSON in the [Informal Trace Format](https://apalache-mc.org/docs/adr/015adr-trace.html) (ITF), which Apalache
-//! and several viewers use.
+//! Traces as JSON in the [Informal Trace
+//! Format](https://apalache-mc.org/docs/adr/015adr-trace.html) (ITF), which Apalache and several
+//! viewers use.
 
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Value as Json, json};
 
 use crate::State;
 use crate::value::Value;
 
 /// The largest nesting depth of a value in a trace. Deeper values are written as text.
-const DEPTH: u32 = 60;
+const MAX_DEPTH: u32 = 60;
 
-/// The largest number of values in a trace, including their parts. The rest of the trace is left out.
-const VALUES: usize = 2_000_000;
+/// The largest number of values in a trace, including their parts. The rest of the trace is left
+/// out.
+const MAX_VALUES: usize = 2_000_000;
 
 /// The largest integer that every JSON parser reads exactly.
-const EXACT: i64 = (1 << 53) - 1;
+const MAX_EXACT: i64 = (1 << 53) - 1;
 
-/// Returns a trace of states. `variables` has the names of the variables in the order of their values. `actions` has the
-/// action that led to each state, and may be empty. If the trace is too large, [`cut`] returns a message.
+/// Returns a trace of states. `variables` has the names of the variables in the order of their
+/// values. `actions` has the action that led to each state, and may be empty. If the trace is too
+/// large, [`cut`] returns a message.
 pub fn trace(variables: &[&str], states: &[State], actions: &[String]) -> Json {
-    let named = |state: &State| -> Vec<(String, Value)> {
-        variables
-            .iter()
-            .zip(state.values())
-            .map(|(name, value)| ((*name).to_owned(), value.clone()))
-            .collect()
-    };
-    trace_of(&states.iter().map(named).collect::<Vec<_>>(), actions)
+    let mut named = Vec::new();
+    for state in states {
+        let names = variables.iter().map(ToString::to_string);
+        named.push(names.zip(state.values().iter().cloned()).collect());
+    }
+
+    trace_of(&named, actions)
 }
 
 /// Returns a trace like [`trace`]. Each state is a list of names and values.
 pub fn trace_of(states: &[Vec<(String, Value)>], actions: &[String]) -> Json {
-    let variables: Vec<&String> = states
-        .first()
-        .map(|state| state.iter().map(|(name, _)| name).collect())
-        .unwrap_or_default();
+    let variables: Vec<&String> = match states.first() {
+        Some(state) => state.iter().map(|(name, _)| name).collect(),
+        None => Vec::new(),
+    };
+
     let mut writer = Writer {
-        left: VALUES,
+        left: MAX_VALUES,
         cut: false,
     };
-    let states: Vec<Json> = states
-        .iter()
-        .enumerate()
-        .map(|(index, state)| {
-            let mut meta = Map::from_iter([("index".to_owned(), json!(index))]);
-            if let Some(action) = actions.get(index) {
-                meta.insert("action".to_owned(), json!(action));
-            }
-            let mut fields = Map::from_iter([("#meta".to_owned(), Json::Object(meta))]);
-            fields.extend(
-                state
-                    .iter()
-                    .map(|(name, value)| (name.clone(), writer.value(value))),
-            );
-            Json::Object(fields)
-        })
-        .collect();
-    let mut meta = json!({"format": "ITF", "format-description": "https://apalache-mc.org/docs/adr/015adr-trace.html"});
-    if let Json::Object(meta) = &mut meta
-        && writer.cut
-    {
-        let why = format!("the trace has more than {VALUES} values; the rest is left out");
-        meta.insert(CUT.to_owned(), json!(why));
+    let mut objects = Vec::new();
+    for (index, state) in states.iter().enumerate() {
+        let mut object = json!({"#meta": {"index": index}});
+        if let Some(action) = actions.get(index) {
+            object["#meta"]["action"] = json!(action);
+        }
+        for (name, value) in state {
+            object[name] = writer.value(value);
+        }
+        objects.push(object);
     }
-    json!({"#meta": meta, "vars": variables, "states": states})
+
+    let mut meta = json!({
+        "format": "ITF",
+        "format-description": "https://apalache-mc.org/docs/adr/015adr-trace.html",
+    });
+    if writer.cut {
+        let reason = format!("the trace has more than {MAX_VALUES} values; the rest is left out");
+        meta[CUT] = json!(reason);
+    }
+
+    let mut trace = json!({"#meta": meta, "vars": variables});
+    // `json!` would copy all states.
+    trace["states"] = Json::Array(objects);
+    trace
 }
 
 /// The key of the message that [`cut`] returns.
@@ -83,15 +86,18 @@ impl Writer {
     fn value(&mut self, value: &Value) -> Json {
         let Some(left) = self.left.checked_sub(1) else {
             self.cut = true;
-            return json!({"#unserializable": format!("left out: the trace has more than {VALUES} values")});
+            let reason = format!("left out: the trace has more than {MAX_VALUES} values");
+            return json!({"#unserializable": reason});
         };
         self.left = left;
-        if value.depth() > DEPTH {
+
+        if value.depth() > MAX_DEPTH {
             return text(value);
         }
+
         match value {
             Value::Bool(value) => json!(value),
-            Value::Int(value) if (-EXACT..=EXACT).contains(value) => json!(value),
+            Value::Int(value) if (-MAX_EXACT..=MAX_EXACT).contains(value) => json!(value),
             Value::Int(value) => json!({"#bigint": value.to_string()}),
             Value::Str(symbol) | Value::Model(symbol) => json!(symbol.as_str()),
             Value::Seq(seq) => Json::Array(self.all(seq.as_slice())),
@@ -134,13 +140,14 @@ mod tests {
     fn values_are_converted_to_json() {
         let json = |value: &Value| {
             Writer {
-                left: VALUES,
+                left: MAX_VALUES,
                 cut: false,
             }
             .value(value)
         };
         let nested = (0..100).fold(Value::Int(0), |inner, _| Value::seq(vec![inner]));
         let function = Value::function(Set::new(vec![Value::model("a")]), vec![Value::Int(1)]);
+
         for (value, expected) in [
             (Value::Bool(true), json!(true)),
             (Value::Int(-5), json!(-5)),
@@ -168,6 +175,7 @@ mod tests {
         ] {
             assert_eq!(json(&value), expected);
         }
+
         assert!(json(&nested).get("#unserializable").is_some());
     }
 
@@ -177,6 +185,7 @@ mod tests {
             Value::seq(vec![value.clone(), value])
         });
         let trace = trace(&["n"], &[State::new(vec![shared])], &[]);
+
         assert_eq!(
             cut(&trace),
             Some("the trace has more than 2000000 values; the rest is left out")
@@ -192,6 +201,7 @@ mod tests {
             State::new(vec![Value::Int(1)]),
         ];
         let trace = trace(&["n"], &states, &["Init".to_owned(), "Next".to_owned()]);
+
         assert_eq!((&trace["vars"], cut(&trace)), (&json!(["n"]), None));
         assert_eq!(
             trace["states"][1],

@@ -1,12 +1,13 @@
 //! TLA+ for Rust: a parser, an evaluator and a model checker for TLA+ specifications.
 //!
-//! The crate reads the same modules and `.cfg` files as TLC, including the CommunityModules that specs use most. The
-//! parser is the crate [`modelfuzz_syntax`]. The other crates of modelfuzz are not needed.
+//! The crate reads the same modules and `.cfg` files as TLC, including the CommunityModules that
+//! specs use most. The parser is the crate [`modelfuzz_syntax`]. The other crates of modelfuzz are
+//! not needed.
 //!
 //! # Evaluate a spec
 //!
-//! [`Spec::load`] reads a module and its configuration through a [`loader::Loader`], here from memory. An [`Evaluator`]
-//! computes initial states, successors and the values of expressions:
+//! [`Spec::load`] reads a module and its configuration through a [`loader::Loader`], here from
+//! memory. An [`Evaluator`] computes initial states, successors and the values of expressions:
 //!
 //! ```
 //! use modelfuzz_tla::loader::Memory;
@@ -26,24 +27,24 @@
 //!     ("Counter.tla".to_owned(), module.to_owned()),
 //!     ("Counter.cfg".to_owned(), config.to_owned()),
 //! ]);
-//! let spec = Spec::load(&files, "Counter.tla", "Counter.cfg").map_err(|error| error.render())?;
+//! let spec = Spec::load(&files, "Counter.tla", "Counter.cfg")?;
 //!
 //! let mut evaluator = Evaluator::new(&spec);
-//! let initial = evaluator.initial_states(&spec).map_err(|error| error.message)?;
+//! let initial = evaluator.initial_states(&spec)?;
 //! assert_eq!(format!("{initial:?}"), "[[0, 0]]");
 //!
 //! let mut successors = Vec::new();
-//! evaluator
-//!     .successors(&spec, &initial[0], &mut |action, state| successors.push(format!("{action} {state:?}")))
-//!     .map_err(|error| error.message)?;
+//! evaluator.successors(&spec, &initial[0], &mut |action, state| {
+//!     successors.push(format!("{action} {state:?}"));
+//! })?;
 //! assert_eq!(successors, ["Add [1, 1]", "Add [2, 2]"]);
-//! # Ok::<(), String>(())
+//! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
 //! # Check a spec
 //!
-//! [`checker::check`] visits all reachable states in breadth-first order and checks invariants, properties and deadlocks.
-//! A violation comes with a shortest path from an initial state:
+//! [`checker::check`] visits all reachable states in breadth-first order and checks invariants,
+//! properties and deadlocks. A violation comes with a shortest path from an initial state:
 //!
 //! ```
 //! use modelfuzz_tla::Spec;
@@ -63,7 +64,7 @@
 //!     ("Counter.tla".to_owned(), module.to_owned()),
 //!     ("Counter.cfg".to_owned(), config.to_owned()),
 //! ]);
-//! let spec = Spec::load(&files, "Counter.tla", "Counter.cfg").map_err(|error| error.render())?;
+//! let spec = Spec::load(&files, "Counter.tla", "Counter.cfg")?;
 //!
 //! match check(&spec, CheckLimits::default()).verdict {
 //!     Verdict::Invariant { name, path } => {
@@ -72,13 +73,13 @@
 //!     }
 //!     other => panic!("{other:?}"),
 //! }
-//! # Ok::<(), String>(())
+//! # Ok::<(), modelfuzz_tla::LoadError>(())
 //! ```
 //!
 //! # Parse a module or an expression
 //!
-//! [`parse_module`] and [`parse_expression`] return syntax trees ([`ast`]), and [`pretty`] prints them. The
-//! documentation of [`modelfuzz_syntax`] has examples.
+//! [`parse_module`] and [`parse_expression`] return syntax trees ([`ast`]), and [`pretty`] prints
+//! them. The documentation of [`modelfuzz_syntax`] has examples.
 
 pub mod checker;
 mod compile;

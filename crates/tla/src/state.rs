@@ -5,7 +5,8 @@ use std::rc::Rc;
 
 use super::value::Value;
 
-/// A state: one value for each variable of a spec, in the order of [`Spec::variables`](super::spec::Spec::variables).
+/// A state: one value for each variable of a spec, in the order of
+/// [`Spec::variables`](super::spec::Spec::variables).
 #[derive(Clone, PartialEq, Eq)]
 pub struct State(Rc<[Value]>);
 
@@ -30,8 +31,8 @@ impl State {
     }
 
     /// Returns a 64-bit hash that is the same in every process and on every machine (see
-    /// [`FINGERPRINT_VERSION`](super::value::FINGERPRINT_VERSION)). Takes time proportional to the number of variables,
-    /// because values store their fingerprints.
+    /// [`FINGERPRINT_VERSION`](super::value::FINGERPRINT_VERSION)). Takes time proportional to the
+    /// number of variables, because values store their fingerprints.
     #[inline]
     pub fn fingerprint(&self) -> u64 {
         State::fingerprint_of(self.values().iter().map(Value::fingerprint))
@@ -50,7 +51,8 @@ impl State {
         hash
     }
 
-    /// Checks whether both states share their storage. This is faster than `==`, but may be false for equal states.
+    /// Checks whether both states share their storage. This is faster than `==`, but may be false
+    /// for equal states.
     pub fn same(&self, other: &State) -> bool {
         Rc::ptr_eq(&self.0, &other.0)
     }

@@ -1,11 +1,12 @@
 //! The standard modules.
 //!
-//! The CommunityModules that specs use most, and modules with theorems, are included as TLA+ text. If the user has a file
-//! with the same name, the user's module is loaded instead.
+//! The CommunityModules that specs use most, Apalache's modules, and modules with theorems are
+//! included as TLA+ text. If the user has a file with the same name, the user's module is loaded
+//! instead.
 //!
-//! The other modules, such as `Naturals`, consist of native operators. Native operators have no definition in TLA+. The
-//! evaluator implements them and passes their [`Signature`]s to the resolver. It may also implement operators that are
-//! defined in TLA+, because this is faster.
+//! The other modules, such as `Naturals`, consist of native operators. Native operators have no
+//! definition in TLA+. The evaluator implements them and passes their [`Signature`]s to the
+//! resolver. It may also implement operators that are defined in TLA+, because this is faster.
 
 use crate::hash::Map;
 
@@ -45,6 +46,7 @@ macro_rules! text {
 
 /// The modules that are written in TLA+, with their texts.
 static TEXTS: &[(&str, &str)] = &[
+    text!("Apalache"),
     text!("BagsExt"),
     text!("BagsTheorems"),
     text!("Bitwise"),
@@ -71,17 +73,20 @@ static TEXTS: &[(&str, &str)] = &[
     text!("SequencesExtTheorems"),
     text!("Statistics"),
     text!("UndirectedGraphs"),
+    text!("Variants"),
     text!("VectorClocks"),
     text!("WellFoundedInduction"),
     text!("_Possible"),
 ];
 
-/// Returns true if the module of this name consists of native operators, so that no file is searched.
+/// Returns true if the module of this name consists of native operators, so that no file is
+/// searched.
 pub fn is_standard(name: &str) -> bool {
     extended_by(name).is_some()
 }
 
-/// Returns the modules that a module with native operators extends. Returns `None` for all other modules.
+/// Returns the modules that a module with native operators extends. Returns `None` for all other
+/// modules.
 pub(crate) fn extended_by(name: &str) -> Option<&'static [&'static str]> {
     NATIVE
         .iter()
@@ -107,10 +112,12 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 
 /// Returns the module of native operators that defines an operator.
 pub(crate) fn module_of(natives: &Natives, operator: &str) -> Option<&'static str> {
-    let defines = |name: &&str| {
-        natives
-            .get(name)
-            .is_some_and(|all| all.iter().any(|native| native.name == operator))
-    };
-    NATIVE.iter().map(|(name, _)| *name).find(defines)
+    for (module, _) in NATIVE {
+        if let Some(signatures) = natives.get(module)
+            && signatures.iter().any(|native| native.name == operator)
+        {
+            return Some(module);
+        }
+    }
+    None
 }

@@ -169,13 +169,12 @@ fn depends(expr: &tree::Expr, env: &Env<'_>, names: &BoundSlots, left: &mut usiz
         ExprKind::Local(local) => return binding_depends(*local, env, names, left),
         // The definitions of a LET have no bindings yet.
         ExprKind::Let(..) | ExprKind::Part(_) => return true,
-        ExprKind::Call(callee, args) => {
-            if callee_depends(callee, env, names, left)
-                || args
-                    .iter()
-                    .any(|arg| operator_depends(arg, env, names, left))
-            {
-                return true;
+        ExprKind::Call(callee, _) if callee_depends(callee, env, names, left) => return true,
+        ExprKind::Call(_, args) => {
+            for arg in args {
+                if operator_depends(arg, env, names, left) {
+                    return true;
+                }
             }
         }
         _ => {}

@@ -23,26 +23,26 @@ pub struct Definitions {
 }
 
 impl Definitions {
-    /// Collects the operators of `modules`, except standard modules and those that `hidden` accepts.
+    /// Collects the operators of `modules`, except standard modules and those that `hidden`
+    /// accepts.
     pub fn new(
         modules: &[Module],
         config: &Config,
         hidden: impl Fn(&OpDef) -> bool,
     ) -> Definitions {
         let mut by_name = Map::default();
-        for unit in modules
-            .iter()
-            .filter(|module| !module.standard)
-            .flat_map(|module| &module.units)
-        {
-            if let Unit::Operator(def) = unit
-                && !hidden(def)
-            {
-                by_name
-                    .entry(def.name.name.clone())
-                    .or_insert_with(|| def.clone());
+        for module in modules.iter().filter(|module| !module.standard) {
+            for unit in &module.units {
+                if let Unit::Operator(def) = unit
+                    && !hidden(def)
+                {
+                    by_name
+                        .entry(def.name.name.clone())
+                        .or_insert_with(|| def.clone());
+                }
             }
         }
+
         let pairs = config.substitutions.iter();
         let replaced = pairs
             .map(|pair| (pair.name.name.clone(), pair.replacement.name.clone()))
@@ -61,13 +61,11 @@ impl Definitions {
 }
 
 impl Spec {
-    /// Returns the places of the conditions of an action, without duplicates. Conditions are the conjuncts that
-    /// assign no variable. Conditions inside recursive operators are left out.
+    /// Returns the places of the conditions of an action, without duplicates. Conditions are the
+    /// conjuncts that assign no variable. Conditions inside recursive operators are left out.
     pub fn conjuncts(&self, action: ActionId) -> Vec<Span> {
         let mut spans = Vec::new();
-        if let Some(entry) = self.program.actions.get(action.0 as usize) {
-            self.conjuncts_of(&entry.code, &mut spans);
-        }
+        self.conjuncts_of(&self.program.actions[action.0 as usize].code, &mut spans);
         spans
     }
 
@@ -75,7 +73,9 @@ impl Spec {
         match action {
             ir::Action::Guard(guard) => self.conditions(guard, spans),
             ir::Action::And(parts) | ir::Action::Or(parts) => {
-                parts.iter().for_each(|part| self.conjuncts_of(part, spans))
+                for part in parts {
+                    self.conjuncts_of(part, spans);
+                }
             }
             ir::Action::Exists(_, body) | ir::Action::All(_, body) | ir::Action::Let(_, body) => {
                 self.conjuncts_of(body, spans)
@@ -85,9 +85,12 @@ impl Spec {
                 self.conjuncts_of(&parts.2, spans);
             }
             ir::Action::Case(arms, other, _) => {
-                arms.iter()
-                    .for_each(|(_, body)| self.conjuncts_of(body, spans));
-                other.iter().for_each(|body| self.conjuncts_of(body, spans));
+                for (_, body) in arms {
+                    self.conjuncts_of(body, spans);
+                }
+                if let Some(body) = other {
+                    self.conjuncts_of(body, spans);
+                }
             }
             ir::Action::Compose(both, _) => {
                 self.conjuncts_of(&both.first, spans);
@@ -101,12 +104,17 @@ impl Spec {
         }
     }
 
-    /// Adds the conjuncts of a condition, split in the same way as in [`FailedCondition`](crate::FailedCondition).
+    /// Adds the conjuncts of a condition, split in the same way as in
+    /// [`FailedCondition`](crate::FailedCondition).
     fn conditions(&self, expr: &ir::Expr, spans: &mut Vec<Span>) {
         let expr = expr.only_disjunct();
         match &expr.kind {
             ir::Kind::Let(_, body) => self.conditions(body, spans),
-            ir::Kind::And(parts) => parts.iter().for_each(|part| self.conditions(part, spans)),
+            ir::Kind::And(parts) => {
+                for part in parts {
+                    self.conditions(part, spans);
+                }
+            }
             _ => {
                 let span = self.span_of(expr.site);
                 if !spans.contains(&span) {
@@ -118,86 +126,98 @@ impl Spec {
 
     /// Returns the initial predicate as a TLA+ expression that the root module can evaluate.
     ///
-    /// This is the name after `INIT`, or the conjuncts of the `SPECIFICATION` that are not temporal formulas. Returns
-    /// `None` if there are no such conjuncts, or if they are in an instantiated module.
+    /// This is the name after `INIT`, or the conjuncts of the `SPECIFICATION` that are not temporal
+    /// formulas. Returns `None` if there are no such conjuncts, or if they are in an instantiated
+    /// module.
     pub fn initial_predicate(&self) -> Option<String> {
         if let Some(init) = &self.config.init {
             return Some(init.name.to_string());
         }
+
         let name = &self.config.specification.as_ref()?.name;
-        let mut conjuncts = Vec::new();
-        match self.tree.entity(name)? {
-            Entity::Def(def, path) if path.is_empty() => {
-                let Body::Expr(body) = &self.tree.defs.get(def.0 as usize)?.body else {
-                    return None;
-                };
-                self.initial_conjuncts(body, &mut conjuncts)?;
-            }
+        let (_, body) = match self.tree.entity(name)? {
+            Entity::Def(def, path) if path.is_empty() => self.def(self.in_place_of(*def))?,
             _ => return None,
+        };
+
+        let conjuncts = self.initial_conjuncts(body)?;
+        if conjuncts.is_empty() {
+            return None;
         }
-        (!conjuncts.is_empty()).then(|| conjuncts.join(" /\\ "))
+        Some(conjuncts.join(" /\\ "))
     }
 
-    fn initial_conjuncts(&self, expr: &Expr, conjuncts: &mut Vec<String>) -> Option<()> {
+    /// Returns the texts of the conjuncts that are not temporal, or `None` if one cannot be copied.
+    fn initial_conjuncts(&self, expr: &Expr) -> Option<Vec<String>> {
         match &*expr.kind {
-            ExprKind::And(parts) | ExprKind::Builtin(Builtin::And, parts) => parts
-                .iter()
-                .try_for_each(|part| self.initial_conjuncts(part, conjuncts)),
+            ExprKind::And(parts) | ExprKind::Builtin(Builtin::And, parts) => {
+                let mut conjuncts = Vec::new();
+                for part in parts {
+                    conjuncts.extend(self.initial_conjuncts(part)?);
+                }
+                Some(conjuncts)
+            }
             ExprKind::Call(Callee::Def(def, path), args)
                 if self.levels.of(*def) > Level::Action =>
             {
-                let Body::Expr(body) = &self.tree.defs.get(def.0 as usize)?.body else {
+                let (def, body) = self.def(self.in_place_of(*def))?;
+                if def.recursive || !path.is_empty() || !args.is_empty() {
                     return None;
-                };
-                (path.is_empty() && args.is_empty()).then_some(())?;
-                self.initial_conjuncts(body, conjuncts)
+                }
+                self.initial_conjuncts(body)
             }
-            _ if self.is_temporal(expr) => Some(()),
+            _ if self.is_temporal(expr) => Some(Vec::new()),
             _ => {
-                // A list of conjuncts depends on its columns, so it cannot be copied if it has several lines.
+                // A list of conjuncts depends on its columns, so it cannot be copied if it has
+                // several lines.
                 let text = self.sources.text(expr.span);
-                conjuncts.push(if text.contains('\n') {
+                if text.contains('\n') {
                     return None;
-                } else {
-                    format!("({text})")
-                });
-                Some(())
+                }
+                Some(vec![format!("({text})")])
             }
         }
     }
 
     fn is_temporal(&self, expr: &Expr) -> bool {
-        let itself = match &*expr.kind {
+        let mut temporal = match &*expr.kind {
             ExprKind::Fairness(..) | ExprKind::Square(..) | ExprKind::Angle(..) => true,
             ExprKind::Call(Callee::Def(def, _), _) => self.levels.of(*def) > Level::Action,
             _ => false,
         };
-        let mut temporal = itself;
+
         expr.children(&mut |part| temporal |= self.is_temporal(part));
         temporal
     }
 
-    /// Returns the definitions visible in the root module that `name` uses, directly or through other definitions.
+    /// Returns the definitions visible in the root module that `name` uses, directly or through
+    /// other definitions.
     pub fn uses(&self, name: &str) -> BTreeSet<Rc<str>> {
-        let mut used = BTreeSet::new();
         let Some(Entity::Def(def, _)) = self.tree.entity(name) else {
             return BTreeSet::new();
         };
+
+        let mut used = BTreeSet::new();
         self.collect(*def, &mut used);
         used.remove(def);
-        let named = self.tree.visible.iter().filter(|(_, entity)| match entity {
-            Entity::Def(def, _) => used.contains(def),
-            _ => false,
-        });
-        named.map(|(name, _)| name.clone()).collect()
+
+        let mut names = BTreeSet::new();
+        for (name, entity) in &self.tree.visible {
+            if let Entity::Def(def, _) = entity
+                && used.contains(def)
+            {
+                names.insert(name.clone());
+            }
+        }
+        names
     }
 
     fn collect(&self, def: DefId, used: &mut BTreeSet<DefId>) {
         if !used.insert(def) {
             return;
         }
-        let body = self.tree.defs.get(def.0 as usize).map(|def| &def.body);
-        if let Some(Body::Expr(body) | Body::Function(_, body)) = body {
+
+        if let Body::Expr(body) | Body::Function(_, body) = &self.tree.defs[def.0 as usize].body {
             self.collect_of(body, used);
         }
     }
@@ -206,7 +226,9 @@ impl Spec {
         match &*expr.kind {
             ExprKind::Call(callee, args) => {
                 self.collect_callee(callee, used);
-                args.iter().for_each(|arg| self.collect_arg(arg, used));
+                for arg in args {
+                    self.collect_arg(arg, used);
+                }
             }
             ExprKind::Let(definitions, _) => {
                 for definition in definitions {
@@ -221,6 +243,7 @@ impl Spec {
             }
             _ => {}
         }
+
         expr.children(&mut |part| self.collect_of(part, used));
     }
 
@@ -241,8 +264,9 @@ impl Spec {
 
 /// A parameter of an action that only the next-state relation restricts.
 ///
-/// In `Next == \E m \in msgs : Receive(m)`, the parameter `m` of `Receive` is one if the body of `Receive` does not
-/// check that `m` is in a set. A user who evaluates `Receive` alone accepts any `m`.
+/// In `Next == \E m \in msgs : Receive(m)`, the parameter `m` of `Receive` is one if the body of
+/// `Receive` does not check that `m` is in a set. A user who evaluates `Receive` alone accepts any
+/// `m`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UncheckedParameter {
     /// The name of the action.
@@ -254,10 +278,11 @@ pub struct UncheckedParameter {
 }
 
 impl Spec {
-    /// Returns the parameters that the next-state relation takes from a set that depends on the state, although the
-    /// action does not check them.
+    /// Returns the parameters that the next-state relation takes from a set that depends on the
+    /// state, although the action does not check them.
     ///
-    /// Sets such as `1..Len(log)` and `{leader, Nil}` are left out, because actions usually compare such values.
+    /// Sets such as `1..Len(log)` and `{leader, Nil}` are left out, because actions usually compare
+    /// such values.
     pub fn unchecked_parameters(&self) -> Vec<UncheckedParameter> {
         let mut finder = ParameterFinder {
             spec: self,
@@ -265,6 +290,7 @@ impl Spec {
             visited: Set::default(),
             found: Vec::new(),
         };
+
         let relation = self
             .config
             .next
@@ -277,34 +303,27 @@ impl Spec {
     }
 
     fn def(&self, id: DefId) -> Option<(&Def, &Expr)> {
-        match self.tree.defs.get(id.0 as usize) {
-            Some(
-                def @ Def {
-                    body: Body::Expr(body),
-                    ..
-                },
-            ) => Some((def, body)),
+        let def = &self.tree.defs[id.0 as usize];
+        match &def.body {
+            Body::Expr(body) => Some((def, body)),
             _ => None,
         }
     }
 
     /// Returns whether an expression refers to a variable, directly or through definitions.
     fn reads_state(&self, expr: &Expr) -> bool {
-        let itself = match &*expr.kind {
-            ExprKind::Decl(id) => self
-                .tree
-                .decls
-                .get(id.0 as usize)
-                .is_some_and(|decl| decl.variable),
+        let mut reads = match &*expr.kind {
+            ExprKind::Decl(id) => self.tree.decls[id.0 as usize].variable,
             ExprKind::Call(Callee::Def(def, _), _) => self.levels.of(*def) >= Level::State,
             _ => false,
         };
-        let mut reads = itself;
+
         expr.children(&mut |part| reads |= self.reads_state(part));
         reads
     }
 
-    /// Returns whether an expression is true only if the bound name `local` is in a set that depends on the state.
+    /// Returns whether an expression is true only if the bound name `local` is in a set that
+    /// depends on the state.
     fn checks_membership(&self, expr: &Expr, local: LocalId) -> bool {
         let checks = |part: &Expr| self.checks_membership(part, local);
         match &*expr.kind {
@@ -319,16 +338,17 @@ impl Spec {
                 checks(condition) || (checks(then) && checks(otherwise))
             }
             ExprKind::Builtin(Builtin::In, parts) => {
-                matches!(parts.as_slice(), [element, set] if local_of(element) == Some(local) && self.reads_state(set))
+                local_of(&parts[0]) == Some(local) && self.reads_state(&parts[1])
             }
-            ExprKind::Call(Callee::Def(id, _), args) => self.def(*id).is_some_and(|(def, body)| {
-                let mut passed = def
-                    .params
-                    .iter()
-                    .zip(args)
-                    .filter(|(_, arg)| argument_local(arg) == Some(local));
-                !def.recursive && passed.any(|(param, _)| self.checks_membership(body, param.local))
-            }),
+            ExprKind::Call(Callee::Def(id, _), args) => match self.def(*id) {
+                Some((def, body)) if !def.recursive => {
+                    def.params.iter().zip(args).any(|(param, arg)| {
+                        argument_local(arg) == Some(local)
+                            && self.checks_membership(body, param.local)
+                    })
+                }
+                _ => false,
+            },
             _ => false,
         }
     }
@@ -351,7 +371,8 @@ fn argument_local(arg: &Arg) -> Option<LocalId> {
     }
 }
 
-/// Follows bound names from the quantifiers of the next-state relation to the parameters of actions.
+/// Follows bound names from the quantifiers of the next-state relation to the parameters of
+/// actions.
 struct ParameterFinder<'s> {
     spec: &'s Spec,
     /// The bound names that come from a set that depends on the state, with the place of this set.
@@ -366,11 +387,11 @@ impl<'s> ParameterFinder<'s> {
         match &*expr.kind {
             ExprKind::Quantifier(Quantifier::Exists, binders, body) => {
                 for binder in binders {
-                    let set = binder
-                        .set
-                        .as_ref()
-                        .filter(|set| !self.is_listed(set) && self.spec.reads_state(set));
-                    if let (Pattern::Name(local), Some(set)) = (&binder.pattern, set) {
+                    if let Pattern::Name(local) = &binder.pattern
+                        && let Some(set) = &binder.set
+                        && !self.is_listed(set)
+                        && self.spec.reads_state(set)
+                    {
                         self.sets.insert(*local, set.span);
                     }
                 }
@@ -384,12 +405,9 @@ impl<'s> ParameterFinder<'s> {
     /// Returns whether a set is a range or an enumeration: `a..b` or `{a, b}`.
     fn is_listed(&self, set: &Expr) -> bool {
         match &*set.kind {
-            ExprKind::Call(Callee::Def(def, _), _) => self
-                .spec
-                .tree
-                .defs
-                .get(def.0 as usize)
-                .is_some_and(|def| &*def.name == ".."),
+            ExprKind::Call(Callee::Def(def, _), _) => {
+                &*self.spec.tree.defs[def.0 as usize].name == ".."
+            }
             ExprKind::SetEnum(_) => true,
             _ => false,
         }
@@ -401,6 +419,7 @@ impl<'s> ParameterFinder<'s> {
         let Some((def, body)) = spec.def(id).filter(|_| spec.levels.of(id) >= Level::Action) else {
             return;
         };
+
         let sets: Vec<Option<Span>> = args
             .iter()
             .map(|arg| argument_local(arg).and_then(|local| self.sets.get(&local).copied()))
@@ -408,19 +427,16 @@ impl<'s> ParameterFinder<'s> {
         if !self.visited.insert((id, sets.clone())) {
             return;
         }
+
         for (param, set) in def.params.iter().zip(sets) {
             let Some(set) = set else {
                 self.sets.remove(&param.local);
                 continue;
             };
+
             self.sets.insert(param.local, set);
             if !spec.checks_membership(body, param.local) {
-                let parameter = spec
-                    .tree
-                    .locals
-                    .get(param.local.0 as usize)
-                    .map(|local| local.name.clone());
-                let parameter = parameter.unwrap_or_else(|| Rc::from("?"));
+                let parameter = spec.tree.locals[param.local.0 as usize].name.clone();
                 self.found.push(UncheckedParameter {
                     action: def.name.clone(),
                     parameter,
@@ -428,6 +444,7 @@ impl<'s> ParameterFinder<'s> {
                 });
             }
         }
+
         self.visit(body);
     }
 }

@@ -19,144 +19,54 @@ impl Spec {
     pub(super) fn compile(&mut self) -> Vec<Diagnostic> {
         let mut errors = Vec::new();
         let config = self.config.clone();
-        let mut take = |result: Result<(), Diagnostic>| errors.extend(result.err());
-        if let Some(name) = &config.specification {
-            take(self.compile_specification(name));
-        }
-        if let Some(name) = &config.init {
-            take(
-                self.compile_relation(name, true)
-                    .map(|id| self.init = Some(id)),
-            );
-        }
-        if let Some(name) = &config.next {
-            take(
-                self.compile_relation(name, false)
-                    .map(|id| self.next = Some(id)),
-            );
-        }
-        for name in &config.invariants {
-            take(
-                self.compile_predicate(name, "an invariant")
-                    .map(|id| self.invariants.push((name.name.clone(), id))),
-            );
-        }
-        for name in &config.constraints {
-            take(
-                self.compile_predicate(name, "a constraint")
-                    .map(|id| self.constraints.push((name.name.clone(), id))),
-            );
-        }
-        for name in &config.action_constraints {
-            take(
-                self.compile_condition(name)
-                    .map(|id| self.action_constraints.push((name.name.clone(), id))),
-            );
-        }
-        if let Some(name) = &config.view {
-            take(
-                self.compile_predicate(name, "a view")
-                    .map(|id| self.view = Some(id)),
-            );
-        }
-        take(self.compile_assumptions());
+
+        self.compile_behaviour(&config, &mut errors);
+        self.compile_conditions(&config, &mut errors);
+        errors.extend(self.compile_assumptions().err());
         self.compile_checks(&config, &mut errors);
+
         errors
     }
 
-    fn compile_specification(&mut self, name: &Ident) -> Result<(), Diagnostic> {
-        let Spec {
-            tree,
-            settings,
-            program,
-            constants,
-            ..
-        } = self;
-        let (def, path) = plain_def(tree, name)?;
-        let relations = Compiler::new(tree, settings, program, constants)
-            .specification(&name.name, def, path)?;
-        (self.init, self.next) = relations.unzip();
-        Ok(())
-    }
-
-    /// Compiles the fairness conditions of a specification.
-    fn compile_fairness(&mut self, name: &Ident) -> Result<Formula, Diagnostic> {
-        let Spec {
-            tree,
-            settings,
-            program,
-            constants,
-            ..
-        } = self;
-        let (def, path) = plain_def(tree, name)?;
-        Compiler::new(tree, settings, program, constants).fairness(&name.name, def, path)
-    }
-
-    fn compile_relation(&mut self, name: &Ident, init: bool) -> Result<ActionId, Diagnostic> {
-        let Spec {
-            tree,
-            settings,
-            program,
-            constants,
-            levels,
-            ..
-        } = self;
-        let (def, path) = plain_def(tree, name)?;
-        if init {
-            check_level(levels, name, def, Level::State, "the initial predicate")?;
-        } else {
-            check_level(levels, name, def, Level::Action, "the next-state relation")?;
+    /// Compiles `SPECIFICATION`, `INIT` and `NEXT`.
+    fn compile_behaviour(&mut self, config: &Config, errors: &mut Vec<Diagnostic>) {
+        if let Some(name) = &config.specification {
+            errors.extend(self.compile_specification(name).err());
         }
-        Compiler::new(tree, settings, program, constants).relation(&name.name, def, path, init)
-    }
-
-    fn compile_predicate(&mut self, name: &Ident, what: &str) -> Result<ExprId, Diagnostic> {
-        let Spec {
-            tree,
-            settings,
-            program,
-            constants,
-            levels,
-            ..
-        } = self;
-        let (def, path) = plain_def(tree, name)?;
-        check_level(levels, name, def, Level::State, what)?;
-        Compiler::new(tree, settings, program, constants).expression(&name.name, def, path)
-    }
-
-    fn compile_condition(&mut self, name: &Ident) -> Result<ExprId, Diagnostic> {
-        let Spec {
-            tree,
-            settings,
-            program,
-            constants,
-            levels,
-            ..
-        } = self;
-        let (def, path) = plain_def(tree, name)?;
-        check_level(levels, name, def, Level::Action, "an action constraint")?;
-        Compiler::new(tree, settings, program, constants).condition(&name.name, def, path)
-    }
-
-    fn compile_assumptions(&mut self) -> Result<(), Diagnostic> {
-        let Spec {
-            tree,
-            settings,
-            program,
-            constants,
-            ..
-        } = self;
-        let name: Rc<str> = Rc::from("ASSUME");
-        for assumption in tree
-            .checked
-            .iter()
-            .filter_map(|at| tree.assumptions.get(*at))
-        {
-            let id =
-                Compiler::new(tree, settings, program, constants).statement(&name, assumption)?;
-            self.assumptions.push((name.clone(), id));
+        if let Some(name) = &config.init {
+            self.init = report(self.compile_relation(name, true), errors);
         }
-        Ok(())
+        if let Some(name) = &config.next {
+            self.next = report(self.compile_relation(name, false), errors);
+        }
+    }
+
+    /// Compiles the invariants, the constraints and the view.
+    fn compile_conditions(&mut self, config: &Config, errors: &mut Vec<Diagnostic>) {
+        for name in &config.invariants {
+            match self.compile_predicate(name, "an invariant") {
+                Ok(id) => self.invariants.push((name.name.clone(), id)),
+                Err(error) => errors.push(error),
+            }
+        }
+
+        for name in &config.constraints {
+            match self.compile_predicate(name, "a constraint") {
+                Ok(id) => self.constraints.push((name.name.clone(), id)),
+                Err(error) => errors.push(error),
+            }
+        }
+
+        for name in &config.action_constraints {
+            match self.compile_at(name, Level::Action, "an action constraint") {
+                Ok(id) => self.action_constraints.push((name.name.clone(), id)),
+                Err(error) => errors.push(error),
+            }
+        }
+
+        if let Some(name) = &config.view {
+            self.view = report(self.compile_predicate(name, "a view"), errors);
+        }
     }
 
     /// Compiles the statements that only the model checker evaluates.
@@ -164,40 +74,91 @@ impl Spec {
         for name in &config.properties {
             errors.extend(self.compile_property(name).err());
         }
-        if let Some(name) = config
-            .specification
-            .as_ref()
-            .filter(|_| !self.properties.liveness.is_empty())
+        if let Some(name) = &config.specification
+            && !self.properties.liveness.is_empty()
         {
             self.fairness = Some(self.compile_fairness(name));
         }
+
         if let Some(name) = &config.symmetry {
-            let id = self.compile_at(name, Level::Constant, "a SYMMETRY set");
-            self.symmetry = id.map_err(|error| errors.push(error)).ok();
+            let result = self.compile_at(name, Level::Constant, "a SYMMETRY set");
+            self.symmetry = report(result, errors);
         }
         if let Some(name) = &config.alias {
-            let id = self.compile_at(name, Level::Action, "an ALIAS");
-            self.alias = id.map_err(|error| errors.push(error)).ok();
+            self.alias = report(self.compile_at(name, Level::Action, "an ALIAS"), errors);
         }
+
         for name in &config.postconditions {
             match self.compile_at(name, Level::Constant, "a POSTCONDITION") {
                 Ok(id) => self.postconditions.push((name.name.clone(), id)),
                 Err(error) => errors.push(error),
             }
         }
+
         for name in &config.possible {
             match self.compile_at(name, Level::Action, "a _POSSIBLE condition") {
-                Ok(condition) => {
-                    let (name, is_step) = (name.name.clone(), self.is_action(name));
-                    self.possible.push(Possible {
-                        name,
-                        condition,
-                        is_step,
-                    });
-                }
+                Ok(condition) => self.possible.push(Possible {
+                    name: name.name.clone(),
+                    condition,
+                    is_step: self.is_action(name),
+                }),
                 Err(error) => errors.push(error),
             }
         }
+    }
+
+    /// Returns a compiler that adds code to the program of this spec.
+    fn compiler(&mut self) -> Compiler<'_> {
+        Compiler::new(
+            &self.tree,
+            &self.settings,
+            &mut self.program,
+            &mut self.constants,
+        )
+    }
+
+    fn compile_specification(&mut self, name: &Ident) -> Result<(), Diagnostic> {
+        let (def, path) = plain_def(&self.tree, name)?;
+        let relations = self.compiler().specification(&name.name, def, &path)?;
+        (self.init, self.next) = relations.unzip();
+        Ok(())
+    }
+
+    /// Compiles the fairness conditions of a specification.
+    fn compile_fairness(&mut self, name: &Ident) -> Result<Formula, Diagnostic> {
+        let (def, path) = plain_def(&self.tree, name)?;
+        self.compiler().fairness(&name.name, def, &path)
+    }
+
+    fn compile_relation(&mut self, name: &Ident, init: bool) -> Result<ActionId, Diagnostic> {
+        let (max_level, what) = if init {
+            (Level::State, "the initial predicate")
+        } else {
+            (Level::Action, "the next-state relation")
+        };
+
+        let (def, path) = plain_def(&self.tree, name)?;
+        check_level(&self.levels, name, def, max_level, what)?;
+        self.compiler().relation(&name.name, def, &path, init)
+    }
+
+    fn compile_predicate(&mut self, name: &Ident, what: &str) -> Result<ExprId, Diagnostic> {
+        let (def, path) = plain_def(&self.tree, name)?;
+        check_level(&self.levels, name, def, Level::State, what)?;
+        self.compiler().expression(&name.name, def, &path)
+    }
+
+    fn compile_assumptions(&mut self) -> Result<(), Diagnostic> {
+        let name: Rc<str> = Rc::from("ASSUME");
+        let tree = &self.tree;
+
+        for index in &tree.checked {
+            let compiler =
+                Compiler::new(tree, &self.settings, &mut self.program, &mut self.constants);
+            let id = compiler.statement(&name, &tree.assumptions[*index])?;
+            self.assumptions.push((name.clone(), id));
+        }
+        Ok(())
     }
 
     fn is_action(&self, name: &Ident) -> bool {
@@ -205,34 +166,27 @@ impl Spec {
     }
 
     fn compile_property(&mut self, name: &Ident) -> Result<(), Diagnostic> {
-        let Spec {
-            tree,
-            settings,
-            program,
-            constants,
-            properties,
-            ..
-        } = self;
+        let tree = &self.tree;
         let (def, path) = plain_def(tree, name)?;
-        Compiler::new(tree, settings, program, constants).property(name, def, path, properties)
+
+        let compiler = Compiler::new(tree, &self.settings, &mut self.program, &mut self.constants);
+        compiler.property(name, def, &path, &mut self.properties)
     }
 
-    fn compile_at(&mut self, name: &Ident, most: Level, what: &str) -> Result<ExprId, Diagnostic> {
-        let Spec {
-            tree,
-            settings,
-            program,
-            constants,
-            levels,
-            ..
-        } = self;
-        let (def, path) = plain_def(tree, name)?;
-        check_level(levels, name, def, most, what)?;
-        Compiler::new(tree, settings, program, constants).condition(&name.name, def, path)
+    /// Compiles a definition whose level must not be above `max_level`.
+    fn compile_at(
+        &mut self,
+        name: &Ident,
+        max_level: Level,
+        what: &str,
+    ) -> Result<ExprId, Diagnostic> {
+        let (def, path) = plain_def(&self.tree, name)?;
+        check_level(&self.levels, name, def, max_level, what)?;
+        self.compiler().condition(&name.name, def, &path)
     }
 
-    /// Compiles an operator as an action. Its parameters get their values when the action is evaluated. If the
-    /// configuration replaces the operator, the replacement is compiled.
+    /// Compiles an operator as an action. Its parameters get their values when the action is
+    /// evaluated. If the configuration replaces the operator, the replacement is compiled.
     ///
     /// # Errors
     ///
@@ -240,22 +194,18 @@ impl Spec {
     pub fn action(&mut self, name: &str) -> Result<ActionId, Diagnostic> {
         let ident = nowhere(name);
         let (named, path) = find_def(&self.tree, &ident).map_err(without_place)?;
+
+        // A replacement is always a definition of the root module.
         let def = self.in_place_of(named);
         let path = if def == named {
             path.clone()
         } else {
             Path::from([])
         };
-        let Spec {
-            tree,
-            settings,
-            program,
-            constants,
-            levels,
-            ..
-        } = self;
-        check_level(levels, &ident, def, Level::Action, "an action").map_err(without_place)?;
-        Compiler::new(tree, settings, program, constants).action_entry(&ident.name, def, &path)
+
+        check_level(&self.levels, &ident, def, Level::Action, "an action")
+            .map_err(without_place)?;
+        self.compiler().action_entry(&ident.name, def, &path)
     }
 
     /// Compiles a state function without parameters.
@@ -270,75 +220,82 @@ impl Spec {
 
     /// Returns the value of a constant, a constant definition or a model value.
     pub fn constant(&self, name: &str) -> Option<Value> {
-        let Spec { tree, settings, .. } = self;
+        if let Some(value) = self.declared_constant(name) {
+            return Some(value);
+        }
+
+        let (_, value) = self.models.iter().find(|(known, _)| **known == *name)?;
+        Some(value.clone())
+    }
+
+    /// Returns the value of a constant or a constant definition of the root module.
+    fn declared_constant(&self, name: &str) -> Option<Value> {
+        let (def, path) = match self.tree.entity(name)? {
+            Entity::Decl(id) => match self.settings.constants.get(id)? {
+                Replacement::Value(value) => return Some(value.clone()),
+                Replacement::Definition(def) => (*def, Path::from([])),
+            },
+            Entity::Def(def, path) => (*def, path.clone()),
+            _ => return None,
+        };
+        if !self.tree.defs[def.0 as usize].params.is_empty() {
+            return None;
+        }
+
         // The compiled code is dropped after this evaluation.
-        let symbols = self.program.symbols.clone();
-        let (variables, inputs) = (self.program.variables.clone(), self.program.inputs.clone());
-        let program = &mut Program {
-            variables,
-            inputs,
-            symbols,
+        let mut program = Program {
+            variables: self.program.variables.clone(),
+            inputs: self.program.inputs.clone(),
+            symbols: self.program.symbols.clone(),
             ..Program::default()
         };
-        let constants = &mut self.constants.clone();
-        let value = match tree.entity(name) {
-            Some(Entity::Decl(id)) => match settings.constants.get(id) {
-                Some(Replacement::Value(value)) => Some(value.clone()),
-                Some(Replacement::Definition(def)) => {
-                    Compiler::new(tree, settings, program, constants)
-                        .constant(*def, &Path::from([]))
-                }
-                None => None,
-            },
-            Some(Entity::Def(def, path))
-                if tree
-                    .defs
-                    .get(def.0 as usize)
-                    .is_some_and(|def| def.params.is_empty()) =>
-            {
-                Compiler::new(tree, settings, program, constants).constant(*def, path)
-            }
-            _ => None,
-        };
-        value.or_else(|| {
-            self.models
-                .iter()
-                .find(|(known, _)| **known == *name)
-                .map(|(_, value)| value.clone())
-        })
+        let mut constants = self.constants.clone();
+        Compiler::new(&self.tree, &self.settings, &mut program, &mut constants).constant(def, &path)
+    }
+}
+
+/// Returns the value of a result, or adds its error to `errors`.
+fn report<T>(result: Result<T, Diagnostic>, errors: &mut Vec<Diagnostic>) -> Option<T> {
+    match result {
+        Ok(value) => Some(value),
+        Err(error) => {
+            errors.push(error);
+            None
+        }
     }
 }
 
 /// Finds a definition without parameters.
-fn plain_def<'t>(tree: &'t Resolved, name: &Ident) -> Result<(DefId, &'t Path), Diagnostic> {
-    let (def, path) = find_def(tree, name)?;
-    match tree.defs.get(def.0 as usize) {
-        Some(found) if !found.params.is_empty() => {
-            let message = format!(
-                "`{}` takes {} arguments; it must take none here",
-                name.name,
-                found.params.len()
-            );
-            Err(Diagnostic::new(name.span, message).label(found.span, "defined here"))
-        }
-        _ => Ok((def, path)),
+fn plain_def(tree: &Resolved, name: &Ident) -> Result<(DefId, Path), Diagnostic> {
+    let (id, path) = find_def(tree, name)?;
+    let def = &tree.defs[id.0 as usize];
+    if def.params.is_empty() {
+        return Ok((id, path.clone()));
     }
+
+    let message = format!(
+        "`{}` takes {} arguments; it must take none here",
+        name.name,
+        def.params.len()
+    );
+    Err(Diagnostic::new(name.span, message).label(def.span, "defined here"))
 }
 
 fn check_level(
     levels: &Levels,
     name: &Ident,
     def: DefId,
-    most: Level,
+    max_level: Level,
     what: &str,
 ) -> Result<(), Diagnostic> {
     let level = levels.of(def);
-    if level <= most {
+    if level <= max_level {
         return Ok(());
     }
+
     Err(Diagnostic::new(
         name.span,
-        format!("{what} must be {most}, but `{}` is {level}", name.name),
+        format!("{what} must be {max_level}, but `{}` is {level}", name.name),
     ))
 }
 

@@ -62,8 +62,8 @@ pub struct Possible {
     pub is_step: bool,
 }
 
-/// The most errors of a spec that are printed.
-const TOLD: usize = 100;
+/// The maximum number of errors of a spec that are printed.
+const MAX_ERRORS: usize = 100;
 
 /// The errors that prevent a spec from being loaded.
 #[derive(Debug)]
@@ -75,16 +75,19 @@ pub struct LoadError {
 }
 
 impl LoadError {
-    /// Prints the errors with their source lines. If there are very many, only the first are printed.
+    /// Prints the errors with their source lines. If there are very many, only the first are
+    /// printed.
     pub fn render(&self) -> String {
-        let told = self
-            .diagnostics
-            .iter()
-            .take(TOLD)
-            .map(|diagnostic| diagnostic.render(&self.sources));
-        let more = self.diagnostics.len().saturating_sub(TOLD);
-        let more = (more > 0).then(|| format!("error: {more} more errors are not shown\n"));
-        told.chain(more).collect()
+        let mut text = String::new();
+        for diagnostic in self.diagnostics.iter().take(MAX_ERRORS) {
+            text += &diagnostic.render(&self.sources);
+        }
+
+        if self.diagnostics.len() > MAX_ERRORS {
+            let more = self.diagnostics.len() - MAX_ERRORS;
+            text += &format!("error: {more} more errors are not shown\n");
+        }
+        text
     }
 }
 
@@ -151,7 +154,8 @@ impl Spec {
         Spec::load_with_inputs(loader, root_file, config_file, Inputs::default())
     }
 
-    /// Loads a spec that may read environment variables and files while it is evaluated, such as a trace spec.
+    /// Loads a spec that may read environment variables and files while it is evaluated, such as a
+    /// trace spec.
     ///
     /// # Errors
     ///
@@ -164,6 +168,7 @@ impl Spec {
     ) -> Result<Spec, LoadError> {
         let loaded = read(loader, root_file, config_file)?;
         let mut spec = Spec::configured(loaded, inputs)?;
+
         let errors = spec.compile();
         if errors.is_empty() {
             Ok(spec)
@@ -182,22 +187,18 @@ impl Spec {
             tree,
             levels,
         } = loaded;
+
         let mut program = Program {
             inputs,
             ..Program::default()
         };
-        let variables = tree
-            .root_decls
-            .iter()
-            .filter_map(|id| tree.decls.get(id.0 as usize));
-        let names: Vec<_> = variables
-            .filter(|decl| decl.variable)
-            .map(|decl| decl.name.clone())
-            .collect();
-        program.variables = names
-            .iter()
-            .map(|name| program.symbols.intern(name))
-            .collect();
+        for id in &tree.root_decls {
+            let decl = &tree.decls[id.0 as usize];
+            if decl.variable {
+                program.variables.push(program.symbols.intern(&decl.name));
+            }
+        }
+
         match configure(&tree, &levels, &config, &mut program.symbols) {
             Ok(Configured {
                 settings,
@@ -244,8 +245,8 @@ impl Spec {
         &self.config
     }
 
-    /// Returns the names of the variables in the order of their declaration. A [`State`](super::State) has its values
-    /// in this order.
+    /// Returns the names of the variables in the order of their declaration. A
+    /// [`State`](super::State) has its values in this order.
     pub fn variables(&self) -> &[Symbol] {
         &self.program.variables
     }
@@ -281,18 +282,20 @@ impl Spec {
         &self.properties
     }
 
-    /// Returns the fairness conditions of the specification, or the reason why they cannot be checked. Returns `None` if
-    /// no property needs them.
+    /// Returns the fairness conditions of the specification, or the reason why they cannot be
+    /// checked. Returns `None` if no property needs them.
     pub fn fairness(&self) -> Option<&Result<Formula, Diagnostic>> {
         self.fairness.as_ref()
     }
 
-    /// Returns the `SYMMETRY` set: the permutations of model values that turn a state into an equivalent one.
+    /// Returns the `SYMMETRY` set: the permutations of model values that turn a state into an
+    /// equivalent one.
     pub fn symmetry(&self) -> Option<ExprId> {
         self.symmetry
     }
 
-    /// Returns the `ALIAS`: the record that is printed instead of a state. It may also refer to the next state.
+    /// Returns the `ALIAS`: the record that is printed instead of a state. It may also refer to the
+    /// next state.
     pub fn alias(&self) -> Option<ExprId> {
         self.alias
     }
@@ -312,34 +315,34 @@ impl Spec {
         &self.warnings
     }
 
-    /// Reports the statements of the configuration that only the model checker supports. Other users of a spec must
-    /// reject these statements, so that none is ignored silently.
+    /// Reports the statements of the configuration that only the model checker supports. Other
+    /// users of a spec must reject these statements, so that none is ignored silently.
     pub fn checker_only_errors(&self) -> Vec<Diagnostic> {
         let config = &self.config;
-        let error = |name: &Ident, what: &str| {
-            Diagnostic::new(name.span, format!("{what} `{}` is only supported by `modelfuzz check`", name.name))
-                .note("remove it from this configuration; a condition on single states can be an INVARIANT")
-        };
-        let properties = config.properties.iter().map(|name| error(name, "PROPERTY"));
-        let postconditions = config
-            .postconditions
-            .iter()
-            .map(|name| error(name, "POSTCONDITION"));
-        let symmetry = config.symmetry.iter().map(|name| error(name, "SYMMETRY"));
-        let alias = config.alias.iter().map(|name| error(name, "ALIAS"));
-        let possible = config.possible.iter().map(|name| error(name, "_POSSIBLE"));
-        let warnings = self.warnings.iter().cloned();
-        properties
-            .chain(postconditions)
-            .chain(symmetry)
-            .chain(alias)
-            .chain(possible)
-            .chain(warnings)
-            .collect()
+        let statements = [
+            ("PROPERTY", config.properties.as_slice()),
+            ("POSTCONDITION", config.postconditions.as_slice()),
+            ("SYMMETRY", config.symmetry.as_slice()),
+            ("ALIAS", config.alias.as_slice()),
+            ("_POSSIBLE", config.possible.as_slice()),
+        ];
+        let note =
+            "remove it from this configuration; a condition on single states can be an INVARIANT";
+
+        let mut errors = Vec::new();
+        for (keyword, names) in statements {
+            for Ident { name, span } in names {
+                let message = format!("{keyword} `{name}` is only supported by `modelfuzz check`");
+                errors.push(Diagnostic::new(*span, message).note(note));
+            }
+        }
+
+        errors.extend_from_slice(&self.warnings);
+        errors
     }
 
-    /// Returns an interner for reading values from bytes. Values read with it compare quickly with the values of the
-    /// spec.
+    /// Returns an interner for reading values from bytes. Values read with it compare quickly with
+    /// the values of the spec.
     pub fn interner(&self) -> Interner {
         Interner::new(self.program.symbols.clone(), &self.program.shapes)
     }
@@ -352,17 +355,16 @@ impl Spec {
         }
     }
 
-    /// Returns the definitions that the root module sees, in order, except those of standard modules.
+    /// Returns the definitions that the root module sees, in order, except those of standard
+    /// modules.
     pub fn definitions(&self) -> Vec<Definition> {
-        let each = self
-            .tree
-            .visible
-            .iter()
-            .filter_map(|(name, entity)| match entity {
-                Entity::Def(def, _) => self.describe(name, *def),
-                _ => None,
-            });
-        each.collect()
+        let mut definitions = Vec::new();
+        for (name, entity) in &self.tree.visible {
+            if let Entity::Def(def, _) = entity {
+                definitions.extend(self.describe(name, *def));
+            }
+        }
+        definitions
     }
 
     /// Returns the definition that the configuration puts in place of `id`, or `id` itself.
@@ -375,17 +377,13 @@ impl Spec {
 
     fn describe(&self, name: &str, id: DefId) -> Option<Definition> {
         let id = self.in_place_of(id);
-        let def = self.tree.defs.get(id.0 as usize)?;
+        let def = &self.tree.defs[id.0 as usize];
         if def.standard {
             return None;
         }
-        let local = |param: &Param| {
-            self.tree
-                .locals
-                .get(param.local.0 as usize)
-                .map(|local| local.name.clone())
-        };
-        let params = def.params.iter().filter_map(local).collect();
+
+        let name_of = |param: &Param| self.tree.locals[param.local.0 as usize].name.clone();
+        let params = def.params.iter().map(name_of).collect();
         Some(Definition {
             name: Rc::from(name),
             params,
@@ -399,11 +397,12 @@ impl Spec {
     /// # Errors
     ///
     /// Fails if the text is not JSON, or if a number does not fit into 64 bits.
-    pub fn json(&self, text: &str) -> Result<Value, String> {
+    pub fn json(&self, text: &str) -> Result<Value, serde_json::Error> {
         json::JsonReader::new(&self.program).parse(text)
     }
 
-    /// Returns the symbol of a text. If the spec has this symbol already, it is shared, which makes comparisons fast.
+    /// Returns the symbol of a text. If the spec has this symbol already, it is shared, which makes
+    /// comparisons fast.
     pub fn symbol(&self, text: &str) -> Symbol {
         self.program
             .symbols
@@ -412,7 +411,8 @@ impl Spec {
             .unwrap_or_else(|| Symbol::new(text))
     }
 
-    /// Returns the shape of records with these fields. If the spec has this shape already, it is shared.
+    /// Returns the shape of records with these fields. If the spec has this shape already, it is
+    /// shared.
     pub fn shape(&self, names: Vec<Symbol>) -> Rc<Shape> {
         let shape = Shape::new(names);
         let known = self.program.shapes.iter().find(|known| ***known == *shape);
@@ -421,19 +421,13 @@ impl Spec {
 
     /// Returns the indices of the variables that an expression may read, in ascending order.
     pub fn reads(&self, id: ExprId) -> &[usize] {
-        self.program
-            .expressions
-            .get(id.0 as usize)
-            .map_or(&[], |entry| &entry.reads)
+        &self.program.expressions[id.0 as usize].reads
     }
 
-    /// Returns true if the value of an expression in a state never needs to be evaluated twice. Expressions that
-    /// print or use registers are not repeatable.
+    /// Returns true if the value of an expression in a state never needs to be evaluated twice.
+    /// Expressions that print or use registers are not repeatable.
     pub fn is_repeatable(&self, id: ExprId) -> bool {
-        self.program
-            .expressions
-            .get(id.0 as usize)
-            .is_some_and(|entry| entry.repeatable)
+        self.program.expressions[id.0 as usize].repeatable
     }
 
     /// Checks that the configuration defines a behaviour. A spec without variables needs none.
@@ -445,6 +439,7 @@ impl Spec {
         if self.program.variables.is_empty() || (self.init.is_some() && self.next.is_some()) {
             return Ok(());
         }
+
         let start = self.sources.start_of_last();
         let error = Diagnostic::new(
             start,
@@ -469,33 +464,24 @@ impl Spec {
     }
 
     pub(crate) fn span_of(&self, site: Site) -> Span {
-        self.program
-            .sites
-            .get(site.0 as usize)
-            .map(|site| site.span)
-            .unwrap_or_default()
+        self.program.sites[site.0 as usize].span
     }
 
     /// Returns the place of an action in the spec, and its name.
     pub fn action_place(&self, id: ActionId) -> (Span, Rc<str>) {
-        let entry = self.program.actions.get(id.0 as usize);
-        entry.map_or_else(
-            || (Span::default(), Rc::from("?")),
-            |entry| (entry.span, entry.name.clone()),
-        )
+        let entry = &self.program.actions[id.0 as usize];
+        (entry.span, entry.name.clone())
     }
 
     /// Returns the place of an expression in the spec, and its name.
     pub fn expression_place(&self, id: ExprId) -> (Span, Rc<str>) {
-        let entry = self.program.expressions.get(id.0 as usize);
-        entry.map_or_else(
-            || (Span::default(), Rc::from("?")),
-            |entry| (entry.span, entry.name.clone()),
-        )
+        let entry = &self.program.expressions[id.0 as usize];
+        (entry.span, entry.name.clone())
     }
 }
 
-/// Checks the names and the levels in `modules`. Each module must follow the modules that it refers to.
+/// Checks the names and the levels in `modules`. Each module must follow the modules that it refers
+/// to.
 ///
 /// # Errors
 ///
@@ -559,6 +545,7 @@ fn read_config(
             return Err(error.note(format!("searched in {places}")));
         }
     };
+
     let id = sources.add(&path, text.clone());
     let Some(name) = Path::new(file)
         .file_name()
@@ -566,11 +553,13 @@ fn read_config(
     else {
         return parse_config(id, &text);
     };
-    let error = || {
+
+    let Some(config) = embedded_config(&text, name) else {
         let error = Diagnostic::nowhere(format!("`{}` contains no configuration", path.display()));
-        error.note(format!(
-            "a configuration in a module's file begins with `---- CONFIG {name} ----` and ends with `====`"
-        ))
+        return Err(error.note(format!(
+            "a configuration in a module's file begins with `---- CONFIG {name} ----` \
+             and ends with `====`"
+        )));
     };
-    parse_config(id, &embedded_config(&text, name).ok_or_else(error)?)
+    parse_config(id, &config)
 }

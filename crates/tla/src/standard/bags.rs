@@ -1,9 +1,9 @@
-//! The standard module `Bags`, and `BagsExt` from the CommunityModules. A bag is a function from elements to their
-//! number of copies.
+//! The standard module `Bags`, and `BagsExt` from the CommunityModules. A bag is a function from
+//! elements to their number of copies.
 
 use crate::value::{Set, Value};
 
-use super::{Form, Higher, Native, Special, describe, one, strict, two};
+use super::{Form, Higher, Native, Special, describe, operator, strict, unpack};
 
 /// The module `Bags`.
 pub(super) static BAGS: &[Native] = &[
@@ -11,11 +11,7 @@ pub(super) static BAGS: &[Native] = &[
     strict("BagToSet", &[0], bag_to_set),
     strict("SetToBag", &[0], set_to_bag),
     strict("BagIn", &[0, 0], bag_in),
-    Native {
-        name: "EmptyBag",
-        params: &[],
-        form: Form::Constant(empty),
-    },
+    operator("EmptyBag", &[], Form::Constant(empty)),
     strict("(+)", &[0, 0], plus),
     strict("\\oplus", &[0, 0], plus),
     strict("(-)", &[0, 0], minus),
@@ -25,40 +21,41 @@ pub(super) static BAGS: &[Native] = &[
     strict("BagCardinality", &[0], cardinality),
     strict("CopiesIn", &[0, 0], copies_in),
     strict("SubBag", &[0], sub_bags),
-    Native {
-        name: "BagOfAll",
-        params: &[1, 0],
-        form: Form::Special(Special::BagOfAll),
-    },
+    operator("BagOfAll", &[1, 0], Form::Special(Special::BagOfAll)),
 ];
 
 /// The largest number of bags that `SubBag` returns.
-const SUB_BAGS: usize = 100_000;
+const MAX_SUB_BAGS: usize = 100_000;
 
 fn empty() -> Value {
     Value::seq(Vec::new())
 }
 
 /// Returns the elements of a bag and their numbers of copies.
-pub fn entries(bag: &Value) -> Result<Vec<(Value, i64)>, String> {
+pub(crate) fn entries(bag: &Value) -> Result<Vec<(Value, i64)>, String> {
     let wrong = || format!("expected a bag, found {}", describe(bag));
     let (Some(domain), Some(range)) = (bag.domain(), bag.range()) else {
         return Err(wrong());
     };
-    let entry = |(element, count): (&Value, &Value)| match count {
-        Value::Int(count) if *count > 0 => Ok((element.clone(), *count)),
-        _ => Err(wrong()),
-    };
-    domain.iter().zip(range).map(entry).collect()
+
+    let mut entries = Vec::with_capacity(range.len());
+    for (element, count) in domain.iter().zip(range) {
+        match count {
+            Value::Int(count) if *count > 0 => entries.push((element.clone(), *count)),
+            _ => return Err(wrong()),
+        }
+    }
+    Ok(entries)
 }
 
 /// Adds up bags that are given as pairs of an element and its number of copies.
 ///
 /// # Errors
 ///
-/// If a number does not fit into 64 bits.
-pub fn sum(mut entries: Vec<(Value, i64)>) -> Result<Value, String> {
+/// Fails if a number does not fit into 64 bits.
+pub(crate) fn sum(mut entries: Vec<(Value, i64)>) -> Result<Value, String> {
     entries.sort_unstable();
+
     let mut sum: Vec<(Value, i64)> = Vec::with_capacity(entries.len());
     for (element, count) in entries {
         match sum.last_mut() {
@@ -66,6 +63,7 @@ pub fn sum(mut entries: Vec<(Value, i64)>) -> Result<Value, String> {
             _ => sum.push((element, count)),
         }
     }
+
     Ok(bag(sum))
 }
 
@@ -74,11 +72,18 @@ fn add(left: i64, right: i64) -> Result<i64, String> {
         .ok_or_else(|| format!("{left} + {right} does not fit into 64 bits"))
 }
 
-/// Builds a bag from elements in ascending order, without duplicates, and leaves out those without copies.
+/// Builds a bag from elements in ascending order, without duplicates, and leaves out those without
+/// copies.
 fn bag(entries: Vec<(Value, i64)>) -> Value {
-    let kept = entries.into_iter().filter(|(_, count)| *count > 0);
-    let (elements, counts): (Vec<Value>, Vec<Value>) =
-        kept.map(|(element, n)| (element, Value::Int(n))).unzip();
+    let mut elements = Vec::with_capacity(entries.len());
+    let mut counts = Vec::with_capacity(entries.len());
+    for (element, count) in entries {
+        if count > 0 {
+            elements.push(element);
+            counts.push(Value::Int(count));
+        }
+    }
+
     Value::function(Set::from_sorted(elements), counts)
 }
 
@@ -92,44 +97,46 @@ fn count(bag: &Value, element: &Value) -> Result<i64, String> {
 }
 
 fn is_a_bag(args: &[Value]) -> Result<Value, String> {
-    Ok(Value::Bool(entries(one(args)?).is_ok()))
+    Ok(Value::Bool(entries(&args[0]).is_ok()))
 }
 
 fn bag_to_set(args: &[Value]) -> Result<Value, String> {
-    let bag = one(args)?;
+    let bag = &args[0];
     entries(bag)?;
-    bag.domain()
-        .map(Value::Set)
-        .ok_or_else(|| "expected a bag".to_owned())
+    Ok(Value::Set(bag.domain().expect("a bag is a function")))
 }
 
 fn set_to_bag(args: &[Value]) -> Result<Value, String> {
-    let set = one(args)?.as_set().map_err(|error| error.to_string())?;
+    let set = args[0].as_set().map_err(|error| error.to_string())?;
     Ok(Value::function(set.clone(), vec![Value::Int(1); set.len()]))
 }
 
 fn bag_in(args: &[Value]) -> Result<Value, String> {
-    let (element, bag) = two(args)?;
+    let [element, bag] = unpack(args);
     Ok(Value::Bool(count(bag, element)? > 0))
 }
 
 fn copies_in(args: &[Value]) -> Result<Value, String> {
-    let (element, bag) = two(args)?;
+    let [element, bag] = unpack(args);
     count(bag, element).map(Value::Int)
 }
 
 /// Returns all elements of two bags in ascending order, with their number of copies in each bag.
 ///
-/// One bag is often much smaller than the other: `msgs (+) SetToBag({m})`. So its elements are searched in the other bag.
+/// One bag is often much smaller than the other: `msgs (+) SetToBag({m})`. So its elements are
+/// searched in the other bag.
 fn aligned(args: &[Value]) -> Result<Vec<(Value, i64, i64)>, String> {
-    let (left, right) = two(args)?;
-    let (left, right) = (entries(left)?, entries(right)?);
+    let [left, right] = unpack(args);
+    let left = entries(left)?;
+    let right = entries(right)?;
+
     let is_left_larger = left.len() >= right.len();
     let (mut large, small) = if is_left_larger {
         (left.as_slice(), &right)
     } else {
         (right.as_slice(), &left)
     };
+
     let mut all = Vec::with_capacity(left.len() + right.len());
     let mut push = |element: &Value, in_large, in_small| {
         let (left, right) = if is_left_larger {
@@ -139,10 +146,13 @@ fn aligned(args: &[Value]) -> Result<Vec<(Value, i64, i64)>, String> {
         };
         all.push((element.clone(), left, right));
     };
+
     for (element, copies) in small {
         let (less, rest) = large.split_at(large.partition_point(|(other, _)| other < element));
-        less.iter()
-            .for_each(|(other, count)| push(other, *count, 0));
+        for (other, count) in less {
+            push(other, *count, 0);
+        }
+
         large = match rest {
             [(other, count), rest @ ..] if other == element => {
                 push(element, *count, *copies);
@@ -154,25 +164,27 @@ fn aligned(args: &[Value]) -> Result<Vec<(Value, i64, i64)>, String> {
             }
         };
     }
-    large
-        .iter()
-        .for_each(|(other, count)| push(other, *count, 0));
+
+    for (other, count) in large {
+        push(other, *count, 0);
+    }
     Ok(all)
 }
 
 fn plus(args: &[Value]) -> Result<Value, String> {
-    let sum = |(element, left, right): (Value, i64, i64)| Ok((element, add(left, right)?));
-    Ok(bag(aligned(args)?
-        .into_iter()
-        .map(sum)
-        .collect::<Result<_, String>>()?))
+    let mut sum = Vec::new();
+    for (element, left, right) in aligned(args)? {
+        sum.push((element, add(left, right)?));
+    }
+    Ok(bag(sum))
 }
 
 fn minus(args: &[Value]) -> Result<Value, String> {
-    Ok(bag(aligned(args)?
-        .into_iter()
-        .map(|(element, left, right)| (element, left.saturating_sub(right)))
-        .collect()))
+    let mut difference = Vec::new();
+    for (element, left, right) in aligned(args)? {
+        difference.push((element, left - right));
+    }
+    Ok(bag(difference))
 }
 
 fn sub_bag_of(args: &[Value]) -> Result<Value, String> {
@@ -182,46 +194,52 @@ fn sub_bag_of(args: &[Value]) -> Result<Value, String> {
 }
 
 fn bag_union(args: &[Value]) -> Result<Value, String> {
-    let bags = one(args)?.as_set().map_err(|error| error.to_string())?;
-    bags.iter()
-        .try_fold(empty(), |sum, bag| plus(&[sum, bag.clone()]))
+    let mut sum = empty();
+    for bag in super::elements(&args[0])? {
+        sum = plus(&[sum, bag.clone()])?;
+    }
+    Ok(sum)
 }
 
 fn cardinality(args: &[Value]) -> Result<Value, String> {
-    let mut counts = entries(one(args)?)?.into_iter().map(|(_, count)| count);
-    let sum = counts.try_fold(0_i64, i64::checked_add);
-    sum.map(Value::Int)
-        .ok_or_else(|| "the size of the bag does not fit into 64 bits".to_owned())
+    let mut sum = 0;
+    for (_, count) in entries(&args[0])? {
+        sum = add(sum, count)?;
+    }
+    Ok(Value::Int(sum))
 }
 
 fn sub_bags(args: &[Value]) -> Result<Value, String> {
-    let entries = entries(one(args)?)?;
+    let entries = entries(&args[0])?;
     let size = entries.iter().try_fold(1_usize, |size, (_, count)| {
         size.checked_mul(usize::try_from(*count).ok()? + 1)
     });
-    if size.is_none_or(|size| size > SUB_BAGS) {
+    if size.is_none_or(|size| size > MAX_SUB_BAGS) {
         return Err(format!(
-            "the bag has too many sub-bags: at most {SUB_BAGS} are allowed"
+            "the bag has too many sub-bags: at most {MAX_SUB_BAGS} are allowed"
         ));
     }
+
     let mut all: Vec<Vec<(Value, i64)>> = vec![Vec::new()];
-    for (element, most) in &entries {
-        let longer = |some: &Vec<(Value, i64)>| {
-            (0..=*most)
-                .map(|n| some.iter().cloned().chain([(element.clone(), n)]).collect())
-                .collect::<Vec<_>>()
-        };
-        all = all.iter().flat_map(longer).collect();
+    for (element, copies) in &entries {
+        for smaller in std::mem::take(&mut all) {
+            for count in 0..=*copies {
+                let mut larger = smaller.clone();
+                larger.push((element.clone(), count));
+                all.push(larger);
+            }
+        }
     }
+
     Ok(Value::set(all.into_iter().map(bag).collect()))
 }
 
 /// The built-in operators of `BagsExt`.
-pub(super) static BAGS_EXT: &[Native] = &[Native {
-    name: "FoldBag",
-    params: &[2, 0, 0],
-    form: Form::Higher(Higher::FoldBag),
-}];
+pub(super) static BAGS_EXT: &[Native] = &[operator(
+    "FoldBag",
+    &[2, 0, 0],
+    Form::Higher(Higher::FoldBag),
+)];
 
 #[cfg(test)]
 mod tests {
@@ -236,7 +254,8 @@ mod tests {
 
     #[test]
     fn sums_and_differences_count() {
-        let (a, b) = (bag_of(&[(1, 2), (5, 1)]), bag_of(&[(1, 1), (7, 3)]));
+        let a = bag_of(&[(1, 2), (5, 1)]);
+        let b = bag_of(&[(1, 1), (7, 3)]);
         assert_eq!(
             plus(&[a.clone(), b.clone()]),
             Ok(bag_of(&[(1, 3), (5, 1), (7, 3)]))
@@ -262,17 +281,17 @@ mod tests {
             .iter()
             .flat_map(|left| bags.iter().map(move |right| (left, right)))
         {
-            let (sum, difference) = (
-                plus(&[left.clone(), right.clone()]),
-                minus(&[left.clone(), right.clone()]),
-            );
+            let sum = plus(&[left.clone(), right.clone()]);
+            let difference = minus(&[left.clone(), right.clone()]);
             let both = [left, right]
                 .iter()
                 .flat_map(|bag| entries(bag).unwrap())
                 .rev()
                 .collect();
             assert_eq!(super::sum(both), sum);
-            let (sum, difference) = (sum.unwrap(), difference.unwrap());
+
+            let sum = sum.unwrap();
+            let difference = difference.unwrap();
             for element in (1..=4).map(Value::Int) {
                 let [left, right, sum, difference] =
                     [left, right, &sum, &difference].map(|bag| count(bag, &element).unwrap());

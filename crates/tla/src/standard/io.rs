@@ -1,27 +1,20 @@
-//! `IOUtils`, `CSV` and `SVG` from the CommunityModules. A spec may read the environment variables and files that its
-//! [`Inputs`](crate::inputs::Inputs) allow. Operators that write files or run programs return an error.
+//! `IOUtils`, `CSV` and `SVG` from the CommunityModules. A spec may read the environment variables
+//! and files that its [`Inputs`](crate::inputs::Inputs) allow. Operators that write files or run
+//! programs return an error.
 
 use crate::compile::ir::Program;
 use crate::value::{Symbol, Value};
 
-use super::{Form, Native, describe, one, strict, two};
+use super::{Form, Native, describe, operator, strict, unpack};
 
 /// The built-in operators of `IOUtils`.
 pub(super) static IO_UTILS: &[Native] = &[
     strict("atoi", &[0], integer),
-    Native {
-        name: "IOEnv",
-        params: &[],
-        form: Form::Input(environment),
-    },
+    operator("IOEnv", &[], Form::Input(environment)),
     strict("IOSerialize", &[0, 0, 0], |_| Err(refused("writes a file"))),
     strict("IODeserialize", &[0, 0], |_| Err(refused("reads a file"))),
     strict("Serialize", &[0, 0, 0], |_| Err(refused("writes a file"))),
-    Native {
-        name: "Deserialize",
-        params: &[0, 0],
-        form: Form::Input(read_text),
-    },
+    operator("Deserialize", &[0, 0], Form::Input(read_text)),
     strict("IOExec", &[0], |_| Err(refused("runs a command"))),
     strict("IOEnvExec", &[0, 0], |_| Err(refused("runs a command"))),
     strict("IOExecTemplate", &[0, 0], |_| {
@@ -37,13 +30,15 @@ fn environment(_: &[Value], program: &Program) -> Result<Value, String> {
     let Some(variables) = program.inputs.variables() else {
         return Err(refused("reads the environment"));
     };
+
     let field = |(name, value): &(String, String)| (Symbol::new(name), Value::string(value));
     Ok(Value::record(variables.iter().map(field).collect()))
 }
 
-/// Reads a file for `Deserialize(path, [format |-> "TXT", ...])`. The result has the form of the result of a command.
+/// Reads a file for `Deserialize(path, [format |-> "TXT", ...])`. The result has the form of the
+/// result of a command.
 fn read_text(args: &[Value], program: &Program) -> Result<Value, String> {
-    let (path, options) = two(args)?;
+    let [path, options] = unpack(args);
     let (Value::Str(path), Value::Record(record)) = (path, options) else {
         return Err("expected the path of a file and a record with options".to_owned());
     };
@@ -53,7 +48,8 @@ fn read_text(args: &[Value], program: &Program) -> Result<Value, String> {
             describe(options)
         ));
     }
-    let text = program.inputs.read(path.as_str())?;
+
+    let text = read(program, path.as_str())?;
     let fields = [
         ("exitValue", Value::Int(0)),
         ("stderr", Value::string("")),
@@ -66,20 +62,27 @@ fn read_text(args: &[Value], program: &Program) -> Result<Value, String> {
     ))
 }
 
+/// Reads a file that the inputs of the spec allow.
+pub(super) fn read(program: &Program, path: &str) -> Result<String, String> {
+    program.inputs.read(path).map_err(|error| error.to_string())
+}
+
 /// Returns the error message of an operator that accesses something outside of the spec.
 pub(super) fn refused(what: &str) -> String {
     format!("this operator {what}, which is not supported: evaluation must depend only on the spec")
 }
 
 fn integer(args: &[Value]) -> Result<Value, String> {
-    let number = match one(args)? {
-        Value::Str(text) => text.as_str().parse().ok(),
-        _ => None,
-    };
-    number.map(Value::Int).ok_or_else(|| {
-        let given = args.first().map(describe).unwrap_or_default();
-        format!("expected a string with a 64-bit integer, found {given}")
-    })
+    if let Value::Str(text) = &args[0]
+        && let Ok(number) = text.as_str().parse()
+    {
+        return Ok(Value::Int(number));
+    }
+
+    Err(format!(
+        "expected a string with a 64-bit integer, found {}",
+        describe(&args[0])
+    ))
 }
 
 /// The built-in operators of `CSV`.

@@ -1,7 +1,7 @@
 //! `Json` from the CommunityModules: converts values to JSON, and reads JSON files.
 //!
-//! Objects become records, arrays become sequences, and fractions are cut off, as in TLC. `null` becomes the model value
-//! `null`, which differs from all other values.
+//! Objects become records, arrays become sequences, and fractions are cut off, as in TLC. `null`
+//! becomes the model value `null`, which differs from all other values.
 
 use std::rc::Rc;
 
@@ -11,8 +11,8 @@ use crate::compile::ir::Program;
 use crate::hash::Map;
 use crate::value::{Record, Seq, Shape, Symbol, Value};
 
-use super::io::refused;
-use super::{Form, Native, TEXT, describe, elements, one, strict, too_long};
+use super::io::{read, refused};
+use super::{Form, MAX_TEXT, Native, describe, elements, operator, strict, too_long};
 
 /// The built-in operators of `Json`.
 pub(super) static JSON: &[Native] = &[
@@ -20,25 +20,17 @@ pub(super) static JSON: &[Native] = &[
     strict("ToJsonArray", &[0], |args| text(args, array)),
     strict("ToJsonObject", &[0], |args| text(args, object)),
     strict("JsonSerialize", &[0, 0], |_| Err(refused("writes a file"))),
-    Native {
-        name: "JsonDeserialize",
-        params: &[0],
-        form: Form::Input(read_document),
-    },
+    operator("JsonDeserialize", &[0], Form::Input(read_document)),
     strict("ndJsonSerialize", &[0, 0], |_| {
         Err(refused("writes a file"))
     }),
-    Native {
-        name: "ndJsonDeserialize",
-        params: &[0],
-        form: Form::Input(read_lines),
-    },
+    operator("ndJsonDeserialize", &[0], Form::Input(read_lines)),
 ];
 
 /// Reads a file with one JSON value.
 fn read_document(args: &[Value], program: &Program) -> Result<Value, String> {
     let path = path(args)?;
-    let text = program.inputs.read(path)?;
+    let text = read(program, path)?;
     JsonReader::new(program)
         .parse(&text)
         .map_err(|error| format!("{path}: {error}"))
@@ -47,22 +39,22 @@ fn read_document(args: &[Value], program: &Program) -> Result<Value, String> {
 /// Reads a file with one JSON value on each line. Empty lines are skipped.
 fn read_lines(args: &[Value], program: &Program) -> Result<Value, String> {
     let path = path(args)?;
-    let text = program.inputs.read(path)?;
+    let text = read(program, path)?;
+
     let mut reader = JsonReader::new(program);
-    let lines = text
-        .lines()
-        .enumerate()
-        .filter(|(_, line)| !line.trim().is_empty());
-    let values = lines.map(|(at, line)| {
-        reader
-            .parse(line)
-            .map_err(|error| format!("{path}:{}: {error}", at + 1))
-    });
-    Ok(Value::Seq(Seq::new(values.collect::<Result<_, _>>()?)))
+    let mut values = Vec::new();
+    for (number, line) in (1_u64..).zip(text.lines()) {
+        if !line.trim().is_empty() {
+            let value = reader.parse(line);
+            values.push(value.map_err(|error| format!("{path}:{number}: {error}"))?);
+        }
+    }
+
+    Ok(Value::seq(values))
 }
 
 fn path(args: &[Value]) -> Result<&str, String> {
-    match one(args)? {
+    match &args[0] {
         Value::Str(path) => Ok(path.as_str()),
         other => Err(format!(
             "expected the path of a file, found {}",
@@ -71,7 +63,8 @@ fn path(args: &[Value]) -> Result<&str, String> {
     }
 }
 
-/// Converts JSON to values that share their strings and shapes with the spec, so that comparisons are fast.
+/// Converts JSON to values that share their strings and shapes with the spec, so that comparisons
+/// are fast.
 pub(crate) struct JsonReader<'p> {
     program: &'p Program,
     symbols: Map<String, Symbol>,
@@ -92,13 +85,11 @@ impl<'p> JsonReader<'p> {
         }
     }
 
-    pub(crate) fn parse(&mut self, text: &str) -> Result<Value, String> {
-        serde_json::from_str(text)
-            .map_err(|error| error.to_string())
-            .and_then(|json| self.value(json))
+    pub(crate) fn parse(&mut self, text: &str) -> serde_json::Result<Value> {
+        self.value(serde_json::from_str(text)?)
     }
 
-    fn value(&mut self, json: Json) -> Result<Value, String> {
+    fn value(&mut self, json: Json) -> serde_json::Result<Value> {
         Ok(match json {
             Json::Null => Value::Model(self.symbol("null")),
             Json::Bool(value) => Value::Bool(value),
@@ -108,13 +99,15 @@ impl<'p> JsonReader<'p> {
                 let items = items.into_iter().map(|item| self.value(item));
                 Value::Seq(Seq::new(items.collect::<Result<_, _>>()?))
             }
+            // The empty record and the empty sequence are the same function.
             Json::Object(fields) if fields.is_empty() => Value::Seq(Seq::new(Vec::new())),
-            Json::Object(fields) => {
-                let fields = fields
-                    .into_iter()
-                    .map(|(name, value)| Ok((self.symbol(&name), self.value(value)?)));
-                let mut fields: Vec<(Symbol, Value)> = fields.collect::<Result<_, String>>()?;
+            Json::Object(object) => {
+                let mut fields = Vec::with_capacity(object.len());
+                for (name, value) in object {
+                    fields.push((self.symbol(&name), self.value(value)?));
+                }
                 fields.sort_by(|(left, _), (right, _)| left.cmp(right));
+
                 let (names, values): (Vec<_>, Vec<_>) = fields.into_iter().unzip();
                 Value::Record(Record::with_shape(&self.shape(names), values))
             }
@@ -122,14 +115,11 @@ impl<'p> JsonReader<'p> {
     }
 
     fn symbol(&mut self, text: &str) -> Symbol {
-        if let Some(known) = self
-            .program
-            .symbols
-            .get(text)
-            .or_else(|| self.symbols.get(text))
-        {
+        let known = self.program.symbols.get(text);
+        if let Some(known) = known.or_else(|| self.symbols.get(text)) {
             return known.clone();
         }
+
         let symbol = Symbol::new(text);
         self.symbols.insert(text.to_owned(), symbol.clone());
         symbol
@@ -140,35 +130,40 @@ impl<'p> JsonReader<'p> {
         if let Some(known) = self.shapes.get(&names) {
             return known.clone();
         }
+
         let shape = Shape::new(names.clone());
         self.shapes.insert(names, shape.clone());
         shape
     }
 }
 
-fn integer(number: &serde_json::Number) -> Result<i64, String> {
-    let fraction = || {
-        number
-            .as_f64()
-            .map(f64::trunc)
-            .filter(|number| number.abs() < 9e18)
-    };
-    let whole = number
-        .as_i64()
-        .or_else(|| fraction().map(|number| number as i64));
-    whole.ok_or_else(|| format!("the number {number} does not fit into 64 bits"))
+fn integer(number: &serde_json::Number) -> serde_json::Result<i64> {
+    if let Some(integer) = number.as_i64() {
+        return Ok(integer);
+    }
+
+    match number.as_f64() {
+        // The conversion cuts off the fraction, as TLC does.
+        Some(real) if real.abs() < 9e18 => Ok(real as i64),
+        _ => Err(serde::de::Error::custom(format!(
+            "the number {number} does not fit into 64 bits"
+        ))),
+    }
 }
 
 /// The largest nesting depth of a value that can be converted to JSON.
-const DEPTH: u32 = 500;
+const MAX_DEPTH: u32 = 500;
 
 type Write = fn(&Value, &mut String) -> Result<(), String>;
 
 fn text(args: &[Value], write: Write) -> Result<Value, String> {
-    let value = one(args)?;
-    if value.depth() > DEPTH {
-        return Err(format!("the value is nested deeper than {DEPTH} levels"));
+    let value = &args[0];
+    if value.depth() > MAX_DEPTH {
+        return Err(format!(
+            "the value is nested deeper than {MAX_DEPTH} levels"
+        ));
     }
+
     let mut out = String::new();
     write(value, &mut out)?;
     Ok(Value::string(&out))
@@ -176,21 +171,22 @@ fn text(args: &[Value], write: Write) -> Result<Value, String> {
 
 fn node(value: &Value, out: &mut String) -> Result<(), String> {
     // Parts that a value shares are written each time, so the text of a small value can be huge.
-    if out.len() > TEXT {
+    if out.len() > MAX_TEXT {
         return Err(too_long());
     }
+
     match value {
         Value::Bool(value) => out.push_str(if *value { "true" } else { "false" }),
         Value::Int(value) => out.push_str(&value.to_string()),
-        Value::Str(text) | Value::Model(text) => out.push_str(&quoted(text.as_str())?),
+        Value::Str(text) | Value::Model(text) => out.push_str(&quoted(text.as_str())),
         Value::Record(_) | Value::Function(_) => return object(value, out),
         Value::Seq(_) | Value::Set(_) | Value::Lazy(_) => return array(value, out),
     }
     Ok(())
 }
 
-fn quoted(text: &str) -> Result<String, String> {
-    serde_json::to_string(text).map_err(|error| error.to_string())
+fn quoted(text: &str) -> String {
+    Json::from(text).to_string()
 }
 
 /// Writes a sequence or set, or the values of another function, as a JSON array.
@@ -199,9 +195,10 @@ fn array(value: &Value, out: &mut String) -> Result<(), String> {
         Some(values) => values,
         None => elements(value)?.as_slice(),
     };
+
     out.push('[');
-    for (at, item) in items.iter().enumerate() {
-        if at > 0 {
+    for (index, item) in items.iter().enumerate() {
+        if index > 0 {
             out.push(',');
         }
         node(item, out)?;
@@ -217,16 +214,18 @@ fn object(value: &Value, out: &mut String) -> Result<(), String> {
             describe(value)
         ));
     };
+
     out.push('{');
-    for (at, (key, item)) in domain.iter().zip(values).enumerate() {
-        if at > 0 {
+    for (index, (key, item)) in domain.iter().zip(values).enumerate() {
+        if index > 0 {
             out.push(',');
         }
+
         let key = match key {
             Value::Str(text) => text.as_str().to_owned(),
-            other => other.text_within(TEXT).ok_or_else(too_long)?,
+            other => other.text_within(MAX_TEXT).ok_or_else(too_long)?,
         };
-        out.push_str(&quoted(&key)?);
+        out.push_str(&quoted(&key));
         out.push(':');
         node(item, out)?;
     }

@@ -1,7 +1,7 @@
 //! The standard modules.
 //!
-//! Frequent operators such as `+` and `Append` are compiled to special instructions. The others are Rust functions that
-//! take evaluated arguments and return a value.
+//! Frequent operators such as `+` and `Append` are compiled to special instructions. The others are
+//! Rust functions that take evaluated arguments and return a value.
 
 pub mod bags;
 mod finite_sets;
@@ -23,7 +23,8 @@ pub(crate) use tlc::java_property;
 /// A function from evaluated arguments to a value or an error message.
 pub type StrictFn = fn(&[Value]) -> Result<Value, String>;
 
-/// A function from evaluated arguments to a value or an error message, which may read the inputs of the program.
+/// A function from evaluated arguments to a value or an error message, which may read the inputs of
+/// the program.
 pub type InputFn = fn(&[Value], &Program) -> Result<Value, String>;
 
 /// A function from evaluated arguments and a random seed to a value or an error message.
@@ -207,45 +208,40 @@ static NATIVES: &[(&str, &[Native])] = &[
 ];
 
 /// Returns the signatures of all native operators, for the resolver.
-pub fn signatures() -> Natives {
-    let signature = |native: &Native| Signature {
-        name: native.name,
-        params: native.params,
-    };
-    NATIVES
-        .iter()
-        .map(|(module, natives)| (*module, natives.iter().map(signature).collect()))
-        .collect()
+pub(crate) fn signatures() -> Natives {
+    let mut signatures = Natives::default();
+    for (module, natives) in NATIVES {
+        let operators = natives.iter().map(|native| Signature {
+            name: native.name,
+            params: native.params,
+        });
+        signatures.insert(*module, operators.collect());
+    }
+    signatures
 }
 
 /// Returns the implementation of a definition, if it is a native operator.
-pub fn native(tree: &Resolved, def: &Def) -> Option<&'static Native> {
+pub(crate) fn native(tree: &Resolved, def: &Def) -> Option<&'static Native> {
     let Body::Native = def.body else { return None };
-    let module = tree.modules.get(def.module.0 as usize)?;
+
+    let module = &tree.modules[def.module.0 as usize];
     let (_, natives) = NATIVES.iter().find(|(name, _)| *name == &**module)?;
     natives.iter().find(|native| native.name == &*def.name)
 }
 
+/// Creates the table entry of an operator.
+const fn operator(name: &'static str, params: &'static [usize], form: Form) -> Native {
+    Native { name, params, form }
+}
+
 /// Creates the table entry of an operator that is a Rust function.
 const fn strict(name: &'static str, params: &'static [usize], function: StrictFn) -> Native {
-    Native {
-        name,
-        params,
-        form: Form::Strict(function),
-    }
+    operator(name, params, Form::Strict(function))
 }
 
-/// Returns the only argument.
-fn one(args: &[Value]) -> Result<&Value, String> {
-    args.first()
-        .ok_or_else(|| "expected an argument".to_owned())
-}
-
-fn two(args: &[Value]) -> Result<(&Value, &Value), String> {
-    let [left, right] = args else {
-        return Err("expected two arguments".to_owned());
-    };
-    Ok((left, right))
+/// Returns the arguments of an operator as an array, for a pattern.
+fn unpack<const N: usize>(args: &[Value]) -> &[Value; N] {
+    args.try_into().expect("the resolver checks arities")
 }
 
 /// Returns the elements of a finite set.
@@ -261,18 +257,19 @@ fn int(value: &Value) -> Result<i64, String> {
 }
 
 /// The length of a value in an error message, in bytes.
-const SHOWN: usize = 1_000;
+const MAX_SHOWN: usize = 1_000;
 
 /// The largest length of a text that an operator creates from a value, in bytes.
-const TEXT: usize = 16 << 20;
+const MAX_TEXT: usize = 16 << 20;
 
 fn too_long() -> String {
-    format!("the text would be longer than {TEXT} bytes")
+    format!("the text would be longer than {MAX_TEXT} bytes")
 }
 
-/// Returns the kind and the value for an error message, such as `an integer 5`. Long values are cut.
-pub fn describe(value: &Value) -> String {
-    format!("{} {}", value.kind(), value.brief(SHOWN))
+/// Returns the kind and the value for an error message, such as `an integer 5`. Long values are
+/// cut.
+pub(crate) fn describe(value: &Value) -> String {
+    format!("{} {}", value.kind(), value.brief(MAX_SHOWN))
 }
 
 #[cfg(test)]
@@ -302,8 +299,10 @@ mod tests {
                 assert!(standard::is_standard(name), "{name}");
                 continue;
             };
+
             let module = parse_module(FileId(0), text).unwrap();
             assert_eq!(&*module.name.name, *name);
+
             for native in *natives {
                 let operator = module.units.iter().find_map(|unit| match unit {
                     Unit::Operator(def) if *def.name.name == *native.name => Some(def),

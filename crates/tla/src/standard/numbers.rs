@@ -1,9 +1,9 @@
-//! The standard modules `Naturals`, `Integers` and `Reals`, and `Bitwise`, `Combinatorics` and `Statistics` from the
-//! CommunityModules.
+//! The standard modules `Naturals`, `Integers` and `Reals`, and `Bitwise`, `Combinatorics` and
+//! `Statistics` from the CommunityModules.
 
 use crate::value::Value;
 
-use super::{Arith, Binary, Compare, Form, Native, Unary, int, one, strict, two};
+use super::{Arith, Binary, Compare, Form, Native, Unary, int, operator, strict, unpack};
 
 /// The module `Naturals`.
 pub(super) static NATURALS: &[Native] = &[
@@ -17,46 +17,22 @@ pub(super) static NATURALS: &[Native] = &[
     compare("<=", Compare::LessEqual),
     compare(">", Compare::Greater),
     compare(">=", Compare::GreaterEqual),
-    Native {
-        name: "..",
-        params: &[0, 0],
-        form: Form::Binary(Binary::Interval),
-    },
-    Native {
-        name: "Nat",
-        params: &[],
-        form: Form::Constant(Value::naturals),
-    },
+    operator("..", &[0, 0], Form::Binary(Binary::Interval)),
+    operator("Nat", &[], Form::Constant(Value::naturals)),
 ];
 
 /// The module `Integers`.
 pub(super) static INTEGERS: &[Native] = &[
-    Native {
-        name: "-.",
-        params: &[0],
-        form: Form::Unary(Unary::Negate),
-    },
-    Native {
-        name: "Int",
-        params: &[],
-        form: Form::Constant(Value::integers),
-    },
+    operator("-.", &[0], Form::Unary(Unary::Negate)),
+    operator("Int", &[], Form::Constant(Value::integers)),
 ];
 
-const fn arith(name: &'static str, operator: Arith) -> Native {
-    Native {
-        name,
-        params: &[0, 0],
-        form: Form::Arith(operator),
-    }
+const fn arith(name: &'static str, arith: Arith) -> Native {
+    operator(name, &[0, 0], Form::Arith(arith))
 }
 
-const fn compare(name: &'static str, operator: Compare) -> Native {
-    Native {
-        name,
-        params: &[0, 0],
-        form: Form::Compare(operator),
-    }
+const fn compare(name: &'static str, compare: Compare) -> Native {
+    operator(name, &[0, 0], Form::Compare(compare))
 }
 
 impl Arith {
@@ -64,7 +40,7 @@ impl Arith {
     ///
     /// # Errors
     ///
-    /// If the result is not defined or does not fit into 64 bits.
+    /// Fails if the result is not defined or does not fit into 64 bits.
     #[inline]
     pub fn apply(self, left: i64, right: i64) -> Result<i64, String> {
         let result = match self {
@@ -76,6 +52,7 @@ impl Arith {
         result.ok_or_else(|| self.overflow(left, right))
     }
 
+    /// Applies `\div`, `%` or `^`, which are not defined for all operands.
     fn apply_partial(self, left: i64, right: i64) -> Result<i64, String> {
         let result = match self {
             Arith::Divide if right == 0 => return Err(format!("{left} \\div 0 is not defined")),
@@ -88,11 +65,12 @@ impl Arith {
                 return Err(format!("{left}^{right}: the exponent must not be negative"));
             }
             _ if left == 0 && right == 0 => return Err("0^0 is not defined".to_owned()),
-            _ => u32::try_from(right)
-                .ok()
-                .and_then(|exponent| left.checked_pow(exponent))
-                .or(trivial_power(left, right)),
+            _ => match u32::try_from(right) {
+                Ok(exponent) => left.checked_pow(exponent),
+                Err(_) => trivial_power(left, right),
+            },
         };
+
         result.ok_or_else(|| self.overflow(left, right))
     }
 
@@ -125,7 +103,8 @@ fn floor_div(left: i64, right: i64) -> Option<i64> {
     }
 }
 
-/// Returns `left^right` for an exponent that does not fit into 32 bits, if the result fits into 64 bits.
+/// Returns `left^right` for an exponent that does not fit into 32 bits, if the result fits into 64
+/// bits.
 fn trivial_power(left: i64, right: i64) -> Option<i64> {
     match left {
         0 | 1 => Some(left),
@@ -151,21 +130,9 @@ const REAL: &str = "real numbers cannot be evaluated";
 
 /// The module `Reals`. Only its integers can be evaluated.
 pub(super) static REALS: &[Native] = &[
-    Native {
-        name: "Real",
-        params: &[],
-        form: Form::Refused(REAL),
-    },
-    Native {
-        name: "/",
-        params: &[0, 0],
-        form: Form::Refused(REAL),
-    },
-    Native {
-        name: "Infinity",
-        params: &[],
-        form: Form::Refused(REAL),
-    },
+    operator("Real", &[], Form::Refused(REAL)),
+    operator("/", &[0, 0], Form::Refused(REAL)),
+    operator("Infinity", &[], Form::Refused(REAL)),
 ];
 
 /// The built-in operators of `Bitwise`.
@@ -174,16 +141,15 @@ pub(super) static BITWISE: &[Native] = &[
     strict("|", &[0, 0], |args| bits(args, |a, b| a | b)),
     strict("^^", &[0, 0], |args| bits(args, |a, b| a ^ b)),
     strict("Not", &[0], |args| {
-        natural(one(args)?).map(|n| Value::Int(!n & mask(n)))
+        natural(&args[0]).map(|n| Value::Int(!n & mask(n)))
     }),
     strict("shiftR", &[0, 0], shift),
 ];
 
 /// Returns a number whose bits are set up to the highest bit of `n`.
 fn mask(n: i64) -> i64 {
-    i64::MAX
-        .checked_shr(n.leading_zeros().saturating_sub(1))
-        .unwrap_or(0)
+    // `n` is not negative, so it has at least one leading zero.
+    i64::MAX >> (n.leading_zeros() - 1)
 }
 
 fn natural(value: &Value) -> Result<i64, String> {
@@ -194,39 +160,40 @@ fn natural(value: &Value) -> Result<i64, String> {
 }
 
 fn bits(args: &[Value], combine: fn(i64, i64) -> i64) -> Result<Value, String> {
-    let (left, right) = two(args)?;
+    let [left, right] = unpack(args);
     Ok(Value::Int(combine(natural(left)?, natural(right)?)))
 }
 
 fn shift(args: &[Value]) -> Result<Value, String> {
-    let (n, places) = two(args)?;
-    let (n, places) = (natural(n)?, natural(places)?);
-    Ok(Value::Int(
-        u32::try_from(places)
-            .ok()
-            .and_then(|places| n.checked_shr(places))
-            .unwrap_or(0),
-    ))
+    let [n, places] = unpack(args);
+    let n = natural(n)?;
+    let places = natural(places)?;
+
+    // A natural number has 63 bits, so longer shifts also give 0.
+    Ok(Value::Int(n >> places.min(63)))
 }
 
 /// The built-in operators of `Combinatorics`.
 pub(super) static COMBINATORICS: &[Native] = &[strict("choose", &[0, 0], choose)];
 
 fn choose(args: &[Value]) -> Result<Value, String> {
-    let (n, k) = two(args)?;
-    let (n, k) = (int(n)?, int(k)?);
+    let [n, k] = unpack(args);
+    let n = int(n)?;
+    let k = int(k)?;
     if n < 0 || k < 0 {
         return Err(format!("expected natural numbers, found {n} and {k}"));
     }
     if k > n {
         return Ok(Value::Int(0));
     }
+
     let overflow =
         || format!("the number of subsets of {k} elements of {n} does not fit into 64 bits");
     let mut count: i128 = 1;
     for i in 0..k.min(n - k) {
         count = count.checked_mul(i128::from(n - i)).ok_or_else(overflow)? / i128::from(i + 1);
     }
+
     i64::try_from(count).map(Value::Int).map_err(|_| overflow())
 }
 

@@ -3,52 +3,21 @@
 use crate::value::{Seq, Set, Value};
 
 use super::{
-    Binary, Form, Higher, Native, Special, Unary, describe, elements, int, one, strict, text, two,
+    Binary, Form, Higher, Native, Special, Unary, describe, elements, int, operator, strict, text,
+    unpack,
 };
 
 /// The module `Sequences`.
 pub(super) static SEQUENCES: &[Native] = &[
-    Native {
-        name: "Seq",
-        params: &[0],
-        form: Form::Unary(Unary::Seq),
-    },
-    Native {
-        name: "Len",
-        params: &[0],
-        form: Form::Unary(Unary::Len),
-    },
-    Native {
-        name: "Head",
-        params: &[0],
-        form: Form::Unary(Unary::Head),
-    },
-    Native {
-        name: "Tail",
-        params: &[0],
-        form: Form::Unary(Unary::Tail),
-    },
-    Native {
-        name: "\\o",
-        params: &[0, 0],
-        form: Form::Binary(Binary::Concat),
-    },
-    Native {
-        name: "\\circ",
-        params: &[0, 0],
-        form: Form::Binary(Binary::Concat),
-    },
-    Native {
-        name: "Append",
-        params: &[0, 0],
-        form: Form::Binary(Binary::Append),
-    },
+    operator("Seq", &[0], Form::Unary(Unary::Seq)),
+    operator("Len", &[0], Form::Unary(Unary::Len)),
+    operator("Head", &[0], Form::Unary(Unary::Head)),
+    operator("Tail", &[0], Form::Unary(Unary::Tail)),
+    operator("\\o", &[0, 0], Form::Binary(Binary::Concat)),
+    operator("\\circ", &[0, 0], Form::Binary(Binary::Concat)),
+    operator("Append", &[0, 0], Form::Binary(Binary::Append)),
     strict("SubSeq", &[0, 0, 0], sub_seq),
-    Native {
-        name: "SelectSeq",
-        params: &[0, 1],
-        form: Form::Special(Special::SelectSeq),
-    },
+    operator("SelectSeq", &[0, 1], Form::Special(Special::SelectSeq)),
 ];
 
 /// Returns the sequence, or an error if the value is of another kind.
@@ -60,13 +29,13 @@ pub(super) fn seq(value: &Value) -> Result<&Seq, String> {
 }
 
 fn sub_seq(args: &[Value]) -> Result<Value, String> {
-    let [items, from, to] = args else {
-        return Err("expected three arguments".to_owned());
-    };
-    let (from, to) = (int(from)?, int(to)?);
+    let [items, from, to] = unpack(args);
+    let from = int(from)?;
+    let to = int(to)?;
     if let Value::Str(_) = items {
         return text::part(items, from, to);
     }
+
     let items = seq(items)?;
     let Some(part) = items.sub_seq(from, to) else {
         return Err(format!(
@@ -81,12 +50,12 @@ fn sub_seq(args: &[Value]) -> Result<Value, String> {
 pub(super) static SEQUENCES_EXT: &[Native] = &[
     strict("ToSet", &[0], range),
     strict("SetToSeq", &[0], |args| {
-        Ok(Value::seq(elements(one(args)?)?.iter().cloned().collect()))
+        Ok(Value::seq(elements(&args[0])?.iter().cloned().collect()))
     }),
     strict("SetToSeqs", &[0], set_to_seqs),
     strict("Contains", &[0, 0], contains),
     strict("Reverse", &[0], |args| {
-        Ok(Value::seq(seq(one(args)?)?.iter().rev().cloned().collect()))
+        Ok(Value::seq(seq(&args[0])?.iter().rev().cloned().collect()))
     }),
     strict("Front", &[0], front),
     strict("Last", &[0], last),
@@ -97,38 +66,26 @@ pub(super) static SEQUENCES_EXT: &[Native] = &[
     strict("ReplaceAllSubSeqs", &[0, 0, 0], |args| {
         replace(args, usize::MAX)
     }),
-    Native {
-        name: "FoldSeq",
-        params: &[2, 0, 0],
-        form: Form::Higher(Higher::FoldFunction),
-    },
-    Native {
-        name: "FoldLeft",
-        params: &[2, 0, 0],
-        form: Form::Higher(Higher::FoldLeft),
-    },
-    Native {
-        name: "FoldRight",
-        params: &[2, 0, 0],
-        form: Form::Higher(Higher::FoldRight),
-    },
-    Native {
-        name: "FoldLeftDomain",
-        params: &[2, 0, 0],
-        form: Form::Higher(Higher::FoldLeftDomain),
-    },
-    Native {
-        name: "FoldRightDomain",
-        params: &[2, 0, 0],
-        form: Form::Higher(Higher::FoldRightDomain),
-    },
+    operator("FoldSeq", &[2, 0, 0], Form::Higher(Higher::FoldFunction)),
+    operator("FoldLeft", &[2, 0, 0], Form::Higher(Higher::FoldLeft)),
+    operator("FoldRight", &[2, 0, 0], Form::Higher(Higher::FoldRight)),
+    operator(
+        "FoldLeftDomain",
+        &[2, 0, 0],
+        Form::Higher(Higher::FoldLeftDomain),
+    ),
+    operator(
+        "FoldRightDomain",
+        &[2, 0, 0],
+        Form::Higher(Higher::FoldRightDomain),
+    ),
 ];
 
 /// The largest number of sequences that `SetToSeqs` and `AllSubSeqs` return.
 const MAX_RESULTS: usize = 1_000_000;
 
 fn set_to_seqs(args: &[Value]) -> Result<Value, String> {
-    let set = elements(one(args)?)?;
+    let set = elements(&args[0])?;
     let Some(orders) = orders(set, MAX_RESULTS) else {
         return Err(format!(
             "a set of {} elements has too many orders: at most {MAX_RESULTS} are allowed",
@@ -138,32 +95,34 @@ fn set_to_seqs(args: &[Value]) -> Result<Value, String> {
     Ok(Value::set(orders.into_iter().map(Value::seq).collect()))
 }
 
-/// Returns the elements of a set in every possible order, or `None` if there are more than `limit` orders.
+/// Returns the elements of a set in every possible order, or `None` if there are more than `limit`
+/// orders.
 pub(super) fn orders(set: &Set, limit: usize) -> Option<Vec<Vec<Value>>> {
     let count = (1..=set.len()).try_fold(1_usize, |product, factor| product.checked_mul(factor))?;
     if count > limit {
         return None;
     }
+
     let mut orders: Vec<Vec<Value>> = vec![Vec::new()];
     for _ in 0..set.len() {
-        let longer = |order: &Vec<Value>| -> Vec<Vec<Value>> {
-            let missing = set.iter().filter(|element| !order.contains(element));
-            missing
-                .map(|element| order.iter().chain([element]).cloned().collect())
-                .collect()
-        };
-        orders = orders.iter().flat_map(longer).collect();
+        for order in std::mem::take(&mut orders) {
+            for element in set.iter().filter(|element| !order.contains(element)) {
+                let mut longer = order.clone();
+                longer.push(element.clone());
+                orders.push(longer);
+            }
+        }
     }
     Some(orders)
 }
 
 fn contains(args: &[Value]) -> Result<Value, String> {
-    let (items, item) = two(args)?;
+    let [items, item] = unpack(args);
     Ok(Value::Bool(seq(items)?.iter().any(|other| other == item)))
 }
 
 fn front(args: &[Value]) -> Result<Value, String> {
-    let items = seq(one(args)?)?;
+    let items = seq(&args[0])?;
     match items.sub_seq(1, items.len() as i64 - 1) {
         Some(front) if !items.is_empty() => Ok(Value::Seq(front)),
         _ => Err("the empty sequence has no elements".to_owned()),
@@ -171,39 +130,34 @@ fn front(args: &[Value]) -> Result<Value, String> {
 }
 
 fn last(args: &[Value]) -> Result<Value, String> {
-    seq(one(args)?)?
-        .iter()
-        .last()
-        .cloned()
-        .ok_or_else(|| "the empty sequence has no last element".to_owned())
+    match seq(&args[0])?.as_slice().last() {
+        Some(last) => Ok(last.clone()),
+        None => Err("the empty sequence has no last element".to_owned()),
+    }
 }
 
 fn is_prefix(args: &[Value]) -> Result<Value, String> {
-    match two(args)? {
-        (Value::Str(prefix), Value::Str(text)) => {
-            Ok(Value::Bool(text.as_str().starts_with(prefix.as_str())))
-        }
-        (prefix, items) => {
-            let (prefix, items) = (seq(prefix)?, seq(items)?);
-            Ok(Value::Bool(
-                prefix.len() <= items.len() && prefix.iter().zip(items.iter()).all(|(a, b)| a == b),
-            ))
-        }
-    }
+    let is_prefix = match unpack(args) {
+        [Value::Str(prefix), Value::Str(text)] => text.as_str().starts_with(prefix.as_str()),
+        [prefix, items] => seq(items)?.as_slice().starts_with(seq(prefix)?.as_slice()),
+    };
+    Ok(Value::Bool(is_prefix))
 }
 
 /// Concatenates sequences or, like TLC, strings.
 fn flatten(args: &[Value]) -> Result<Value, String> {
-    let parts = seq(one(args)?)?;
+    let parts = seq(&args[0])?;
     if let Some(Value::Str(_)) = parts.iter().next() {
-        let text = |part: &Value| match part {
-            Value::Str(text) => Ok(text.as_str().to_owned()),
-            other => Err(format!("expected a string, found {}", describe(other))),
-        };
-        return Ok(Value::string(
-            &parts.iter().map(text).collect::<Result<String, String>>()?,
-        ));
+        let mut joined = String::new();
+        for part in parts.iter() {
+            let Value::Str(text) = part else {
+                return Err(format!("expected a string, found {}", describe(part)));
+            };
+            joined.push_str(text.as_str());
+        }
+        return Ok(Value::string(&joined));
     }
+
     let mut joined = Vec::new();
     for part in parts.iter() {
         joined.extend(seq(part)?.iter().cloned());
@@ -212,16 +166,15 @@ fn flatten(args: &[Value]) -> Result<Value, String> {
 }
 
 fn all_sub_seqs(args: &[Value]) -> Result<Value, String> {
-    let items = seq(one(args)?)?;
-    if 1_usize
-        .checked_shl(items.len() as u32)
-        .is_none_or(|count| count > MAX_RESULTS)
-    {
+    let items = seq(&args[0])?;
+    if items.len() > MAX_RESULTS.ilog2() as usize {
         return Err(format!(
-            "a sequence of {} elements has too many subsequences: at most {MAX_RESULTS} are allowed",
+            "a sequence of {} elements has too many subsequences: \
+             at most {MAX_RESULTS} are allowed",
             items.len()
         ));
     }
+
     let mut parts: Vec<Vec<Value>> = vec![Vec::new()];
     for item in items.iter() {
         let longer: Vec<Vec<Value>> = parts
@@ -230,49 +183,42 @@ fn all_sub_seqs(args: &[Value]) -> Result<Value, String> {
             .collect();
         parts.extend(longer);
     }
+
     Ok(Value::set(parts.into_iter().map(Value::seq).collect()))
 }
 
-/// Replaces the first `times` occurrences of `s` in `t` by `r`. The arguments are `r`, `s` and `t`.
+/// Evaluates `ReplaceFirstSubSeq(new, old, whole)` or `ReplaceAllSubSeqs(new, old, whole)`.
 fn replace(args: &[Value], times: usize) -> Result<Value, String> {
-    let [r, s, t] = args else {
-        return Err("expected three arguments".to_owned());
-    };
-    if let (Value::Str(r), Value::Str(s), Value::Str(t)) = (r, s, t) {
-        let chars = |text: &str| text.chars().collect::<Vec<char>>();
-        let text: String = replaced(
-            &chars(r.as_str()),
-            &chars(s.as_str()),
-            &chars(t.as_str()),
-            times,
-        )
-        .iter()
-        .collect();
+    if let [Value::Str(new), Value::Str(old), Value::Str(whole)] = args {
+        let [new, old, whole] = [new, old, whole].map(|text| Vec::from_iter(text.as_str().chars()));
+        let text = String::from_iter(replaced(&new, &old, &whole, times));
         return Ok(Value::string(&text));
     }
-    let items = |value: &Value| Ok::<Vec<Value>, String>(seq(value)?.iter().cloned().collect());
-    Ok(Value::Seq(Seq::new(replaced(
-        &items(r)?,
-        &items(s)?,
-        &items(t)?,
-        times,
-    ))))
+
+    let new = seq(&args[0])?.as_slice();
+    let old = seq(&args[1])?.as_slice();
+    let whole = seq(&args[2])?.as_slice();
+    Ok(Value::seq(replaced(new, old, whole, times)))
 }
 
-fn replaced<T: Clone + PartialEq>(r: &[T], s: &[T], t: &[T], times: usize) -> Vec<T> {
-    if s == t {
-        return r.to_vec();
+/// Replaces the first `times` occurrences of `old` in `whole` by `new`.
+fn replaced<T: Clone + PartialEq>(new: &[T], old: &[T], whole: &[T], mut times: usize) -> Vec<T> {
+    if old == whole {
+        return new.to_vec();
     }
-    let (mut out, mut rest, mut left) = (Vec::new(), t, times);
+
+    let mut out = Vec::new();
+    let mut rest = whole;
     while let Some((next, after)) = rest.split_first() {
         // An empty sequence occurs before every element.
-        let here = left > 0 && rest.starts_with(s);
-        if here {
-            out.extend_from_slice(r);
-            left -= 1;
+        let is_match = times > 0 && rest.starts_with(old);
+        if is_match {
+            out.extend_from_slice(new);
+            times -= 1;
         }
-        if here && !s.is_empty() {
-            rest = rest.get(s.len()..).unwrap_or(&[]);
+
+        if is_match && !old.is_empty() {
+            rest = &rest[old.len()..];
         } else {
             out.push(next.clone());
             rest = after;
@@ -285,16 +231,16 @@ fn replaced<T: Clone + PartialEq>(r: &[T], s: &[T], t: &[T], times: usize) -> Ve
 pub(super) static FUNCTIONS: &[Native] = &[
     strict("Range", &[0], range),
     strict("IsInjective", &[0], is_injective),
-    Native {
-        name: "FoldFunction",
-        params: &[2, 0, 0],
-        form: Form::Higher(Higher::FoldFunction),
-    },
-    Native {
-        name: "FoldFunctionOnSet",
-        params: &[2, 0, 0, 0],
-        form: Form::Higher(Higher::FoldFunctionOnSet),
-    },
+    operator(
+        "FoldFunction",
+        &[2, 0, 0],
+        Form::Higher(Higher::FoldFunction),
+    ),
+    operator(
+        "FoldFunctionOnSet",
+        &[2, 0, 0, 0],
+        Form::Higher(Higher::FoldFunctionOnSet),
+    ),
 ];
 
 /// Returns the values of a function in the order of its domain.
@@ -306,13 +252,13 @@ fn values(function: &Value) -> Result<&[Value], String> {
 
 /// Returns the set of the values of a function.
 pub(super) fn range(args: &[Value]) -> Result<Value, String> {
-    let set = Set::new(values(one(args)?)?.to_vec());
+    let set = Set::new(values(&args[0])?.to_vec());
     set.check_uniform().map_err(|error| error.to_string())?;
     Ok(Value::Set(set))
 }
 
 /// Checks whether all values of a function are different.
 fn is_injective(args: &[Value]) -> Result<Value, String> {
-    let values = values(one(args)?)?;
+    let values = values(&args[0])?;
     Ok(Value::Bool(Set::new(values.to_vec()).len() == values.len()))
 }

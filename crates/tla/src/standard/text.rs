@@ -1,4 +1,5 @@
-//! Strings as sequences of characters, for the operators of `Sequences` that TLC also applies to strings.
+//! Strings as sequences of characters, for the operators of `Sequences` that TLC also applies to
+//! strings.
 
 use crate::value::Value;
 
@@ -11,13 +12,13 @@ fn chars(value: &Value) -> Option<std::str::Chars<'_>> {
 }
 
 /// Returns the first character, or `None` if `text` is empty or not a string.
-pub fn head(text: &Value) -> Option<Value> {
+pub(crate) fn head(text: &Value) -> Option<Value> {
     let first = chars(text)?.next()?;
     Some(Value::string(first.encode_utf8(&mut [0; 4])))
 }
 
 /// Returns all characters but the first, or `None` if `text` is empty or not a string.
-pub fn tail(text: &Value) -> Option<Value> {
+pub(crate) fn tail(text: &Value) -> Option<Value> {
     let mut rest = chars(text)?;
     rest.next()?;
     Some(Value::string(rest.as_str()))
@@ -27,30 +28,22 @@ pub fn tail(text: &Value) -> Option<Value> {
 ///
 /// # Errors
 ///
-/// If an index is not within the string.
-pub fn part(text: &Value, from: i64, to: i64) -> Result<Value, String> {
+/// Fails if an index is not within the string.
+pub(crate) fn part(text: &Value, from: i64, to: i64) -> Result<Value, String> {
     let Some(all) = chars(text) else {
         return Err("expected a string".to_owned());
     };
     if from > to {
         return Ok(Value::string(""));
     }
+
     let length = all.clone().count() as i64;
-    let (1.., Ok(first), Ok(count)) = (
-        from,
-        usize::try_from(from),
-        usize::try_from(to.saturating_sub(from)),
-    ) else {
-        return Err(format!(
-            "{from}..{to} is not within the indices 1..{length} of the string"
-        ));
-    };
-    if to > length {
+    if from < 1 || to > length {
         return Err(format!(
             "{from}..{to} is not within the indices 1..{length} of the string"
         ));
     }
-    Ok(Value::string(
-        &all.skip(first - 1).take(count + 1).collect::<String>(),
-    ))
+
+    let part: String = all.take(to as usize).skip(from as usize - 1).collect();
+    Ok(Value::string(&part))
 }

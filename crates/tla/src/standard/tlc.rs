@@ -2,73 +2,37 @@
 
 use crate::value::{Symbol, Value};
 
-use super::{Binary, Form, Native, Special, TEXT};
-use super::{describe, elements, finite_sets, one, sequences, strict, too_long};
+use super::{Binary, Form, MAX_TEXT, Native, Special};
+use super::{describe, elements, finite_sets, operator, sequences, strict, too_long};
 
 /// The module `TLC`.
 pub(super) static TLC: &[Native] = &[
-    Native {
-        name: "Print",
-        params: &[0, 0],
-        form: Form::Special(Special::Print),
-    },
-    Native {
-        name: "PrintT",
-        params: &[0],
-        form: Form::Special(Special::PrintT),
-    },
-    Native {
-        name: "Assert",
-        params: &[0, 0],
-        form: Form::Special(Special::Assert),
-    },
-    Native {
-        name: "JavaTime",
-        params: &[],
-        form: Form::Refused("evaluation must be repeatable, but `JavaTime` reads the clock"),
-    },
-    Native {
-        name: "TLCGet",
-        params: &[0],
-        form: Form::Special(Special::Register),
-    },
-    Native {
-        name: "TLCSet",
-        params: &[0, 0],
-        form: Form::Special(Special::SetRegister),
-    },
-    Native {
-        name: ":>",
-        params: &[0, 0],
-        form: Form::Binary(Binary::MapsTo),
-    },
-    Native {
-        name: "@@",
-        params: &[0, 0],
-        form: Form::Binary(Binary::Merge),
-    },
+    operator("Print", &[0, 0], Form::Special(Special::Print)),
+    operator("PrintT", &[0], Form::Special(Special::PrintT)),
+    operator("Assert", &[0, 0], Form::Special(Special::Assert)),
+    operator(
+        "JavaTime",
+        &[],
+        Form::Refused("evaluation must be repeatable, but `JavaTime` reads the clock"),
+    ),
+    operator("TLCGet", &[0], Form::Special(Special::Register)),
+    operator("TLCSet", &[0, 0], Form::Special(Special::SetRegister)),
+    operator(":>", &[0, 0], Form::Binary(Binary::MapsTo)),
+    operator("@@", &[0, 0], Form::Binary(Binary::Merge)),
     strict("Permutations", &[0], permutations),
-    Native {
-        name: "SortSeq",
-        params: &[0, 2],
-        form: Form::Special(Special::SortSeq),
-    },
-    Native {
-        name: "RandomElement",
-        params: &[0],
-        form: Form::Random(finite_sets::random_element),
-    },
-    Native {
-        name: "Any",
-        params: &[],
-        form: Form::Refused("a set of all values cannot be evaluated"),
-    },
+    operator("SortSeq", &[0, 2], Form::Special(Special::SortSeq)),
+    operator(
+        "RandomElement",
+        &[0],
+        Form::Random(finite_sets::random_element),
+    ),
+    operator(
+        "Any",
+        &[],
+        Form::Refused("a set of all values cannot be evaluated"),
+    ),
     strict("ToString", &[0], to_string),
-    Native {
-        name: "TLCEval",
-        params: &[0],
-        form: Form::Special(Special::Identity),
-    },
+    operator("TLCEval", &[0], Form::Special(Special::Identity)),
 ];
 
 /// Returns the value of `TLCGet("-Dname")`, with which a spec reads a Java property of TLC. Returns
@@ -83,29 +47,28 @@ pub(crate) fn java_property(key: &str) -> Option<Value> {
 }
 
 /// The largest number of permutations that `Permutations` returns: those of 8 elements.
-const PERMUTATIONS: usize = 40_320;
+const MAX_PERMUTATIONS: usize = 40_320;
 
 fn to_string(args: &[Value]) -> Result<Value, String> {
-    one(args)?
-        .text_within(TEXT)
+    args[0]
+        .text_within(MAX_TEXT)
         .map(|text| Value::string(&text))
         .ok_or_else(too_long)
 }
 
 fn permutations(args: &[Value]) -> Result<Value, String> {
-    let set = elements(one(args)?)?;
-    let Some(orders) = sequences::orders(set, PERMUTATIONS) else {
+    let set = elements(&args[0])?;
+    let Some(orders) = sequences::orders(set, MAX_PERMUTATIONS) else {
         let set = describe(&Value::Set(set.clone()));
         return Err(format!(
             "too many permutations of {set}: at most 8 elements are allowed"
         ));
     };
-    Ok(Value::set(
-        orders
-            .into_iter()
-            .map(|order| Value::function(set.clone(), order))
-            .collect(),
-    ))
+
+    let functions = orders
+        .into_iter()
+        .map(|order| Value::function(set.clone(), order));
+    Ok(Value::set(functions.collect()))
 }
 
 const NO_TRACE: &str = "the behaviour that leads to a state is not available during evaluation";
@@ -113,36 +76,24 @@ const INTERNAL: &str = "operators that depend on the internals of TLC are not su
 
 /// The module `TLCExt`.
 pub(super) static TLC_EXT: &[Native] = &[
-    Native {
-        name: "AssertEq",
-        params: &[0, 0],
-        form: Form::Special(Special::AssertEq),
-    },
-    Native {
-        name: "TLCGetOrDefault",
-        params: &[0, 0],
-        form: Form::Special(Special::RegisterOrDefault),
-    },
-    Native {
-        name: "TLCGetAndSet",
-        params: &[0, 2, 0, 0],
-        form: Form::Special(Special::UpdateRegister),
-    },
-    Native {
-        name: "AssertError",
-        params: &[0, 0],
-        form: Form::Special(Special::AssertError),
-    },
+    operator("AssertEq", &[0, 0], Form::Special(Special::AssertEq)),
+    operator(
+        "TLCGetOrDefault",
+        &[0, 0],
+        Form::Special(Special::RegisterOrDefault),
+    ),
+    operator(
+        "TLCGetAndSet",
+        &[0, 2, 0, 0],
+        Form::Special(Special::UpdateRegister),
+    ),
+    operator("AssertError", &[0, 0], Form::Special(Special::AssertError)),
     strict("Trace", &[], |_| Err(NO_TRACE.to_owned())),
     strict("CounterExample", &[], |_| Ok(no_counterexample())),
     strict("ToTrace", &[0], to_trace),
     strict("TLCModelValue", &[0], model_value),
-    Native {
-        name: "TLCNoOp",
-        params: &[0],
-        form: Form::Special(Special::Identity),
-    },
-    strict("TLCCache", &[0, 0], |args| one(args).cloned()),
+    operator("TLCNoOp", &[0], Form::Special(Special::Identity)),
+    strict("TLCCache", &[0, 0], |args| Ok(args[0].clone())),
     strict("TLCDefer", &[0], |_| Err(INTERNAL.to_owned())),
     strict("PickSuccessor", &[0], |_| {
         Err("interactive exploration is not supported".to_owned())
@@ -151,7 +102,8 @@ pub(super) static TLC_EXT: &[Native] = &[
     strict("TLCEvalDefinition", &[0], |_| Err(INTERNAL.to_owned())),
 ];
 
-/// Returns the value of `CounterExample` after a search without errors. Postconditions are only evaluated then.
+/// Returns the value of `CounterExample` after a search without errors. Postconditions are only
+/// evaluated then.
 fn no_counterexample() -> Value {
     Value::record(
         ["action", "state"]
@@ -162,34 +114,31 @@ fn no_counterexample() -> Value {
 
 /// Returns the states of a counterexample as a sequence.
 fn to_trace(args: &[Value]) -> Result<Value, String> {
-    let counterexample = one(args)?;
+    let counterexample = &args[0];
     let Value::Record(record) = counterexample else {
         return Err(format!(
             "expected a counterexample, found {}",
             describe(counterexample)
         ));
     };
-    let states = record
-        .fields()
-        .find(|(name, _)| name.as_str() == "state")
-        .map(|(_, states)| elements(states));
-    let states = states.ok_or("the counterexample has no field `state`")??;
-    let state = |pair: &Value| {
-        if let Value::Seq(pair) = pair {
-            pair.as_slice().get(1).cloned()
-        } else {
-            None
-        }
+    let Some(pairs) = record.get(&Symbol::new("state")) else {
+        return Err("the counterexample has no field `state`".to_owned());
     };
-    let states: Option<Vec<Value>> = states.iter().map(state).collect();
-    states
-        .map(Value::seq)
-        .ok_or_else(|| "expected pairs of a number and a state".to_owned())
+
+    // A set is sorted, so the pairs are in the order of their numbers.
+    let mut states = Vec::new();
+    for pair in elements(pairs)? {
+        let [_, state] = sequences::seq(pair)?.as_slice() else {
+            return Err("expected pairs of a number and a state".to_owned());
+        };
+        states.push(state.clone());
+    }
+    Ok(Value::seq(states))
 }
 
 /// Returns the model value with a given name.
 fn model_value(args: &[Value]) -> Result<Value, String> {
-    match one(args)? {
+    match &args[0] {
         Value::Str(name) => Ok(Value::model(name.as_str())),
         other => Err(format!(
             "expected the name of a model value, found {}",

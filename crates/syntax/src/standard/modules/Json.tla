@@ -1,6 +1,7 @@
 -------------------------------- MODULE Json --------------------------------
-\* Conversion of values to JSON. Records and functions become objects; sequences and sets become arrays. All operators
-\* are built in. Operators that access files return an error, because evaluation must depend only on the spec.
+\* Conversion of values to JSON. Records and functions become objects; sequences and sets become
+\* arrays. All operators are built in. They read only the files that the command line names.
+\* Operators that write files return an error.
 
 ToJson(value) == CHOOSE text \in STRING : TRUE
 ToJsonArray(value) == CHOOSE text \in STRING : TRUE
