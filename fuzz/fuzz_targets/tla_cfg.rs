@@ -1,9 +1,8 @@
 //! Fuzzes the parser of `.cfg` files, and checks a spec with each configuration.
 #![no_main]
 
-use libfuzzer_sys::fuzz_target;
-
 use explore::explore;
+use libfuzzer_sys::fuzz_target;
 
 mod explore;
 

@@ -18,32 +18,36 @@ pub struct Console<'a> {
 impl Console<'_> {
     /// Ends a command: prints the message of an error and returns the exit code.
     pub fn conclude(&mut self, outcome: Outcome) -> Exit {
-        let outcome =
-            outcome.and_then(|exit| self.out.flush().map(|()| exit).map_err(CommandError::from));
-        outcome.unwrap_or_else(|error| {
-            if !matches!(error, CommandError::Unread) {
-                let message = error.to_string();
-                // Errors in a spec already start with the word.
-                let word = if message.starts_with("error: ") {
-                    ""
-                } else {
-                    "error: "
-                };
-                // The exit code reports the error even if the message cannot be printed.
-                let _ = writeln!(self.err, "{word}{}", message.trim_end());
-            }
-            error.exit()
-        })
+        let error = match outcome {
+            Ok(exit) => match self.out.flush().map_err(CommandError::from) {
+                // The result is known, even if nobody reads the last lines.
+                Ok(()) | Err(CommandError::Unread) => return exit,
+                Err(error) => error,
+            },
+            Err(error) => error,
+        };
+
+        if !matches!(error, CommandError::Unread) {
+            // Errors of specs and of clap already have the prefix.
+            let message = error.to_string();
+            let message = message.strip_prefix("error: ").unwrap_or(&message);
+
+            // The exit code reports the error even if the message cannot be printed.
+            let _ = writeln!(self.err, "error: {message}");
+        }
+        error.exit()
     }
 }
 
-/// Prints a text to standard error. Nothing depends on the text, so it does not matter whether anybody still reads it.
-/// `eprint!` panics in this case, for example in `modelfuzz check SPEC.tla 2>&1 | head`.
+/// Prints a text to standard error, and ignores errors.
+///
+/// `eprint!` would panic if the pipe is closed, as in `modelfuzz check SPEC.tla 2>&1 | head`.
 pub fn print_message(text: impl Display) {
     let _ = write!(io::stderr(), "{text}");
 }
 
-/// A status line on standard error: one line that updates itself in a terminal, and one line for each update elsewhere.
+/// A status line on standard error: one line that updates itself in a terminal, and one line for
+/// each update elsewhere.
 #[derive(Debug)]
 pub struct Progress {
     is_terminal: bool,
@@ -54,6 +58,9 @@ pub struct Progress {
 
 /// The time between two updates by [`Progress::count`] in a terminal.
 const INTERVAL: Duration = Duration::from_millis(250);
+
+/// The escape sequence that erases the current line of a terminal.
+const CLEAR_LINE: &str = "\r\x1b[K";
 
 impl Progress {
     /// Creates a status line that is not shown yet.
@@ -73,24 +80,26 @@ impl Progress {
 
     /// Replaces the status line.
     pub fn update(&mut self, text: &str) {
-        self.is_shown = self.is_terminal;
-        // Nothing depends on progress that cannot be printed.
-        let _ = match self.is_terminal {
-            true => write!(io::stderr(), "\r\x1b[K{text}"),
-            false => writeln!(io::stderr(), "{text}"),
-        };
+        if self.is_terminal {
+            self.is_shown = true;
+            print_message(format_args!("{CLEAR_LINE}{text}"));
+        } else {
+            print_message(format_args!("{text}\n"));
+        }
     }
 
     /// Reports that `done` parts of the work are done. Call this after each part.
     ///
-    /// The line changes a few times a second in a terminal. Elsewhere it is printed after 1024, 2048, 4096 parts and so
-    /// on.
+    /// The line changes a few times a second in a terminal. Elsewhere it is printed after 1024,
+    /// 2048, 4096 parts and so on.
     #[expect(clippy::disallowed_methods, reason = "progress is shown at intervals")]
     pub fn count(&mut self, done: u64, text: impl FnOnce() -> String) {
-        let is_due = match self.is_terminal {
-            true => self.counted.elapsed() >= INTERVAL,
-            false => done >= 1024 && done.is_power_of_two(),
+        let is_due = if self.is_terminal {
+            self.counted.elapsed() >= INTERVAL
+        } else {
+            done >= 1024 && done.is_power_of_two()
         };
+
         if is_due {
             self.update(&text());
             self.counted = Instant::now();
@@ -100,7 +109,7 @@ impl Progress {
     /// Removes the status line, so that results can follow.
     pub fn clear(&mut self) {
         if std::mem::take(&mut self.is_shown) {
-            let _ = write!(io::stderr(), "\r\x1b[K");
+            print_message(CLEAR_LINE);
         }
     }
 }
@@ -128,6 +137,7 @@ mod tests {
             out: &mut out,
             err: &mut err,
         };
+
         assert_eq!(console.conclude(Ok(Exit::Failure)), Exit::Failure);
         assert_eq!(
             console.conclude(Err(CommandError::usage("no such file\n"))),
@@ -137,7 +147,11 @@ mod tests {
             console.conclude(Err(CommandError::Internal("broken".to_owned()))),
             Exit::Internal
         );
-        assert_eq!(console.conclude(Err(CommandError::Unread)), Exit::Success);
+        assert_eq!(
+            console.conclude(Err(CommandError::Unread)),
+            Exit::OutputClosed
+        );
+
         assert_eq!(
             String::from_utf8(err).unwrap(),
             "error: no such file\nerror: broken\n"

@@ -1,6 +1,5 @@
-//! A document with headings, paragraphs, tables and figures, printed as Markdown or as an HTML page.
-
-use std::fmt::Write;
+//! A document with headings, paragraphs, tables and figures, printed as Markdown or as an HTML
+//! page.
 
 /// A part of a document.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,24 +48,18 @@ impl Document {
     pub fn markdown(&self) -> String {
         let mut text = format!("# {}\n", self.title);
         for block in &self.blocks {
-            // Writing to a string cannot fail.
-            let _ = match block {
-                Block::Heading(heading) => writeln!(text, "\n## {heading}"),
-                Block::Line(line) => writeln!(text, "\n{line}"),
-                Block::List(lines) => {
-                    writeln!(
-                        text,
-                        "\n{}",
-                        lines
-                            .iter()
-                            .map(|line| format!("- {line}"))
-                            .collect::<Vec<_>>()
-                            .join("\n")
-                    )
+            match block {
+                Block::Heading(heading) => text += &format!("\n## {heading}\n"),
+                Block::Line(line) => text += &format!("\n{line}\n"),
+                Block::List(items) => {
+                    text.push('\n');
+                    for item in items {
+                        text += &format!("- {item}\n");
+                    }
                 }
-                Block::Table(head, rows) => table(head, rows, &mut text),
-                Block::Figure(..) => Ok(()),
-            };
+                Block::Table(head, rows) => text += &markdown_table(head, rows),
+                Block::Figure(..) => {}
+            }
         }
         text
     }
@@ -75,39 +68,40 @@ impl Document {
     pub fn html(&self) -> String {
         let title = escape(&self.title);
         let mut page = format!(
-            "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-             <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'\">\n\
-             <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-             <title>{title}</title>\n<style>\n{}</style>\n</head>\n<body>\n<h1>{title}</h1>\n",
+            "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n<meta \
+             http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src \
+             'unsafe-inline'\">\n<meta name=\"viewport\" content=\"width=device-width, \
+             initial-scale=1\">\n<title>{title}</title>\n<style>\n{}</style>\n</head>\n<body>\\
+             n<h1>{title}</h1>\n",
             include_str!("document.css")
         );
+
         for block in &self.blocks {
-            // Writing to a string cannot fail.
-            let _ = match block {
-                Block::Heading(heading) => writeln!(page, "<h2>{}</h2>", escape(heading)),
-                Block::Line(line) => writeln!(page, "<p>{}</p>", escape(line)),
-                Block::List(lines) => {
-                    let lines: String = lines
-                        .iter()
-                        .map(|line| format!("<li>{}</li>\n", escape(line)))
-                        .collect();
-                    writeln!(page, "<ul>\n{lines}</ul>")
+            match block {
+                Block::Heading(heading) => page += &format!("<h2>{}</h2>\n", escape(heading)),
+                Block::Line(line) => page += &format!("<p>{}</p>\n", escape(line)),
+                Block::List(items) => {
+                    page += "<ul>\n";
+                    for item in items {
+                        page += &format!("<li>{}</li>\n", escape(item));
+                    }
+                    page += "</ul>\n";
                 }
-                Block::Table(head, rows) => html_table(head, rows, &mut page),
+                Block::Table(head, rows) => page += &html_table(head, rows),
                 Block::Figure(figure, caption) => {
-                    writeln!(
-                        page,
-                        "<figure>\n<figcaption>{}</figcaption>\n{figure}</figure>",
-                        escape(caption)
-                    )
+                    page += &format!("<figure>\n<figcaption>{}</figcaption>\n", escape(caption));
+                    page += figure;
+                    page += "</figure>\n";
                 }
-            };
+            }
         }
+
         page + "</body>\n</html>\n"
     }
 }
 
-/// Escapes text for the content and for quoted attributes of HTML and SVG. Replaces control characters.
+/// Escapes text for the content and for quoted attributes of HTML and SVG. Replaces control
+/// characters.
 pub fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {
@@ -124,38 +118,36 @@ pub fn escape(text: &str) -> String {
     escaped
 }
 
-fn table(head: &[String], rows: &[Vec<String>], text: &mut String) -> std::fmt::Result {
-    let row = |cells: &[String]| {
-        format!(
-            "| {} |",
-            cells
-                .iter()
-                .map(|cell| cell.replace('|', "\\|"))
-                .collect::<Vec<_>>()
-                .join(" | ")
-        )
-    };
-    writeln!(text, "\n{}\n|{}", row(head), " --- |".repeat(head.len()))?;
-    rows.iter()
-        .try_for_each(|cells| writeln!(text, "{}", row(cells)))
+fn markdown_table(head: &[String], rows: &[Vec<String>]) -> String {
+    let mut table = format!("\n{}|{}\n", markdown_row(head), " --- |".repeat(head.len()));
+    for row in rows {
+        table += &markdown_row(row);
+    }
+    table
 }
 
-fn html_table(head: &[String], rows: &[Vec<String>], page: &mut String) -> std::fmt::Result {
-    let row = |cells: &[String], tag: &str| -> String {
-        cells
-            .iter()
-            .map(|cell| format!("<{tag}>{}</{tag}>", escape(cell.trim_matches('`'))))
-            .collect()
-    };
-    writeln!(
-        page,
-        "<div class=\"wide\"><table>\n<thead><tr>{}</tr></thead>\n<tbody>",
-        row(head, "th")
-    )?;
-    for cells in rows {
-        writeln!(page, "<tr>{}</tr>", row(cells, "td"))?;
+fn markdown_row(cells: &[String]) -> String {
+    let cells: Vec<String> = cells.iter().map(|cell| cell.replace('|', "\\|")).collect();
+    format!("| {} |\n", cells.join(" | "))
+}
+
+fn html_table(head: &[String], rows: &[Vec<String>]) -> String {
+    let head = html_cells(head, "th");
+    let mut table =
+        format!("<div class=\"wide\"><table>\n<thead><tr>{head}</tr></thead>\n<tbody>\n");
+    for row in rows {
+        table += &format!("<tr>{}</tr>\n", html_cells(row, "td"));
     }
-    writeln!(page, "</tbody>\n</table></div>")
+    table + "</tbody>\n</table></div>\n"
+}
+
+fn html_cells(cells: &[String], tag: &str) -> String {
+    let mut html = String::new();
+    for cell in cells {
+        // Backticks mark code in Markdown and mean nothing in HTML.
+        html += &format!("<{tag}>{}</{tag}>", escape(cell.trim_matches('`')));
+    }
+    html
 }
 
 #[cfg(test)]
@@ -192,7 +184,8 @@ mod tests {
 
     #[test]
     fn documents_are_printed_as_markdown() {
-        let expected = "# a < b\n\n## Head\n\nLine & more\n\n| name | x\\|y |\n| --- | --- |\n| `--a` | 1 |\n\n- one\n- two\n";
+        let expected = "# a < b\n\n## Head\n\nLine & more\n\n| name | x\\|y |\n| --- | --- |\n| \
+                        `--a` | 1 |\n\n- one\n- two\n";
         assert_eq!(document().markdown(), expected);
     }
 

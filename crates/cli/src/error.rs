@@ -6,10 +6,12 @@ use std::process::ExitCode;
 
 use modelfuzz_tla::shorten;
 
+use crate::printable;
+
 /// The exit code of a command.
 ///
-/// A binary that libFuzzer drives exits as libFuzzer does: 0, 77 for a failure or crash, 70 for a timeout, 71 when it
-/// is out of memory, 1 for a folder or file that it cannot use.
+/// A binary that libFuzzer drives exits as libFuzzer does: 0, 77 for a failure or crash, 70 for a
+/// timeout, 71 when it is out of memory, 1 for a folder or file that it cannot use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Exit {
@@ -21,8 +23,12 @@ pub enum Exit {
     Usage = 2,
     /// A replay differs from the recorded execution, or the system is not deterministic.
     Differs = 3,
-    /// An internal error, or an error of something that modelfuzz needs, such as a build that fails.
+    /// An internal error, or an error of something that modelfuzz needs, such as a build that
+    /// fails.
     Internal = 4,
+    /// The output was closed before the command had a result. Shells report the same code for
+    /// SIGPIPE.
+    OutputClosed = 141,
 }
 
 impl From<Exit> for ExitCode {
@@ -34,7 +40,8 @@ impl From<Exit> for ExitCode {
 /// An error that ends a command.
 #[derive(Debug)]
 pub enum CommandError {
-    /// The arguments or an input file are wrong. The message says what was given, what is allowed and what to do.
+    /// The arguments or an input file are wrong. The message says what was given, what is allowed
+    /// and what to do.
     Usage(String),
     /// An internal error, or an error of something that modelfuzz needs.
     Internal(String),
@@ -56,7 +63,7 @@ impl CommandError {
         match self {
             CommandError::Usage(_) => Exit::Usage,
             CommandError::Internal(_) => Exit::Internal,
-            CommandError::Unread => Exit::Success,
+            CommandError::Unread => Exit::OutputClosed,
         }
     }
 }
@@ -65,7 +72,8 @@ impl fmt::Display for CommandError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             CommandError::Usage(message) | CommandError::Internal(message) => {
-                f.write_str(&shorten(message.trim_end()))
+                // Messages quote the files that they are about.
+                f.write_str(&printable(&shorten(message.trim_end())))
             }
             CommandError::Unread => f.write_str("the output was closed"),
         }
@@ -75,7 +83,8 @@ impl fmt::Display for CommandError {
 impl std::error::Error for CommandError {}
 
 impl From<io::Error> for CommandError {
-    /// Converts an error of printing. Errors of named files are reported with the name, where the files are opened.
+    /// Converts an error of printing. Errors of named files are reported with the name, where the
+    /// files are opened.
     fn from(error: io::Error) -> CommandError {
         match error.kind() {
             io::ErrorKind::BrokenPipe => CommandError::Unread,

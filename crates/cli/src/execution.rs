@@ -1,6 +1,7 @@
 //! Options for executions, which most commands about a target accept.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use clap::Args;
 
@@ -78,6 +79,7 @@ impl ExecutionArgs {
     pub fn or(self, recorded: ExecutionArgs) -> ExecutionArgs {
         let mut extra = recorded.extra;
         extra.extend(self.extra);
+
         ExecutionArgs {
             nodes: self.nodes.or(recorded.nodes),
             choices: self.choices.or(recorded.choices),
@@ -98,11 +100,34 @@ impl ExecutionArgs {
     }
 }
 
+/// An error for the value of an option that takes a number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum InvalidNumber {
+    /// The value is not between this minimum and this maximum.
+    OutOfRange(usize, usize),
+    /// The value is not a number above 0.
+    NotPositive,
+    /// The value is not a power of two.
+    NotPowerOfTwo,
+}
+
+impl fmt::Display for InvalidNumber {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::OutOfRange(min, max) => write!(f, "expected a number from {min} to {max}"),
+            Self::NotPositive => f.write_str("expected a positive number"),
+            Self::NotPowerOfTwo => f.write_str("expected a power of two"),
+        }
+    }
+}
+
+impl std::error::Error for InvalidNumber {}
+
 /// Returns a parser for numbers from `min` to `max`.
-fn number(min: usize, max: usize) -> impl Fn(&str) -> Result<usize, String> + Clone {
+fn number(min: usize, max: usize) -> impl Fn(&str) -> Result<usize, InvalidNumber> + Clone {
     move |text| match text.parse() {
         Ok(number) if (min..=max).contains(&number) => Ok(number),
-        _ => Err(format!("expected a number from {min} to {max}")),
+        _ => Err(InvalidNumber::OutOfRange(min, max)),
     }
 }
 
@@ -111,19 +136,18 @@ fn number(min: usize, max: usize) -> impl Fn(&str) -> Result<usize, String> + Cl
 /// # Errors
 ///
 /// Fails for all other texts.
-pub fn positive(text: &str) -> Result<u64, String> {
-    text.parse()
-        .ok()
-        .filter(|number| *number > 0)
-        .ok_or_else(|| "expected a positive number".to_owned())
+pub fn positive(text: &str) -> Result<u64, InvalidNumber> {
+    match text.parse() {
+        Ok(number) if number > 0 => Ok(number),
+        _ => Err(InvalidNumber::NotPositive),
+    }
 }
 
-fn power_of_two(text: &str) -> Result<usize, String> {
-    let number = text
-        .parse::<usize>()
-        .ok()
-        .filter(|number| number.is_power_of_two());
-    number.ok_or_else(|| "expected a power of two".to_owned())
+fn power_of_two(text: &str) -> Result<usize, InvalidNumber> {
+    match text.parse::<usize>() {
+        Ok(number) if number.is_power_of_two() => Ok(number),
+        _ => Err(InvalidNumber::NotPowerOfTwo),
+    }
 }
 
 #[cfg(test)]
@@ -142,6 +166,7 @@ mod tests {
             no_model: true,
             ..ExecutionArgs::default()
         };
+
         let both = given.or(recorded);
         assert_eq!(
             (both.nodes, both.choices, both.no_model),

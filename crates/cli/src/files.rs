@@ -15,17 +15,18 @@ pub fn regular(path: &Path) -> Result<(), CommandError> {
     let shown = path.display();
     let found = fs::metadata(path)
         .map_err(|error| CommandError::usage(format!("could not read {shown}: {error}")))?;
+
     if found.is_dir() {
         return Err(CommandError::usage(format!(
             "{shown} is a folder, expected a file"
         )));
     }
-    match found.is_file() {
-        true => Ok(()),
-        false => Err(CommandError::usage(format!(
+    if !found.is_file() {
+        return Err(CommandError::usage(format!(
             "{shown} is a pipe, a socket or a device, expected a regular file"
-        ))),
+        )));
     }
+    Ok(())
 }
 
 /// Creates the error for a corpus or an input file that does not exist.
@@ -33,12 +34,10 @@ pub fn not_there(path: &Path) -> CommandError {
     CommandError::usage(format!("no such file or folder: {}", path.display()))
 }
 
-/// Returns whether a path names an open file descriptor, such as `/dev/stdin` or the `/dev/fd/63` of `<(COMMAND)`.
+/// Returns whether a path names an open file descriptor, such as `/dev/stdin` or the `/dev/fd/63`
+/// of `<(COMMAND)`.
 pub fn is_descriptor(path: &str) -> bool {
-    path == "/dev/stdin"
-        || ["/dev/fd/", "/proc/self/fd/"]
-            .iter()
-            .any(|folder| path.starts_with(folder))
+    path == "/dev/stdin" || path.starts_with("/dev/fd/") || path.starts_with("/proc/self/fd/")
 }
 
 /// Checks that a new file can be created, by creating and removing it.
@@ -47,7 +46,8 @@ pub fn is_descriptor(path: &str) -> bool {
 ///
 /// Returns an error if the file exists or cannot be created.
 pub fn creatable(path: &Path) -> io::Result<()> {
-    File::create_new(path).and_then(|_| fs::remove_file(path))
+    File::create_new(path)?;
+    fs::remove_file(path)
 }
 
 /// Writes a new file. Removes the file again if it cannot be written completely.
@@ -57,20 +57,26 @@ pub fn creatable(path: &Path) -> io::Result<()> {
 /// Returns an error if the file exists or cannot be written.
 pub fn create(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let written = File::create_new(path)?.write_all(bytes);
-    written.inspect_err(|_| drop(fs::remove_file(path)))
+    if written.is_err() {
+        // The first error explains more than an error of the removal.
+        let _ = fs::remove_file(path);
+    }
+    written
 }
 
 /// Checks that files can be written to a folder. A run may need to write there only after hours.
 ///
 /// # Errors
 ///
-/// Returns an error if a file with one byte cannot be written. (A full disk may still accept empty files.)
+/// Returns an error if a file with one byte cannot be written. (A full disk may still accept empty
+/// files.)
 pub fn writable(folder: &Path) -> io::Result<()> {
     let mut path = folder.join(format!(".modelfuzz-{}", std::process::id()));
     // An existing file of this name may belong to another process.
     while path.symlink_metadata().is_ok() {
         path.as_mut_os_string().push("-");
     }
+
     let written = File::create_new(&path)?.write_all(&[0]);
     fs::remove_file(&path).and(written)
 }
@@ -90,31 +96,23 @@ pub fn name(path: &Path) -> String {
         .unwrap_or_default()
 }
 
-/// Quotes a path for a shell, if necessary.
-pub fn quoted(path: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "/._-+=,@%".contains(c);
-    match !path.is_empty() && path.chars().all(plain) {
-        true => path.to_owned(),
-        false => format!("'{}'", path.replace('\'', r"'\''")),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_without_write_permission_is_an_error() {
-        let folder =
-            std::env::temp_dir().join(format!("modelfuzz-writable-{}", std::process::id()));
+    fn only_existing_folders_are_writable() {
+        let parent = tempfile::tempdir().unwrap();
+        let folder = parent.path().join("folder");
         assert_eq!(
             writable(&folder).unwrap_err().kind(),
             io::ErrorKind::NotFound
         );
+
         fs::create_dir(&folder).unwrap();
         writable(&folder).unwrap();
         assert_eq!(fs::read_dir(&folder).unwrap().count(), 0);
-        fs::remove_dir(&folder).unwrap();
+
         assert_eq!(
             writable(Path::new("Cargo.toml")).unwrap_err().kind(),
             io::ErrorKind::NotADirectory
@@ -123,9 +121,11 @@ mod tests {
 
     #[test]
     fn no_file_is_left_or_overwritten() {
-        let path = std::env::temp_dir().join(format!("modelfuzz-creatable-{}", std::process::id()));
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("file");
         creatable(&path).unwrap();
         assert!(!path.exists());
+
         fs::write(&path, "mine").unwrap();
         assert_eq!(
             creatable(&path).unwrap_err().kind(),
@@ -136,7 +136,6 @@ mod tests {
             creatable(&path.join("below")).unwrap_err().kind(),
             io::ErrorKind::NotADirectory
         );
-        fs::remove_file(&path).unwrap();
     }
 
     #[test]

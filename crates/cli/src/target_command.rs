@@ -33,7 +33,8 @@ pub struct FuzzArgs {
     /// Folders with schedules; new schedules are added to the first one
     pub corpus: Vec<PathBuf>,
     /// Number of processes that share the corpus
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=256))]
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..=256))]
     pub jobs: u16,
     /// Append coverage statistics to this file, as JSON
     #[arg(long, value_name = "FILE")]
@@ -81,7 +82,7 @@ pub struct ReplayArgs {
     #[arg(long, value_enum, default_value_t)]
     pub format: ReplayFormat,
     /// Write to this file instead of standard output
-    #[arg(long, value_name = "PATH", alias = "output")]
+    #[arg(long, value_name = "PATH")]
     pub out: Option<String>,
     #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
@@ -141,7 +142,7 @@ pub struct ScheduleSource {
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub seed: u64,
     /// Scheduler: random, uniform, novelty or pct:DEPTH
-    #[arg(long, value_name = "NAME", default_value = "random", alias = "sampler")]
+    #[arg(long, value_name = "NAME", default_value = "random")]
     pub scheduler: String,
 }
 
@@ -158,7 +159,7 @@ pub struct RandomArgs {
     #[arg(long, value_name = "N", default_value_t = 0, hide_short_help = true)]
     pub first: u64,
     /// Stop after this number of failures
-    #[arg(long, value_name = "N", alias = "findings", value_parser = positive)]
+    #[arg(long, value_name = "N", value_parser = positive)]
     pub max_failures: Option<u64>,
     /// Stop at a failure whose cause contains one of these texts
     #[arg(
@@ -248,16 +249,16 @@ pub struct VerdictArgs {
 }
 
 impl TargetCommand {
-    /// Returns the options for executions, if the command runs any.
-    pub fn execution_mut(&mut self) -> Option<&mut ExecutionArgs> {
+    /// Returns the options for executions.
+    pub fn execution_mut(&mut self) -> &mut ExecutionArgs {
         match self {
-            TargetCommand::Replay(args) => Some(&mut args.execution),
-            TargetCommand::Minimize(args) => Some(&mut args.execution),
-            TargetCommand::Triage(args) => Some(&mut args.execution),
-            TargetCommand::Random(args) => Some(&mut args.execution),
-            TargetCommand::Coverage(args) => Some(&mut args.execution),
-            TargetCommand::CheckTarget(args) => Some(&mut args.execution),
-            TargetCommand::Verdict(args) => Some(&mut args.execution),
+            TargetCommand::Replay(args) => &mut args.execution,
+            TargetCommand::Minimize(args) => &mut args.execution,
+            TargetCommand::Triage(args) => &mut args.execution,
+            TargetCommand::Random(args) => &mut args.execution,
+            TargetCommand::Coverage(args) => &mut args.execution,
+            TargetCommand::CheckTarget(args) => &mut args.execution,
+            TargetCommand::Verdict(args) => &mut args.execution,
         }
     }
 }

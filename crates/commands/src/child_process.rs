@@ -1,46 +1,53 @@
 //! Runs schedules in a child process, so that a crash or a hang is a failure like any other.
 //!
-//! The child process is this program with the hidden command `verdict`. The parent process writes schedules to its
-//! standard input. The child prints each choice before it applies the next one, so the parent knows how far the child
-//! came.
+//! The child process is this program with the hidden command `verdict`. The parent process writes
+//! schedules to its standard input. The child prints each choice before it applies the next one, so
+//! the parent knows how far the child came.
 
 use std::fs::File;
-use std::io::{ErrorKind, Read, Seek, SeekFrom, Write};
-use std::path::PathBuf;
+use std::io::{self, Read, Seek, Write};
+use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use super::Runner;
-use crate::Settings;
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::cluster::Applied;
 use modelfuzz_adapter::oracle::Kind;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
-use modelfuzz_cli::{CommandError, Console, Exit, Outcome, VerdictArgs};
+use modelfuzz_cli::{BUG_NOTICE, CommandError, Console, Exit, Outcome, VerdictArgs};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::minimise::FailedRun;
 use modelfuzz_engine::oracle::{CHECK, CRASH, Class, INVARIANT, SPEC};
 
+use super::Runner;
+use crate::Settings;
+
 /// The name of the hidden command.
 const COMMAND: &str = "verdict";
 
-/// The first line of the output. Other programs, such as tests, do not print it.
-const GREETING: &str = "modelfuzz verdict 1";
+/// The start of each message to the parent process. The system may print to the same output.
+const PREFIX: &str = "modelfuzz verdict: ";
+
+/// The first message. Other programs, such as tests, do not print it.
+const GREETING: &str = "ready";
+/// The message that announces an error, so that the parent does not take the exit for a crash.
+const NO_VERDICT: &str = "error";
 const BEGIN: &str = "begin";
 const APPLIED: &str = "did ";
 const SKIPPED: &str = "skipped";
 const NO_FAILURE: &str = "nothing";
 const FAILURE: &str = "found ";
 
-/// The time between two looks at the child process.
-const POLL: Duration = Duration::from_millis(2);
+/// The time between two checks of the child process.
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// Encodes schedules for the child process. Each one begins with its number of bytes (32 bits, little-endian).
+/// Encodes schedules for the child process. Each one begins with its number of bytes (32 bits,
+/// little-endian).
 fn encode(schedules: &[Schedule]) -> Vec<u8> {
     let mut encoded = Vec::new();
     for bytes in schedules.iter().map(Schedule::to_bytes) {
-        encoded.extend(u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes());
+        let size = u32::try_from(bytes.len()).expect("a schedule has at most MAX_CHOICES choices");
+        encoded.extend(size.to_le_bytes());
         encoded.extend(bytes);
     }
     encoded
@@ -49,18 +56,14 @@ fn encode(schedules: &[Schedule]) -> Vec<u8> {
 fn decode(mut encoded: &[u8]) -> Vec<Schedule> {
     let mut schedules = Vec::new();
     while let Some((size, rest)) = encoded.split_first_chunk::<4>() {
-        let size = usize::try_from(u32::from_le_bytes(*size))
-            .unwrap_or(usize::MAX)
-            .min(rest.len());
+        // The input is incomplete if the parent process was killed.
+        let size = (u32::from_le_bytes(*size) as usize).min(rest.len());
         let (bytes, rest) = rest.split_at(size);
         schedules.push(Schedule::from_bytes(bytes, usize::MAX));
         encoded = rest;
     }
     schedules
 }
-
-/// The line that announces an error, so that the parent does not take the exit for a crash.
-const NO_VERDICT: &str = "modelfuzz: no verdict";
 
 /// Runs the command `verdict` in the child process.
 pub(super) fn run_verdict(
@@ -69,41 +72,52 @@ pub(super) fn run_verdict(
     console: &mut Console<'_>,
 ) -> Outcome {
     let settings = Settings::from_args(target, &args.execution)?;
-    writeln!(console.out, "{GREETING}")?;
-    console.out.flush()?;
+    send(console, GREETING)?;
+
     let mut encoded = Vec::new();
-    let read = std::io::stdin().read_to_end(&mut encoded);
-    read.map_err(|error| {
+    io::stdin().read_to_end(&mut encoded).map_err(|error| {
         CommandError::Internal(format!("could not read standard input: {error}"))
     })?;
+
     let mut runner = Runner::new(target, &settings.options)?;
     for schedule in decode(&encoded) {
-        writeln!(console.out, "{BEGIN}")?;
-        console.out.flush()?;
-        let verdict = runner.run(&schedule, &mut ChoicePrinter(console));
-        if verdict.is_err() {
-            writeln!(console.out, "{NO_VERDICT}")?;
-            console.out.flush()?;
+        send(console, BEGIN)?;
+        match runner.run(&schedule, &mut ChoicePrinter(console)) {
+            Ok(Some(failure)) => send(console, &format!("{FAILURE}{}", failure.class))?,
+            Ok(None) => send(console, NO_FAILURE)?,
+            Err(error) => {
+                send(console, NO_VERDICT)?;
+                return Err(error);
+            }
         }
-        match verdict? {
-            Some(failure) => writeln!(console.out, "{FAILURE}{}", failure.class)?,
-            None => writeln!(console.out, "{NO_FAILURE}")?,
-        }
-        console.out.flush()?;
     }
     Ok(Exit::Success)
+}
+
+/// Sends a message to the parent process at once, because the next choice may end this process.
+fn send(console: &mut Console<'_>, message: &str) -> io::Result<()> {
+    writeln!(console.out, "{PREFIX}{message}")?;
+    console.out.flush()
+}
+
+/// Returns the messages in the output of a child process.
+fn messages(output: &str) -> impl Iterator<Item = &str> {
+    // The system may have printed the start of the line.
+    output
+        .lines()
+        .filter_map(|line| line.split_once(PREFIX))
+        .map(|(_, message)| message)
 }
 
 struct ChoicePrinter<'a, 'b>(&'a mut Console<'b>);
 
 impl Observer for ChoicePrinter<'_, '_> {
     fn choice(&mut self, _: usize, _: Choice, applied: &Applied) {
-        // Output fails only if the parent process has ended.
+        // An observer cannot return an error. The message with the verdict fails in the same way.
         let _ = match applied {
-            Applied::Done(done) => writeln!(self.0.out, "{APPLIED}{done}"),
-            Applied::Skipped => writeln!(self.0.out, "{SKIPPED}"),
+            Applied::Done(done) => send(self.0, &format!("{APPLIED}{done}")),
+            Applied::Skipped => send(self.0, SKIPPED),
         };
-        let _ = self.0.out.flush();
     }
 }
 
@@ -120,31 +134,31 @@ struct Report {
 
 /// Parses the output of the child process. Returns `None` for the output of another program.
 fn parse_output(output: &str) -> Option<Vec<Report>> {
-    let mut lines = output.lines();
-    if lines.next() != Some(GREETING) {
+    let mut messages = messages(output);
+    if messages.next() != Some(GREETING) {
         return None;
     }
+
     let mut reports: Vec<Report> = Vec::new();
-    for line in lines {
-        if line == BEGIN {
+    for message in messages {
+        if message == BEGIN {
             reports.push(Report::default());
-        }
-        // The system may print other lines, which are ignored.
-        let Some(last) = reports.last_mut().filter(|last| !last.is_complete) else {
             continue;
-        };
-        if let Some(choice) = line
-            .strip_prefix(APPLIED)
-            .and_then(|choice| choice.parse().ok())
-        {
-            last.choices += 1;
-            last.done.push(choice);
-        } else if line == SKIPPED {
-            last.choices += 1;
-        } else if let Some(class) = line.strip_prefix(FAILURE).and_then(parse_class) {
-            (last.failure, last.is_complete) = (Some(class), true);
-        } else if line == NO_FAILURE {
-            last.is_complete = true;
+        }
+
+        let report = reports.last_mut().expect("an execution has begun");
+        if let Some(choice) = message.strip_prefix(APPLIED) {
+            report.choices += 1;
+            report
+                .done
+                .push(choice.parse().expect("the child prints valid choices"));
+        } else if message == SKIPPED {
+            report.choices += 1;
+        } else if let Some(class) = message.strip_prefix(FAILURE) {
+            report.failure = Some(parse_class(class).expect("the child prints known oracles"));
+            report.is_complete = true;
+        } else if message == NO_FAILURE {
+            report.is_complete = true;
         }
     }
     Some(reports)
@@ -196,8 +210,8 @@ impl ChildRunner {
         }
     }
 
-    /// Runs schedules one after the other. Returns `None` if this program does not have the command `verdict`, as in
-    /// tests.
+    /// Runs schedules one after the other. Returns `None` if this program does not have the command
+    /// `verdict`, as in tests.
     ///
     /// # Errors
     ///
@@ -207,28 +221,27 @@ impl ChildRunner {
         schedules: &[Schedule],
     ) -> Result<Option<Vec<ChildOutcome>>, CommandError> {
         let mut outcomes = Vec::new();
-        while let Some(rest) = schedules
-            .get(outcomes.len()..)
-            .filter(|rest| !rest.is_empty())
-        {
-            let child = self.start(rest)?;
-            let Some(reports) = parse_output(&child.out) else {
-                return if outcomes.is_empty() {
-                    Ok(None)
-                } else {
-                    Err(internal("it printed nothing"))
-                };
+
+        // After a crash, a new process continues with the next schedule.
+        while outcomes.len() < schedules.len() {
+            let rest = &schedules[outcomes.len()..];
+            let child = self.run_child(rest).map_err(internal)?;
+            check_for_own_bug(&child.err)?;
+
+            let reports = match parse_output(&child.out) {
+                Some(reports) => reports,
+                None if outcomes.is_empty() => return Ok(None),
+                None => return Err(internal("it printed nothing")),
             };
-            if reports.is_empty() || child.out.lines().any(|line| line == NO_VERDICT) {
+            if reports.is_empty() || messages(&child.out).any(|message| message == NO_VERDICT) {
                 return Err(child.start_error());
             }
-            outcomes.extend(
-                reports
-                    .into_iter()
-                    .zip(rest)
-                    .map(|(report, schedule)| outcome(report, schedule, &child)),
-            );
+
+            for (report, schedule) in reports.into_iter().zip(rest) {
+                outcomes.push(outcome(report, schedule, &child));
+            }
         }
+
         Ok(Some(outcomes))
     }
 
@@ -238,58 +251,72 @@ impl ChildRunner {
     ///
     /// Fails like [`ChildRunner::run_all`].
     pub fn failed_run(&self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
-        let outcomes = self.run_all(std::slice::from_ref(schedule))?;
-        Ok(outcomes
-            .into_iter()
-            .flatten()
-            .next()
-            .and_then(|outcome| outcome.failure))
+        match self.run_all(std::slice::from_ref(schedule))? {
+            Some(mut outcomes) => Ok(outcomes.remove(0).failure),
+            None => Err(internal("it printed nothing")),
+        }
     }
 
-    fn start(&self, schedules: &[Schedule]) -> Result<EndedChild, CommandError> {
-        let program = std::env::current_exe().map_err(internal)?;
-        let (out, err) = (OutputFile::new("out")?, OutputFile::new("err")?);
-        let mut command = Command::new(program);
-        command
+    fn run_child(&self, schedules: &[Schedule]) -> io::Result<EndedChild> {
+        // With pipes, the child would block when a pipe is full.
+        let out = tempfile::tempfile()?;
+        let err = tempfile::tempfile()?;
+        let mut child = Command::new(std::env::current_exe()?)
             .arg(COMMAND)
             .args(&self.options)
-            .stdin(Stdio::piped());
-        command.stdout(out.handle()?).stderr(err.handle()?);
-        let mut child = command.spawn().map_err(internal)?;
-        if let Some(mut input) = child.stdin.take() {
-            // Writing fails if the process has ended, which its status reports.
-            let _ = input.write_all(&encode(schedules));
-        }
+            .stdin(Stdio::piped())
+            .stdout(out.try_clone()?)
+            .stderr(err.try_clone()?)
+            .spawn()?;
+
+        // Writing fails if the process has ended, which its status reports.
+        let mut input = child.stdin.take().expect("standard input is a pipe");
+        let _ = input.write_all(&encode(schedules));
+        drop(input);
+
         let status = self.wait(&mut child, &out)?;
         Ok(EndedChild {
-            out: out.text()?,
-            err: err.text()?,
+            out: read_output(out)?,
+            err: read_output(err)?,
             status,
         })
     }
 
-    /// Waits until the process ends. Kills it if it prints nothing for too long, and returns `None`.
+    /// Waits until the process ends. Kills it if it prints nothing for too long, and returns
+    /// `None`.
     #[expect(clippy::disallowed_methods, reason = "only a clock can detect a hang")]
-    fn wait(
-        &self,
-        child: &mut Child,
-        out: &OutputFile,
-    ) -> Result<Option<ExitStatus>, CommandError> {
-        let (mut since, mut size) = (Instant::now(), 0);
+    fn wait(&self, child: &mut Child, out: &File) -> io::Result<Option<ExitStatus>> {
+        let mut last_size = 0;
+        let mut last_growth = Instant::now();
+
         loop {
-            if let Some(status) = child.try_wait().map_err(internal)? {
+            if let Some(status) = child.try_wait()? {
                 return Ok(Some(status));
             }
-            let now = out.size()?;
-            if now != size {
-                (since, size) = (Instant::now(), now);
-            } else if since.elapsed() > self.timeout {
-                child.kill().and_then(|()| child.wait()).map_err(internal)?;
+
+            let size = out.metadata()?.len();
+            if size != last_size {
+                last_size = size;
+                last_growth = Instant::now();
+            } else if last_growth.elapsed() > self.timeout {
+                child.kill()?;
+                child.wait()?;
                 return Ok(None);
             }
-            std::thread::sleep(POLL);
+
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
+}
+
+/// Returns an error if the messages of a child process show that modelfuzz itself has panicked.
+///
+/// The exit code does not show this, because the system can exit with any code.
+pub fn check_for_own_bug(stderr: &str) -> Result<(), CommandError> {
+    if stderr.contains(BUG_NOTICE) {
+        return Err(internal(stderr));
+    }
+    Ok(())
 }
 
 fn outcome(report: Report, schedule: &Schedule, child: &EndedChild) -> ChildOutcome {
@@ -299,12 +326,14 @@ fn outcome(report: Report, schedule: &Schedule, child: &EndedChild) -> ChildOutc
         failure,
         is_complete,
     } = report;
+
     if is_complete {
         return ChildOutcome {
             failure: failure.map(|class| FailedRun { class, done }),
             died: false,
         };
     }
+
     // The child did not print the choice that ended it.
     done.extend(schedule.0.get(choices));
     let class = Class {
@@ -321,17 +350,17 @@ impl EndedChild {
     /// Returns the error of a process that ended before it ran a schedule.
     fn start_error(&self) -> CommandError {
         let message = self.err.trim_end().trim_start_matches("error: ");
-        match message.is_empty() {
-            true => internal(format!(
+        if message.is_empty() {
+            return internal(format!(
                 "it ended before the first execution: {}",
                 self.cause()
-            )),
-            false => CommandError::usage(message),
+            ));
         }
+        CommandError::usage(message)
     }
 
-    /// Describes how the process ended. The text is the same for the same cause, because it becomes the class of a
-    /// failure.
+    /// Describes how the process ended. The text is the same for the same cause, because it becomes
+    /// the class of a failure.
     fn cause(&self) -> String {
         let Some(status) = self.status else {
             return "no end within the time for one execution".to_owned();
@@ -339,22 +368,13 @@ impl EndedChild {
         if self.err.contains("has overflowed its stack") {
             return "stack overflow".to_owned();
         }
-        match (signal(status), status.code()) {
+
+        match (status.signal(), status.code()) {
             (Some(signal), _) => format!("signal {signal}{}", signal_name(signal)),
             (None, Some(code)) => format!("the system ends the process with code {code}"),
-            (None, None) => "the process ended for an unknown reason".to_owned(),
+            (None, None) => unreachable!("a process ends with a signal or a code"),
         }
     }
-}
-
-#[cfg(unix)]
-fn signal(status: ExitStatus) -> Option<i32> {
-    std::os::unix::process::ExitStatusExt::signal(&status)
-}
-
-#[cfg(not(unix))]
-fn signal(_: ExitStatus) -> Option<i32> {
-    None
 }
 
 /// Returns the name of a signal that has the same number on all systems.
@@ -370,74 +390,11 @@ fn signal_name(signal: i32) -> &'static str {
     }
 }
 
-/// The number of file names that are tried.
-const NAMES: usize = 1_000;
-
-/// The number in the name of the next file.
-static NEXT_FILE: AtomicUsize = AtomicUsize::new(0);
-
-/// A temporary file for the output of a child process. With a pipe, the child would block when the pipe is full.
-struct OutputFile {
-    path: PathBuf,
-    file: File,
-}
-
-impl OutputFile {
-    fn new(suffix: &str) -> Result<OutputFile, CommandError> {
-        // Another user may have created a file or a link with this name, so only new files are used.
-        for _ in 0..NAMES {
-            let number = NEXT_FILE.fetch_add(1, Ordering::Relaxed);
-            let path = std::env::temp_dir().join(format!(
-                "modelfuzz-{}-{number}-{suffix}",
-                std::process::id()
-            ));
-            match File::options()
-                .read(true)
-                .append(true)
-                .create_new(true)
-                .open(&path)
-            {
-                Ok(file) => return Ok(OutputFile { path, file }),
-                Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
-                Err(error) => {
-                    return Err(internal(format!(
-                        "could not create {}: {error}",
-                        path.display()
-                    )));
-                }
-            }
-        }
-        Err(internal(format!(
-            "too many files modelfuzz-* exist in {}",
-            std::env::temp_dir().display()
-        )))
-    }
-
-    fn handle(&self) -> Result<Stdio, CommandError> {
-        self.file.try_clone().map(Stdio::from).map_err(internal)
-    }
-
-    fn size(&self) -> Result<u64, CommandError> {
-        self.file
-            .metadata()
-            .map(|metadata| metadata.len())
-            .map_err(internal)
-    }
-
-    fn text(mut self: OutputFile) -> Result<String, CommandError> {
-        let mut bytes = Vec::new();
-        self.file
-            .seek(SeekFrom::Start(0))
-            .and_then(|_| self.file.read_to_end(&mut bytes))
-            .map_err(internal)?;
-        Ok(String::from_utf8_lossy(&bytes).into_owned())
-    }
-}
-
-impl Drop for OutputFile {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_file(&self.path);
-    }
+fn read_output(mut file: File) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    file.rewind()?;
+    file.read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 fn internal(error: impl std::fmt::Display) -> CommandError {
@@ -448,8 +405,9 @@ fn internal(error: impl std::fmt::Display) -> CommandError {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use modelfuzz_adapter::schedule::NodeRef;
+
+    use super::*;
 
     #[test]
     fn schedules_survive_a_round_trip() {
@@ -479,8 +437,19 @@ mod tests {
 
     #[test]
     fn the_output_shows_how_far_each_execution_came() {
-        let output = "modelfuzz verdict 1\nbegin\ndid heal\nfound crash: panic at a: b\nbegin\nskipped\nnoise\ndid read n1\n";
-        let reports = parse_output(output).unwrap();
+        let messages = [
+            GREETING,
+            BEGIN,
+            "did heal",
+            "found crash: panic at a: b",
+            BEGIN,
+            SKIPPED,
+            "did read n1",
+        ];
+        // The system prints a word of the protocol, and a text without a line break.
+        let output = messages.map(|message| format!("nothing\nnoise{PREFIX}{message}\n"));
+
+        let reports = parse_output(&output.concat()).unwrap();
         assert_eq!(
             reports[0].failure,
             Some(Class {
@@ -490,26 +459,6 @@ mod tests {
         );
         assert!(!reports[1].is_complete && reports[1].choices == 2 && reports[1].done.len() == 1);
         assert!(parse_output("running 0 tests\n").is_none());
-    }
-
-    #[test]
-    fn existing_files_are_not_changed() {
-        let first = OutputFile::new("test").unwrap();
-        let number = NEXT_FILE.load(Ordering::Relaxed);
-        // Tests that run at the same time may use some of the numbers.
-        let others = (number..number + 5).map(|number| {
-            std::env::temp_dir().join(format!("modelfuzz-{}-{number}-test", std::process::id()))
-        });
-        let others: Vec<PathBuf> = others.collect();
-        others
-            .iter()
-            .for_each(|path| std::fs::write(path, "mine").unwrap());
-        let second = OutputFile::new("test").unwrap();
-        assert!(first.path != second.path && !others.contains(&second.path));
-        for path in others {
-            assert_eq!(std::fs::read(&path).unwrap(), b"mine");
-            std::fs::remove_file(path).unwrap();
-        }
     }
 
     #[test]
@@ -525,6 +474,7 @@ mod tests {
                 .ends_with("before the first execution: no end within the time for one execution"),
             "{message}"
         );
+
         let child = EndedChild {
             err: "error: toy has 3 or 4 nodes\n".to_owned(),
             ..child

@@ -6,7 +6,8 @@ use modelfuzz_adapter::trace::Event;
 use modelfuzz_engine::execution::{Observer, Visit};
 use modelfuzz_tla::hash::{stable64, stable128};
 
-/// The choices, events and spec states of an execution. Executions that behave differently have different logs.
+/// The choices, events and spec states of an execution. Executions that behave differently have
+/// different logs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExecutionLog {
     /// The start of the system, then one step for each choice.
@@ -16,7 +17,8 @@ pub struct ExecutionLog {
 /// The observable effects of the start of the system or of one choice.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LoggedStep {
-    /// The choice as the system applied it. `None` means that the choice had no effect. The start has no choice.
+    /// The choice as the system applied it. `None` means that the choice had no effect. The start
+    /// has no choice.
     pub choice: Option<Choice>,
     /// The events, one line each.
     pub events: Vec<String>,
@@ -53,12 +55,15 @@ impl ExecutionLog {
             hashes.extend(step.events.iter().map(|event| stable64(event.as_bytes())));
             hashes.extend(&step.states);
         }
-        stable128(
-            &hashes
-                .into_iter()
-                .flat_map(u64::to_le_bytes)
-                .collect::<Vec<u8>>(),
-        )
+
+        let bytes: Vec<u8> = hashes.into_iter().flat_map(u64::to_le_bytes).collect();
+        stable128(&bytes)
+    }
+
+    fn current_step(&mut self) -> &mut LoggedStep {
+        self.steps
+            .last_mut()
+            .expect("a log begins with the start of the system")
     }
 }
 
@@ -75,16 +80,12 @@ impl Observer for ExecutionLog {
     }
 
     fn event(&mut self, event: &Event) {
-        if let Some(step) = self.steps.last_mut() {
-            step.events
-                .push(event.to_string().replace(['\n', '\r'], " "));
-        }
+        let line = event.to_string().replace(['\n', '\r'], " ");
+        self.current_step().events.push(line);
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
-        if let Some(step) = self.steps.last_mut() {
-            step.states.push(visit.to);
-        }
+        self.current_step().states.push(visit.to);
     }
 }
 
@@ -105,6 +106,7 @@ mod tests {
             }
             .hash()
         };
+
         assert_eq!(hash(step.clone()), hash(step.clone()));
         for other in [
             LoggedStep {

@@ -8,10 +8,9 @@ use std::path::Path;
 use std::time::Instant;
 
 use cpu_time::ProcessTime;
-use serde::{Deserialize, Serialize};
-
 use modelfuzz_cli::{CommandError, print_message};
 use modelfuzz_engine::coverage::{CoverageObserver, Distinct, Statistics};
+use serde::{Deserialize, Serialize};
 
 /// The coverage of a process after some executions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -78,12 +77,13 @@ impl Log {
             next: 1,
             is_torn: !ends_with_newline(path),
         };
+
         log.write(&Line::Start).map_err(failed)?;
         Ok(log)
     }
 
-    /// Adds a sample if one is due. The number of executions grows by a twelfth between two samples, so short and long
-    /// runs have curves of the same resolution.
+    /// Adds a sample if one is due. The number of executions grows by a twelfth between two
+    /// samples, so short and long runs have curves of the same resolution.
     #[inline]
     pub fn tick(&mut self, executions: u64, coverage: &CoverageObserver<'_>) {
         if executions >= self.next {
@@ -95,6 +95,7 @@ impl Log {
     /// Adds the last sample and the coverage at the end.
     pub fn end(&mut self, executions: u64, coverage: &CoverageObserver<'_>) {
         self.write_or_warn(&Line::Sample(self.sample(executions, coverage)));
+
         let reached = Reached {
             actions: coverage.actions().to_vec(),
             states: coverage.states().hashes().collect(),
@@ -111,12 +112,11 @@ impl Log {
         let distinct = |distinct: Distinct| match distinct {
             Distinct::Exactly(count) | Distinct::About(count) => count as u64,
         };
-        let millis =
-            |time: std::time::Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+
         Sample {
             executions,
-            millis: millis(self.start.elapsed()),
-            cpu_millis: millis(ProcessTime::now().as_duration()),
+            millis: self.start.elapsed().as_millis() as u64,
+            cpu_millis: ProcessTime::now().as_duration().as_millis() as u64,
             states: distinct(states.distinct),
             transitions: distinct(transitions.distinct),
             features: coverage.features() as u64,
@@ -141,27 +141,34 @@ impl Log {
         if self.is_torn {
             text.insert(0, '\n');
         }
+
         let written = (&self.file).write_all(text.as_bytes());
         self.is_torn = written.is_err();
         written
     }
 }
 
-/// Returns whether the last line of a log is complete. It may not be if a process was killed or the disk was full.
+/// Returns whether the last line of a log is complete. It may not be if a process was killed or the
+/// disk was full.
 fn ends_with_newline(path: &str) -> bool {
-    let last = || {
-        let mut file = File::open(path).ok()?;
-        file.seek(SeekFrom::End(-1)).ok()?;
-        let mut byte = [0];
-        file.read_exact(&mut byte).ok().map(|()| byte[0])
-    };
-    last().is_none_or(|byte| byte == b'\n')
+    // A log without a last byte is empty or a pipe.
+    matches!(last_byte(path), Ok(b'\n') | Err(_))
 }
 
-/// Reads a log. Returns the samples of all processes in order, and everything that the processes reached.
+fn last_byte(path: &str) -> io::Result<u8> {
+    let mut file = File::open(path)?;
+    file.seek(SeekFrom::End(-1))?;
+
+    let mut byte = [0];
+    file.read_exact(&mut byte)?;
+    Ok(byte[0])
+}
+
+/// Reads a log. Returns the samples of all processes in order, and everything that the processes
+/// reached.
 ///
-/// A process that continues with the corpus of an earlier one reaches the same states again. So the curve stays flat
-/// until the process has reached more states than the earlier one.
+/// A process that continues with the corpus of an earlier one reaches the same states again. So the
+/// curve stays flat until the process has reached more states than the earlier one.
 ///
 /// # Errors
 ///
@@ -170,18 +177,17 @@ pub fn read(path: &Path) -> Result<(Vec<Sample>, Reached), CommandError> {
     let text = std::fs::read_to_string(path).map_err(|error| {
         CommandError::usage(format!("could not read {}: {error}", path.display()))
     })?;
-    let (mut samples, mut reached) = (Samples::default(), Reached::default());
+
+    let mut samples = Samples::default();
+    let mut reached = Reached::default();
     let mut states = modelfuzz_engine::coverage::MinHash::default();
     for (index, line) in text.lines().filter(|line| !line.is_empty()).enumerate() {
         match serde_json::from_str(line) {
             Ok(Line::Start) => samples.start(),
             Ok(Line::Sample(sample)) => samples.add(sample),
-            Ok(Line::Reached(Reached {
-                actions,
-                states: more,
-            })) => {
-                reached.actions.extend(actions);
-                states.merge(&more);
+            Ok(Line::Reached(end)) => {
+                reached.actions.extend(end.actions);
+                states.merge(&end.states);
             }
             // A process that was killed leaves an incomplete line.
             Err(_) if index > 0 => {}
@@ -193,6 +199,7 @@ pub fn read(path: &Path) -> Result<(Vec<Sample>, Reached), CommandError> {
             }
         }
     }
+
     reached.actions.sort();
     reached.actions.dedup();
     reached.states = states.hashes().collect();
@@ -215,14 +222,17 @@ impl Samples {
     fn add(&mut self, sample: Sample) {
         let before = self.before;
         let sample = Sample {
-            executions: before.executions + sample.executions,
-            millis: before.millis + sample.millis,
-            cpu_millis: before.cpu_millis + sample.cpu_millis,
+            // A damaged log may contain any numbers.
+            executions: before.executions.saturating_add(sample.executions),
+            millis: before.millis.saturating_add(sample.millis),
+            cpu_millis: before.cpu_millis.saturating_add(sample.cpu_millis),
             states: before.states.max(sample.states),
             transitions: before.transitions.max(sample.transitions),
             features: before.features.max(sample.features),
             coverage_keys: before.coverage_keys.max(sample.coverage_keys),
         };
+
+        // The final sample of a process may repeat its last regular sample.
         if self
             .all
             .last()
@@ -236,8 +246,9 @@ impl Samples {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use modelfuzz_engine::coverage::{Capacities, Counters};
+
+    use super::*;
 
     #[test]
     #[cfg(target_os = "linux")]
@@ -251,7 +262,8 @@ mod tests {
 
     #[test]
     fn the_samples_of_two_processes_are_combined() {
-        let path = std::env::temp_dir().join(format!("modelfuzz-log-{}", std::process::id()));
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("log");
         let counters = Counters::new();
         for executions in [100, 30] {
             let mut log = Log::append(path.to_str().unwrap()).unwrap();
@@ -261,6 +273,7 @@ mod tests {
             }
             log.end(executions, &coverage);
         }
+
         std::fs::write(&path, std::fs::read_to_string(&path).unwrap() + "{\"sam").unwrap();
         let (samples, reached) = read(&path).unwrap();
         let executions: Vec<u64> = samples.iter().map(|sample| sample.executions).collect();
@@ -271,11 +284,13 @@ mod tests {
         );
         assert!(executions.len() < 80, "{executions:?}");
         assert_eq!(reached, Reached::default());
+
         // The next process starts a new line after an incomplete one.
         Log::append(path.to_str().unwrap())
             .unwrap()
             .tick(7, &CoverageObserver::new(&counters, Capacities::default()));
         assert_eq!(read(&path).unwrap().0.last().unwrap().executions, 137);
+
         std::fs::write(&path, "{\"sam\n\n").unwrap();
         assert!(
             read(&path)
@@ -283,6 +298,5 @@ mod tests {
                 .to_string()
                 .contains(" is not a log of modelfuzz: ")
         );
-        std::fs::remove_file(&path).unwrap();
     }
 }

@@ -1,59 +1,59 @@
-//! `minimize`: makes the schedule of a failure smaller. `triage`: groups failures by cause and minimises one of each
-//! group.
+//! `minimize`: makes the schedule of a failure smaller. `triage`: groups failures by cause and
+//! minimises one of each group.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::child_process::{ChildOutcome, ChildRunner};
-use super::repro_file::ReproFile;
-use super::schedule_files::{self as files, Input};
-use super::{Runner, replay_command};
-use crate::Settings;
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_cli::{
     CommandError, Console, Exit, MinimizeArgs, Outcome, SearchLimits, TriageArgs, is_descriptor,
+    shell_command,
 };
 use modelfuzz_engine::minimise::{self, FailedRun, Minimised, minimise};
 use modelfuzz_engine::oracle::Class;
 
+use super::Runner;
+use super::child_process::{ChildOutcome, ChildRunner};
+use super::repro_file::ReproFile;
+use super::schedule_files::{self as files, Input};
+use crate::Settings;
+
 /// Runs the command `minimize`.
 pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Console<'_>) -> Outcome {
     let input = Input::read(target, &args.file, &args.execution, console)?;
-    let Input {
-        path,
-        settings,
-        schedule,
-        ..
-    } = &input;
-    let out = PathBuf::from(args.out.clone().map_or_else(|| default_out(path), Ok)?);
-    files::check_schedule_path(&out)?;
-    let child = ChildRunner::new(target, settings, args.limits.timeout);
+    let path = &input.path;
+    let out = output_path(args)?;
+    files::check_schedule_path(out.as_ref())?;
+
+    // The first execution shows whether this process would survive the schedule.
+    let child = ChildRunner::new(target, &input.settings, args.limits.timeout);
     let outcomes = child
-        .run_all(std::slice::from_ref(schedule))
+        .run_all(std::slice::from_ref(&input.schedule))
         .map_err(|error| input.with_options(error))?;
-    let died = outcomes.is_some_and(|outcomes| outcomes.iter().any(|outcome| outcome.died));
-    if died {
+    let in_child = outcomes.is_some_and(|outcomes| outcomes[0].died);
+    if in_child {
         writeln!(
             console.err,
             "note: {path} crashes or hangs, so each execution runs in a child process"
         )?;
     }
-    let mut runner = input.runner(target)?;
-    let found = match died {
-        true => minimise_within(args.limits, |schedule| child.failed_run(schedule), schedule)?,
-        false => minimise_within(
-            args.limits,
-            |schedule| runner.failed_run(schedule),
-            schedule,
-        )?,
+
+    let mut minimiser = Minimiser {
+        target,
+        settings: &input.settings,
+        limits: args.limits,
+        runner: input.runner(target)?,
+        child,
     };
-    let Some((minimised, time)) = found else {
+    let Some((minimised, time)) = minimiser.minimise(&input.schedule, in_child)? else {
         return Err(CommandError::usage(format!(
-            "{path} does not fail with these options; pass the options with which the failure was found"
+            "{path} does not fail with these options; pass the options with which the failure was \
+             found"
         )));
     };
+
     // Print the result first, so that it is not lost if the file cannot be written.
     if !minimised.schedule.0.is_empty() {
         writeln!(console.out, "{}\n", minimised.schedule)?;
@@ -65,226 +65,217 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
             "note: a limit was reached; --executions and --seconds raise the limits"
         )?;
     }
-    files::write_schedule(&out, &minimised.schedule)?;
-    let file = match died {
-        true => ReproFile::new(target, settings, &minimised.schedule).with_class(&minimised.class),
-        false => runner.repro_file(settings, &minimised.schedule)?,
-    };
-    files::write_text_beside(&out, &file)?;
-    let (before, after, executions) = (
-        schedule.0.len(),
+
+    files::write_schedule(out.as_ref(), &minimised.schedule)?;
+    let file = minimiser.repro_file(&minimised, in_child)?;
+    files::write_text_beside(out.as_ref(), &file)?;
+
+    writeln!(
+        console.out,
+        "minimised from {} to {} choices in {} executions, {} ms\nreplay: {}",
+        input.schedule.0.len(),
         minimised.schedule.0.len(),
         minimised.executions,
-    );
-    writeln!(
-        console.out,
-        "minimised from {before} to {after} choices in {executions} executions, {} ms",
-        time.as_millis()
-    )?;
-    writeln!(
-        console.out,
-        "replay: {}",
-        replay_command(target.name(), &out.to_string_lossy(), &file.options)
+        time.as_millis(),
+        shell_command(&["replay", target.name(), &out], &file.options)
     )?;
     Ok(Exit::Success)
 }
 
-/// Returns the path of the result for users who name none.
-fn default_out(path: &str) -> Result<String, CommandError> {
-    match is_descriptor(path) {
-        true => Err(CommandError::usage(format!(
-            "{path} is not a regular file; name a file for the result with --out"
+fn output_path(args: &MinimizeArgs) -> Result<String, CommandError> {
+    let input = &args.file;
+    match &args.out {
+        Some(out) => Ok(out.clone()),
+        None if is_descriptor(input) => Err(CommandError::usage(format!(
+            "{input} is not a regular file; name a file for the result with --out"
         ))),
-        false => Ok(format!("{path}.min")),
+        None => Ok(format!("{input}.min")),
     }
-}
-
-/// Minimises the schedule of a failure. Returns the result and the time, or `None` if the schedule does not fail.
-fn minimise_within(
-    limits: SearchLimits,
-    run: impl FnMut(&Schedule) -> Result<Option<FailedRun>, CommandError>,
-    schedule: &Schedule,
-) -> Result<Option<(Minimised, Duration)>, CommandError> {
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "the user sets a limit in seconds"
-    )]
-    let start = Instant::now();
-    let mut runner = LimitedRunner {
-        run,
-        start,
-        limit: Duration::from_secs(limits.seconds),
-    };
-    let minimised = minimise(&mut runner, schedule, limits.executions)?;
-    Ok(minimised.map(|minimised| (minimised, start.elapsed())))
-}
-
-/// Runs schedules until a time limit is reached.
-struct LimitedRunner<F> {
-    run: F,
-    start: Instant,
-    limit: Duration,
-}
-
-impl<F: FnMut(&Schedule) -> Result<Option<FailedRun>, CommandError>> minimise::Runner
-    for LimitedRunner<F>
-{
-    type Error = CommandError;
-
-    fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
-        (self.run)(schedule)
-    }
-
-    fn may_go_on(&mut self) -> bool {
-        self.start.elapsed() < self.limit
-    }
-}
-
-/// Failures with the same cause.
-struct Group {
-    files: usize,
-    /// The schedule with the fewest choices, and its file.
-    smallest: (Schedule, String),
-    /// Whether the schedules crash or hang.
-    died: bool,
-}
-
-/// The settings and runners of `triage`.
-struct Triage<'a> {
-    target: &'a dyn Target,
-    settings: Settings,
-    limits: SearchLimits,
-    out: Option<PathBuf>,
-    runner: Runner<'a>,
-    child: ChildRunner,
 }
 
 /// Runs the command `triage`.
 pub(super) fn triage(target: &dyn Target, args: &TriageArgs, console: &mut Console<'_>) -> Outcome {
-    let (settings, limits) = (Settings::from_args(target, &args.execution)?, args.limits);
+    let settings = Settings::from_args(target, &args.execution)?;
     let out = args.out.as_deref().map(files::create_folder).transpose()?;
+
     let paths = files::files_in(&args.folder)?;
     let mut schedules = Vec::new();
     for path in &paths {
-        schedules.push(files::read_schedule(
-            target,
-            path,
-            settings.options.choices,
-            console,
-        )?);
+        let schedule = files::read_schedule(target, path, settings.options.choices, console)?;
+        schedules.push(schedule);
     }
-    let child = ChildRunner::new(target, &settings, limits.timeout);
-    let runner = Runner::new(target, &settings.options)?;
-    let mut triage = Triage {
+
+    let mut minimiser = Minimiser {
         target,
-        settings,
-        limits,
-        out,
-        runner,
-        child,
+        settings: &settings,
+        limits: args.limits,
+        runner: Runner::new(target, &settings.options)?,
+        child: ChildRunner::new(target, &settings, args.limits.timeout),
     };
-    let mut groups: BTreeMap<Class, Group> = BTreeMap::new();
+    let outcomes = minimiser.run_all(&schedules)?;
+
+    let mut groups: BTreeMap<Class, Vec<FailingFile>> = BTreeMap::new();
     let mut passed = 0;
-    let outcomes = triage.run_all(&schedules)?;
     for ((path, schedule), outcome) in paths.into_iter().zip(schedules).zip(outcomes) {
         let Some(failure) = outcome.failure else {
             passed += 1;
             continue;
         };
-        let this = (schedule, path);
-        let group = Group {
-            files: 0,
-            smallest: this.clone(),
+        groups.entry(failure.class).or_default().push(FailingFile {
+            path,
+            schedule,
             died: outcome.died,
-        };
-        let group = groups.entry(failure.class).or_insert(group);
-        group.files += 1;
-        if this.0.0.len() < group.smallest.0.0.len() {
-            group.smallest = this;
-        }
+        });
     }
+
     for (class, group) in &groups {
-        triage.minimise_group(class, group, console)?;
+        minimiser.minimise_group(class, group, out.as_deref(), console)?;
     }
     writeln!(
         console.out,
         "{} causes; {passed} files do not fail with these options",
         groups.len()
     )?;
-    Ok(if groups.is_empty() {
-        Exit::Success
+
+    if groups.is_empty() {
+        Ok(Exit::Success)
     } else {
-        Exit::Failure
-    })
+        Ok(Exit::Failure)
+    }
 }
 
-impl Triage<'_> {
+struct FailingFile {
+    path: String,
+    schedule: Schedule,
+    /// Whether the schedule crashes or hangs.
+    died: bool,
+}
+
+/// The settings and runners that both commands need.
+struct Minimiser<'a> {
+    target: &'a dyn Target,
+    settings: &'a Settings,
+    limits: SearchLimits,
+    runner: Runner<'a>,
+    child: ChildRunner,
+}
+
+impl Minimiser<'_> {
     /// Runs schedules in a child process, if this program can start one.
     fn run_all(&mut self, schedules: &[Schedule]) -> Result<Vec<ChildOutcome>, CommandError> {
         if let Some(outcomes) = self.child.run_all(schedules)? {
             return Ok(outcomes);
         }
-        let runs = schedules
-            .iter()
-            .map(|schedule| self.runner.failed_run(schedule));
-        runs.map(|failure| {
-            failure.map(|failure| ChildOutcome {
-                failure,
+
+        let mut outcomes = Vec::new();
+        for schedule in schedules {
+            outcomes.push(ChildOutcome {
+                failure: self.runner.failed_run(schedule)?,
                 died: false,
-            })
-        })
-        .collect()
+            });
+        }
+        Ok(outcomes)
     }
 
-    /// Minimises the smallest schedule of a group, prints it, and writes it to the folder that the user named.
+    /// Minimises a schedule. Returns the result and the time, or `None` if the schedule does not
+    /// fail.
+    #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
+    fn minimise(
+        &mut self,
+        schedule: &Schedule,
+        in_child: bool,
+    ) -> Result<Option<(Minimised, Duration)>, CommandError> {
+        let start = Instant::now();
+        let max_executions = self.limits.executions;
+        let mut search = Search {
+            minimiser: self,
+            in_child,
+            start,
+        };
+
+        let minimised = minimise(&mut search, schedule, max_executions)?;
+        Ok(minimised.map(|minimised| (minimised, start.elapsed())))
+    }
+
+    /// Describes a minimised schedule. The events are known only if the schedule can run in this
+    /// process.
+    fn repro_file(
+        &mut self,
+        minimised: &Minimised,
+        in_child: bool,
+    ) -> Result<ReproFile, CommandError> {
+        if in_child {
+            let file = ReproFile::new(self.target, self.settings, &minimised.schedule);
+            return Ok(file.with_class(&minimised.class));
+        }
+        self.runner.repro_file(self.settings, &minimised.schedule)
+    }
+
+    /// Minimises the shortest schedule of a group, prints the result, and writes it to the folder
+    /// `out`.
     fn minimise_group(
         &mut self,
         class: &Class,
-        group: &Group,
+        group: &[FailingFile],
+        out: Option<&Path>,
         console: &mut Console<'_>,
     ) -> Result<(), CommandError> {
-        let (schedule, path) = &group.smallest;
-        let found = match group.died {
-            true => minimise_within(
-                self.limits,
-                |schedule| self.child.failed_run(schedule),
-                schedule,
-            )?,
-            false => minimise_within(
-                self.limits,
-                |schedule| self.runner.failed_run(schedule),
-                schedule,
-            )?,
+        let shortest = group
+            .iter()
+            .min_by_key(|file| file.schedule.0.len())
+            .expect("a group has a file");
+        let path = &shortest.path;
+
+        let minimised = match self.minimise(&shortest.schedule, shortest.died)? {
+            Some((minimised, _)) if minimised.class == *class => minimised,
+            _ => {
+                return Err(CommandError::Internal(format!(
+                    "{path} does not fail in the same way each time; `modelfuzz replay` shows \
+                     where the executions differ"
+                )));
+            }
         };
-        let Some((minimised, _)) = found.filter(|(minimised, _)| minimised.class == *class) else {
-            return Err(CommandError::Internal(format!(
-                "{path} does not fail in the same way each time; `modelfuzz replay` shows where the executions differ"
-            )));
-        };
+
         let choices = &minimised.schedule.0;
         writeln!(
             console.out,
             "{class}\n  {} files, such as {path}; minimised to {} choices:",
-            group.files,
+            group.len(),
             choices.len()
         )?;
         for choice in choices {
             writeln!(console.out, "    {choice}")?;
         }
-        if let Some(folder) = &self.out {
-            let file = match group.died {
-                true => ReproFile::new(self.target, &self.settings, &minimised.schedule)
-                    .with_class(class),
-                false => self
-                    .runner
-                    .repro_file(&self.settings, &minimised.schedule)?,
-            };
-            writeln!(
-                console.out,
-                "  wrote {}",
-                files::write_failure(folder, &file)?.display()
-            )?;
+
+        if let Some(folder) = out {
+            let file = self.repro_file(&minimised, shortest.died)?;
+            let written = files::write_failure(folder, &file)?;
+            writeln!(console.out, "  wrote {}", written.display())?;
         }
-        Ok(writeln!(console.out)?)
+        writeln!(console.out)?;
+        Ok(())
+    }
+}
+
+/// One search for a smaller schedule.
+struct Search<'a, 'b> {
+    minimiser: &'a mut Minimiser<'b>,
+    in_child: bool,
+    start: Instant,
+}
+
+impl minimise::Runner for Search<'_, '_> {
+    type Error = CommandError;
+
+    fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
+        if self.in_child {
+            self.minimiser.child.failed_run(schedule)
+        } else {
+            self.minimiser.runner.failed_run(schedule)
+        }
+    }
+
+    fn may_go_on(&mut self) -> bool {
+        self.start.elapsed() < Duration::from_secs(self.minimiser.limits.seconds)
     }
 }

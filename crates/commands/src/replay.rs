@@ -1,6 +1,11 @@
 //! `replay`: runs one schedule and shows the execution in one of several formats.
 
-use std::path::Path;
+use modelfuzz_adapter::Target;
+use modelfuzz_cli::{
+    CommandError, Console, Exit, Outcome, ReplayArgs, ReplayFormat, printable, quoted,
+};
+use modelfuzz_engine::oracle::Failure;
+use modelfuzz_tla::shorten;
 
 use super::Runner;
 use super::execution_log::ExecutionLog;
@@ -10,16 +15,13 @@ use crate::report::{
     Explanation, Recording, Subject, TRACE_MODULE, html, itf, mermaid, ndjson, shiviz, text,
     trace_spec,
 };
-use modelfuzz_adapter::Target;
-use modelfuzz_cli::{CommandError, Console, Exit, Outcome, ReplayArgs, ReplayFormat};
-use modelfuzz_engine::oracle::Failure;
-use modelfuzz_tla::shorten;
 
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<'_>) -> Outcome {
     let input = Input::read(target, &args.file, &args.execution, console)?;
-    if matches!(args.format, ReplayFormat::Tla | ReplayFormat::Itf) && !input.settings.options.model
-    {
+
+    let needs_model = matches!(args.format, ReplayFormat::Tla | ReplayFormat::Itf);
+    if needs_model && !input.settings.options.model {
         return Err(CommandError::usage(
             "this format shows the states of the spec, so it cannot be used with '--no-model'",
         ));
@@ -27,33 +29,40 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
     if args.format == ReplayFormat::Tla {
         return write_trace_spec(target, &input, args.out.as_deref(), console);
     }
+
     let out = files::check_out(args.out.as_deref())?;
-    if args.format == ReplayFormat::Script {
-        let script = target
-            .script(&input.settings.options, &input.schedule)
-            .map_err(CommandError::Usage)?;
-        files::print_or_write(out, &script, console)?;
-        return Ok(Exit::Success);
-    }
-    let explained = |print: fn(&Explanation) -> String| {
-        let explanation = explain(target, &input, &mut input.runner(target)?)?;
-        Ok::<_, CommandError>((print(&explanation), exit(explanation.failure.as_ref())))
-    };
     let (text, exit) = match args.format {
         ReplayFormat::Schedule if input.schedule.0.is_empty() => (String::new(), Exit::Success),
         ReplayFormat::Schedule => (format!("{}\n", input.schedule), Exit::Success),
+        ReplayFormat::Script => (script(target, &input)?, Exit::Success),
         ReplayFormat::Events => print_events(target, &input, console)?,
-        ReplayFormat::Text | ReplayFormat::Tla | ReplayFormat::Script => {
-            print_steps(target, &input, console)?
-        }
-        ReplayFormat::Html => explained(html)?,
-        ReplayFormat::Mermaid => explained(mermaid)?,
-        ReplayFormat::Shiviz => explained(shiviz)?,
-        ReplayFormat::Itf => explained(itf)?,
-        ReplayFormat::Ndjson => explained(ndjson)?,
+        ReplayFormat::Text => print_steps(target, &input, console)?,
+        ReplayFormat::Html => render(target, &input, html)?,
+        ReplayFormat::Mermaid => render(target, &input, mermaid)?,
+        ReplayFormat::Shiviz => render(target, &input, shiviz)?,
+        ReplayFormat::Itf => render(target, &input, itf)?,
+        ReplayFormat::Ndjson => render(target, &input, ndjson)?,
+        ReplayFormat::Tla => unreachable!("this format writes a folder"),
     };
+
     files::print_or_write(out, &text, console)?;
     Ok(exit)
+}
+
+fn script(target: &dyn Target, input: &Input) -> Result<String, CommandError> {
+    target
+        .script(&input.settings.options, &input.schedule)
+        .map_err(|error| CommandError::usage(error.to_string()))
+}
+
+/// Runs the schedule once, and returns the execution in a format.
+fn render(
+    target: &dyn Target,
+    input: &Input,
+    format: fn(&Explanation) -> String,
+) -> Result<(String, Exit), CommandError> {
+    let explanation = explain(target, input, &mut input.runner(target)?)?;
+    Ok((format(&explanation), exit(explanation.failure.as_ref())))
 }
 
 fn exit(failure: Option<&Failure>) -> Exit {
@@ -64,7 +73,8 @@ fn exit(failure: Option<&Failure>) -> Exit {
     }
 }
 
-/// Prints the events and a hash of everything that was observed, so that two processes can be compared.
+/// Prints the events and a hash of everything that was observed, so that two processes can be
+/// compared.
 fn print_events(
     target: &dyn Target,
     input: &Input,
@@ -72,10 +82,11 @@ fn print_events(
 ) -> Result<(String, Exit), CommandError> {
     let mut log = ExecutionLog::default();
     let failure = input.runner(target)?.run(&input.schedule, &mut log)?;
-    let events: String = log.events().map(|event| format!("{event}\n")).collect();
     if let Some(failure) = &failure {
         write!(console.err, "{failure}")?;
     }
+
+    let events: String = log.events().map(|event| format!("{event}\n")).collect();
     let text = format!(
         "{events}{} events, hash {:032x}\n",
         log.events().count(),
@@ -84,21 +95,20 @@ fn print_events(
     Ok((text, exit(failure.as_ref())))
 }
 
-/// Shows the execution step by step. Runs the schedule twice to see whether the system is deterministic, and compares
-/// the execution with the recorded one.
+/// Shows the execution step by step. Runs the schedule twice to see whether the system is
+/// deterministic, and compares the execution with the recorded one.
 fn print_steps(
     target: &dyn Target,
     input: &Input,
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
     let mut runner = input.runner(target)?;
-    let (mut recording, mut first, mut second) = (
-        Recording::new(input.schedule.0.len()),
-        ExecutionLog::default(),
-        ExecutionLog::default(),
-    );
+    let mut recording = Recording::new(input.schedule.0.len());
+    let mut first = ExecutionLog::default();
+    let mut second = ExecutionLog::default();
     let failure = runner.run(&input.schedule, &mut (&mut recording, &mut first))?;
     let second_failure = runner.run(&input.schedule, &mut second)?;
+
     let explanation = Explanation::new(
         subject(target, input, &runner),
         &input.schedule,
@@ -106,10 +116,12 @@ fn print_steps(
         failure.clone(),
     );
     let mut text = text(&explanation);
+
     if first != second || failure != second_failure {
         text += &difference(&first, &second);
         return Ok((text, Exit::Differs));
     }
+
     let exit = exit(failure.as_ref());
     let Some(then) = &input.recorded else {
         return Ok((text, exit));
@@ -119,11 +131,12 @@ fn print_steps(
     for change in then.changes(&now) {
         writeln!(console.err, "note: {change}")?;
     }
+
     match then.difference(&now) {
         Some(difference) => {
             text += &format!(
                 "\nthe execution differs from the recorded one {}\n",
-                shorten(&difference)
+                printable(&shorten(&difference))
             );
             Ok((text, Exit::Differs))
         }
@@ -143,13 +156,16 @@ fn difference(first: &ExecutionLog, second: &ExecutionLog) -> String {
     };
     let (one, other) = (next(first), next(second));
     let intro = "\nthe system is not deterministic: two executions of this schedule differ\n";
-    match one == other {
-        true => format!(
+
+    if one == other {
+        format!(
             "{intro}all {same} events are equal, but choices, spec states or the failure differ\n"
-        ),
-        false => format!(
-            "{intro}after {same} equal events\n  first execution:  {one}\n  second execution: {other}\n"
-        ),
+        )
+    } else {
+        format!(
+            "{intro}after {same} equal events\n  first execution:  {one}\n  second execution: \
+             {other}\n"
+        )
     }
 }
 
@@ -169,6 +185,7 @@ fn explain(
 ) -> Result<Explanation, CommandError> {
     let mut recording = Recording::new(input.schedule.0.len());
     let failure = runner.run(&input.schedule, &mut recording)?;
+
     Ok(Explanation::new(
         subject(target, input, runner),
         &input.schedule,
@@ -187,23 +204,27 @@ fn write_trace_spec(
     let out = out.ok_or_else(|| {
         CommandError::usage("'--format=tla' writes several files: name a folder with --out")
     })?;
+
     let mut runner = input.runner(target)?;
     let explanation = explain(target, input, &mut runner)?;
-    let spec = runner
-        .spec()
-        .ok_or_else(|| CommandError::usage("'--format=tla' needs a spec"))?;
-    let files = target
+
+    let spec = runner.spec().expect("this format rejects --no-model");
+    let spec_files = target
         .spec(&input.settings.options)
-        .map_err(CommandError::Usage)?;
-    let files = trace_spec(&explanation, &files, spec)
-        .map_err(|why| CommandError::usage(format!("--format=tla: {why}")))?;
+        .map_err(|error| CommandError::usage(error.to_string()))?;
+    let trace_files = trace_spec(&explanation, &spec_files, spec)
+        .map_err(|error| CommandError::usage(format!("--format=tla: {error}")))?;
+
     let folder = files::create_folder(out)?;
-    files
-        .iter()
-        .try_for_each(|(name, text)| files::write_text(&folder.join(Path::new(name)), text))?;
+    for (name, text) in &trace_files {
+        files::write_text(&folder.join(name), text)?;
+    }
+
     writeln!(
         console.err,
-        "wrote {out}\nTo check it with TLC: cd {out} && java -cp tla2tools.jar tlc2.TLC {TRACE_MODULE}"
+        "wrote {out}\nTo check it with TLC: cd {} && java -cp tla2tools.jar tlc2.TLC \
+         {TRACE_MODULE}",
+        quoted(out)
     )?;
     Ok(exit(explanation.failure.as_ref()))
 }

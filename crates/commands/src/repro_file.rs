@@ -1,7 +1,8 @@
-//! Text files that reproduce a failure years later: a schedule with its options, its events and its failure.
+//! Text files that reproduce a failure years later: a schedule with its options, its events and its
+//! failure.
 //!
-//! A file contains a schedule in its [text form](modelfuzz_adapter::schedule::text). Comments at the start and after
-//! each choice contain the rest:
+//! A file contains a schedule in its [text form](modelfuzz_adapter::schedule::text). Comments at
+//! the start and after each choice contain the rest:
 //!
 //! ```text
 //! # modelfuzz schedule, format 1
@@ -18,17 +19,19 @@
 //! #= ...
 //! ```
 //!
-//! The first line distinguishes the file from an input of libFuzzer, which may contain any bytes. All commands accept
-//! both.
+//! The first line distinguishes the file from an input of libFuzzer, which may contain any bytes.
+//! All commands accept both.
 
-use std::fmt::Write;
+use std::fmt;
 
-use super::execution_log::{ExecutionLog, LoggedStep};
-use crate::Settings;
 use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::schedule::text::TextError;
 use modelfuzz_adapter::{SpecFiles, Target};
 use modelfuzz_engine::oracle::{Class, Failure};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
+
+use super::execution_log::{ExecutionLog, LoggedStep};
+use crate::Settings;
 
 /// The start of the first line. The number of the format follows.
 const MAGIC: &str = "# modelfuzz schedule, format ";
@@ -44,7 +47,8 @@ const NO_STATES: &str = "-";
 pub struct ReproFile {
     /// The name of the target.
     pub target: Option<String>,
-    /// The options that differ from the defaults, as arguments.
+    /// The options that differ from the defaults, as arguments. They are not checked and may name
+    /// code.
     pub options: Vec<String>,
     /// The class of the failure.
     pub failure: Option<String>,
@@ -53,7 +57,8 @@ pub struct ReproFile {
     nodes: Option<String>,
     spec: Option<String>,
     config: Option<String>,
-    /// The recorded start of the system, then one step for each executed choice. Empty if nothing was recorded.
+    /// The recorded start of the system, then one step for each executed choice. Empty if nothing
+    /// was recorded.
     pub steps: Vec<RecordedStep>,
 }
 
@@ -65,26 +70,49 @@ pub struct RecordedStep {
     states: String,
 }
 
+/// An error in the text of a [`ReproFile`].
+#[derive(Debug)]
+pub enum ReproFileError {
+    /// The first line names a format that this version cannot read.
+    Format(String),
+    /// A line is not a choice.
+    Schedule(TextError),
+}
+
+impl fmt::Display for ReproFileError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ReproFileError::Format(format) => write!(
+                f,
+                "unsupported format '{format}': this version reads format {FORMAT}; use the \
+                 version of modelfuzz that wrote the file, or a newer one"
+            ),
+            ReproFileError::Schedule(error) => error.fmt(f),
+        }
+    }
+}
+
+impl std::error::Error for ReproFileError {}
+
 impl ReproFile {
     /// Creates the contents of a file for a schedule that has not been executed.
     pub fn new(target: &dyn Target, settings: &Settings, schedule: &Schedule) -> ReproFile {
-        let files = target
-            .spec(&settings.options)
-            .ok()
-            .filter(|_| settings.options.model);
-        ReproFile {
+        let mut file = ReproFile {
             target: Some(target.name().to_owned()),
             options: settings.to_args(target),
             schedule: schedule.clone(),
             nodes: Some(settings.options.nodes.to_string()),
-            spec: files
-                .as_ref()
-                .map(|files| hash_files(files, |name| name != files.config)),
-            config: files
-                .as_ref()
-                .map(|files| hash_files(files, |name| name == files.config)),
             ..ReproFile::default()
+        };
+
+        // A missing spec is reported when the execution is set up.
+        if settings.options.model
+            && let Ok(files) = target.spec(&settings.options)
+        {
+            file.spec = Some(hash_files(&files, |name| name != files.config));
+            file.config = Some(hash_files(&files, |name| name == files.config));
         }
+        file
     }
 
     /// Replaces the schedule.
@@ -123,38 +151,38 @@ impl ReproFile {
     /// # Errors
     ///
     /// Returns an error if the schedule is invalid or the format is newer than this version.
-    pub fn parse(text: &str) -> Result<ReproFile, String> {
+    pub fn parse(text: &str) -> Result<ReproFile, ReproFileError> {
         let first = text.lines().next().unwrap_or("");
         let format = first.strip_prefix(MAGIC).unwrap_or("").trim();
         if format != FORMAT.to_string() {
-            return Err(format!(
-                "unsupported format '{format}': this version reads format {FORMAT}; use the version of modelfuzz that wrote \
-                 the file, or a newer one"
-            ));
+            return Err(ReproFileError::Format(format.to_owned()));
         }
-        let schedule = text.parse().map_err(|error| format!("{error}"))?;
+
+        let schedule = text.parse().map_err(ReproFileError::Schedule)?;
         let mut file = ReproFile {
             schedule,
             ..ReproFile::default()
         };
+
         let mut step = RecordedStep::default();
         // Comments after the head are ordinary comments.
         let mut is_head = true;
         for line in text.lines().skip(1) {
             is_head &= line.is_empty() || line.starts_with("# ");
+
             if let Some(event) = line.strip_prefix("#> ") {
                 step.events.push(event.to_owned());
             } else if let Some(states) = line.strip_prefix("#= ") {
                 states.trim().clone_into(&mut step.states);
                 file.steps.push(std::mem::take(&mut step));
             } else if is_head
-                && let Some((key, value)) = line
-                    .strip_prefix("# ")
-                    .and_then(|rest| rest.split_once(' '))
+                && let Some(comment) = line.strip_prefix("# ")
+                && let Some((key, value)) = comment.split_once(' ')
             {
                 file.set(key, value.trim());
             }
         }
+
         Ok(file)
     }
 
@@ -171,54 +199,59 @@ impl ReproFile {
         }
     }
 
-    /// Lists what has changed since the file was written: the spec, its configuration, the number of nodes.
+    /// Lists what has changed since the file was written: the spec, its configuration, the number
+    /// of nodes.
     pub fn changes(&self, now: &ReproFile) -> Vec<String> {
-        let version = |hash: &String| hash.split_once(':').map(|(version, _)| version.to_owned());
-        let is_changed = |then: &Option<String>, now: &Option<String>| {
-            then.as_ref()
-                .zip(now.as_ref())
-                .is_some_and(|(then, now)| then != now && version(then) == version(now))
-        };
-        let all = [
+        let mut changes = Vec::new();
+        for (name, recorded, current) in [
             ("spec", &self.spec, &now.spec),
             ("configuration", &self.config, &now.config),
             ("number of nodes", &self.nodes, &now.nodes),
-        ];
-        let changed = all
-            .into_iter()
-            .filter(|(_, then, now)| is_changed(then, now));
-        changed
-            .map(|(name, ..)| format!("the {name} has changed since the schedule was recorded"))
-            .collect()
+        ] {
+            let (Some(recorded), Some(current)) = (recorded, current) else {
+                continue;
+            };
+
+            // Hashes of different versions cannot be compared.
+            if recorded != current && hash_version(recorded) == hash_version(current) {
+                changes.push(format!(
+                    "the {name} has changed since the schedule was recorded"
+                ));
+            }
+        }
+        changes
     }
 
     /// Describes the first difference between this recorded execution and a new one.
     pub fn difference(&self, now: &ReproFile) -> Option<String> {
-        let none = RecordedStep::default();
-        for (number, then) in self.steps.iter().enumerate() {
-            let choice = number
-                .checked_sub(1)
-                .and_then(|index| self.schedule.0.get(index));
-            let place = match (number, choice) {
-                (0, _) => "when the system starts".to_owned(),
-                (_, Some(choice)) => format!("at choice {number} ({choice})"),
-                (_, None) => "after the schedule, when all nodes and links are repaired".to_owned(),
-            };
-            if let Some(difference) = then.difference(now.steps.get(number).unwrap_or(&none)) {
-                return Some(format!("{place}, {difference}"));
+        let no_step = RecordedStep::default();
+        for (number, recorded) in self.steps.iter().enumerate() {
+            let current = now.steps.get(number).unwrap_or(&no_step);
+            if let Some(difference) = recorded.difference(current) {
+                return Some(format!("{}, {difference}", self.describe_step(number)));
             }
         }
-        let is_same =
-            self.failure == now.failure || self.steps.is_empty() && self.failure.is_none();
-        let shown =
-            |failure: &Option<String>| failure.clone().unwrap_or_else(|| "no failure".to_owned());
-        (!is_same).then(|| {
-            format!(
-                "in the failure\n  recorded: {}\n  now:      {}",
-                shown(&self.failure),
-                shown(&now.failure)
-            )
-        })
+
+        let has_no_result = self.steps.is_empty() && self.failure.is_none();
+        if has_no_result || self.failure == now.failure {
+            return None;
+        }
+        Some(format!(
+            "in the failure\n  recorded: {}\n  now:      {}",
+            self.failure.as_deref().unwrap_or("no failure"),
+            now.failure.as_deref().unwrap_or("no failure")
+        ))
+    }
+
+    fn describe_step(&self, number: usize) -> String {
+        if number == 0 {
+            return "when the system starts".to_owned();
+        }
+
+        match self.schedule.0.get(number - 1) {
+            Some(choice) => format!("at choice {number} ({choice})"),
+            None => "after the schedule, when all nodes and links are repaired".to_owned(),
+        }
     }
 
     /// Returns the text of the file.
@@ -233,18 +266,21 @@ impl ReproFile {
             ("config", &self.config),
             ("finding", &self.failure),
         ];
-        // Writing to a string cannot fail.
         for (key, value) in head {
-            let _ = value
-                .iter()
-                .try_for_each(|value| writeln!(text, "# {key} {value}"));
+            if let Some(value) = value {
+                push_line!(text, "# {key} {value}");
+            }
         }
+
+        // The first step is the start of the system. Each other step follows its choice.
         let mut steps = self.steps.iter();
         text.extend(steps.next().map(RecordedStep::text));
         for choice in &self.schedule.0 {
-            let _ = writeln!(text, "{choice}");
+            push_line!(text, "{choice}");
             text.extend(steps.next().map(RecordedStep::text));
         }
+
+        // The check for progress adds steps after the schedule.
         text.extend(steps.map(RecordedStep::text));
         text
     }
@@ -262,6 +298,7 @@ impl RecordedStep {
         } else {
             format!("{:016x}", stable64(&bytes))
         };
+
         RecordedStep {
             events: step.events.clone(),
             states,
@@ -281,19 +318,19 @@ impl RecordedStep {
         for number in 0..self.events.len().max(now.events.len()) {
             let (then, now) = (self.events.get(number), now.events.get(number));
             if then != now {
-                let shown =
-                    |event: Option<&String>| event.map_or("(no event)", String::as_str).to_owned();
                 return Some(format!(
                     "event {}\n  recorded: {}\n  now:      {}",
                     number + 1,
-                    shown(then),
-                    shown(now)
+                    then.map_or("(no event)", String::as_str),
+                    now.map_or("(no event)", String::as_str)
                 ));
             }
         }
-        let is_same =
-            self.states == now.states || self.states == NO_STATES || now.states == NO_STATES;
-        (!is_same).then(|| "the events are the same, but the spec reaches other states".to_owned())
+
+        if self.states == now.states || self.states == NO_STATES || now.states == NO_STATES {
+            return None;
+        }
+        Some("the events are the same, but the spec reaches other states".to_owned())
     }
 }
 
@@ -309,18 +346,23 @@ fn hash_files(files: &SpecFiles, select: impl Fn(&str) -> bool) -> String {
     format!("{STABLE_VERSION}:{:016x}", stable64(&bytes))
 }
 
+fn hash_version(hash: &str) -> Option<&str> {
+    hash.split_once(':').map(|(version, _)| version)
+}
+
 fn one_line(text: &str) -> String {
     text.replace(['\n', '\r'], " ")
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::toy::Toy;
     use modelfuzz_adapter::cluster::Applied;
     use modelfuzz_adapter::schedule::{Choice, NodeRef};
     use modelfuzz_adapter::trace::Event;
     use modelfuzz_engine::execution::Observer;
+
+    use super::*;
+    use crate::toy::Toy;
 
     fn file(events: &[&'static str]) -> ReproFile {
         let choice = Choice::Write {
@@ -329,10 +371,14 @@ mod tests {
         };
         let mut settings = Settings::defaults(&Toy);
         settings.options.nodes = 4;
+
         let mut log = ExecutionLog::default();
         log.event(&Event::new("Start"));
         log.choice(0, choice, &Applied::Done(choice));
-        events.iter().for_each(|name| log.event(&Event::new(*name)));
+        for name in events {
+            log.event(&Event::new(*name));
+        }
+
         let class = Class {
             oracle: "crash",
             detail: "panic".to_owned(),
@@ -346,9 +392,10 @@ mod tests {
     fn files_survive_a_round_trip() {
         let file = file(&["Add", "Add"]);
         let text = file.text();
-        assert!(
-            text.starts_with("# modelfuzz schedule, format 1\n# target toy\n# nodes 4\n# options --nodes=4\n# spec 1:")
-        );
+        assert!(text.starts_with(
+            "# modelfuzz schedule, format 1\n# target toy\n# nodes 4\n# options --nodes=4\n# spec \
+             1:"
+        ));
         assert_eq!(ReproFile::parse(&text).unwrap(), file, "{text}");
         assert!(
             ReproFile::is_text(text.as_bytes()) && !ReproFile::is_text(&file.schedule.to_bytes())
@@ -357,8 +404,9 @@ mod tests {
 
     #[test]
     fn only_comments_at_the_start_have_a_meaning() {
-        let text = "# modelfuzz schedule, format 1\n# options --nodes=4   --speed=fast \n\n# target toy\nheal\n\
-                    # target practice: n1 is the target of all writes\n# options are few here\nwrite n1 1\n";
+        let text = "# modelfuzz schedule, format 1\n# options --nodes=4   --speed=fast \n\n# \
+                    target toy\nheal\n# target practice: n1 is the target of all writes\n# \
+                    options are few here\nwrite n1 1\n";
         let file = ReproFile::parse(text).unwrap();
         assert_eq!(file.options, ["--nodes=4", "--speed=fast"]);
         assert_eq!(
@@ -376,6 +424,7 @@ mod tests {
             difference,
             "at choice 1 (write n1 1), event 2\n  recorded: Add()\n  now:      Sub()"
         );
+
         let fixed = ReproFile {
             failure: None,
             ..then.clone()
@@ -385,6 +434,7 @@ mod tests {
                 .unwrap()
                 .contains("recorded: crash: panic\n  now:      no failure")
         );
+
         let other = ReproFile {
             spec: Some("1:00".to_owned()),
             config: Some("2:00".to_owned()),
@@ -398,14 +448,18 @@ mod tests {
 
     #[test]
     fn newer_formats_are_errors() {
-        let message = ReproFile::parse("# modelfuzz schedule, format 2\n").unwrap_err();
+        let message = ReproFile::parse("# modelfuzz schedule, format 2\n")
+            .unwrap_err()
+            .to_string();
         assert!(
             message.starts_with("unsupported format '2': this version reads format 1; use "),
             "{message}"
         );
+
         assert!(
             ReproFile::parse("# modelfuzz schedule, format 1\nwrite n1 x\n")
                 .unwrap_err()
+                .to_string()
                 .contains("line 2")
         );
     }

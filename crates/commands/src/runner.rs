@@ -1,16 +1,15 @@
 //! Runs schedules for commands. A panic of the system is a failure like any other.
 
-use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind, set_hook, take_hook};
+use std::panic::{
+    AssertUnwindSafe, PanicHookInfo, catch_unwind, resume_unwind, set_hook, take_hook,
+};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::execution_log::ExecutionLog;
-use super::repro_file::ReproFile;
-use crate::Settings;
 use modelfuzz_adapter::cluster::{Applied, Movement};
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_adapter::trace::Event;
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_adapter::{Options, Owner, Target};
 use modelfuzz_cli::CommandError;
 use modelfuzz_engine::execution::{Execution, NoveltyFilter, Observer, Visit};
 use modelfuzz_engine::minimise::FailedRun;
@@ -19,18 +18,22 @@ use modelfuzz_engine::oracle::{Failure, panicked};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::value::Symbol;
 
+use super::execution_log::ExecutionLog;
+use super::repro_file::ReproFile;
+use crate::Settings;
+
 /// The first panic, in any thread, since the last execution began.
 static PANIC: Mutex<Option<Failure>> = Mutex::new(None);
 
 /// The index of the choice that the system is applying.
 static CHOICE: AtomicUsize = AtomicUsize::new(0);
 
-/// The number of the current execution, or 0 between executions. A watchdog uses it to detect executions that do not
-/// end.
+/// The number of the current execution, or 0 between executions. A watchdog uses it to detect
+/// executions that do not end.
 pub static CURRENT_EXECUTION: AtomicU64 = AtomicU64::new(0);
 
-/// Held by the only runner of the process. All threads share one panic hook, so a second runner has to wait.
-static ONLY: Mutex<()> = Mutex::new(());
+/// The lock that a runner holds. All threads share one panic hook, so a second runner has to wait.
+static HOOK_LOCK: Mutex<()> = Mutex::new(());
 
 /// Runs schedules on a target and reports their failures, including panics.
 #[expect(missing_debug_implementations, reason = "a target has nothing to show")]
@@ -39,44 +42,41 @@ pub struct Runner<'a> {
     options: Options,
     execution: Execution,
     executions: u64,
-    hook: Option<Hook>,
-    _only: MutexGuard<'static, ()>,
+    previous_hook: Hook,
+    _hook_lock: MutexGuard<'static, ()>,
 }
 
 /// A method of [`Execution`] that runs a schedule.
 type Run = fn(&mut Execution, &Schedule, &mut dyn Observer) -> Result<(), Failure>;
 
-type Hook = Box<dyn Fn(&PanicHookInfo<'_>) + Sync + Send + 'static>;
+type Hook = Arc<dyn Fn(&PanicHookInfo<'_>) + Sync + Send + 'static>;
 
 impl<'a> Runner<'a> {
     /// Starts a system for a target and loads its spec. Waits until no other runner exists.
     ///
-    /// Panics are recorded instead of printed until the runner is dropped.
+    /// Panics of the system are recorded instead of printed until the runner is dropped.
     ///
     /// # Errors
     ///
     /// Returns an error if the options do not fit the target or the spec has errors.
     pub fn new(target: &'a dyn Target, options: &Options) -> Result<Runner<'a>, CommandError> {
-        let only = ONLY.lock().unwrap_or_else(PoisonError::into_inner);
+        let hook_lock = HOOK_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
         let execution = set_up(target, options)?;
-        let hook = Some(take_hook());
-        set_hook(Box::new(|info| {
-            let failure = Failure {
-                choice: Some(CHOICE.load(Ordering::Relaxed)),
-                ..panicked(info)
-            };
-            PANIC
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .get_or_insert(failure);
+
+        let previous_hook = Hook::from(take_hook());
+        let report_own_bug = Arc::clone(&previous_hook);
+        set_hook(Box::new(move |info| match Owner::current() {
+            Owner::System => record_panic(info),
+            Owner::Modelfuzz => report_own_bug(info),
         }));
+
         Ok(Runner {
             target,
             options: options.clone(),
             execution,
             executions: 0,
-            hook,
-            _only: only,
+            previous_hook,
+            _hook_lock: hook_lock,
         })
     }
 
@@ -84,7 +84,8 @@ impl<'a> Runner<'a> {
     ///
     /// # Errors
     ///
-    /// Returns an error if the setup is wrong, or if the system panicked and cannot be started again.
+    /// Returns an error if the setup is wrong, or if the system panicked and cannot be started
+    /// again.
     pub fn run(
         &mut self,
         schedule: &Schedule,
@@ -114,7 +115,9 @@ impl<'a> Runner<'a> {
         schedule: &Schedule,
         observer: &mut dyn Observer,
     ) -> Result<Option<Failure>, CommandError> {
+        // A scheduler may have run its own copy of the system into a panic.
         take_panic();
+
         let mut observer = ChoiceCounter::new(observer, &CHOICE);
         self.executions += 1;
         CURRENT_EXECUTION.store(self.executions, Ordering::Relaxed);
@@ -122,22 +125,26 @@ impl<'a> Runner<'a> {
             run(&mut self.execution, schedule, &mut observer)
         }));
         CURRENT_EXECUTION.store(0, Ordering::Relaxed);
-        match take_panic() {
-            Some(panic) => {
-                // The panic may have left the system in an inconsistent state.
-                self.execution = set_up(self.target, &self.options)?;
-                Ok(Some(panic))
+
+        if let Some(panic) = take_panic() {
+            // The panic may have left the system in an inconsistent state.
+            self.execution = set_up(self.target, &self.options)?;
+            return Ok(Some(panic));
+        }
+
+        match outcome {
+            Ok(Ok(())) => Ok(None),
+            Ok(Err(failure)) if failure.is_setup_error() => {
+                Err(CommandError::usage(failure.reason))
             }
-            None => match outcome.ok().and_then(Result::err) {
-                Some(failure) if failure.is_setup_error() => {
-                    Err(CommandError::usage(failure.reason))
-                }
-                failure => Ok(failure),
-            },
+            Ok(Err(failure)) => Ok(Some(failure)),
+            // The execution is incomplete, so it must not count as passed.
+            Err(panic) => resume_unwind(panic),
         }
     }
 
-    /// Runs a schedule and returns its failure with the choices that had an effect, for the minimiser.
+    /// Runs a schedule and returns its failure with the choices that had an effect, for the
+    /// minimiser.
     ///
     /// # Errors
     ///
@@ -147,25 +154,25 @@ impl<'a> Runner<'a> {
         let Some(failure) = self.run(schedule, &mut applied)? else {
             return Ok(None);
         };
+
+        // The check for progress adds choices after the end of the schedule.
         let end = failure
             .choice
             .map_or(0, |choice| choice + 1)
             .min(schedule.0.len());
-        let mut done: Vec<Choice> = applied
-            .0
-            .iter()
-            .take(end)
-            .filter_map(|done| *done)
-            .collect();
+        let mut done: Vec<Choice> = applied.0.iter().take(end).flatten().copied().collect();
+
         // The observer does not see a choice that panics.
         done.extend(schedule.0.iter().take(end).skip(applied.0.len()));
+
         Ok(Some(FailedRun {
             class: failure.class,
             done,
         }))
     }
 
-    /// Runs a schedule and returns it with its events and its failure, ready to be written to a file.
+    /// Runs a schedule and returns it with its events and its failure, ready to be written to a
+    /// file.
     ///
     /// # Errors
     ///
@@ -204,14 +211,25 @@ impl<'a> Runner<'a> {
 impl Drop for Runner<'_> {
     fn drop(&mut self) {
         // `set_hook` panics in a thread that is panicking.
-        if let Some(hook) = self.hook.take().filter(|_| !std::thread::panicking()) {
-            set_hook(hook);
+        if !std::thread::panicking() {
+            let hook = Arc::clone(&self.previous_hook);
+            set_hook(Box::new(move |info| hook(info)));
         }
     }
 }
 
 fn set_up(target: &dyn Target, options: &Options) -> Result<Execution, CommandError> {
     Execution::new(target, options).map_err(|error| CommandError::usage(error.to_string()))
+}
+
+fn record_panic(info: &PanicHookInfo<'_>) {
+    let failure = Failure {
+        choice: Some(CHOICE.load(Ordering::Relaxed)),
+        ..panicked(info)
+    };
+
+    let mut first = PANIC.lock().unwrap_or_else(PoisonError::into_inner);
+    first.get_or_insert(failure);
 }
 
 fn take_panic() -> Option<Failure> {
@@ -231,8 +249,8 @@ impl Observer for AppliedChoices {
     }
 }
 
-/// Stores the index of the current choice in a global variable, where handlers of panics and signals can read it.
-/// Passes everything on to another observer.
+/// Stores the index of the current choice in a global variable, where handlers of panics and
+/// signals can read it. Passes everything on to another observer.
 #[expect(
     missing_debug_implementations,
     reason = "observers have nothing to show"

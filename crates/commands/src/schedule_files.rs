@@ -1,19 +1,22 @@
-//! Reads and writes schedules and the other files of commands. Existing files are never overwritten.
+//! Reads and writes schedules and the other files of commands. Existing files are never
+//! overwritten.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-use super::repro_file::ReproFile;
-use super::{Runner, parse_options};
-use crate::Settings;
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::schedule::text::TextError;
 use modelfuzz_adapter::schedule::{Kind, Schedule};
 use modelfuzz_cli as files;
-use modelfuzz_cli::{CommandError, Console, ExecutionArgs};
+use modelfuzz_cli::{CommandError, Console, ExecutionArgs, shell_command};
 use modelfuzz_engine::scheduler::corpus::file_name;
+
+use super::Runner;
+use super::options::add_recorded_options;
+use super::repro_file::ReproFile;
+use crate::Settings;
 
 /// The maximum size of a file with a schedule, in bytes.
 const MAX_BYTES: u64 = 16 << 20;
@@ -36,24 +39,27 @@ impl Input {
     ///
     /// # Errors
     ///
-    /// Returns an error if an option is wrong, or if the file cannot be read, is too large or belongs to another
-    /// target.
+    /// Returns an error if an option is wrong, or if the file cannot be read, is too large or
+    /// belongs to another target.
     pub fn read(
         target: &dyn Target,
         path: &str,
         args: &ExecutionArgs,
         console: &mut Console<'_>,
     ) -> Result<Input, CommandError> {
+        // Errors of the command line come first, so that they are not blamed on the file.
         let mut settings = Settings::from_args(target, args)?;
+
         let bytes = read_bytes(path)?;
         let recorded = parse_text(target, path, &bytes)?;
         if let Some(recorded) = &recorded {
-            let merged = parse_options(target, &recorded.options)
-                .and_then(|options| Settings::from_args(target, &args.clone().or(options)));
+            let merged = add_recorded_options(target, args, &recorded.options)
+                .and_then(|args| Settings::from_args(target, &args));
             settings = merged.map_err(|error| {
                 CommandError::usage(format!("in the line '# options' of {path}: {error}"))
             })?;
         }
+
         let schedule = to_schedule(
             path,
             &bytes,
@@ -80,18 +86,18 @@ impl Input {
 
     /// Adds the options from the file to an error that they may have caused.
     pub fn with_options(&self, error: CommandError) -> CommandError {
-        let options = self
-            .recorded
-            .as_ref()
-            .map(|recorded| recorded.options.join(" "));
-        match (options.filter(|options| !options.is_empty()), error) {
-            (Some(options), CommandError::Usage(message)) => CommandError::Usage(format!(
-                "{}\nnote: the file {} sets these options: {options}",
+        if let CommandError::Usage(message) = &error
+            && let Some(recorded) = &self.recorded
+            && !recorded.options.is_empty()
+        {
+            return CommandError::usage(format!(
+                "{}\nnote: the file {} sets these options: {}",
                 message.trim_end(),
-                self.path
-            )),
-            (_, error) => error,
+                self.path,
+                recorded.options.join(" ")
+            ));
         }
+        error
     }
 }
 
@@ -117,61 +123,70 @@ fn parse_text(
     path: &str,
     bytes: &[u8],
 ) -> Result<Option<ReproFile>, CommandError> {
-    let invalid = |why: String| CommandError::usage(format!("{path} is not a schedule: {why}"));
-    let recorded = if ReproFile::is_text(bytes) {
-        let text = std::str::from_utf8(bytes).map_err(|error| invalid(error.to_string()))?;
-        Some(ReproFile::parse(text).map_err(invalid)?)
-    } else {
-        parse_choices(bytes).map_err(invalid)?
+    let invalid = |error: &dyn std::error::Error| {
+        CommandError::usage(format!("{path} is not a schedule: {error}"))
     };
-    let described = recorded.clone().or_else(|| text_file_beside(path, bytes));
-    match described
-        .and_then(|recorded| recorded.target)
-        .filter(|name| name != target.name())
+    let recorded = if ReproFile::is_text(bytes) {
+        let text = std::str::from_utf8(bytes).map_err(|error| invalid(&error))?;
+        Some(ReproFile::parse(text).map_err(|error| invalid(&error))?)
+    } else {
+        parse_choices(bytes).map_err(|error| invalid(&error))?
+    };
+
+    let recorded_target = match &recorded {
+        Some(recorded) => recorded.target.clone(),
+        None => target_of_text_beside(path, bytes),
+    };
+    if let Some(name) = recorded_target
+        && name != target.name()
     {
-        Some(name) => Err(CommandError::usage(format!(
-            "{path} was recorded for the target {name}, not for {}; run `modelfuzz replay {name} {path}`",
-            target.name()
-        ))),
-        None => Ok(recorded),
+        return Err(CommandError::usage(format!(
+            "{path} was recorded for the target {name}, not for {}; run `{}`",
+            target.name(),
+            shell_command(&["replay", &name, path], &[])
+        )));
     }
+
+    Ok(recorded)
 }
 
-/// Parses choices without any comments, as `replay --format=schedule` prints them. Returns `None` if no line starts with
-/// the name of a choice: then the bytes are an input of libFuzzer.
-fn parse_choices(bytes: &[u8]) -> Result<Option<ReproFile>, String> {
+/// Parses choices without any comments, as `replay --format=schedule` prints them. Returns `None`
+/// if no line starts with the name of a choice: then the bytes are an input of libFuzzer.
+fn parse_choices(bytes: &[u8]) -> Result<Option<ReproFile>, TextError> {
     let Ok(text) = std::str::from_utf8(bytes) else {
         return Ok(None);
     };
-    let first_words = text
+
+    let mut first_words = text
         .lines()
         .filter_map(|line| line.split_whitespace().next());
-    if !first_words
-        .into_iter()
-        .any(|word| Kind::ALL.into_iter().any(|kind| kind.word() == word))
-    {
+    if !first_words.any(|word| Kind::ALL.map(Kind::word).contains(&word)) {
         return Ok(None);
     }
-    let schedule = text.parse().map_err(|error: TextError| error.to_string())?;
-    Ok(Some(ReproFile::default().with_schedule(schedule)))
+
+    Ok(Some(ReproFile::default().with_schedule(text.parse()?)))
 }
 
-/// Reads the text file beside an input of libFuzzer, if it has the same schedule. The bytes alone do not name their
-/// target.
-fn text_file_beside(path: &str, bytes: &[u8]) -> Option<ReproFile> {
-    let beside = text_path(Path::new(path));
-    files::regular(&beside).ok()?;
-    let text = fs::read_to_string(beside)
-        .ok()
-        .filter(|text| ReproFile::is_text(text.as_bytes()))?;
-    let (recorded, choices) = (
-        ReproFile::parse(&text).ok()?,
-        Schedule::from_bytes(bytes, usize::MAX).0,
-    );
-    let recorded_choices = &recorded.schedule.0;
-    let is_same =
-        choices.starts_with(recorded_choices) && recorded_choices.is_empty() == choices.is_empty();
-    is_same.then_some(recorded)
+/// Returns the target that the text file beside an input of libFuzzer names, if both have the same
+/// schedule.
+fn target_of_text_beside(path: &str, bytes: &[u8]) -> Option<String> {
+    let recorded = read_repro_file(&text_path(Path::new(path)))?;
+    let choices = Schedule::from_bytes(bytes, usize::MAX).0;
+
+    // The text lacks the choices beyond the limit of `--choices`.
+    let prefix = &recorded.schedule.0;
+    if choices.starts_with(prefix) && prefix.is_empty() == choices.is_empty() {
+        recorded.target
+    } else {
+        None
+    }
+}
+
+/// Reads a file that the user has not named. Returns `None` if the file is missing or has another
+/// format.
+fn read_repro_file(path: &Path) -> Option<ReproFile> {
+    let bytes = read_bytes(path.to_str()?).ok()?;
+    ReproFile::parse(std::str::from_utf8(&bytes).ok()?).ok()
 }
 
 fn to_schedule(
@@ -185,6 +200,7 @@ fn to_schedule(
         Some(recorded) => recorded.schedule.clone(),
         None => Schedule::from_bytes(bytes, usize::MAX),
     };
+
     if bytes.is_empty() {
         writeln!(
             console.err,
@@ -197,6 +213,7 @@ fn to_schedule(
             "note: {path}: the last byte is ignored, because it is not a complete choice"
         )?;
     }
+
     let ignored = schedule.0.len().saturating_sub(choices);
     if ignored > 0 {
         writeln!(
@@ -205,6 +222,7 @@ fn to_schedule(
             choices + ignored
         )?;
     }
+
     schedule.0.truncate(choices);
     Ok(schedule)
 }
@@ -214,21 +232,24 @@ fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {
     if !files::is_descriptor(path) {
         files::regular(Path::new(path))?;
     }
+
     let mut bytes = Vec::new();
     File::open(path)
         .map_err(failed)?
         .take(MAX_BYTES + 1)
         .read_to_end(&mut bytes)
         .map_err(failed)?;
-    match bytes.len() as u64 > MAX_BYTES {
-        true => Err(CommandError::usage(format!(
+
+    if bytes.len() as u64 > MAX_BYTES {
+        return Err(CommandError::usage(format!(
             "{path} is not a schedule: it is larger than {MAX_BYTES} bytes"
-        ))),
-        false => Ok(bytes),
+        )));
     }
+    Ok(bytes)
 }
 
-/// Returns the files in a folder, sorted by name. Leaves out folders and the text files that describe other files.
+/// Returns the files in a folder, sorted by name. Leaves out folders and the text files that
+/// describe other files.
 ///
 /// # Errors
 ///
@@ -236,10 +257,7 @@ fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {
 pub fn files_in(folder: &str) -> Result<Vec<String>, CommandError> {
     let failed =
         |error| CommandError::usage(format!("could not read the folder {folder}: {error}"));
-    let is_description = |file: &Path| {
-        let described = file.with_extension("");
-        described != file && described.is_file() && text_path(&described) == file
-    };
+
     let mut files = Vec::new();
     for entry in fs::read_dir(folder).map_err(failed)? {
         let file = entry.map_err(failed)?.path();
@@ -247,8 +265,15 @@ pub fn files_in(folder: &str) -> Result<Vec<String>, CommandError> {
             files.push(file.to_string_lossy().into_owned());
         }
     }
+
     files.sort();
     Ok(files)
+}
+
+/// Returns whether a file is the text beside an input of libFuzzer.
+fn is_description(file: &Path) -> bool {
+    let input = file.with_extension("");
+    input.is_file() && text_path(&input) == file
 }
 
 /// Returns the path of the text file that describes an input of libFuzzer.
@@ -258,8 +283,8 @@ fn text_path(path: &Path) -> PathBuf {
     PathBuf::from(name)
 }
 
-/// Creates a folder, unless it exists, and checks that files can be created in it. A command may need the folder only
-/// after hours.
+/// Creates a folder, unless it exists, and checks that files can be created in it. A command may
+/// need the folder only after hours.
 ///
 /// # Errors
 ///
@@ -270,19 +295,20 @@ pub fn create_folder(path: &str) -> Result<PathBuf, CommandError> {
             "the name of the folder is empty; use '.' for the current folder",
         ));
     }
+
     let failed =
         |error| CommandError::usage(format!("could not create the folder {path}: {error}"));
     fs::create_dir_all(path).map_err(failed)?;
+
     let folder = PathBuf::from(path);
-    match files::creatable(&folder.join(format!(".modelfuzz-{}", std::process::id()))) {
-        Err(error) if error.kind() != ErrorKind::AlreadyExists => Err(CommandError::usage(
-            format!("could not write to the folder {path}: {error}"),
-        )),
-        _ => Ok(folder),
-    }
+    files::writable(&folder).map_err(|error| {
+        CommandError::usage(format!("could not write to the folder {path}: {error}"))
+    })?;
+    Ok(folder)
 }
 
-/// Writes the schedule of a failure to a folder, as bytes and as text. Returns the path of the bytes.
+/// Writes the schedule of a failure to a folder, as bytes and as text. Returns the path of the
+/// bytes.
 ///
 /// # Errors
 ///
@@ -296,24 +322,19 @@ pub fn write_failure(folder: &Path, file: &ReproFile) -> Result<PathBuf, Command
 
 /// Writes the text file that describes an input of libFuzzer, and returns its path.
 ///
-/// An existing file with the events of the same schedule stays, because it may show what an older version did.
+/// An existing file with the same schedule stays. It may contain notes of the user, or show what an
+/// older version did.
 ///
 /// # Errors
 ///
 /// Returns an error if the file cannot be written or has other contents.
 pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
     let path = text_path(path);
-    let existing = path
-        .is_file()
-        .then(|| fs::read_to_string(&path))
-        .and_then(Result::ok);
-    let existing = existing.and_then(|text| ReproFile::parse(&text).ok());
-    let written = match existing.filter(|existing| existing.schedule == file.schedule) {
-        Some(existing) if !existing.steps.is_empty() => return Ok(path),
-        Some(_) => fs::write(&path, file.text()),
-        None => files::create(&path, file.text().as_bytes()),
-    };
-    written.map_err(|error| match error.kind() {
+    if read_repro_file(&path).is_some_and(|existing| existing.schedule == file.schedule) {
+        return Ok(path);
+    }
+
+    files::create(&path, file.text().as_bytes()).map_err(|error| match error.kind() {
         ErrorKind::AlreadyExists => CommandError::usage(format!(
             "the file {} already exists and contains another schedule; move or delete it",
             path.display()
@@ -323,7 +344,8 @@ pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, Comma
     Ok(path)
 }
 
-/// Writes the bytes of a schedule to a new file. An existing file with the same bytes is not an error.
+/// Writes the bytes of a schedule to a new file. An existing file with the same bytes is not an
+/// error.
 ///
 /// # Errors
 ///
@@ -346,7 +368,8 @@ pub fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), CommandErr
 ///
 /// # Errors
 ///
-/// Returns an error if the path exists and is not a regular file, or if no file can be created there.
+/// Returns an error if the path exists and is not a regular file, or if no file can be created
+/// there.
 pub fn check_schedule_path(path: &Path) -> Result<(), CommandError> {
     match files::creatable(path) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => files::regular(path),
@@ -384,8 +407,8 @@ pub fn write_text(path: &Path, text: &str) -> Result<(), CommandError> {
     files::create(path, text.as_bytes()).map_err(|error| not_created(path, &error))
 }
 
-/// Checks the value of `--out` before a command does its work. Returns `None` for standard output, which has the name
-/// `-`.
+/// Checks the value of `--out` before a command does its work. Returns `None` for standard output,
+/// which has the name `-`.
 ///
 /// # Errors
 ///
@@ -394,6 +417,7 @@ pub fn check_out(out: Option<&str>) -> Result<Option<&str>, CommandError> {
     let Some(path) = out.filter(|path| *path != "-") else {
         return Ok(None);
     };
+
     files::creatable(Path::new(path)).map_err(|error| not_created(Path::new(path), &error))?;
     Ok(Some(path))
 }

@@ -1,13 +1,13 @@
 //! Settings of executions and of coverage, as the options of the command line set them.
 
-use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::str::FromStr;
 
 use modelfuzz_adapter::{Options, Target};
 use modelfuzz_cli::{CommandError, ExecutionArgs};
-use modelfuzz_tla::nearest;
-
 use modelfuzz_engine::coverage::{Capacities, CoverageSource, Domain};
 use modelfuzz_engine::execution::{CheckMode, NoveltyFilter};
+use modelfuzz_tla::nearest;
 
 /// Settings for the executions of a target and for coverage.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,144 +44,153 @@ impl Settings {
     /// Returns an error if a value is not allowed.
     pub fn from_args(target: &dyn Target, args: &ExecutionArgs) -> Result<Settings, CommandError> {
         let mut settings = Settings::defaults(target);
-        let options = &mut settings.options;
-        options.nodes = args.nodes.unwrap_or(options.nodes);
-        options.choices = args.choices.unwrap_or(options.choices);
-        options.model &= !args.no_model;
-        options.symmetry |= args.symmetry;
-        options.compare_evaluators |= args.compare_evaluators;
-        options.frontier = args.max_matching_states.unwrap_or(options.frontier);
-        options.view = args.view.clone().or(options.view.take());
-        if let Some(names) = &args.oracles {
-            options.oracles = names
-                .parse()
-                .map_err(|why: String| invalid("oracles", names, &why))?;
-        }
-        if let Some(bug) = &args.inject {
-            options.injected_bug = Some(injected_bug(target, bug)?);
-        }
-        for (name, value) in &args.extra {
-            // Options are passed to child processes separated by white space.
-            if value.contains(char::is_whitespace) {
-                return Err(invalid(name, value, "white space is not allowed"));
-            }
-            options.extra.insert(name.clone(), value.clone());
-        }
+        set_options(target, args, &mut settings.options)?;
+
         if let Some(source) = &args.coverage {
-            settings.coverage = source
-                .parse()
-                .map_err(|why: String| invalid("coverage", source, &why))?;
+            settings.coverage = parse_value("coverage", source)?;
         }
         if let Some(mode) = &args.check {
-            settings.check = mode
-                .parse()
-                .map_err(|why: String| invalid("check", mode, &why))?;
+            settings.check = parse_value("check", mode)?;
         }
+
         let capacities = &mut settings.capacities;
-        for (name, given, domain, capacity) in [
-            (
-                "state-counters",
-                args.state_counters,
-                Domain::States,
-                &mut capacities.states,
-            ),
-            (
-                "step-counters",
-                args.step_counters,
-                Domain::Transitions,
-                &mut capacities.transitions,
-            ),
-            (
-                "key-counters",
-                args.key_counters,
-                Domain::CoverageKeys,
-                &mut capacities.coverage_keys,
-            ),
-        ] {
-            let Some(number) = given else { continue };
-            if number > domain.limit() {
-                return Err(invalid(
-                    name,
-                    &number.to_string(),
-                    &format!("expected at most {}", domain.limit()),
-                ));
-            }
-            *capacity = number;
+        if let Some(count) = args.state_counters {
+            capacities.states = check_counters("state-counters", count, Domain::States)?;
         }
+        if let Some(count) = args.step_counters {
+            capacities.transitions = check_counters("step-counters", count, Domain::Transitions)?;
+        }
+        if let Some(count) = args.key_counters {
+            capacities.coverage_keys = check_counters("key-counters", count, Domain::CoverageKeys)?;
+        }
+
         Ok(settings)
     }
 
     /// Returns the options that differ from the defaults, as arguments such as `--nodes=5`.
     pub fn to_args(&self, target: &dyn Target) -> Vec<String> {
-        let defaults = Settings::defaults(target).entries();
-        let changed = self
-            .entries()
-            .into_iter()
-            .filter(|(name, value)| defaults.get(name) != Some(value));
-        changed
-            .map(|(name, value)| {
-                if value.is_empty() {
-                    format!("--{name}")
-                } else {
-                    format!("--{name}={value}")
-                }
-            })
-            .collect()
+        let defaults = Settings::defaults(target).all_args();
+        let mut args = self.all_args();
+        args.retain(|arg| !defaults.contains(arg));
+        args
     }
 
-    /// Returns the filter that selects the executions to check against the spec, or `None` if all are checked.
+    /// Returns the filter that selects the executions to check against the spec, or `None` if all
+    /// are checked.
     pub fn novelty_filter(&self, coverage: CoverageSource) -> Option<NoveltyFilter> {
         let is_filtered = match self.check {
             CheckMode::Auto => coverage.has_model(),
             CheckMode::New => true,
             CheckMode::All => false,
         };
-        (is_filtered && self.options.model).then(NoveltyFilter::default)
+
+        if is_filtered && self.options.model {
+            Some(NoveltyFilter::default())
+        } else {
+            None
+        }
     }
 
-    /// Returns the value of each option by its name. Switches have an empty value, and are absent if they are off.
-    fn entries(&self) -> BTreeMap<String, String> {
-        let Settings {
-            options,
-            coverage,
-            check,
-            capacities,
-        } = self;
-        let mut entries = options.extra.clone();
-        let mut add = |name: &str, value: String| drop(entries.insert(name.to_owned(), value));
-        add("nodes", options.nodes.to_string());
-        add("choices", options.choices.to_string());
-        add("oracles", options.oracles.to_string());
-        add("max-matching-states", options.frontier.to_string());
-        add("coverage", coverage.to_string());
-        add("check", check.to_string());
-        add("state-counters", capacities.states.to_string());
-        add("step-counters", capacities.transitions.to_string());
-        add("key-counters", capacities.coverage_keys.to_string());
-        options
-            .view
-            .iter()
-            .for_each(|view| add("view", view.clone()));
-        options
-            .injected_bug
-            .iter()
-            .for_each(|bug| add("inject", bug.clone()));
-        let switches = [
-            ("no-model", !options.model),
-            ("symmetry", options.symmetry),
-            ("compare-evaluators", options.compare_evaluators),
+    /// Returns all settings as sorted arguments.
+    fn all_args(&self) -> Vec<String> {
+        let options = &self.options;
+        let mut args = vec![
+            format!("--nodes={}", options.nodes),
+            format!("--choices={}", options.choices),
+            format!("--oracles={}", options.oracles),
+            format!("--max-matching-states={}", options.frontier),
+            format!("--coverage={}", self.coverage),
+            format!("--check={}", self.check),
+            format!("--state-counters={}", self.capacities.states),
+            format!("--step-counters={}", self.capacities.transitions),
+            format!("--key-counters={}", self.capacities.coverage_keys),
         ];
-        for (name, is_on) in switches {
+
+        if let Some(view) = &options.view {
+            args.push(format!("--view={view}"));
+        }
+        if let Some(bug) = &options.injected_bug {
+            args.push(format!("--inject={bug}"));
+        }
+        for (name, value) in &options.extra {
+            args.push(format!("--{name}={value}"));
+        }
+
+        for (switch, is_on) in [
+            ("--no-model", !options.model),
+            ("--symmetry", options.symmetry),
+            ("--compare-evaluators", options.compare_evaluators),
+        ] {
             if is_on {
-                add(name, String::new());
+                args.push(switch.to_owned());
             }
         }
-        entries
+
+        args.sort();
+        args
     }
 }
 
-fn invalid(name: &str, value: &str, why: &str) -> CommandError {
-    CommandError::usage(format!("invalid value '{value}' for '--{name}': {why}"))
+/// Replaces the options that `args` sets.
+fn set_options(
+    target: &dyn Target,
+    args: &ExecutionArgs,
+    options: &mut Options,
+) -> Result<(), CommandError> {
+    options.nodes = args.nodes.unwrap_or(options.nodes);
+    options.choices = args.choices.unwrap_or(options.choices);
+    options.frontier = args.max_matching_states.unwrap_or(options.frontier);
+
+    options.model &= !args.no_model;
+    options.symmetry |= args.symmetry;
+    options.compare_evaluators |= args.compare_evaluators;
+
+    if let Some(view) = &args.view {
+        options.view = Some(single_word("view", view)?);
+    }
+    if let Some(names) = &args.oracles {
+        options.oracles = parse_value("oracles", names)?;
+    }
+    if let Some(bug) = &args.inject {
+        options.injected_bug = Some(injected_bug(target, bug)?);
+    }
+    for (name, value) in &args.extra {
+        options
+            .extra
+            .insert(name.clone(), single_word(name, value)?);
+    }
+    Ok(())
+}
+
+fn parse_value<T: FromStr<Err: Display>>(option: &str, value: &str) -> Result<T, CommandError> {
+    value.parse().map_err(|error| invalid(option, value, error))
+}
+
+/// Checks that a value is one word. Files and child processes separate options by white space, so a
+/// second word would become another option.
+fn single_word(option: &str, value: &str) -> Result<String, CommandError> {
+    if value.contains(|c: char| c.is_whitespace() || c.is_control()) {
+        return Err(invalid(
+            option,
+            value,
+            "white space and control characters are not allowed",
+        ));
+    }
+    Ok(value.to_owned())
+}
+
+fn check_counters(option: &str, count: usize, domain: Domain) -> Result<usize, CommandError> {
+    let limit = domain.limit();
+    if count > limit {
+        return Err(invalid(option, count, format!("expected at most {limit}")));
+    }
+    Ok(count)
+}
+
+fn invalid(option: &str, value: impl Display, reason: impl Display) -> CommandError {
+    CommandError::usage(format!(
+        "invalid value '{value}' for '--{option}': {reason}"
+    ))
 }
 
 fn injected_bug(target: &dyn Target, name: &str) -> Result<String, CommandError> {
@@ -193,17 +202,15 @@ fn injected_bug(target: &dyn Target, name: &str) -> Result<String, CommandError>
     if names.contains(&name) {
         return Ok(name.to_owned());
     }
-    Err(invalid(
-        "inject",
-        name,
-        &match (names.as_slice(), nearest(name, names.iter().copied())) {
-            ([], _) => format!("the target {} has no bugs to inject", target.name()),
-            (_, Some(similar)) => {
-                format!("no such bug; a bug with a similar name exists: '{similar}'")
-            }
-            (names, None) => format!("no such bug; expected one of {}", names.join(", ")),
-        },
-    ))
+
+    let reason = if names.is_empty() {
+        format!("the target {} has no bugs to inject", target.name())
+    } else if let Some(similar) = nearest(name, names.iter().copied()) {
+        format!("no such bug; a bug with a similar name exists: '{similar}'")
+    } else {
+        format!("no such bug; expected one of {}", names.join(", "))
+    };
+    Err(invalid("inject", name, reason))
 }
 
 #[cfg(test)]
@@ -218,9 +225,10 @@ mod tests {
 
     #[test]
     fn settings_survive_a_round_trip_through_arguments() {
-        let line = "--check=all --choices=40 --coverage=none --inject=bad --key-counters=2 --max-matching-states=7 \
-                    --no-model --nodes=5 --oracles=none --speed=fast --state-counters=64 \
-                    --step-counters=1 --symmetry --view=V";
+        let line = "--check=all --choices=40 --coverage=none --inject=bad --key-counters=2 \
+                    --max-matching-states=7 --no-model --nodes=5 --oracles=none --speed=fast \
+                    --state-counters=64 --step-counters=1 --symmetry --view=V";
+
         let settings = parse(line).unwrap();
         assert_eq!(settings.options.nodes, 5);
         assert!(!settings.options.model);
@@ -228,7 +236,9 @@ mod tests {
             settings.to_args(&Toy),
             line.split_whitespace().collect::<Vec<_>>()
         );
+
         assert_eq!(parse("").unwrap().to_args(&Toy), Vec::<String>::new());
+        assert_eq!(parse("--speed=").unwrap().to_args(&Toy), ["--speed="]);
     }
 
     #[test]
@@ -252,11 +262,13 @@ mod tests {
             ),
             (
                 "--coverage=modle",
-                "invalid value 'modle' for '--coverage': expected one of model, events, code, model+code, none",
+                "invalid value 'modle' for '--coverage': expected one of model, events, code, \
+                 model+code, none",
             ),
             (
                 "--inject=bed",
-                "invalid value 'bed' for '--inject': no such bug; a bug with a similar name exists: 'bad'",
+                "invalid value 'bed' for '--inject': no such bug; a bug with a similar name \
+                 exists: 'bad'",
             ),
             ("--node=3", "unexpected argument '--node' found"),
         ] {

@@ -40,6 +40,10 @@ impl Target for Toy {
         }
     }
 
+    fn schedule_may_set(&self, option: &str) -> bool {
+        option == "speed"
+    }
+
     fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
         &[
             ("bad", "the third write does what the spec forbids"),
@@ -57,10 +61,6 @@ impl Target for Toy {
             root: "Toy.tla".to_owned(),
             config: "Toy.cfg".to_owned(),
         })
-    }
-
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &[]
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
@@ -94,6 +94,7 @@ impl System for Counter {
         let Choice::Write { node, .. } = choice else {
             return Applied::Skipped;
         };
+
         self.writes += 1;
         let name = match self.bug.as_deref() {
             Some("bad") if self.writes == 3 => "Bad",

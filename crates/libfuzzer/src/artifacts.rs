@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use modelfuzz_cli::{CommandError, print_message, writable};
 
+use crate::flags::{flag_value, is_flag_on};
 use crate::input_recorder::input_name;
 
 /// The location of artifacts: the files to which libFuzzer writes failing inputs.
@@ -12,33 +13,26 @@ use crate::input_recorder::input_name;
 pub struct Artifacts {
     prefix: String,
     exact: Option<String>,
-    /// The files that libFuzzer runs if the command line names only files. It writes no artifacts then.
-    files: Vec<OsString>,
+    /// The files that libFuzzer runs if the command line names only files. It writes no artifacts
+    /// then.
+    files: Vec<PathBuf>,
 }
 
 impl Artifacts {
     /// Reads the location from libFuzzer's arguments, which do not include the name of the program.
     pub fn from_arguments(arguments: &[OsString]) -> Artifacts {
-        let mut artifacts = Artifacts::default();
-        let mut inputs = Vec::new();
-        for argument in arguments {
-            match argument
-                .to_str()
-                .and_then(|text| text.strip_prefix('-'))
-                .map(|flag| flag.split_once('='))
-            {
-                Some(Some(("artifact_prefix", value))) => artifacts.prefix = value.to_owned(),
-                Some(Some(("exact_artifact_path", value))) => {
-                    artifacts.exact = Some(value.to_owned())
-                }
-                Some(_) => {}
-                None => inputs.push(argument.clone()),
-            }
+        let mut files: Vec<PathBuf> = inputs(arguments).map(Path::to_owned).collect();
+        if !files.iter().all(|input| input.is_file()) {
+            files.clear();
         }
-        if inputs.iter().all(|input| Path::new(input).is_file()) {
-            artifacts.files = inputs;
+
+        Artifacts {
+            prefix: flag_value(arguments, "artifact_prefix")
+                .unwrap_or("")
+                .to_owned(),
+            exact: flag_value(arguments, "exact_artifact_path").map(str::to_owned),
+            files,
         }
-        artifacts
     }
 
     /// Returns the start of the paths of all artifacts.
@@ -61,27 +55,32 @@ impl Artifacts {
         self.exact.as_deref()
     }
 
-    /// Returns the path of the file that contains a failing input, or will contain it. `kind` is `crash` or `timeout`.
+    /// Returns the path of the file that contains a failing input, or will contain it. `kind` is
+    /// `crash` or `timeout`.
     pub fn path(&self, kind: &str, input: &[u8]) -> String {
-        let contains =
-            |file: &&OsString| std::fs::read(file).is_ok_and(|bytes| bytes.starts_with(input));
-        if self.exact.is_none()
-            && let Some(file) = self.files.iter().find(contains)
-        {
-            return file.to_string_lossy().into_owned();
+        if let Some(exact) = &self.exact {
+            return relative(exact);
         }
-        let path = self
-            .exact
-            .clone()
-            .unwrap_or_else(|| format!("{}{kind}-{}", self.prefix, input_name(input)));
-        let relative = std::env::current_dir().ok().and_then(|folder| {
-            Path::new(&path)
-                .strip_prefix(folder)
-                .ok()
-                .map(|below| below.to_string_lossy().into_owned())
-        });
-        relative.unwrap_or(path)
+
+        for file in &self.files {
+            // libFuzzer cuts a file after `-max_len` bytes.
+            if std::fs::read(file).is_ok_and(|bytes| bytes.starts_with(input)) {
+                return file.to_string_lossy().into_owned();
+            }
+        }
+
+        relative(&format!("{}{kind}-{}", self.prefix, input_name(input)))
     }
+}
+
+/// Shortens a path below the current folder. cargo-fuzz passes absolute paths.
+fn relative(path: &str) -> String {
+    if let Ok(folder) = std::env::current_dir()
+        && let Ok(relative) = Path::new(path).strip_prefix(folder)
+    {
+        return relative.to_string_lossy().into_owned();
+    }
+    path.to_owned()
 }
 
 /// Flags with which libFuzzer does not fuzz, unless their value is 0.
@@ -97,20 +96,19 @@ const OTHER_MODES: [&str; 9] = [
     "help",
 ];
 
-/// Returns the first path in libFuzzer's arguments that does not exist and that libFuzzer will not create.
+/// Returns the first path in libFuzzer's arguments that does not exist and that libFuzzer will not
+/// create.
 pub fn missing_path(arguments: &[OsString], artifacts: &Artifacts) -> Option<PathBuf> {
+    let mut required: Vec<PathBuf> = inputs(arguments).map(Path::to_owned).collect();
+
     // With this flag, libFuzzer creates the first corpus and the folder for artifacts.
-    let created = usize::from(
-        arguments
-            .iter()
-            .any(|argument| argument == "-create_missing_dirs=1"),
-    );
-    let folder = std::iter::once(artifacts.folder()).skip(created);
-    inputs(arguments)
-        .skip(created)
-        .map(Path::to_owned)
-        .chain(folder)
-        .find(|path| !path.exists())
+    if !is_flag_on(arguments, "create_missing_dirs") {
+        required.push(artifacts.folder());
+    } else if !required.is_empty() {
+        required.remove(0);
+    }
+
+    required.into_iter().find(|path| !path.exists())
 }
 
 fn inputs(arguments: &[OsString]) -> impl Iterator<Item = &Path> {
@@ -129,30 +127,19 @@ pub struct Folders {
 }
 
 impl Folders {
-    /// Reads the folders from libFuzzer's arguments, which do not include the name of the program. Returns `None` if
-    /// nothing will be fuzzed.
+    /// Reads the folders from libFuzzer's arguments, which do not include the name of the program.
+    /// Returns `None` if nothing will be fuzzed.
     pub fn from_arguments(arguments: &[OsString], artifacts: &Artifacts) -> Option<Folders> {
-        let flags: Vec<(&str, &str)> = arguments
-            .iter()
-            .filter_map(|argument| argument.to_str()?.strip_prefix('-')?.split_once('='))
-            .collect();
-        let has_other_mode = flags
-            .iter()
-            .any(|(name, value)| OTHER_MODES.contains(name) && *value != "0");
-        let runs = flags.iter().rfind(|(name, _)| *name == "runs");
-        if has_other_mode || runs.is_some_and(|(_, value)| *value == "0") {
+        let has_other_mode = OTHER_MODES.iter().any(|mode| is_flag_on(arguments, mode));
+        let only_replays =
+            !artifacts.files.is_empty() || flag_value(arguments, "runs") == Some("0");
+        if has_other_mode || only_replays {
             return None;
         }
-        let inputs: Vec<&Path> = inputs(arguments).collect();
-        if !inputs.is_empty() && inputs.iter().all(|input| input.is_file()) {
-            return None;
-        }
-        let corpus = inputs
-            .first()
-            .filter(|input| input.is_dir())
-            .map(|input| input.to_path_buf());
+
+        let corpus = inputs(arguments).next().filter(|input| input.is_dir());
         Some(Folders {
-            corpus,
+            corpus: corpus.map(Path::to_owned),
             artifacts: artifacts.folder(),
         })
     }
@@ -171,10 +158,12 @@ impl Folders {
             ))),
             _ => Ok(()),
         };
+
         if let Some(corpus) = &self.corpus {
             check(
                 corpus,
-                "name a folder for new inputs before it, or use -runs=0 to run only the existing inputs",
+                "name a folder for new inputs before it, or use -runs=0 to run only the existing \
+                 inputs",
             )?;
         }
         check(
@@ -216,6 +205,7 @@ mod tests {
             path("-artifact_prefix=out/ -exact_artifact_path=here"),
             "here"
         );
+
         let absolute = std::env::current_dir().unwrap().join("artifacts/");
         assert_eq!(
             path(&format!("-artifact_prefix={}", absolute.display())),
@@ -225,16 +215,15 @@ mod tests {
 
     #[test]
     fn a_file_that_is_run_is_its_own_artifact() {
-        let folder =
-            std::env::temp_dir().join(format!("modelfuzz-artifact-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
-        let (file, other) = (folder.join("file"), folder.join("other"));
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("file");
+        let other = folder.path().join("other");
         std::fs::write(&file, b"abc").unwrap();
         std::fs::write(&other, b"xyz").unwrap();
+
         let (file, other) = (file.to_str().unwrap(), other.to_str().unwrap());
         assert_eq!(path(&format!("{other} {file}")), file);
         assert_eq!(path(other), NAME);
-        std::fs::remove_dir_all(folder).unwrap();
     }
 
     #[test]
@@ -246,6 +235,7 @@ mod tests {
                 .map(|path| path.display().to_string())
                 .unwrap_or_default()
         };
+
         assert_eq!(missing("-merge=1 src nowhere"), "nowhere");
         assert_eq!(missing("-runs=0 -artifact_prefix=nowhere/ src"), "nowhere");
         assert_eq!(
@@ -266,12 +256,14 @@ mod tests {
             Folders::from_arguments(&arguments, &Artifacts::from_arguments(&arguments))
                 .map(|folders| folders.corpus)
         };
+
         assert_eq!(
             corpus("-runs=0 -runs=5 -merge=0 src Cargo.toml"),
             Some(Some("src".into()))
         );
         assert_eq!(corpus(""), Some(None));
         assert_eq!(corpus("Cargo.toml src"), Some(None));
+
         for other in [
             "-runs=0 src",
             "-merge=1 src tests",

@@ -1,9 +1,10 @@
 //! The interface to libFuzzer: starts libFuzzer, and provides the functions that libFuzzer calls.
 //!
-//! An execution may replace choices in its input, because the novelty scheduler needs the running system. libFuzzer has
-//! the input twice. The custom mutator writes to a buffer, from which libFuzzer takes inputs for the corpus and for
-//! artifacts. Then libFuzzer passes a copy to the target. After the execution, libFuzzer checks that the copy still
-//! equals the buffer. So [`Input::set`] changes both, and libFuzzer keeps the schedule that was executed. Only inputs
+//! An execution may replace choices in its input, because the novelty scheduler needs the running
+//! system. libFuzzer has the input twice. The custom mutator writes to a buffer, from which
+//! libFuzzer takes inputs for the corpus and for artifacts. Then libFuzzer passes a copy to the
+//! target. After the execution, libFuzzer checks that the copy still equals the buffer. So
+//! [`Input::set`] changes both, and libFuzzer keeps the schedule that was executed. Only inputs
 //! that the mutator has just written are changed.
 
 use std::cell::{Cell, RefCell};
@@ -18,8 +19,7 @@ use modelfuzz_cli::Exit;
 use modelfuzz_engine::mutate::Mutator;
 use modelfuzz_engine::scheduler::{Chooser, NoveltyScheduler};
 
-use crate::driver;
-use crate::{input_recorder, signals};
+use crate::{driver, input_recorder, signals};
 
 unsafe extern "C" {
     fn LLVMFuzzerRunDriver(
@@ -35,15 +35,16 @@ pub fn run(arguments: &[CString]) -> ExitCode {
         .iter()
         .map(|argument| argument.as_ptr().cast_mut())
         .collect();
-    let Ok(mut count) = libc::c_int::try_from(pointers.len()) else {
-        return Exit::Usage.into();
-    };
+    let mut count =
+        libc::c_int::try_from(pointers.len()).expect("the arguments of a process fit into an int");
     pointers.push(std::ptr::null_mut());
     let mut argv = pointers.as_mut_ptr();
+
     // OSS-Fuzz finds fuzz targets by this name, which each binary must contain.
     std::hint::black_box("LLVMFuzzerTestOneInput");
-    // SAFETY: the arguments are C strings that live until the end of this function, followed by a null pointer.
-    // libFuzzer does not write to them.
+
+    // SAFETY: the arguments are C strings that live until the end of this function, followed by a
+    // null pointer. libFuzzer does not write to them.
     let code = unsafe { LLVMFuzzerRunDriver(&raw mut count, &raw mut argv, test_one_input) };
     ExitCode::from(u8::try_from(code).unwrap_or(Exit::Internal as u8))
 }
@@ -55,12 +56,13 @@ pub fn run(arguments: &[CString]) -> ExitCode {
 /// `data` must point to `size` bytes that libFuzzer allocated for this call.
 unsafe extern "C" fn test_one_input(data: *const u8, size: usize) -> libc::c_int {
     // SAFETY: the caller guarantees it.
-    driver::test(unsafe { Input::from_libfuzzer(data, size) })
+    driver::test(unsafe { Input::from_libfuzzer(data, size) });
+    0
 }
 
 thread_local! {
-    /// The mutator. libFuzzer calls it on the main thread only. It is leaked, because libFuzzer ends the process
-    /// without running destructors.
+    /// The mutator. libFuzzer calls it on the main thread only. It is leaked, because libFuzzer
+    /// ends the process without running destructors.
     static MUTATOR: Cell<Option<&'static RefCell<Mutator>>> = const { Cell::new(None) };
 
     /// Whether an execution may replace choices in its input.
@@ -70,28 +72,31 @@ thread_local! {
     static BUFFER: Cell<*mut u8> = const { Cell::new(std::ptr::null_mut()) };
 }
 
-/// Installs the mutator that libFuzzer calls. `may_replace` says whether an execution may replace choices in its input.
+/// Installs the mutator that libFuzzer calls. `may_replace` says whether an execution may replace
+/// choices in its input.
 pub fn install_mutator(mutator: Mutator, may_replace: bool) {
     MAY_REPLACE.set(may_replace);
     MUTATOR.set(Some(Box::leak(Box::new(RefCell::new(mutator)))));
 }
 
+fn mutator() -> &'static RefCell<Mutator> {
+    MUTATOR
+        .get()
+        .expect("the mutator is installed before libFuzzer starts")
+}
+
 /// Reports to the mutator that its last mutation was executed.
 pub fn mutation_executed() {
-    if let Some(mutator) = MUTATOR.get() {
-        mutator.borrow_mut().executed();
-    }
+    mutator().borrow_mut().executed();
 }
 
 /// Returns whether the current input is a new mutation; see [`Mutator::made_next`].
 pub fn is_new_mutation() -> bool {
-    MUTATOR
-        .get()
-        .is_some_and(|mutator| mutator.borrow().made_next())
+    mutator().borrow().made_next()
 }
 
-/// Mutates the first `size` bytes in place, to at most `max_size` bytes. `max_size` is less than `size` when libFuzzer
-/// minimises.
+/// Mutates the first `size` bytes in place, to at most `max_size` bytes. `max_size` is less than
+/// `size` when libFuzzer minimises.
 ///
 /// # Safety
 ///
@@ -103,17 +108,13 @@ unsafe extern "C" fn LLVMFuzzerCustomMutator(
     max_size: usize,
     seed: libc::c_uint,
 ) -> usize {
-    BUFFER.set(if MAY_REPLACE.get() {
-        data
-    } else {
-        std::ptr::null_mut()
-    });
+    if MAY_REPLACE.get() {
+        BUFFER.set(data);
+    }
+
     // SAFETY: the caller guarantees it.
     let bytes = unsafe { std::slice::from_raw_parts_mut(data, size.max(max_size)) };
-    match MUTATOR.get() {
-        Some(mutator) => mutator.borrow_mut().mutate(bytes, size, max_size, seed),
-        None => size.min(max_size),
-    }
+    mutator().borrow_mut().mutate(bytes, size, max_size, seed)
 }
 
 /// An input that is being executed.
@@ -129,10 +130,14 @@ pub struct Input {
 
 impl Input {
     /// Creates an input that the execution does not change.
-    pub fn fixed(bytes: &[u8]) -> Input {
+    ///
+    /// # Safety
+    ///
+    /// `data` must point to `size` bytes that stay valid as long as the input is used.
+    pub unsafe fn fixed(data: *const u8, size: usize) -> Input {
         Input {
-            data: bytes.as_ptr(),
-            size: bytes.len(),
+            data,
+            size,
             buffer: None,
             undecided: None,
         }
@@ -142,30 +147,26 @@ impl Input {
     ///
     /// # Safety
     ///
-    /// `data` must point to `size` bytes that libFuzzer allocated for this call. They must stay valid as long as the
-    /// input is used, and nothing else may refer to them.
+    /// `data` must point to `size` bytes that libFuzzer allocated for this call. They must stay
+    /// valid as long as the input is used, and nothing else may refer to them.
     unsafe fn from_libfuzzer(data: *const u8, size: usize) -> Input {
-        let input = Input {
-            data,
-            size,
-            buffer: None,
-            undecided: None,
-        };
-        let undecided = MUTATOR
-            .get()
-            .and_then(|mutator| mutator.borrow().undecided());
-        let buffer = Some(BUFFER.get()).filter(|buffer| !buffer.is_null());
-        // SAFETY: the mutator has just written the next input to this buffer, so the buffer has at least `size` bytes.
-        let is_same =
-            |buffer: *mut u8| unsafe { std::slice::from_raw_parts(buffer, size) } == input.bytes();
-        match buffer.filter(|buffer| undecided.is_some() && is_same(*buffer)) {
-            Some(buffer) => Input {
-                buffer: Some(buffer),
-                undecided,
-                ..input
-            },
-            None => input,
+        // SAFETY: the caller guarantees it.
+        let mut input = unsafe { Input::fixed(data, size) };
+
+        let undecided = mutator().borrow().undecided();
+        let buffer = BUFFER.get();
+        if undecided.is_none() || buffer.is_null() {
+            return input;
         }
+
+        // SAFETY: the mutator has just written the next input to this buffer, so the buffer has at
+        // least `size` bytes.
+        let mutated = unsafe { std::slice::from_raw_parts(buffer, size) };
+        if mutated == input.bytes() {
+            input.buffer = Some(buffer);
+            input.undecided = undecided;
+        }
+        input
     }
 
     /// Returns the current bytes.
@@ -173,26 +174,33 @@ impl Input {
         if self.size == 0 {
             return &[];
         }
-        // SAFETY: the creator guarantees that the bytes are valid. Only `set` writes to them, and it borrows `self`
-        // mutably.
+
+        // SAFETY: the creator guarantees that the bytes are valid. Only `set` writes to them, and
+        // it borrows `self` mutably.
         unsafe { std::slice::from_raw_parts(self.data, self.size) }
     }
 
-    /// Returns the index of the first choice that the next execution should replace, if there is one. Later executions
-    /// of the same input replace nothing.
+    /// Returns the index of the first choice that the next execution should replace, if there is
+    /// one. Later executions of the same input replace nothing.
     pub fn take_undecided(&mut self) -> Option<usize> {
         self.undecided.take()
     }
 
     /// Replaces a choice in both copies of the input.
     fn set(&mut self, index: usize, choice: Choice) {
+        // Another thread has panicked and is storing the input.
         if input_recorder::is_frozen() {
             signals::wait();
         }
-        let (at, bytes) = (index * CHOICE_BYTES, choice.encode());
-        let Some(buffer) = self.buffer.filter(|_| at + CHOICE_BYTES <= self.size) else {
-            return;
-        };
+
+        let buffer = self.buffer.expect("an undecided input has a buffer");
+        let bytes = choice.encode();
+        let at = index * CHOICE_BYTES;
+        assert!(
+            at + CHOICE_BYTES <= self.size,
+            "choice {index} is outside the input"
+        );
+
         for place in [buffer, self.data.cast_mut()] {
             // SAFETY: libFuzzer allocated both places to write to, and both have `size` bytes.
             unsafe {
@@ -219,8 +227,8 @@ pub struct InputChooser<'a> {
 }
 
 impl<'a> InputChooser<'a> {
-    /// Creates a chooser that keeps the first `undecided` choices of the schedule, and stores all choices in the input
-    /// and in the schedule.
+    /// Creates a chooser that keeps the first `undecided` choices of the schedule, and stores all
+    /// choices in the input and in the schedule.
     pub fn new(
         scheduler: &'a mut NoveltyScheduler,
         input: &'a mut Input,
@@ -240,31 +248,30 @@ impl<'a> InputChooser<'a> {
 
 impl Chooser for InputChooser<'_> {
     fn begin(&mut self, choices: usize, rng: &mut Rng) {
-        (self.next, self.used) = (0, 0);
+        self.next = 0;
+        self.used = 0;
         self.scheduler.begin(choices, rng);
     }
 
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
-        // Choices without an effect are left out. So `next` is never larger than `used`, and no decided choice is
-        // overwritten before it is used.
-        let decided = self
-            .schedule
-            .0
-            .get(self.used)
-            .filter(|_| self.used < self.undecided)
-            .copied();
-        let choice = decided.unwrap_or_else(|| self.scheduler.next(system, rng));
-        self.used += usize::from(decided.is_some());
+        // Choices without an effect are left out. So `next` is never larger than `used`, and no
+        // decided choice is overwritten before it is used.
+        let choice = if self.used < self.undecided.min(self.schedule.0.len()) {
+            self.used += 1;
+            self.schedule.0[self.used - 1]
+        } else {
+            self.scheduler.next(system, rng)
+        };
+
+        // The schedule gets the choice as a replay would read it from the bytes.
         self.input.set(self.next, choice);
-        if let Some(place) = self.schedule.0.get_mut(self.next) {
-            *place = Choice::decode(choice.encode());
-        }
+        self.schedule.0[self.next] = Choice::decode(choice.encode());
         self.next += 1;
         choice
     }
 
     fn skipped(&mut self) {
-        self.next = self.next.saturating_sub(1);
+        self.next -= 1;
         self.scheduler.skipped();
     }
 

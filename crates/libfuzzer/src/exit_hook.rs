@@ -2,9 +2,11 @@
 //!
 //! Without this, the command would end as if there were no failure, or never end.
 
+use std::io::{Cursor, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use modelfuzz_cli::Exit;
 use modelfuzz_commands::{CURRENT_EXECUTION, STARTED_EXECUTIONS};
 
 use crate::signals;
@@ -13,17 +15,20 @@ use crate::signals;
 static IS_RUNNING: AtomicBool = AtomicBool::new(false);
 
 /// The number of seconds that one execution may take, as in fuzz runs.
-const TIMEOUT: u32 = 60;
+const TIMEOUT_SECONDS: u32 = 60;
 
-const HELP: &str = "\nhelp: `modelfuzz minimize` and `modelfuzz triage` run schedules in child processes, and report crashes and hangs\n";
+const HELP: &str = "\nhelp: `modelfuzz minimize` and `modelfuzz triage` run schedules in child \
+                    processes, and report crashes and hangs\n";
 
 /// Starts to watch the process, until [`remove`] is called.
 pub fn install() {
     IS_RUNNING.store(true, Ordering::Relaxed);
     signals::at_exit(report_exit);
     signals::report_and_exit();
-    // Without a thread, hangs are not reported.
-    let _ = std::thread::Builder::new().spawn(report_hang);
+
+    std::thread::Builder::new()
+        .spawn(report_hang)
+        .expect("could not start the thread that detects hangs");
 }
 
 /// Ends the watch: the command is done.
@@ -31,19 +36,23 @@ pub fn remove() {
     IS_RUNNING.store(false, Ordering::Relaxed);
 }
 
-/// Counts the seconds of an execution instead of reading a clock, because a debugger may stop the process.
+/// Ends the process if an execution takes too long.
 fn report_hang() {
-    let (mut execution, mut seconds) = (0, 0);
-    while seconds < TIMEOUT {
+    let mut execution = 0;
+    let mut seconds = 0;
+
+    // A clock would go on while a debugger stops the process, so this loop counts the seconds.
+    while seconds < TIMEOUT_SECONDS {
         std::thread::sleep(Duration::from_secs(1));
         let current = CURRENT_EXECUTION.load(Ordering::Relaxed);
-        seconds = if current != 0 && current == execution {
-            seconds + 1
+        if current != 0 && current == execution {
+            seconds += 1;
         } else {
-            0
-        };
-        execution = current;
+            execution = current;
+            seconds = 0;
+        }
     }
+
     fail("an execution does not end")
 }
 
@@ -55,24 +64,22 @@ extern "C" fn report_exit() {
 
 /// Prints an error and ends the process. Signal handlers may call this function.
 pub fn fail(message: &str) -> ! {
-    ["error: ", message, HELP]
-        .into_iter()
-        .for_each(|text| signals::write(text.as_bytes()));
+    for text in ["error: ", message, HELP] {
+        signals::write(text.as_bytes());
+    }
     write_execution();
-    signals::exit(1)
+    signals::exit(Exit::Failure as i32)
 }
 
-/// Prints the number of the current execution of `random`. It is formatted here, because signal handlers must not
-/// allocate memory.
+/// Prints the number of the current execution of `random`.
 fn write_execution() {
-    let mut rest = STARTED_EXECUTIONS.load(Ordering::Relaxed);
-    if rest == 0 {
+    let number = STARTED_EXECUTIONS.load(Ordering::Relaxed);
+    if number == 0 {
         return;
     }
-    let (mut text, mut at) = (*b"modelfuzz: in execution 00000000000000000000\n", 43);
-    while rest > 0 {
-        text[at] = b'0' + (rest % 10) as u8;
-        (at, rest) = (at - 1, rest / 10);
-    }
-    signals::write(&text);
+
+    // Signal handlers must not allocate memory.
+    let mut line = Cursor::new([0; 64]);
+    writeln!(line, "modelfuzz: in execution {number}").expect("the line fits");
+    signals::write(&line.get_ref()[..line.position() as usize]);
 }

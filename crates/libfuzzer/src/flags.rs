@@ -1,6 +1,6 @@
 //! The command line of a fuzz run: options of modelfuzz, flags of libFuzzer, and corpora.
 
-use std::ffi::{CString, OsString};
+use std::ffi::{CString, OsStr, OsString};
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
@@ -8,19 +8,19 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Command, FromArgMatches};
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
-use modelfuzz_cli::{CommandError, FuzzArgs};
-use modelfuzz_commands::Settings;
-use modelfuzz_commands::{add_own_options, parse_options, with_own_options};
+use modelfuzz_cli::{CommandError, FuzzArgs, quoted};
+use modelfuzz_commands::{Settings, add_own_options, parse_options, with_own_options};
 
 use crate::artifacts::{Artifacts, Folders, missing_path};
 
-/// The environment variable that passes options to child processes. libFuzzer starts them for `-jobs`, `-fork`,
-/// `-merge` and `-minimize_crash`, with its own flags alone. Options on the command line win.
+/// The environment variable that passes options to child processes. libFuzzer starts them for
+/// `-jobs`, `-fork`, `-merge` and `-minimize_crash`, with its own flags alone. Options on the
+/// command line win.
 pub const OPTIONS_VARIABLE: &str = "MODELFUZZ_OPTIONS";
 
-/// The seconds that one execution may take. Most take less than a millisecond, but a loaded machine may stop a process
-/// for ten seconds. libFuzzer's default is 1,200.
-const TIMEOUT: u32 = 60;
+/// The seconds that one execution may take. Most take less than a millisecond, but a loaded machine
+/// may stop a process for ten seconds. libFuzzer's default is 1,200.
+const TIMEOUT_SECONDS: u32 = 60;
 
 /// A parsed command line.
 #[derive(Debug)]
@@ -41,8 +41,14 @@ pub struct CommandLine {
     pub missing: Option<PathBuf>,
 }
 
-/// The result of parsing a command line: a run, or a help text that the user asked for.
-pub type Parsed = Result<CommandLine, String>;
+/// The result of parsing a command line.
+#[derive(Debug)]
+pub enum Parsed {
+    /// A run of libFuzzer.
+    Run(Box<CommandLine>),
+    /// A help text that the user asked for.
+    Help(String),
+}
 
 impl CommandLine {
     /// Parses a command line. `inherited` has the options that a parent process passed on.
@@ -55,20 +61,13 @@ impl CommandLine {
         arguments: &[OsString],
         inherited: &str,
     ) -> Result<Parsed, CommandError> {
-        let program = arguments
-            .first()
-            .cloned()
-            .unwrap_or_else(|| target.name().into());
-        let is_flag = |argument: &OsString| {
-            let bytes = argument.as_bytes();
-            bytes.len() > 2 && bytes[0] == b'-' && bytes[1] != b'-'
-        };
         let (mut flags, options): (Vec<OsString>, Vec<OsString>) = arguments
             .iter()
             .skip(1)
             .filter(|argument| *argument != "--")
             .cloned()
-            .partition(is_flag);
+            .partition(|argument| is_libfuzzer_flag(argument));
+
         let command = FuzzArgs::augment_args(Command::new(target.name()).no_binary_name(true))
             .about(format!("Fuzz {}", target.name()))
             .override_usage(format!(
@@ -77,67 +76,115 @@ impl CommandLine {
             ));
         let matches = match with_own_options(target, command).try_get_matches_from(options) {
             Ok(matches) => matches,
-            Err(error) if !error.use_stderr() => return Ok(Err(error.to_string())),
+            Err(help) if !help.use_stderr() => return Ok(Parsed::Help(help.to_string())),
             Err(error) => return Err(CommandError::usage(error.to_string())),
         };
+
         let args = FuzzArgs::from_arg_matches(&matches);
         let mut args = args.map_err(|error| CommandError::usage(error.to_string()))?;
         add_own_options(target, &matches, &mut args.execution);
+
         let inherited: Vec<String> = inherited.split_whitespace().map(str::to_owned).collect();
         let execution = args.execution.or(parse_options(target, &inherited)?);
         let settings = Settings::from_args(target, &execution)?;
+
         let mut corpora = args.corpus;
         if let Some(root) = &args.project {
             flags.insert(0, project_files(root, target.name(), &mut corpora)?);
         }
-        let rest: Vec<OsString> = flags
-            .into_iter()
-            .chain(corpora.into_iter().map(OsString::from))
-            .collect();
-        let artifacts = Artifacts::from_arguments(&rest);
-        let (folders, missing) = (
-            Folders::from_arguments(&rest, &artifacts),
-            missing_path(&rest, &artifacts),
-        );
-        let arguments = to_c(&[vec![program], default_flags(&settings, &rest), rest].concat())?;
-        Ok(Ok(CommandLine {
-            arguments,
+        flags.extend(corpora.into_iter().map(OsString::from));
+        check_shell_arguments(&flags)?;
+
+        let program = arguments[..1].to_vec();
+        let artifacts = Artifacts::from_arguments(&flags);
+        Ok(Parsed::Run(Box::new(CommandLine {
+            folders: Folders::from_arguments(&flags, &artifacts),
+            missing: missing_path(&flags, &artifacts),
+            arguments: to_c(&[program, default_flags(&settings, &flags), flags].concat())?,
             settings,
             log: args.log,
             jobs: args.jobs,
             artifacts,
-            folders,
-            missing,
-        }))
+        })))
     }
 }
 
-/// Adds the corpora of a project to those that the user named, and returns the flag for its artifacts.
+/// Returns whether an argument is like `-runs=5`, and unlike `-h` and `--nodes=5`.
+fn is_libfuzzer_flag(argument: &OsStr) -> bool {
+    let bytes = argument.as_bytes();
+    bytes.len() > 2 && bytes[0] == b'-' && bytes[1] != b'-'
+}
+
+/// Returns the value of a flag of libFuzzer. The last value wins.
+pub fn flag_value<'a>(arguments: &'a [OsString], name: &str) -> Option<&'a str> {
+    let prefix = format!("-{name}=");
+    arguments
+        .iter()
+        .rev()
+        .find_map(|argument| argument.to_str()?.strip_prefix(&prefix))
+}
+
+/// Returns whether a flag of libFuzzer has another value than 0.
+pub fn is_flag_on(arguments: &[OsString], name: &str) -> bool {
+    flag_value(arguments, name).is_some_and(|value| value != "0")
+}
+
+/// Rejects arguments that a shell would run as commands.
 ///
-/// libFuzzer adds new inputs to the first folder, so a folder that the user names replaces `fuzz/corpus/NAME`. The
-/// seeds in `corpus/NAME` are read unless the user names a file, which libFuzzer runs alone.
+/// libFuzzer starts its child processes with a shell, and does not quote their arguments. A
+/// stranger may have chosen the name of a corpus or of an input.
+fn check_shell_arguments(arguments: &[OsString]) -> Result<(), CommandError> {
+    let modes = [
+        "merge",
+        "set_cover_merge",
+        "fork",
+        "jobs",
+        "minimize_crash",
+        "cleanse_crash",
+    ];
+    let Some(mode) = modes.iter().find(|mode| is_flag_on(arguments, mode)) else {
+        return Ok(());
+    };
+
+    for argument in arguments {
+        let argument = argument.to_string_lossy();
+
+        // After white space, the child process would read `-` as the start of an option.
+        let has_option = argument
+            .split_whitespace()
+            .skip(1)
+            .any(|word| word.starts_with('-'));
+        if has_option || argument.contains(|c| ";&|<>()$`'\"\\*?[{\n".contains(c)) {
+            return Err(CommandError::usage(format!(
+                "with -{mode}, libFuzzer would pass {} to a shell without quotes; use a name \
+                 without special characters",
+                quoted(&argument)
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Adds the corpora of a project to those that the user named, and returns the flag for its
+/// artifacts.
+///
+/// libFuzzer adds new inputs to the first folder, so a folder that the user names replaces
+/// `fuzz/corpus/NAME`. The seeds in `corpus/NAME` are read unless the user names a file, which
+/// libFuzzer runs alone.
 fn project_files(
     root: &Path,
     target: &str,
     corpora: &mut Vec<PathBuf>,
 ) -> Result<OsString, CommandError> {
-    let create = |folder: PathBuf| {
-        let created = fs::create_dir_all(&folder);
-        let failed = |error| {
-            CommandError::usage(format!(
-                "could not create the folder {}: {error}",
-                folder.display()
-            ))
-        };
-        created.map_err(failed).map(|()| folder.clone())
-    };
-    let artifacts = create(root.join("fuzz/artifacts").join(target))?;
+    let artifacts = create_folder(root.join("fuzz/artifacts").join(target))?;
     let mut flag = OsString::from("-artifact_prefix=");
     flag.push(artifacts.join(""));
+
     let runs_file = corpora.first().is_some_and(|path| path.is_file());
     if corpora.is_empty() {
-        corpora.push(create(root.join("fuzz/corpus").join(target))?);
+        corpora.push(create_folder(root.join("fuzz/corpus").join(target))?);
     }
+
     let seeds = root.join("corpus").join(target);
     if seeds.is_dir() && !runs_file {
         corpora.push(seeds);
@@ -145,29 +192,39 @@ fn project_files(
     Ok(flag)
 }
 
-/// Returns libFuzzer flags that suit coverage of a model. They come before the flags of the user, which win.
+fn create_folder(folder: PathBuf) -> Result<PathBuf, CommandError> {
+    match fs::create_dir_all(&folder) {
+        Ok(()) => Ok(folder),
+        Err(error) => Err(CommandError::usage(format!(
+            "could not create the folder {}: {error}",
+            folder.display()
+        ))),
+    }
+}
+
+/// Returns libFuzzer flags that suit coverage of a model. They come before the flags of the user,
+/// which win.
 ///
 /// - `-len_control=0`: with constant novelty libFuzzer would keep inputs at a few bytes.
-/// - `-entropic=0`: the entropic schedule takes time in proportion to the corpus, and found fewer failures.
-/// - `-detect_leaks=0`: with AddressSanitizer, libFuzzer would search for leaks after each execution that stored spec
-///   states. Leaks are still reported at the end.
-/// - `-max_len`: the size of a schedule. libFuzzer sets a length of its own when it minimises, and accepts no other.
+/// - `-entropic=0`: the entropic schedule takes time in proportion to the corpus, and found fewer
+///   failures.
+/// - `-detect_leaks=0`: with AddressSanitizer, libFuzzer would search for leaks after each
+///   execution that stored spec states. Leaks are still reported at the end.
+/// - `-max_len`: the size of a schedule. libFuzzer sets a length of its own when it minimises, and
+///   accepts no other.
 fn default_flags(settings: &Settings, rest: &[OsString]) -> Vec<OsString> {
-    let mut flags = ["-len_control=0", "-entropic=0", "-detect_leaks=0"]
-        .map(str::to_owned)
-        .to_vec();
-    flags.push(format!("-timeout={TIMEOUT}"));
-    let minimises = |flag: &OsString| {
-        flag.to_str()
-            .is_some_and(|flag| flag.starts_with("-minimize_crash"))
-    };
-    if !rest.iter().any(minimises) {
-        flags.push(format!(
-            "-max_len={}",
-            settings.options.choices.saturating_mul(CHOICE_BYTES)
-        ));
+    let mut flags = vec![
+        "-len_control=0".into(),
+        "-entropic=0".into(),
+        "-detect_leaks=0".into(),
+        format!("-timeout={TIMEOUT_SECONDS}").into(),
+    ];
+
+    if !is_flag_on(rest, "minimize_crash") && !is_flag_on(rest, "minimize_crash_internal_step") {
+        let max_len = settings.options.choices.saturating_mul(CHOICE_BYTES);
+        flags.push(format!("-max_len={max_len}").into());
     }
-    flags.into_iter().map(OsString::from).collect()
+    flags
 }
 
 fn to_c(arguments: &[OsString]) -> Result<Vec<CString>, CommandError> {
@@ -178,15 +235,20 @@ fn to_c(arguments: &[OsString]) -> Result<Vec<CString>, CommandError> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use std::ffi::OsStr;
-
     use canary_target::Canary;
+
+    use super::*;
 
     fn parse(line: &str, inherited: &str) -> Result<CommandLine, CommandError> {
         let arguments: Vec<OsString> = line.split_whitespace().map(OsString::from).collect();
-        CommandLine::parse(&Canary, &arguments, inherited)
-            .map(|parsed| parsed.expect("the line does not ask for help"))
+        CommandLine::parse(&Canary, &arguments, inherited).map(expect_run)
+    }
+
+    fn expect_run(parsed: Parsed) -> CommandLine {
+        match parsed {
+            Parsed::Run(line) => *line,
+            Parsed::Help(help) => panic!("expected a run, found {help}"),
+        }
     }
 
     fn for_libfuzzer(line: &CommandLine) -> String {
@@ -204,7 +266,9 @@ mod tests {
             "",
         )
         .unwrap();
-        let expected = "canary -len_control=0 -entropic=0 -detect_leaks=0 -timeout=60 -max_len=60 -runs=5 -max_len=7 corpus more";
+
+        let expected = "canary -len_control=0 -entropic=0 -detect_leaks=0 -timeout=60 -max_len=60 \
+                        -runs=5 -max_len=7 corpus more";
         assert_eq!(for_libfuzzer(&line), expected);
         assert_eq!(
             (
@@ -253,7 +317,7 @@ mod tests {
     fn paths_need_not_be_utf_8() {
         let path = OsStr::from_bytes(b"corpus\xff");
         let line = CommandLine::parse(&Canary, &["canary".into(), path.to_owned()], "")
-            .unwrap()
+            .map(expect_run)
             .unwrap();
         assert_eq!(line.arguments.last().unwrap().as_bytes(), b"corpus\xff");
     }
@@ -285,7 +349,8 @@ mod tests {
 
     #[test]
     fn a_project_provides_corpora() {
-        let root = std::env::temp_dir().join(format!("modelfuzz-run-{}", std::process::id()));
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
         let path = |rest: &str| root.join(rest).to_str().unwrap().to_owned();
         let line = |more: &str| {
             let line = for_libfuzzer(
@@ -293,8 +358,10 @@ mod tests {
             );
             line.split_once("-max_len=480 ").unwrap().1.to_owned()
         };
+
         let prefix = format!("-artifact_prefix={}", path("fuzz/artifacts/canary/"));
         assert_eq!(line(""), format!("{prefix} {}", path("fuzz/corpus/canary")));
+
         fs::create_dir_all(root.join("corpus/canary")).unwrap();
         assert_eq!(
             line(""),
@@ -308,6 +375,5 @@ mod tests {
             line("-runs=3 mine"),
             format!("{prefix} -runs=3 mine {}", path("corpus/canary"))
         );
-        fs::remove_dir_all(root).unwrap();
     }
 }

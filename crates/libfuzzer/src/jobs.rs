@@ -1,16 +1,18 @@
 //! `--jobs=N`: several processes that share one corpus, with a common display of their progress.
 //!
-//! libFuzzer reads the files that other processes add to a corpus every second, so each job builds on the results of
-//! the others. libFuzzer's own `-jobs` gives no common view, and its `-fork` spends most of the time on starting and
-//! merging: in 20 seconds on two cores it did a third of the executions that two jobs did.
+//! libFuzzer reads the files that other processes add to a corpus every second, so each job builds
+//! on the results of the others. libFuzzer's own `-jobs` gives no common view, and its `-fork`
+//! spends most of the time on starting and merging: in 20 seconds on two cores it did a third of
+//! the executions that two jobs did.
 
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitCode, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-use modelfuzz_cli::{CommandError, Console, Exit, Progress};
+use modelfuzz_cli::{BUG_NOTICE, CommandError, Console, Exit, Progress};
 use modelfuzz_commands::log::{self, Sample};
 
 use crate::input_recorder::recover;
@@ -18,8 +20,8 @@ use crate::input_recorder::recover;
 /// The environment variable with the ID of the process that a job must not outlive.
 pub const PARENT_VARIABLE: &str = "MODELFUZZ_PARENT";
 
-/// The time between two looks at the jobs.
-const POLL: Duration = Duration::from_millis(200);
+/// The time between two checks of the jobs.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The time between two lines of progress where the output is not a terminal.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
@@ -27,9 +29,11 @@ const LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// Lines of the output of a job that are shown when the job has found a failure.
 const SHOWN: [&str; 5] = ["failure:", "  replay:", "  minimise:", "error:", "SUMMARY:"];
 
-/// Runs `count` processes of a binary until all have ended. Returns the exit code of the first one, by number, that
-/// reports a failure. `prefix` is the start of the names of artifacts; the output and the log of each job go to the
-/// folder `jobs` beside them.
+/// Runs `count` processes of a binary until all have ended. Returns the exit code of the first job,
+/// by number, that reports a failure.
+///
+/// `prefix` is the start of the names of artifacts. The output and the log of each job go to a new
+/// folder beside them.
 ///
 /// # Errors
 ///
@@ -41,30 +45,46 @@ pub fn run(
     prefix: &str,
     console: &mut Console<'_>,
 ) -> Result<ExitCode, CommandError> {
-    let folder = Path::new(prefix.rsplit_once('/').map_or(".", |(folder, _)| folder)).join("jobs");
-    fs::create_dir_all(&folder).map_err(|error| unwritable(&folder, &error))?;
+    let folder = create_run_folder(prefix)?;
     writeln!(
         console.err,
         "running {count} jobs; the output of job 1 is in {}",
         folder.join("1.txt").display()
     )?;
     print_recovered(prefix, console)?;
+
     let mut jobs = Vec::new();
     for number in 1..=count {
         jobs.push(Job::start(binary, arguments, number, &folder)?);
     }
     watch(&mut jobs, prefix, console)?;
-    let failed = jobs
-        .iter()
-        .filter_map(|job| job.ended)
-        .find(|status| !status.success());
-    let code = failed.map(|status| {
-        status
-            .code()
-            .and_then(|code| u8::try_from(code).ok())
-            .unwrap_or(Exit::Internal as u8)
-    });
-    Ok(ExitCode::from(code.unwrap_or(0)))
+
+    let Some(status) = jobs.iter().find_map(Job::failure) else {
+        return Ok(ExitCode::SUCCESS);
+    };
+    match status.code() {
+        Some(code) => Ok(ExitCode::from(code as u8)),
+        // A signal has killed the job, so there is no verdict.
+        None => Ok(Exit::Internal.into()),
+    }
+}
+
+/// Creates the first free folder of `jobs/run-1`, `jobs/run-2` and so on, so that no file is
+/// overwritten.
+fn create_run_folder(prefix: &str) -> Result<PathBuf, CommandError> {
+    let artifacts = prefix.rsplit_once('/').map_or(".", |(folder, _)| folder);
+    let jobs = Path::new(artifacts).join("jobs");
+    fs::create_dir_all(&jobs).map_err(|error| unwritable(&jobs, &error))?;
+
+    let mut number = 1;
+    loop {
+        let folder = jobs.join(format!("run-{number}"));
+        match fs::create_dir(&folder) {
+            Ok(()) => return Ok(folder),
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
+            Err(error) => return Err(unwritable(&folder, &error)),
+        }
+    }
 }
 
 #[expect(
@@ -72,26 +92,33 @@ pub fn run(
     reason = "progress is printed at intervals"
 )]
 fn watch(jobs: &mut [Job], prefix: &str, console: &mut Console<'_>) -> Result<(), CommandError> {
-    let (start, mut printed, mut status) = (Instant::now(), Instant::now(), Progress::new());
+    let start = Instant::now();
+    let mut printed = start;
+    let mut status = Progress::new();
     let interval = if status.is_terminal() {
         Duration::from_secs(1)
     } else {
         LOG_INTERVAL
     };
+
     while jobs.iter().any(|job| job.ended.is_none()) {
-        std::thread::sleep(POLL);
+        std::thread::sleep(POLL_INTERVAL);
+
         for job in jobs.iter_mut().filter(|job| job.ended.is_none()) {
-            if job.poll()? {
+            job.poll()?;
+            if let Some(exit) = job.failure() {
                 status.clear();
-                job.print_failure(console)?;
+                job.print_failure(exit, console)?;
                 print_recovered(prefix, console)?;
             }
         }
+
         if printed.elapsed() >= interval {
             printed = Instant::now();
             status.update(&summary(jobs, start.elapsed()));
         }
     }
+
     status.clear();
     Ok(writeln!(console.err, "{}", summary(jobs, start.elapsed()))?)
 }
@@ -112,117 +139,126 @@ impl Job {
         number: u16,
         folder: &Path,
     ) -> Result<Job, CommandError> {
-        let (log, output) = (
-            folder.join(format!("{number}.log")),
-            folder.join(format!("{number}.txt")),
-        );
-        // Logs are appended to, so the log of an earlier run has to go.
-        let _ = fs::remove_file(&log);
-        let file = File::create(&output).map_err(|error| unwritable(&output, &error))?;
+        let log = folder.join(format!("{number}.log"));
+        let output = folder.join(format!("{number}.txt"));
+        let file = File::create_new(&output).map_err(|error| unwritable(&output, &error))?;
         let copy = file
             .try_clone()
             .map_err(|error| unwritable(&output, &error))?;
+
         let mut command = Command::new(binary);
-        command.args(
-            arguments
-                .iter()
-                .map(|argument| with_own_seed(argument, number)),
-        );
+        for argument in arguments {
+            command.arg(with_own_seed(argument, number));
+        }
         command.arg("--jobs=1").arg("--log").arg(&log);
         // No job outlives this process, however this process ends.
         command.env(PARENT_VARIABLE, std::process::id().to_string());
-        let child = command
-            .stdin(Stdio::null())
-            .stdout(file)
-            .stderr(copy)
-            .spawn();
-        let failed =
-            |error| CommandError::Internal(format!("could not run {}: {error}", binary.display()));
+        command.stdin(Stdio::null()).stdout(file).stderr(copy);
+
+        let child = command.spawn().map_err(|error| {
+            CommandError::Internal(format!("could not run {}: {error}", binary.display()))
+        })?;
         Ok(Job {
             number,
-            child: child.map_err(failed)?,
+            child,
             log,
             output,
             ended: None,
         })
     }
 
-    /// Looks whether the job has ended. Returns whether it has just ended with a failure.
-    fn poll(&mut self) -> Result<bool, CommandError> {
-        let status = self.child.try_wait();
-        self.ended = status.map_err(|error| {
+    /// Checks whether the job has ended.
+    fn poll(&mut self) -> Result<(), CommandError> {
+        self.ended = self.child.try_wait().map_err(|error| {
             CommandError::Internal(format!("could not wait for job {}: {error}", self.number))
         })?;
-        Ok(self.ended.is_some_and(|status| !status.success()))
+        Ok(())
     }
 
-    fn print_failure(&self, console: &mut Console<'_>) -> Result<(), CommandError> {
-        let status = self
-            .ended
-            .map(|status| status.to_string())
-            .unwrap_or_default();
+    /// Returns the status of a job that has ended without success.
+    fn failure(&self) -> Option<ExitStatus> {
+        self.ended.filter(|status| !status.success())
+    }
+
+    /// Prints the important lines of the job's output. A bug of modelfuzz is an error, which ends
+    /// all jobs.
+    fn print_failure(
+        &self,
+        status: ExitStatus,
+        console: &mut Console<'_>,
+    ) -> Result<(), CommandError> {
         writeln!(
             console.err,
             "job {} ended with {status}; see {}",
             self.number,
             self.output.display()
         )?;
-        let output = fs::read(&self.output).unwrap_or_default();
-        let output = String::from_utf8_lossy(&output);
-        for line in output
-            .lines()
-            .filter(|line| SHOWN.iter().any(|start| line.starts_with(start)))
-        {
-            writeln!(console.err, "  {line}")?;
+
+        let output = match fs::read(&self.output) {
+            Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            Err(error) => format!("error: could not read the output: {error}"),
+        };
+
+        if let Some(notice) = output.find(BUG_NOTICE) {
+            let panic = output[..notice].rfind("panicked at").unwrap_or(notice);
+            return Err(CommandError::Internal(format!(
+                "job {} {}",
+                self.number,
+                &output[panic..]
+            )));
+        }
+
+        for line in output.lines() {
+            if SHOWN.iter().any(|start| line.starts_with(start)) {
+                writeln!(console.err, "  {line}")?;
+            }
         }
         Ok(())
     }
 
-    /// Returns the last entry of the log of this job.
-    fn sample(&self) -> Sample {
-        let read = log::read(&self.log).ok();
-        read.and_then(|(samples, _)| samples.last().copied())
-            .unwrap_or_default()
+    /// Returns the last entry of the job's log. A job that is still starting has none.
+    fn sample(&self) -> Option<Sample> {
+        let (mut samples, _) = log::read(&self.log).ok()?;
+        samples.pop()
     }
 }
 
-fn unwritable(path: &Path, error: &std::io::Error) -> CommandError {
+fn unwritable(path: &Path, error: &io::Error) -> CommandError {
     CommandError::usage(format!("could not write {}: {error}", path.display()))
 }
 
 /// Writes the inputs of jobs that were killed, and prints where they are.
 fn print_recovered(prefix: &str, console: &mut Console<'_>) -> Result<(), CommandError> {
     match recover(prefix) {
-        Ok(messages) => messages
-            .iter()
-            .try_for_each(|message| Ok(write!(console.err, "{message}")?)),
+        Ok(messages) => write!(console.err, "{}", messages.concat())?,
         // The other jobs continue.
-        Err(error) => Ok(writeln!(console.err, "error: {error}")?),
+        Err(error) => writeln!(console.err, "error: {error}")?,
     }
+    Ok(())
 }
 
 /// Gives each job a seed of its own if the user sets one.
 fn with_own_seed(argument: &OsStr, number: u16) -> OsString {
-    let seed = argument
-        .to_str()
-        .and_then(|text| text.strip_prefix("-seed=")?.parse::<u32>().ok());
-    seed.map_or(argument.to_owned(), |seed| {
-        format!("-seed={}", seed.wrapping_add(u32::from(number) - 1)).into()
-    })
+    if let Some(seed) = argument.to_string_lossy().strip_prefix("-seed=")
+        && let Ok(seed) = seed.parse::<u32>()
+    {
+        return format!("-seed={}", seed.wrapping_add(u32::from(number) - 1)).into();
+    }
+    argument.to_owned()
 }
 
-/// Summarises the last log entries of all jobs. A job logs whenever it has done a twelfth more executions.
+/// Summarises the last log entries of all jobs. A job logs whenever it has done a twelfth more
+/// executions.
 fn summary(jobs: &[Job], time: Duration) -> String {
-    let samples: Vec<Sample> = jobs.iter().map(Job::sample).collect();
+    let samples: Vec<Sample> = jobs.iter().filter_map(Job::sample).collect();
     let most = |value: fn(&Sample) -> u64| samples.iter().map(value).max().unwrap_or(0);
     let executions: u64 = samples.iter().map(|sample| sample.executions).sum();
     let running = jobs.iter().filter(|job| job.ended.is_none()).count();
-    let failed = jobs
-        .iter()
-        .filter(|job| job.ended.is_some_and(|status| !status.success()))
-        .count();
+    let failed = jobs.iter().filter_map(Job::failure).count();
+
     format!(
-        "{running} of {} jobs running, {failed} failed, {executions} executions ({:.0}/s), up to {} spec states and {} features",
+        "{running} of {} jobs running, {failed} failed, {executions} executions ({:.0}/s), up to \
+         {} spec states and {} features",
         jobs.len(),
         executions as f64 / time.as_secs_f64().max(0.001),
         most(|sample| sample.states),
@@ -247,19 +283,20 @@ mod tests {
 
     #[test]
     fn the_failure_of_a_job_is_printed_and_sets_the_exit_code() {
-        let folder = std::env::temp_dir().join(format!("modelfuzz-jobs-{}", std::process::id()));
-        fs::create_dir_all(&folder).unwrap();
+        let folder = tempfile::tempdir().unwrap();
         let script =
             r#"case "$2" in *-seed=2) echo "failure: something"; echo "other"; exit 77;; esac"#;
         // The input that a job of an earlier run executed when it was killed.
-        let prefix = folder.join("found-").to_str().unwrap().to_owned();
+        let prefix = format!("{}/found-", folder.path().display());
         drop(crate::input_recorder::tests::execute(&prefix, [1, 2]));
+
         let arguments = ["-c", script, "sh", "-seed=1", "-seed=1"].map(OsString::from);
         let (mut out, mut err) = (Vec::new(), Vec::new());
         let mut console = Console {
             out: &mut out,
             err: &mut err,
         };
+
         let code = run(Path::new("/bin/sh"), &arguments, 2, &prefix, &mut console).unwrap();
         let err = String::from_utf8(err).unwrap();
         assert_eq!(code, ExitCode::from(77), "{err}");
@@ -273,6 +310,5 @@ mod tests {
             err.contains("\n0 of 2 jobs running, 1 failed, 0 executions (0/s)"),
             "{err}"
         );
-        fs::remove_dir_all(&folder).unwrap();
     }
 }

@@ -1,14 +1,22 @@
 //! Runs modelfuzz targets with libFuzzer.
 //!
-//! The `main` function of a fuzz target calls [`run`]. If the first argument names a command, such as `replay`, the
-//! binary runs this command of [`modelfuzz_commands`]. Otherwise it starts libFuzzer.
+//! The `main` function of a fuzz target calls [`run`] with the target:
 //!
-//! The binary works with `cargo fuzz` and with plain cargo, with and without sanitizers. It needs no instrumentation,
-//! because the states of the spec are the coverage.
+//! ```no_run
+//! fn main() -> std::process::ExitCode {
+//!     modelfuzz_libfuzzer::run(&canary_target::Canary)
+//! }
+//! ```
 //!
-//! The macro `libfuzzer_sys::fuzz_target!` would leave `main` to libFuzzer, so there could be no commands. This crate
-//! therefore does the work of the macro: it installs the panic hook, connects the mutator, and prints schedules for
-//! `cargo fuzz fmt`.
+//! If the first argument names a command, such as `replay`, the binary runs this command of
+//! [`modelfuzz_commands`]. Otherwise it starts libFuzzer.
+//!
+//! The binary works with `cargo fuzz` and with plain cargo, with and without sanitizers. It needs
+//! no instrumentation, because the states of the spec are the coverage.
+//!
+//! The macro `libfuzzer_sys::fuzz_target!` would leave `main` to libFuzzer, so there could be no
+//! commands. This crate therefore does the work of the macro: it installs the panic hook, connects
+//! the mutator, and prints schedules for `cargo fuzz fmt`.
 
 mod artifacts;
 mod driver;
@@ -16,6 +24,7 @@ mod engine;
 mod exit_hook;
 mod flags;
 mod input_recorder;
+mod internal_error;
 mod jobs;
 mod report;
 mod run;

@@ -6,10 +6,7 @@ use std::sync::OnceLock;
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_cli::print_message;
-use modelfuzz_commands::Settings;
-use modelfuzz_commands::{
-    ExecutionLog, ReproFile, minimize_command, replay_command, write_text_beside,
-};
+use modelfuzz_commands::{ExecutionLog, ReproFile, Settings, next_commands, write_text_beside};
 use modelfuzz_engine::oracle::{CRASH, Failure, panicked};
 
 use crate::artifacts::Artifacts;
@@ -39,15 +36,18 @@ pub fn install(target: &dyn Target, settings: &Settings, artifacts: Artifacts) {
     });
 }
 
-/// Reports panics of all threads as failures.
+/// Reports panics of the system, in all threads, as failures.
 ///
-/// The process ends before the panic unwinds. So a panic that the system would catch is reported, too, and a panic in
-/// another thread is not lost.
+/// The process ends before the panic unwinds. So a panic that the system would catch is reported,
+/// too, and a panic in another thread is not lost.
 pub fn install_panic_hook() {
-    let default = std::panic::take_hook();
+    let previous_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |info| {
         input_recorder::freeze();
-        default(info);
+
+        // This call does not return if modelfuzz itself has panicked.
+        previous_hook(info);
+
         if let Some((input, choice)) = input_recorder::current() {
             let failure = Failure {
                 choice: Some(choice),
@@ -63,48 +63,48 @@ pub fn install_panic_hook() {
 pub fn store_input_and_exit() -> ! {
     #[cfg(not(any(fuzzing, sanitized)))]
     crate::sanitizer::store_input_and_exit();
+
     print_message(format_args!(
-        "modelfuzz: libFuzzer stores the schedule like the input of a crash, so it reports a deadly signal\n"
+        "modelfuzz: libFuzzer stores the schedule like the input of a crash, so it reports a \
+         deadly signal\n"
     ));
     signals::fail()
 }
 
-/// Prints a failure, and writes a text file next to the file that libFuzzer writes. The text file of a panic has no
-/// events, because the system cannot run again.
+/// Prints a failure, and writes a text file next to the file that libFuzzer writes. The text file
+/// of a panic has no events, because the system cannot run again.
 pub fn print(failure: &Failure, input: &[u8], log: &ExecutionLog) {
-    let Some(context) = CONTEXT.get() else {
-        return print_message(format_args!("\n{failure}"));
-    };
+    let context = CONTEXT
+        .get()
+        .expect("the context is installed before libFuzzer starts");
     let path = context.artifacts.path("crash", input);
     print_message(format_args!(
         "\n{}",
         text(failure, context.target, &context.options, &path)
     ));
-    let file = context
-        .file
-        .clone()
-        .with_schedule(Schedule::from_bytes(input, context.choices));
-    let file = match failure.class.oracle == CRASH {
-        true => file.with_class(&failure.class),
-        false => file.with_execution(log, Some(failure)),
+
+    let schedule = Schedule::from_bytes(input, context.choices);
+    let file = context.file.clone().with_schedule(schedule);
+    let file = if failure.class.oracle == CRASH {
+        file.with_class(&failure.class)
+    } else {
+        file.with_execution(log, Some(failure))
     };
+
     if let Err(error) = write_text_beside(Path::new(&path), &file) {
         print_message(format_args!("modelfuzz: {error}\n"));
     }
 }
 
 fn text(failure: &Failure, target: &str, options: &[String], path: &str) -> String {
-    let (replay, minimize) = (
-        replay_command(target, path, options),
-        minimize_command(target, path, options),
-    );
-    format!("{failure}  replay: {replay}\n  minimise: {minimize}\n")
+    format!("{failure}{}", next_commands(target, path, options))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use modelfuzz_engine::oracle::Class;
+
+    use super::*;
 
     #[test]
     fn reports_end_with_the_next_commands() {
@@ -121,6 +121,7 @@ mod tests {
             choice: Some(4),
             ..failure
         };
+
         let expected = "\
 failure: conformance: Vote needs term
   at choice 5 of the schedule

@@ -1,11 +1,12 @@
 //! Lets libFuzzer store the input of a failure without the messages of a crash.
 //!
-//! libFuzzer stores an input if the process crashes. Then it prints `ERROR: libFuzzer: deadly signal` and recommends
-//! AddressSanitizer, which looks as if modelfuzz had crashed. A sanitizer reports its errors itself and only calls a
-//! function of libFuzzer that stores the input. This module does the same, and provides the functions that libFuzzer
-//! would miss without a sanitizer.
+//! libFuzzer stores an input if the process crashes. Then it prints `ERROR: libFuzzer: deadly
+//! signal` and recommends AddressSanitizer, which looks as if modelfuzz had crashed. A sanitizer
+//! reports its errors itself and only calls a function of libFuzzer that stores the input. This
+//! module does the same, and provides the functions that libFuzzer would miss without a sanitizer.
 //!
-//! Binaries of cargo-fuzz do not use this module, because tools such as ClusterFuzz look for the messages.
+//! Binaries of cargo-fuzz do not use this module, because tools such as ClusterFuzz look for the
+//! messages.
 
 use std::ffi::CString;
 use std::sync::OnceLock;
@@ -19,27 +20,22 @@ static STORE_INPUT: OnceLock<extern "C" fn()> = OnceLock::new();
 /// The exit code after a failure.
 static EXIT_CODE: AtomicI32 = AtomicI32::new(77);
 
-/// Whether libFuzzer prints statistics at its end. Its other messages repeat the report of modelfuzz.
+/// Whether libFuzzer prints statistics at its end. Its other messages repeat the report of
+/// modelfuzz.
 static PRINTS_STATISTICS: AtomicBool = AtomicBool::new(false);
 
-/// Reads the flags of libFuzzer that matter at the end of the process. Call this before libFuzzer starts.
+/// Reads the flags of libFuzzer that matter at the end of the process. Call this before libFuzzer
+/// starts.
 pub fn install(arguments: &[CString]) {
-    let value = |flag: &str| {
-        arguments.iter().rev().find_map(|argument| {
-            argument
-                .to_str()
-                .ok()?
-                .strip_prefix(flag)?
-                .parse::<i32>()
-                .ok()
-        })
-    };
-    EXIT_CODE.store(value("-error_exitcode=").unwrap_or(77), Ordering::Relaxed);
-    PRINTS_STATISTICS.store(
-        value("-print_final_stats=").is_some_and(|value| value != 0),
-        Ordering::Relaxed,
-    );
-    // libFuzzer's references are weak, so the linker may leave out functions that nothing else refers to.
+    if let Some(code) = flag_number(arguments, "-error_exitcode=") {
+        EXIT_CODE.store(code, Ordering::Relaxed);
+    }
+    if let Some(prints) = flag_number(arguments, "-print_final_stats=") {
+        PRINTS_STATISTICS.store(prints != 0, Ordering::Relaxed);
+    }
+
+    // libFuzzer's references are weak, so the linker may leave out functions that nothing else
+    // refers to.
     std::hint::black_box((
         __sanitizer_acquire_crash_state as extern "C" fn() -> libc::c_int,
         __sanitizer_print_stack_trace as extern "C" fn(),
@@ -47,12 +43,22 @@ pub fn install(arguments: &[CString]) {
     ));
 }
 
-/// Stores the current input and ends the process. Returns if this is impossible: libFuzzer has not started, or this is
-/// not the main thread.
+/// Returns the number in the last argument with this prefix.
+fn flag_number(arguments: &[CString], prefix: &str) -> Option<i32> {
+    let value = arguments
+        .iter()
+        .rev()
+        .find_map(|argument| argument.to_str().ok()?.strip_prefix(prefix))?;
+    value.parse().ok()
+}
+
+/// Stores the current input and ends the process. Returns if this is impossible: libFuzzer has not
+/// started, or this is not the main thread.
 pub fn store_input_and_exit() {
     let Some(store_input) = STORE_INPUT.get().filter(|_| signals::is_main_thread()) else {
         return;
     };
+
     if !PRINTS_STATISTICS.load(Ordering::Relaxed) {
         signals::silence();
     }
@@ -72,5 +78,5 @@ extern "C" fn __sanitizer_print_stack_trace() {}
 /// Receives the function of libFuzzer that stores the current input.
 #[unsafe(no_mangle)]
 extern "C" fn __sanitizer_set_death_callback(callback: extern "C" fn()) {
-    let _ = STORE_INPUT.set(callback);
+    STORE_INPUT.get_or_init(|| callback);
 }

@@ -1,8 +1,8 @@
 //! Ends a fuzz run after Ctrl-C, `kill`, a closed terminal or the death of the parent process.
 //!
-//! libFuzzer would end the process in the middle of an execution. This module lets the execution end first, so that its
-//! input is kept and the final statistics are printed. libFuzzer's own handler runs after that, or after a second
-//! signal, or after [`TIMEOUT`].
+//! libFuzzer would end the process in the middle of an execution. This module lets the execution
+//! end first, so that its input is kept and the final statistics are printed. libFuzzer's own
+//! handler runs after that, or after a second signal, or after [`TIMEOUT_SECONDS`].
 
 use std::io;
 use std::mem::MaybeUninit;
@@ -10,13 +10,13 @@ use std::ptr;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicI32, Ordering};
 
+use crate::driver;
 use crate::signals::{check, current_action, write};
-use crate::{driver, input_recorder};
 
 const SIGNALS: [libc::c_int; 3] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP];
 
 /// The number of seconds that the current execution may take.
-const TIMEOUT: libc::c_uint = 1;
+const TIMEOUT_SECONDS: libc::c_uint = 1;
 
 /// The actions that this module replaced, for each of [`SIGNALS`].
 static REPLACED: OnceLock<[Option<libc::sigaction>; SIGNALS.len()]> = OnceLock::new();
@@ -26,28 +26,31 @@ static RECEIVED: AtomicI32 = AtomicI32::new(0);
 
 const MESSAGE: &str = "modelfuzz: stopping after this execution; press Ctrl-C again to stop now\n";
 
-/// Ends the process if a signal was received. Call this before each execution: libFuzzer has then installed its
-/// handlers and kept the previous input.
+/// Ends the process if a signal was received. Call this before each execution: libFuzzer has then
+/// installed its handlers and kept the previous input.
 pub fn poll() {
-    REPLACED.get_or_init(|| SIGNALS.map(|signal| replace(signal).ok().flatten()));
+    REPLACED.get_or_init(|| {
+        SIGNALS.map(|signal| replace(signal).expect("these signals can be handled"))
+    });
+
     let signal = RECEIVED.load(Ordering::Relaxed);
     if signal != 0 {
         driver::finish();
-        input_recorder::close();
         pass_on(signal);
     }
 }
 
-/// Replaces the action of a signal and returns the old one. Returns `None` for signals that are ignored, or that the
-/// user has left to the system with `-handle_int=0`.
+/// Replaces the action of a signal and returns the old one. Returns `None` for signals that are
+/// ignored, or that the user has left to the system with `-handle_int=0`.
 fn replace(signal: libc::c_int) -> io::Result<Option<libc::sigaction>> {
     let old = current_action(signal)?;
-    // libFuzzer does not handle SIGHUP.
-    let is_handled_by_default = signal == libc::SIGHUP;
-    let is_default = old.sa_sigaction == libc::SIG_DFL;
-    if old.sa_sigaction == libc::SIG_IGN || is_default && !is_handled_by_default {
+
+    // libFuzzer never handles SIGHUP, so its default action is not the user's wish.
+    let is_switched_off = old.sa_sigaction == libc::SIG_DFL && signal != libc::SIGHUP;
+    if old.sa_sigaction == libc::SIG_IGN || is_switched_off {
         return Ok(None);
     }
+
     set(signal, receive as *const () as libc::sighandler_t)?;
     Ok(Some(old))
 }
@@ -57,6 +60,7 @@ fn set(signal: libc::c_int, handler: libc::sighandler_t) -> io::Result<()> {
     let mut action: libc::sigaction = unsafe { MaybeUninit::zeroed().assume_init() };
     action.sa_sigaction = handler;
     action.sa_flags = libc::SA_ONSTACK | libc::SA_RESTART;
+
     // SAFETY: the handlers are functions of this module that take the number of the signal.
     check(unsafe { libc::sigaction(signal, &raw const action, ptr::null_mut()) })
 }
@@ -64,10 +68,11 @@ fn set(signal: libc::c_int, handler: libc::sighandler_t) -> io::Result<()> {
 extern "C" fn receive(signal: libc::c_int) {
     match RECEIVED.swap(signal, Ordering::Relaxed) {
         0 => {
+            // If this call fails, a second signal still ends the process.
             let _ = set(libc::SIGALRM, give_up as *const () as libc::sighandler_t);
             write(MESSAGE.as_bytes());
             // SAFETY: signal handlers may call the function.
-            unsafe { libc::alarm(TIMEOUT) };
+            unsafe { libc::alarm(TIMEOUT_SECONDS) };
         }
         // The terminal and the parent process may both send a signal for the same reason.
         before if before != signal => {}
@@ -82,11 +87,17 @@ extern "C" fn give_up(_: libc::c_int) {
 
 /// Restores the old action of a signal, and sends the signal again.
 fn pass_on(signal: libc::c_int) {
-    let old = SIGNALS
+    let Some(replaced) = REPLACED.get() else {
+        return;
+    };
+    let Some((_, Some(old))) = SIGNALS
         .iter()
-        .zip(REPLACED.get().into_iter().flatten())
-        .find(|(other, _)| **other == signal);
-    let Some((_, Some(old))) = old else { return };
+        .zip(replaced)
+        .find(|(other, _)| **other == signal)
+    else {
+        return;
+    };
+
     // SAFETY: the action was valid before, and signal handlers may call both functions.
     unsafe {
         libc::sigaction(signal, old, ptr::null_mut());
@@ -94,8 +105,8 @@ fn pass_on(signal: libc::c_int) {
     }
 }
 
-/// Lets the operating system send SIGTERM to this process when its parent ends. Returns whether the parent is still
-/// running.
+/// Lets the operating system send SIGTERM to this process when its parent ends. Returns whether the
+/// parent is still running.
 pub fn follow_parent(parent: u32) -> bool {
     // SAFETY: these calls have no preconditions.
     unsafe {

@@ -2,14 +2,15 @@
 //!
 //! libFuzzer writes the file in its own signal handlers, but they do not always get that far:
 //!
-//! - Rust installs a handler for stack overflows. libFuzzer calls it first, and it kills the process.
-//! - After a stack overflow, a handler needs an alternate stack. libFuzzer's handlers format text and write files, so
-//!   this stack must be large.
+//! - Rust installs a handler for stack overflows. libFuzzer calls it first, and it kills the
+//!   process.
+//! - After a stack overflow, a handler needs an alternate stack. libFuzzer's handlers format text
+//!   and write files, so this stack must be large.
 //! - The alternate stacks of other threads are too small for libFuzzer's handlers.
 //!
-//! So the handlers of this module pass a crash in any thread on to the main thread, which has a large alternate stack.
-//! They use another signal that libFuzzer handles, [`DUMP`]. Signals that a sanitizer handles are left to the
-//! sanitizer, which prints more details and also writes the file.
+//! So the handlers of this module pass a crash in any thread on to the main thread, which has a
+//! large alternate stack. They use another signal that libFuzzer handles, [`DUMP`]. Signals that a
+//! sanitizer handles are left to the sanitizer, which prints more details and also writes the file.
 
 use std::io;
 use std::mem::MaybeUninit;
@@ -33,8 +34,8 @@ const CRASHES: [(libc::c_int, &str); 5] = [
 /// The signal that lets libFuzzer write the file. libFuzzer handles it like a crash.
 const DUMP: libc::c_int = libc::SIGTRAP;
 
-/// The other signals that libFuzzer handles. They keep their actions but use the alternate stack, because systems such
-/// as Go run on small stacks.
+/// The other signals that libFuzzer handles. They keep their actions but use the alternate stack,
+/// because systems such as Go run on small stacks.
 const OTHERS: [libc::c_int; 6] = [
     DUMP,
     libc::SIGINT,
@@ -45,10 +46,10 @@ const OTHERS: [libc::c_int; 6] = [
 ];
 
 /// The size of the alternate stack of the main thread in bytes.
-const STACK: usize = 256 * 1024;
+const STACK_BYTES: usize = 256 * 1024;
 
 /// The `pthread_t` of the main thread.
-static MAIN: AtomicUsize = AtomicUsize::new(0);
+static MAIN_THREAD: AtomicUsize = AtomicUsize::new(0);
 
 /// Installs all handlers. Call this on the main thread before libFuzzer starts.
 ///
@@ -57,9 +58,11 @@ static MAIN: AtomicUsize = AtomicUsize::new(0);
 /// Returns an error if the operating system rejects a handler.
 pub fn install() -> io::Result<()> {
     // SAFETY: the function has no preconditions.
-    MAIN.store(unsafe { libc::pthread_self() } as usize, Ordering::Relaxed);
+    MAIN_THREAD.store(unsafe { libc::pthread_self() } as usize, Ordering::Relaxed);
+
+    // A sanitizer installs its own alternate stack.
     if !cfg!(sanitized) {
-        let memory: &'static mut [MaybeUninit<u8>] = Box::leak(Box::new_uninit_slice(STACK));
+        let memory: &'static mut [MaybeUninit<u8>] = Box::leak(Box::new_uninit_slice(STACK_BYTES));
         let stack = libc::stack_t {
             ss_sp: memory.as_mut_ptr().cast(),
             ss_flags: 0,
@@ -68,6 +71,7 @@ pub fn install() -> io::Result<()> {
         // SAFETY: the memory is leaked, so it stays valid, and nothing else uses it.
         check(unsafe { libc::sigaltstack(&raw const stack, ptr::null_mut()) })?;
     }
+
     for (signal, _) in CRASHES {
         handle(
             signal,
@@ -75,36 +79,42 @@ pub fn install() -> io::Result<()> {
             libc::SA_SIGINFO,
         )?;
     }
-    // A file that reaches its size limit is like a full disk. libFuzzer would report a crash of the system.
+
+    // A file that reaches its size limit is like a full disk. libFuzzer would report a crash of the
+    // system.
     handle(
         libc::SIGXFSZ,
         ignore as *const () as libc::sighandler_t,
         libc::SA_RESTART,
     )?;
-    OTHERS
-        .into_iter()
-        .try_for_each(|signal| handle(signal, libc::SIG_DFL, 0))
+
+    for signal in OTHERS {
+        handle(signal, libc::SIG_DFL, 0)?;
+    }
+    Ok(())
 }
 
 /// Reports crashes during a command as failures.
 pub fn report_and_exit() {
-    for (signal, _) in CRASHES.into_iter().filter(|_| !cfg!(sanitized)) {
-        // Without a handler, the process dies without a message.
-        let _ = handle(
-            signal,
-            report_exit as *const () as libc::sighandler_t,
-            libc::SA_SIGINFO | libc::SA_RESETHAND,
-        );
+    if cfg!(sanitized) {
+        return;
+    }
+
+    let handler = report_exit as *const () as libc::sighandler_t;
+    for (signal, _) in CRASHES {
+        handle(signal, handler, libc::SA_SIGINFO | libc::SA_RESETHAND)
+            .expect("the signals of crashes can be handled");
     }
 }
 
-/// Sets the handler of a signal, and lets it run on the alternate stack. Does nothing if a sanitizer handles the
-/// signal.
+/// Sets the handler of a signal, and lets it run on the alternate stack. Does nothing if a
+/// sanitizer handles the signal.
 fn handle(signal: libc::c_int, handler: libc::sighandler_t, flags: libc::c_int) -> io::Result<()> {
     let mut action = current_action(signal)?;
     if cfg!(sanitized) && action.sa_sigaction != libc::SIG_DFL {
         return Ok(());
     }
+
     action.sa_sigaction = handler;
     action.sa_flags = flags | libc::SA_ONSTACK;
     // SAFETY: the handler is a default one or a function with the type that its flags require.
@@ -152,11 +162,11 @@ extern "C" fn report_crash(signal: libc::c_int, _: *mut libc::siginfo_t, _: *mut
 extern "C" fn ignore(_: libc::c_int) {}
 
 fn write_message(signal: libc::c_int) {
-    let message = CRASHES
-        .iter()
-        .find(|(crash, _)| *crash == signal)
-        .map_or("", |(_, message)| message);
-    write(message.as_bytes());
+    for (crash, message) in CRASHES {
+        if crash == signal {
+            write(message.as_bytes());
+        }
+    }
 }
 
 /// Writes to standard error. Signal handlers may call this function.
@@ -183,9 +193,11 @@ pub fn exit(code: libc::c_int) -> ! {
     unsafe { libc::_exit(code) }
 }
 
-/// Registers a function that runs when the process exits. It must not use thread-local values that have a destructor.
+/// Registers a function that runs when the process exits. It must not use thread-local values that
+/// have a destructor.
 pub fn at_exit(run: extern "C" fn()) {
-    // SAFETY: the function exists as long as the process. If it cannot be registered, it does not run.
+    // SAFETY: the function exists as long as the process. If it cannot be registered, it does not
+    // run.
     unsafe { libc::atexit(run) };
 }
 
@@ -193,14 +205,16 @@ pub fn at_exit(run: extern "C" fn()) {
 #[cfg(not(any(fuzzing, sanitized)))]
 pub fn is_main_thread() -> bool {
     // SAFETY: the function has no preconditions.
-    MAIN.load(Ordering::Relaxed) == unsafe { libc::pthread_self() } as usize
+    MAIN_THREAD.load(Ordering::Relaxed) == unsafe { libc::pthread_self() } as usize
 }
 
-/// Ends the process like after a crash: the main thread lets libFuzzer write the input. Other threads wait here.
+/// Ends the process like after a crash: the main thread lets libFuzzer write the input. Other
+/// threads wait here.
 pub fn fail() -> ! {
-    // SAFETY: the main thread lives as long as the process, and signal handlers may call the function.
+    // SAFETY: the main thread lives as long as the process, and signal handlers may call the
+    // function.
     unsafe {
-        libc::pthread_kill(MAIN.load(Ordering::Relaxed) as libc::pthread_t, DUMP);
+        libc::pthread_kill(MAIN_THREAD.load(Ordering::Relaxed) as libc::pthread_t, DUMP);
     }
     wait()
 }

@@ -1,19 +1,19 @@
 //! Ends the process if libFuzzer cannot report a timeout.
 //!
-//! libFuzzer reports a timeout in a signal handler, which allocates memory and opens files. If the signal interrupts an
-//! allocation, the handler waits forever for the lock of the allocator. So this module starts a timer before the
-//! handler. If the handler does not end in time, the process ends as after any timeout. The next run recovers the input
-//! with [`crate::input_recorder`].
+//! libFuzzer reports a timeout in a signal handler, which allocates memory and opens files. If the
+//! signal interrupts an allocation, the handler waits forever for the lock of the allocator. So
+//! this module starts a timer before the handler. If the handler does not end in time, the process
+//! ends as after any timeout. The next run recovers the input with [`crate::input_recorder`].
 
 use std::mem::MaybeUninit;
 use std::ptr;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::signals::{self, current_action};
+use crate::signals::{self, check, current_action};
 
 /// The number of seconds that libFuzzer's handler may take.
-const TIMEOUT: libc::time_t = 10;
+const TIMEOUT_SECONDS: libc::time_t = 10;
 
 /// The signal of the timer. Nothing else in this program uses it.
 const SIGNAL: libc::c_int = libc::SIGVTALRM;
@@ -21,8 +21,9 @@ const SIGNAL: libc::c_int = libc::SIGVTALRM;
 /// The exit code of libFuzzer after a timeout.
 const EXIT_CODE: libc::c_int = 70;
 
-const MESSAGE: &str = "modelfuzz: timeout: the execution took too long, and libFuzzer could not write the input to a file; \
-                       the next run with the same -artifact_prefix writes it\n";
+const MESSAGE: &str = "modelfuzz: timeout: the execution took too long, and libFuzzer could not \
+                       write the input to a file; the next run with the same -artifact_prefix \
+                       writes it\n";
 
 /// libFuzzer's handler and the timer, or `None` if they cannot be used.
 static WATCHDOG: OnceLock<Option<Watchdog>> = OnceLock::new();
@@ -37,48 +38,57 @@ struct Watchdog {
     timer: usize,
 }
 
-/// Watches libFuzzer's handler from now on. Call this when libFuzzer has installed it. Later calls have no effect.
+/// Watches libFuzzer's handler from now on. Call this when libFuzzer has installed it. Later calls
+/// have no effect.
 pub fn install() {
     WATCHDOG.get_or_init(replace_handler);
 }
 
 fn replace_handler() -> Option<Watchdog> {
     let mut action = current_action(libc::SIGALRM).ok()?;
+
+    // With `-timeout=0`, libFuzzer has no handler.
     if [libc::SIG_DFL, libc::SIG_IGN].contains(&action.sa_sigaction)
         || action.sa_flags & libc::SA_SIGINFO == 0
     {
         return None;
     }
+
     let timer = create_timer()?;
     // SAFETY: with SA_SIGINFO, a handler has this type.
     let handler =
         unsafe { std::mem::transmute::<libc::sighandler_t, Handler>(action.sa_sigaction) };
+
     action.sa_sigaction = handle_timeout as *const () as libc::sighandler_t;
     // SAFETY: the new handler has the type that SA_SIGINFO requires.
-    let result = unsafe { libc::sigaction(libc::SIGALRM, &raw const action, ptr::null_mut()) };
-    (result == 0).then_some(Watchdog { handler, timer })
+    check(unsafe { libc::sigaction(libc::SIGALRM, &raw const action, ptr::null_mut()) }).ok()?;
+
+    Some(Watchdog { handler, timer })
 }
 
 /// Creates a timer that sends [`SIGNAL`].
 fn create_timer() -> Option<usize> {
-    // SAFETY: all zeros are a valid event and a valid action. The fields that matter are set below.
-    let (mut event, mut action): (libc::sigevent, libc::sigaction) = unsafe {
-        (
-            MaybeUninit::zeroed().assume_init(),
-            MaybeUninit::zeroed().assume_init(),
-        )
-    };
+    // SAFETY: all zeros are a valid event.
+    let mut event: libc::sigevent = unsafe { MaybeUninit::zeroed().assume_init() };
     event.sigev_notify = libc::SIGEV_SIGNAL;
     event.sigev_signo = SIGNAL;
+
+    // SAFETY: all zeros are a valid action.
+    let mut action: libc::sigaction = unsafe { MaybeUninit::zeroed().assume_init() };
     action.sa_sigaction = end_process as *const () as libc::sighandler_t;
     action.sa_flags = libc::SA_ONSTACK;
+
     let mut timer: libc::timer_t = ptr::null_mut();
     // SAFETY: all pointers are valid, and the handler takes the number of the signal.
     let is_created = unsafe {
         libc::sigaction(SIGNAL, &raw const action, ptr::null_mut()) == 0
             && libc::timer_create(libc::CLOCK_MONOTONIC, &raw mut event, &raw mut timer) == 0
     };
-    is_created.then_some(timer as usize)
+    if is_created {
+        Some(timer as usize)
+    } else {
+        None
+    }
 }
 
 /// Calls libFuzzer's handler while the timer runs.
@@ -90,12 +100,16 @@ extern "C" fn handle_timeout(
     let Some(Some(watchdog)) = WATCHDOG.get() else {
         return;
     };
-    // Another thread may receive a second signal. It has nothing to report, and must not stop the timer.
+
+    // Another thread may receive a second signal. It has nothing to report, and must not stop the
+    // timer.
     let is_first = !IS_REPORTING.swap(true, Ordering::Relaxed);
     if is_first {
-        set_timer(watchdog.timer, TIMEOUT);
+        set_timer(watchdog.timer, TIMEOUT_SECONDS);
     }
+
     (watchdog.handler)(signal, info, context);
+
     if is_first {
         set_timer(watchdog.timer, 0);
         IS_REPORTING.store(false, Ordering::Relaxed);
@@ -115,6 +129,7 @@ fn set_timer(timer: usize, seconds: libc::time_t) {
             tv_nsec: 0,
         },
     };
+
     // SAFETY: the timer exists as long as the process, and signal handlers may call the function.
     unsafe { libc::timer_settime(timer as libc::timer_t, 0, &raw const time, ptr::null_mut()) };
 }

@@ -1,22 +1,41 @@
-//! A system in a shared library, with a spec from a file. The options `--library`, `--spec` and `--config` name the
-//! files.
+//! A system in a shared library, with a spec from a file. The options `--library`, `--spec` and
+//! `--config` name the files.
 //!
-//! README.md describes how to use it.
+//! The library implements the C interface in `modelfuzz.h`, so the user needs no Rust code:
+//!
+//! ```text
+//! modelfuzz run shared_library --library=./libprotocol.so --spec=Protocol.tla
+//! ```
+//!
+//! A program passes the same options in [`Options::extra`]:
+//!
+//! ```no_run
+//! use modelfuzz_adapter::Target;
+//! use modelfuzz_shared_library::SharedLibrary;
+//!
+//! let mut options = SharedLibrary.defaults();
+//! options.extra.insert("library".into(), "./libprotocol.so".into());
+//!
+//! let system = SharedLibrary.system(&options)?;
+//! assert_eq!(system.nodes(), 3);
+//! # Ok::<(), modelfuzz_adapter::TargetError>(())
+//! ```
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::cluster::foreign::{Foreign, Library, Settings};
 use modelfuzz_adapter::observation::{Observe, declared};
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_adapter::{Options, Owner, SpecFiles, Target, TargetError};
 
 /// The target `shared_library`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SharedLibrary;
 
-/// One line of help for each option that only this target has. All options except the seed are empty by default.
+/// One line of help for each option that only this target has. All options except the seed are
+/// empty by default.
 const OPTION_HELP: [(&str, &str); 6] = [
     (
         "library",
@@ -59,20 +78,23 @@ impl Target for SharedLibrary {
         &OPTION_HELP
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
-        let spec = named(
-            options,
-            "spec",
-            "the root module of the spec, such as Protocol.tla",
-        )?;
-        let config = match named(options, "config", "") {
-            Ok(config) => config.to_owned(),
-            Err(_) => Path::new(spec)
-                .with_extension("cfg")
-                .to_string_lossy()
-                .into_owned(),
+    fn schedule_may_set(&self, option: &str) -> bool {
+        // Only the library knows what `--options` means, so this option may name code, too.
+        matches!(option, "library-seed" | "unused")
+    }
+
+    fn owner(&self) -> Owner {
+        Owner::Modelfuzz
+    }
+
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
+        let spec = required_file(options, "spec")?;
+        let config = match value(options, "config") {
+            "" => spec.with_extension("cfg"),
+            config => PathBuf::from(config),
         };
-        SpecFiles::read(Path::new(spec), Path::new(&config))
+
+        SpecFiles::read(spec, &config)
     }
 
     fn ignored_events(&self) -> &'static [&'static str] {
@@ -80,6 +102,7 @@ impl Target for SharedLibrary {
     }
 
     fn unused_choices(&self, options: &Options) -> Vec<Kind> {
+        // `system` reports an invalid value.
         unused(options).unwrap_or_default()
     }
 
@@ -87,15 +110,12 @@ impl Target for SharedLibrary {
         Some(declared)
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
-        let path = named(
-            options,
-            "library",
-            "the shared library that holds the system, such as ./libprotocol.so",
-        )?;
-        let library =
-            Library::open(Path::new(path)).map_err(|error| format!("--library={path}: {error}"))?;
-        let seed = named(options, "library-seed", "a number")?;
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        let path = required_file(options, "library")?;
+        let library = Library::open(path)
+            .map_err(|error| format!("--library={}: {error}", path.display()))?;
+
+        let seed = value(options, "library-seed");
         let seed = seed.parse().map_err(|_| {
             format!(
                 "invalid value `{seed}` for `--library-seed`: expected a number from 0 to {}",
@@ -103,6 +123,7 @@ impl Target for SharedLibrary {
             )
         })?;
         unused(options)?;
+
         let settings = Settings {
             library,
             seed,
@@ -112,45 +133,52 @@ impl Target for SharedLibrary {
     }
 }
 
-/// Returns the value of a required option.
-fn named<'a>(options: &'a Options, name: &str, what: &str) -> Result<&'a str, String> {
-    let value = options.extra.get(name).map_or("", String::as_str);
-    match value {
-        "" => Err(format!("missing option `--{name}=FILE`: {what}")),
-        _ => Ok(value),
+/// Returns the value of an option. An empty value means that the option is not set.
+fn value<'a>(options: &'a Options, name: &str) -> &'a str {
+    options.extra.get(name).map_or("", String::as_str)
+}
+
+/// Returns the items of an option whose value is a list with commas.
+fn items<'a>(options: &'a Options, name: &str) -> impl Iterator<Item = &'a str> {
+    value(options, name)
+        .split(',')
+        .filter(|item| !item.is_empty())
+}
+
+fn required_file<'a>(options: &'a Options, name: &str) -> Result<&'a Path, String> {
+    let path = value(options, name);
+    if path.is_empty() {
+        let help = BTreeMap::from(OPTION_HELP)[name];
+        return Err(format!("missing option `--{name}=FILE`: {help}"));
     }
+    Ok(Path::new(path))
 }
 
 /// Parses the options for the library: `--options=key=value,key=value`.
 fn for_library(options: &Options) -> Result<Vec<(String, String)>, String> {
-    let text = options.extra.get("options").map_or("", String::as_str);
-    let split = |option: &str| {
-        let found = option
-            .split_once('=')
-            .map(|(key, value)| (key.to_owned(), value.to_owned()));
-        found.ok_or_else(|| format!("invalid option `{option}` in `--options`: expected key=value"))
-    };
-    text.split(',')
-        .filter(|option| !option.is_empty())
-        .map(split)
-        .collect()
+    let mut pairs = Vec::new();
+    for item in items(options, "options") {
+        let Some((key, value)) = item.split_once('=') else {
+            return Err(format!(
+                "invalid option `{item}` in `--options`: expected key=value"
+            ));
+        };
+        pairs.push((key.to_owned(), value.to_owned()));
+    }
+    Ok(pairs)
 }
 
 /// Parses the kinds of choice without effect on the system: `--unused=tick,read`.
 fn unused(options: &Options) -> Result<Vec<Kind>, String> {
-    let text = options.extra.get("unused").map_or("", String::as_str);
-    let kind = |word: &str| {
-        let found = Kind::ALL.into_iter().find(|kind| kind.word() == word);
-        let words = || Kind::ALL.map(Kind::word).join(", ");
-        found.ok_or_else(|| {
-            format!(
-                "invalid value `{word}` for `--unused`: expected some of {}",
-                words()
-            )
-        })
-    };
-    text.split(',')
-        .filter(|word| !word.is_empty())
-        .map(kind)
-        .collect()
+    let mut kinds = Vec::new();
+    for word in items(options, "unused") {
+        let Some(kind) = Kind::ALL.into_iter().find(|kind| kind.word() == word) else {
+            let words = Kind::ALL.map(Kind::word).join(", ");
+            return Err(format!(
+                "invalid value `{word}` for `--unused`: expected some of {words}"
+            ));
+        };
+        kinds.push(kind);
+    }
+    Ok(kinds)
 }

@@ -1,11 +1,12 @@
-//! Checks a spec like `modelfuzz check`, with limits that keep each execution short. The fuzz targets for TLA+ use it.
+//! Checks a spec like `modelfuzz check`, with limits that keep each execution short. The fuzz
+//! targets for TLA+ use it.
 
 use modelfuzz_tla::checker::{CheckLimits, check};
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_tla::{Limits, Spec};
 
-/// Loads a spec and explores some of its states. Renders error messages to test them, too. Returns whether there was a
-/// state.
+/// Loads a spec and explores some of its states. Renders error messages to test them, too. Returns
+/// whether there was a state.
 pub(crate) fn explore(spec: &str, config: &str) -> bool {
     // The name of the file must be the name of the module.
     let name = spec
@@ -17,13 +18,15 @@ pub(crate) fn explore(spec: &str, config: &str) -> bool {
         (format!("{name}.tla"), spec.to_owned()),
         ("M.cfg".to_owned(), config.to_owned()),
     ];
+
     let spec = match Spec::load(&Memory::new(files), &format!("{name}.tla"), "M.cfg") {
         Ok(spec) => spec,
         Err(error) => {
-            let _ = error.render();
+            std::hint::black_box(error.render());
             return false;
         }
     };
+
     let evaluation = Limits {
         steps: 20_000,
         ..Limits::default()
@@ -34,9 +37,10 @@ pub(crate) fn explore(spec: &str, config: &str) -> bool {
         evaluation,
         ..CheckLimits::default()
     };
+
     let found = check(&spec, limits);
     if let modelfuzz_tla::checker::Verdict::Error { error, .. } = &found.verdict {
-        let _ = error.to_diagnostic().render(spec.sources());
+        std::hint::black_box(error.to_diagnostic().render(spec.sources()));
     }
     found.generated > 0
 }

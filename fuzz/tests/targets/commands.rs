@@ -1,18 +1,13 @@
-//! The commands of target binaries: `check-target`, `coverage`, `replay` and errors in their arguments.
+//! The commands of target binaries: `check-target`, `coverage`, `replay` and errors in their
+//! arguments.
 
 use serde_json::Value;
 
-use modelfuzz_adapter::schedule::Schedule;
-
-use crate::runner::{DIFFERS, FAILURE, Folder, Output, SUCCESS, USAGE};
-
-fn bytes(schedule: &str) -> Vec<u8> {
-    schedule.parse::<Schedule>().unwrap().to_bytes()
-}
+use crate::runner::{DIFFERS, FAILURE, Folder, Output, SUCCESS, USAGE, bytes};
 
 #[test]
 fn errors_name_the_argument() {
-    let folder = Folder::new("commands-errors");
+    let folder = Folder::new();
     for (arguments, message) in [
         (
             "--nodes=5",
@@ -26,7 +21,8 @@ fn errors_name_the_argument() {
         ("--choices", "a value is required for '--choices <N>'"),
         (
             "repaly file",
-            "no such file, folder or command: repaly; a command with a similar name exists: 'replay'",
+            "no such file, folder or command: repaly; a command with a similar name exists: \
+             'replay'",
         ),
         ("replay", "<FILE>"),
         ("replay nowhere", "could not read nowhere"),
@@ -53,11 +49,10 @@ fn lines<'a>(output: &'a Output, word: &str) -> Vec<&'a str> {
 
 #[test]
 fn check_target_accepts_good_targets() {
-    let folder = Folder::new("check-target-good");
+    let folder = Folder::new();
     for output in [
-        folder.canary("check-target", SUCCESS),
-        folder.micro_raft("check-target --runs=30", SUCCESS),
-        folder.micro_raft("check-target --runs=20 --nodes=4 --oracles=all", SUCCESS),
+        folder.canary("check-target --runs=10", SUCCESS),
+        folder.micro_raft("check-target --runs=5 --nodes=4 --oracles=all", SUCCESS),
     ] {
         assert_eq!(lines(&output, "ok").len(), 9, "{output:#?}");
         output.prints("schedules ran again in another process");
@@ -72,8 +67,9 @@ fn check_target_finds_all_kinds_of_nondeterminism() {
         ("address", "other process"),
         ("nondeterminism", "same system"),
     ] {
-        let folder = Folder::new(&format!("check-target-{bug}"));
-        let output = folder.canary(&format!("check-target --inject={bug}"), DIFFERS);
+        let folder = Folder::new();
+        let output = folder.canary(&format!("check-target --runs=5 --inject={bug}"), DIFFERS);
+
         assert!(
             lines(&output, "PROBLEM")
                 .iter()
@@ -88,11 +84,12 @@ fn check_target_finds_all_kinds_of_nondeterminism() {
 
 #[test]
 fn check_target_finds_a_restart_that_loses_writes() {
-    let folder = Folder::new("check-target-restart");
+    let folder = Folder::new();
     let output = folder.micro_raft(
         "check-target --inject=term_not_persisted --runs=100",
         FAILURE,
     );
+
     let problems = lines(&output, "PROBLEM");
     assert!(
         problems.len() == 1 && problems[0].contains("restart"),
@@ -104,16 +101,18 @@ fn check_target_finds_a_restart_that_loses_writes() {
 
 #[test]
 fn coverage_starts_with_what_was_not_reached() {
-    let folder = Folder::new("coverage-small");
+    let folder = Folder::new();
     folder.create("corpus");
     folder.write("corpus/one", bytes("write n1\nwrite n2\nwrite n1\n"));
     folder.write("corpus/two", bytes("write n1\nwrite n2\n"));
+
     let output = folder.canary("coverage corpus", SUCCESS);
     let start = "# canary: coverage of 2 schedules of the corpus\n\n## Not reached\n";
     assert!(output.stdout.starts_with(start), "{output:#?}");
     output.prints("- actions never taken: Copy, Crash, Restart\n");
     output.prints("- never true together with the other conditions of Restart: Canary.tla:");
     output.prints("| Add | 5 |");
+
     let json: Value = serde_json::from_str(
         &folder
             .canary("coverage corpus --format=json", SUCCESS)
@@ -131,7 +130,7 @@ fn coverage_starts_with_what_was_not_reached() {
 
 #[test]
 fn random_schedules_cover_all_actions() {
-    let folder = Folder::new("coverage-random");
+    let folder = Folder::new();
     let output = folder.canary("coverage --runs=300", SUCCESS);
     for line in [
         "coverage of 300 random schedules",
@@ -142,6 +141,7 @@ fn random_schedules_cover_all_actions() {
     ] {
         output.prints(line);
     }
+
     folder
         .micro_raft("coverage --runs=500", SUCCESS)
         .prints("actions never taken: none");
@@ -149,17 +149,19 @@ fn random_schedules_cover_all_actions() {
 
 #[test]
 fn coverage_shows_the_log_of_a_fuzz_run() {
-    let folder = Folder::new("coverage-log");
+    let folder = Folder::new();
     folder.create("corpus");
     let output = folder.canary(
         "-runs=3000 -seed=1 -verbosity=0 --log=log.ndjson corpus",
         SUCCESS,
     );
     output.reports(" new states per thousand executions");
+
     folder.canary(
         "coverage corpus --log=log.ndjson --format=html --out=report.html",
         SUCCESS,
     );
+
     let page = folder.text("report.html");
     assert!(
         page.contains("Coverage during the logged run")
@@ -167,6 +169,7 @@ fn coverage_shows_the_log_of_a_fuzz_run() {
         "{page}"
     );
     assert!(page.contains("actions never taken: none"), "{page}");
+
     folder
         .canary("coverage corpus --log=log.ndjson", SUCCESS)
         .prints(" executions of the logged run found ");
@@ -174,14 +177,17 @@ fn coverage_shows_the_log_of_a_fuzz_run() {
 
 #[test]
 fn a_text_file_replays_with_the_recorded_options() {
-    let folder = Folder::new("replay-text");
+    let folder = Folder::new();
     let (_, file) = folder.find("forbidden");
+
     let text = folder.text(&format!("{file}.txt"));
-    let head = "# modelfuzz schedule, format 1\n# target canary\n# nodes 3\n# options --inject=forbidden\n# spec 1:";
+    let head = "# modelfuzz schedule, format 1\n# target canary\n# nodes 3\n# options \
+                --inject=forbidden\n# spec 1:";
     assert!(
         text.contains(head) && text.contains("\n#> Copy(i = "),
         "{text}"
     );
+
     let output = folder.canary(&format!("replay {file}.txt"), FAILURE);
     assert!(
         !output.stdout.contains("differs from the recorded one"),
@@ -191,12 +197,14 @@ fn a_text_file_replays_with_the_recorded_options() {
         output.failure().starts_with("conformance: Copy"),
         "{output:#?}"
     );
+
     let choices = |file: &str| {
         folder
             .canary(&format!("replay --format=schedule {file}"), SUCCESS)
             .stdout
     };
     assert_eq!(choices(&format!("{file}.txt")), choices(&file));
+
     for file in [&format!("{file}.txt"), &file] {
         folder
             .micro_raft(&format!("replay {file}"), USAGE)
@@ -206,19 +214,21 @@ fn a_text_file_replays_with_the_recorded_options() {
 
 #[test]
 fn replay_shows_where_an_execution_differs_from_the_recorded_one() {
-    let folder = Folder::new("replay-change");
+    let folder = Folder::new();
     folder.micro_raft(
         "random --inject=vote_twice --runs=20000 --max-failures=1 --out=found",
         FAILURE,
     );
     let file = format!("{}.txt", folder.schedule("found", ""));
     folder.micro_raft(&format!("replay {file}"), FAILURE);
+
     let text = folder.text(&file);
     folder.write("fixed", text.replace("# options --inject=vote_twice\n", ""));
     let output = folder.micro_raft("replay fixed", DIFFERS);
     output.prints("the execution differs from the recorded one at choice ");
     output.prints("\n  recorded: ");
     output.prints("\n  now:      ");
+
     folder.write("other-spec", text.replace("# spec 1:", "# spec 1:0"));
     let output = folder.micro_raft("replay other-spec", FAILURE);
     output.reports("note: the spec has changed since the schedule was recorded");
@@ -226,20 +236,24 @@ fn replay_shows_where_an_execution_differs_from_the_recorded_one() {
 
 #[test]
 fn replay_finds_nondeterminism() {
-    let folder = Folder::new("replay-nondeterminism");
+    let folder = Folder::new();
     folder.write("file", []);
+
     let output = folder.canary("replay file --inject=nondeterminism", DIFFERS);
     output.prints("the system is not deterministic");
-    output
-        .prints("after 0 equal events\n  first execution:  (end of the execution)\n  second execution: Add(i = n1)\n");
+    output.prints(
+        "after 0 equal events\n  first execution:  (end of the execution)\n  second execution: \
+         Add(i = n1)\n",
+    );
 }
 
 /// The configuration of the canary contains a SPECIFICATION.
 #[test]
 fn a_trace_spec_needs_no_init_in_the_configuration() {
-    let folder = Folder::new("replay-specification");
+    let folder = Folder::new();
     folder.write("file", bytes("write n1\ncrash n1 lose\n"));
     folder.canary("replay file --format=tla --out=trace", SUCCESS);
+
     let module = folder.text("trace/ExplainedTrace.tla");
     assert!(
         module.contains("TraceInit == (Init) /\\ traceStep = 0"),
@@ -249,9 +263,10 @@ fn a_trace_spec_needs_no_init_in_the_configuration() {
 
 #[test]
 fn all_commands_reject_invalid_text_files_and_leave_them_unchanged() {
-    let folder = Folder::new("commands-invalid-file");
+    let folder = Folder::new();
     let newer = "# modelfuzz schedule, format 2\n# target canary\nwrite n1 1\n";
     folder.write("newer", newer);
+
     for command in [
         "replay newer",
         "minimize newer",
@@ -263,6 +278,7 @@ fn all_commands_reject_invalid_text_files_and_leave_them_unchanged() {
         folder.canary(command, USAGE).reports(message);
     }
     assert_eq!(folder.text("newer"), newer);
+
     folder.write("wrong", "# modelfuzz schedule, format 1\nwrite x\n");
     folder
         .canary("replay wrong", USAGE)

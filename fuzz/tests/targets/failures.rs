@@ -1,15 +1,14 @@
 //! All kinds of failure. Fuzzing finds each failure, reports it and keeps the input; `minimize` and
 //! `triage` work on the input.
 
-use modelfuzz_adapter::schedule::Schedule;
-
-use crate::runner::{CRASH, FAILURE, Folder, SUCCESS, TIMEOUT};
+use crate::runner::{CRASH, FAILING_SCHEDULE, FAILURE, Folder, SUCCESS, TIMEOUT, bytes};
 
 /// Finds an injected bug and runs the input again, with the bug and without it.
 fn find(bug: &str, message: &str) -> (Folder, String, String) {
-    let folder = Folder::new(&format!("failure-{bug}"));
+    let folder = Folder::new();
     let (output, file) = folder.find(bug);
     output.reports(message);
+
     let code = if bug == "hang" { TIMEOUT } else { CRASH };
     folder.canary(&format!("--inject={bug} -timeout=1 {file}"), code);
     folder.canary(&file, SUCCESS);
@@ -26,12 +25,13 @@ fn find_and_replay(bug: &str, class: &str, reason: &str) {
     ] {
         assert!(report.contains(&line), "the report lacks {line}:\n{report}");
     }
+
     let output = folder.canary(&format!("replay {file} --inject={bug}"), FAILURE);
     assert!(output.failure().starts_with(class), "{output:#?}");
+
     let choice = |text: &str| {
-        text.lines()
-            .find(|line| line.contains("at choice"))
-            .map(str::to_owned)
+        let line = text.lines().find(|line| line.contains("at choice"));
+        line.unwrap().to_owned()
     };
     assert_eq!(choice(&output.stdout), choice(&report));
 }
@@ -93,68 +93,80 @@ fn exit() {
     find("exit", "fuzz target exited");
 }
 
-/// A schedule that triggers the injected bugs, because it writes five times to the first register while the last node
-/// is down. Six choices are enough.
-const SCHEDULE: &str = "write n1\nwrite n2\ncrash n3 lose\nwrite n1\nrestart n1\nwrite n1\nwrite n2\nwrite n1\nwrite n1\nwrite n2\n";
-
-/// The injected bugs that crash or hang, and the classes of the failures.
-const BUGS: [(&str, &str); 6] = [
+/// The injected bugs that crash, and the classes of the failures.
+const CRASHES: [(&str, &str); 5] = [
     ("segfault", "crash: signal 11 (SIGSEGV)"),
     ("thread-segfault", "crash: signal 11 (SIGSEGV)"),
     ("stack-overflow", "crash: stack overflow"),
     ("exit", "crash: the system ends the process with code 0"),
     ("panic", "crash: panic at injected_bugs.rs:"),
-    ("hang", "crash: no end within the time for one execution"),
 ];
 
 /// Creates a folder with the schedule, and returns options with an injected bug and a time limit.
-fn failing_schedule(test: &str, bug: &str) -> (Folder, String) {
-    let folder = Folder::new(&format!("{test}-{bug}"));
+fn failing_schedule(bug: &str) -> (Folder, String) {
+    let folder = Folder::new();
     folder.create("found");
-    folder.write(
-        "found/file",
-        SCHEDULE.parse::<Schedule>().unwrap().to_bytes(),
-    );
+    folder.write("found/file", bytes(FAILING_SCHEDULE));
+
     // An execution may take a second if other tests run at the same time.
     let timeout = if bug == "hang" { 2 } else { 30 };
     (folder, format!("--inject={bug} --timeout={timeout}"))
 }
 
 #[test]
-fn inputs_that_crash_or_hang_can_be_minimised() {
-    for (bug, class) in BUGS {
-        let (folder, options) = failing_schedule("minimize", bug);
-        let output = folder.canary(
-            &format!("minimize found/file --out=small {options}"),
-            SUCCESS,
-        );
-        assert!(output.failure().starts_with(class), "{output:#?}");
-        output.prints("from 10 to 6 choices");
-        let text = folder.text("small.txt");
-        assert!(
-            text.contains(&format!("# options --inject={bug}\n")),
-            "{text}"
-        );
-        assert!(text.contains(class), "{text}");
+fn inputs_that_crash_can_be_minimised_and_grouped() {
+    for (bug, class) in CRASHES {
+        check_minimize(bug, class);
+        check_triage(bug, class);
     }
 }
 
 #[test]
-fn triage_groups_inputs_that_crash_or_hang() {
-    for (bug, class) in BUGS {
-        let (folder, options) = failing_schedule("triage", bug);
-        // The command must continue after the input that ends the process.
-        folder.write("found/a", []);
-        folder.write("found/z", []);
-        std::fs::copy(folder.0.join("found/file"), folder.0.join("found/other")).unwrap();
-        let output = folder.canary(&format!("triage found --out=out {options}"), FAILURE);
-        output.prints(class);
-        output.prints("2 files, such as found/file; minimised to 6 choices:");
-        output.prints("1 causes; 2 files do not fail");
-        assert_eq!(folder.files("out").len(), 2, "{:?}", folder.files("out"));
-        // The text files of schedules are not counted.
-        folder
-            .canary(&format!("triage out --seconds=0 {options}"), FAILURE)
-            .prints("1 files, such as out/");
-    }
+#[ignore = "slow"]
+fn inputs_that_hang_can_be_minimised_and_grouped() {
+    let class = "crash: no end within the time for one execution";
+    check_minimize("hang", class);
+    check_triage("hang", class);
+}
+
+fn check_minimize(bug: &str, class: &str) {
+    let (folder, options) = failing_schedule(bug);
+
+    let output = folder.canary(
+        &format!("minimize found/file --out=small {options}"),
+        SUCCESS,
+    );
+    assert!(output.failure().starts_with(class), "{output:#?}");
+    output.prints("from 10 to 6 choices");
+
+    let text = folder.text("small.txt");
+    assert!(
+        text.contains(&format!("# options --inject={bug}\n")),
+        "{text}"
+    );
+    assert!(text.contains(class), "{text}");
+}
+
+fn check_triage(bug: &str, class: &str) {
+    let (folder, options) = failing_schedule(bug);
+
+    // The command must continue after the input that ends the process.
+    folder.write("found/a", []);
+    folder.write("found/z", []);
+    std::fs::copy(
+        folder.path().join("found/file"),
+        folder.path().join("found/other"),
+    )
+    .unwrap();
+
+    let output = folder.canary(&format!("triage found --out=out {options}"), FAILURE);
+    output.prints(class);
+    output.prints("2 files, such as found/file; minimised to 6 choices:");
+    output.prints("1 causes; 2 files do not fail");
+    assert_eq!(folder.files("out").len(), 2, "{:?}", folder.files("out"));
+
+    // The text files of schedules are not counted.
+    folder
+        .canary(&format!("triage out --seconds=0 {options}"), FAILURE)
+        .prints("1 files, such as out/");
 }

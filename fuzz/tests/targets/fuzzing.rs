@@ -6,21 +6,24 @@ use crate::runner::{CRASH, FAILURE, Folder, Output, SUCCESS, USAGE};
 
 #[test]
 fn the_spec_provides_coverage() {
-    let folder = Folder::new("fuzzing-coverage");
+    let folder = Folder::new();
     folder.create("corpus");
     folder.create("no-model");
+
     let output = folder.canary("-runs=20000 -seed=1 corpus", SUCCESS);
     output.reports("INFO: 65536 Extra Counters");
     assert!(
         !output.stderr.contains("no interesting inputs"),
         "{output:#?}"
     );
+
     let statistics = output.statistics();
     assert_eq!(statistics.executions, 20_000);
     assert!(
         statistics.states > 300,
         "the canary has 729 states: {statistics:?}"
     );
+
     let [(set, states), (_, steps), ..] = statistics.counters[..] else {
         panic!("{statistics:?}")
     };
@@ -28,12 +31,14 @@ fn the_spec_provides_coverage() {
         set <= statistics.states && (states, steps) == (1024, 512),
         "{statistics:?}"
     );
+
     let counters: usize = statistics.counters.iter().map(|(set, _)| set).sum();
     let kept = folder.files("corpus").len();
     assert!(
         kept > 200 && kept <= counters,
         "{kept} inputs: {statistics:?}"
     );
+
     let statistics = folder
         .canary("-runs=2000 -seed=1 --no-model no-model", SUCCESS)
         .statistics();
@@ -50,12 +55,13 @@ fn the_spec_provides_coverage() {
 
 #[test]
 fn fewer_counters_keep_fewer_inputs() {
-    let folder = Folder::new("fuzzing-counters");
+    let folder = Folder::new();
     folder.create("corpus");
     let counters = "--state-counters=64 --step-counters=32 --key-counters=8";
     let statistics = folder
         .canary(&format!("-runs=20000 -seed=1 {counters} corpus"), SUCCESS)
         .statistics();
+
     assert_eq!(
         statistics.counters[..2],
         [(64, 64), (32, 32)],
@@ -79,11 +85,12 @@ fn kept(folder: &Folder, coverage: &str) -> usize {
 
 #[test]
 fn coverage_can_be_selected() {
-    let folder = Folder::new("fuzzing-coverage-kinds");
+    let folder = Folder::new();
     assert!(kept(&folder, "none") <= 1);
     assert!(kept(&folder, "model") > 50);
     // Nearly every execution has a new sequence of events.
     assert!(kept(&folder, "events") > 300);
+
     if cfg!(fuzzing) {
         folder.micro_raft("-runs=10 --coverage=code", SUCCESS);
     } else {
@@ -97,7 +104,7 @@ fn coverage_can_be_selected() {
 
 #[test]
 fn only_new_executions_are_checked_against_the_spec() {
-    let folder = Folder::new("fuzzing-check");
+    let folder = Folder::new();
     folder.create("corpus");
     let checked = |arguments: &str| {
         let line = folder.micro_raft(arguments, SUCCESS).statistics().line;
@@ -106,6 +113,7 @@ fn only_new_executions_are_checked_against_the_spec() {
             .find_map(|part| part.strip_suffix(" executions checked against the spec"));
         number.map(|number| number.parse::<usize>().unwrap())
     };
+
     let some = checked("-runs=1500 -seed=1 corpus").unwrap();
     assert!((187..750).contains(&some), "{some} of 1500");
     assert_eq!(
@@ -113,33 +121,28 @@ fn only_new_executions_are_checked_against_the_spec() {
         None,
         "the whole corpus is checked"
     );
+
     assert_eq!(checked("-runs=200 -seed=1 --check=all"), None);
     assert_eq!(checked("-runs=200 -seed=1 --coverage=none"), None);
 }
 
 #[test]
 fn the_novelty_filter_does_not_miss_a_failure() {
-    let folder = Folder::new("fuzzing-novelty-filter");
+    let folder = Folder::new();
     let executions = |check: &str| {
         let arguments = "random --inject=batch_trusted --max-failures=1 --runs=20000 --choices=240";
         let output = folder.micro_raft(&format!("{arguments} --check={check}"), FAILURE);
-        output
-            .stdout
-            .lines()
-            .last()
-            .unwrap()
-            .split(' ')
-            .next()
-            .unwrap()
-            .parse::<usize>()
-            .unwrap()
+        let summary = output.stdout.lines().last().unwrap();
+        let (number, _) = summary.split_once(' ').unwrap();
+        number.parse::<usize>().unwrap()
     };
+
     assert_eq!(executions("new"), executions("all"));
 }
 
 #[test]
 fn symmetry_merges_states() {
-    let folder = Folder::new("fuzzing-symmetry");
+    let folder = Folder::new();
     let states = |option: &str| {
         let output =
             folder.micro_raft(&format!("random --runs=300 --choices=60 {option}"), SUCCESS);
@@ -151,6 +154,7 @@ fn symmetry_merges_states() {
             .to_owned();
         number.trim_start_matches('~').parse::<u64>().unwrap()
     };
+
     let (plain, symmetric) = (states(""), states("--symmetry"));
     assert!(symmetric * 10 < plain * 8, "{symmetric} of {plain}");
     folder.micro_raft("random --runs=1 --nodes=6 --symmetry", USAGE);
@@ -158,7 +162,7 @@ fn symmetry_merges_states() {
 
 #[test]
 fn schedulers_write_schedules_that_replay() {
-    let folder = Folder::new("fuzzing-schedulers");
+    let folder = Folder::new();
     let options = "--inject=stale_append --no-model --oracles=agreement,quorum";
     for (scheduler, out) in [("pct:3", "pct"), ("novelty", "novelty")] {
         let arguments = format!(
@@ -174,18 +178,19 @@ fn schedulers_write_schedules_that_replay() {
 
 #[test]
 fn the_printed_command_repeats_a_failure() {
-    let folder = Folder::new("fuzzing-repeat");
+    let folder = Folder::new();
     let bug = "--inject=duplicates_forgotten";
     let output = folder.micro_raft(
         &format!("random --scheduler=novelty --max-failures=1 --first=7 {bug}"),
         FAILURE,
     );
-    let command = output
+
+    let (_, rest) = output
         .stdout
-        .lines()
-        .find_map(|line| line.split_once("modelfuzz random micro_raft "))
-        .unwrap()
-        .1;
+        .split_once("modelfuzz random micro_raft ")
+        .unwrap();
+    let command = rest.lines().next().unwrap();
+
     assert_eq!(
         folder
             .micro_raft(&format!("random {command}"), FAILURE)
@@ -195,7 +200,8 @@ fn the_printed_command_repeats_a_failure() {
     );
 }
 
-/// The novelty scheduler replaces choices during an execution, so libFuzzer must write the replaced ones.
+/// The novelty scheduler replaces choices during an execution, so libFuzzer must write the replaced
+/// ones.
 #[test]
 fn failures_of_fuzz_runs_replay() {
     for bug in [
@@ -204,9 +210,10 @@ fn failures_of_fuzz_runs_replay() {
         "duplicates_forgotten",
     ] {
         for seed in 1..=2 {
-            let folder = Folder::new(&format!("fuzzing-replay-{bug}-{seed}"));
+            let folder = Folder::new();
             let output =
                 folder.micro_raft(&format!("--inject={bug} -runs=100000 -seed={seed}"), CRASH);
+
             let file = folder.schedule(".", "crash-");
             let replayed = folder.micro_raft(&format!("replay {file} --inject={bug}"), FAILURE);
             assert!(
@@ -219,14 +226,16 @@ fn failures_of_fuzz_runs_replay() {
 
 #[test]
 fn equal_seeds_give_equal_corpora() {
-    let folder = Folder::new("fuzzing-seed");
+    let folder = Folder::new();
     let corpus = |name: &str, option: &str| {
         folder.create(name);
         folder.micro_raft(&format!("-runs=300 -seed=1 {option} {name}"), SUCCESS);
         folder.files(name)
     };
+
     let first = corpus("first", "");
     assert!(first.len() > 20 && first == corpus("second", ""));
+
     // An odd length ends in the middle of a choice.
     let short = corpus("short", "-max_len=101");
     assert!(
@@ -239,18 +248,13 @@ fn equal_seeds_give_equal_corpora() {
 
 #[test]
 fn the_users_flags_win_over_default_flags() {
-    let folder = Folder::new("fuzzing-flags");
+    let folder = Folder::new();
     let limit = |arguments: &str| {
         let output = folder.canary(&format!("-runs=100 {arguments}"), SUCCESS);
-        let last = output
-            .stderr
-            .lines()
-            .rev()
-            .find_map(|line| line.split_once(" lim: "))
-            .unwrap()
-            .1;
+        let (_, last) = output.stderr.rsplit_once(" lim: ").unwrap();
         last.split(' ').next().unwrap().parse::<usize>().unwrap()
     };
+
     assert_eq!(limit(""), 480, "two bytes for each of 240 choices");
     assert_eq!(limit("--choices=20"), 40);
     assert_eq!(limit("-max_len=10"), 10);
@@ -258,15 +262,12 @@ fn the_users_flags_win_over_default_flags() {
 
 #[test]
 fn child_processes_inherit_the_options() {
-    for flags in ["-jobs=2 -workers=2", "-fork=1"] {
-        let folder = Folder::new(&format!(
-            "fuzzing-children{}",
-            flags.split('=').next().unwrap()
-        ));
-        Output::of(&mut folder.command(
-            "canary",
+    for (flags, code) in [("-jobs=2 -workers=2", FAILURE), ("-fork=1", CRASH)] {
+        let folder = Folder::new();
+        folder.canary(
             &format!("--inject=panic {flags} -runs=500000 -seed=1"),
-        ));
+            code,
+        );
         assert!(
             folder
                 .files(".")
@@ -276,7 +277,8 @@ fn child_processes_inherit_the_options() {
             folder.files(".")
         );
     }
-    let folder = Folder::new("fuzzing-children-options");
+
+    let folder = Folder::new();
     let run = |arguments: &str| {
         Output::of(
             folder
@@ -284,6 +286,7 @@ fn child_processes_inherit_the_options() {
                 .env("MODELFUZZ_OPTIONS", "--nodes=5"),
         )
     };
+
     run("-runs=1")
         .with_code(USAGE)
         .reports("no configuration for 5 nodes");
@@ -292,10 +295,12 @@ fn child_processes_inherit_the_options() {
 
 #[test]
 fn libfuzzer_minimises_a_failure() {
-    let folder = Folder::new("fuzzing-minimise");
+    let folder = Folder::new();
     let (_, file) = folder.find("panic");
+
     let flags = "-minimize_crash=1 -runs=3000 -exact_artifact_path=small -seed=2";
-    Output::of(&mut folder.command("canary", &format!("--inject=panic {flags} {file}")));
+    folder.canary(&format!("--inject=panic {flags} {file}"), SUCCESS);
+
     // The bug needs five writes and a crash.
     assert!(
         (12..=16).contains(&folder.size("small")),
@@ -307,12 +312,14 @@ fn libfuzzer_minimises_a_failure() {
 
 #[test]
 fn libfuzzer_merges_a_corpus_by_coverage_of_the_spec() {
-    let folder = Folder::new("fuzzing-merge");
+    let folder = Folder::new();
     folder.canary("random --seeds=seeds --runs=100", SUCCESS);
+
     folder.create("merged");
     folder.canary("-merge=1 merged seeds", SUCCESS);
     let merged = folder.files("merged").len();
     assert!((2..=100).contains(&merged), "{merged} files");
+
     let counters = |corpus: &str| {
         folder
             .canary(&format!("-runs=0 {corpus}"), SUCCESS)
@@ -324,7 +331,7 @@ fn libfuzzer_merges_a_corpus_by_coverage_of_the_spec() {
 
 #[test]
 fn cargo_fuzz_fmt_prints_the_schedule_as_text() {
-    let folder = Folder::new("fuzzing-fmt");
+    let folder = Folder::new();
     let schedule = Schedule(vec![
         Choice::Write {
             node: NodeRef(1),
@@ -333,6 +340,7 @@ fn cargo_fuzz_fmt_prints_the_schedule_as_text() {
         Choice::Heal,
     ]);
     folder.write("file", schedule.to_bytes());
+
     Output::of(
         folder
             .command("canary", "file")
@@ -340,6 +348,7 @@ fn cargo_fuzz_fmt_prints_the_schedule_as_text() {
     )
     .with_code(SUCCESS);
     assert_eq!(folder.text("text"), format!("{schedule}\n"));
+
     assert_eq!(
         folder
             .canary("replay file --format=schedule", SUCCESS)
@@ -350,7 +359,7 @@ fn cargo_fuzz_fmt_prints_the_schedule_as_text() {
 
 #[test]
 fn a_corpus_may_contain_any_file() {
-    let folder = Folder::new("fuzzing-any-file");
+    let folder = Folder::new();
     folder.create("corpus");
     for (name, bytes) in [
         ("empty", vec![]),
@@ -359,6 +368,7 @@ fn a_corpus_may_contain_any_file() {
     ] {
         folder.write(&format!("corpus/{name}"), bytes);
     }
+
     assert_eq!(
         folder
             .canary("-runs=100 corpus", SUCCESS)
@@ -369,13 +379,14 @@ fn a_corpus_may_contain_any_file() {
 }
 
 #[test]
-#[ignore = "slow: run by .ci/nightly"]
+#[ignore = "slow"]
 fn a_corpus_may_have_fifty_thousand_files() {
-    let folder = Folder::new("fuzzing-large-corpus");
+    let folder = Folder::new();
     folder.canary("random --seeds=corpus --runs=50000 --choices=8", SUCCESS);
     let files = folder.files("corpus");
     assert!(files.len() > 45_000, "{} files", files.len());
-    let read = |file: &String| std::fs::read(folder.0.join("corpus").join(file)).unwrap();
+
+    let read = |file: &String| std::fs::read(folder.path().join("corpus").join(file)).unwrap();
     let before: Vec<Vec<u8>> = files.iter().map(read).collect();
     assert!(
         folder
@@ -384,10 +395,12 @@ fn a_corpus_may_have_fifty_thousand_files() {
             .executions
             >= 50_000
     );
+
     folder.create("merged");
     folder.canary("-set_cover_merge=1 merged corpus", SUCCESS);
     let merged = folder.files("merged").len();
     assert!(merged > 100 && merged < 12_500, "{merged} files");
+
     folder.canary("coverage corpus", SUCCESS).prints("states");
     folder
         .canary("triage corpus --seconds=1", SUCCESS)

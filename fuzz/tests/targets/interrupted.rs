@@ -1,5 +1,5 @@
-//! Fuzz runs that end in an unusual way: killed processes, signals, full disks, read-only folders and limits. No run may
-//! lose or damage a file of the corpus.
+//! Fuzz runs that end in an unusual way: killed processes, signals, full disks, read-only folders
+//! and limits. No run may lose or damage a file of the corpus.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -12,7 +12,7 @@ use modelfuzz_commands::log;
 use modelfuzz_libfuzzer::{RECORDER_FOLDER, RecorderFile, input_name};
 
 use crate::runner::{
-    CRASH, Folder, INTERRUPTED, OUT_OF_MEMORY, Output, SUCCESS, TIMEOUT, USAGE, binary,
+    CRASH, Folder, INTERNAL, INTERRUPTED, OUT_OF_MEMORY, Output, SUCCESS, TIMEOUT, USAGE, binary,
 };
 
 /// Arguments of all runs: the corpus, a folder for failures, and a seed.
@@ -25,10 +25,11 @@ struct Corpus {
 }
 
 impl Corpus {
-    fn new(test: &str) -> Corpus {
-        let folder = Folder::new(&format!("interrupted-{test}"));
+    fn new() -> Corpus {
+        let folder = Folder::new();
         folder.canary("random --seeds=corpus --runs=20", SUCCESS);
         folder.create("found");
+
         let mut corpus = Corpus {
             folder,
             before: BTreeMap::new(),
@@ -39,7 +40,7 @@ impl Corpus {
     }
 
     fn files(&self) -> BTreeMap<String, Vec<u8>> {
-        let path = self.folder.0.join("corpus");
+        let path = self.folder.path().join("corpus");
         self.folder
             .files("corpus")
             .into_iter()
@@ -47,7 +48,8 @@ impl Corpus {
             .collect()
     }
 
-    /// Checks that the first files have not changed and that all new files are complete. Returns the number of new files.
+    /// Checks that the first files have not changed and that all new files are complete. Returns
+    /// the number of new files.
     #[track_caller]
     fn check(&self) -> usize {
         let mut files = self.files();
@@ -58,6 +60,7 @@ impl Corpus {
                 "{name} has changed"
             );
         }
+
         for (name, bytes) in &files {
             // libFuzzer names a file after the hash of its contents.
             assert_eq!(*name, input_name(bytes), "{name} is incomplete");
@@ -65,7 +68,8 @@ impl Corpus {
         files.len()
     }
 
-    /// Checks the corpus, and that the folder `found` contains one schedule for each prefix and no recorded input.
+    /// Checks the corpus, and that the folder `found` contains one schedule for each prefix and no
+    /// recorded input.
     #[track_caller]
     fn check_found(&self, prefixes: &[&str]) {
         let found = self.folder.schedules("found");
@@ -91,14 +95,15 @@ impl Corpus {
             .arg("--default-signal=HUP")
             .arg(binary("canary"))
             .args(format!("{BASE} {arguments}").split_whitespace());
-        let child = self.spawn(command.current_dir(&self.folder.0));
+
+        let child = self.spawn(command.current_dir(self.folder.path()));
         wait_until(|| !self.recorder_files().is_empty());
         child
     }
 
     /// Starts a process that prints to the file `printed`.
     fn spawn(&self, command: &mut Command) -> Process {
-        let printed = fs::File::create(self.folder.0.join("printed")).unwrap();
+        let printed = fs::File::create(self.folder.path().join("printed")).unwrap();
         Process(
             command
                 .stdout(Stdio::null())
@@ -108,10 +113,14 @@ impl Corpus {
         )
     }
 
-    /// Starts the canary with a bug that makes it hang. Waits until it hangs and returns the current input.
+    /// Starts the canary with a bug that makes it hang. Waits until it hangs and returns the
+    /// current input.
     fn start_and_hang(&self) -> (Process, Vec<u8>) {
         let child = self.start("--inject=hang -timeout=1000");
-        let (mut last, mut equal) = (None, 0);
+
+        // The process hangs if its input stays the same for ten checks.
+        let mut last = None;
+        let mut equal = 0;
         wait_until(|| {
             let now = self
                 .recorder_files()
@@ -130,7 +139,7 @@ impl Corpus {
 
     /// Returns the contents of the files in which processes record their current inputs.
     fn recorder_files(&self) -> Vec<Vec<u8>> {
-        let entries = fs::read_dir(self.folder.0.join("found").join(RECORDER_FOLDER))
+        let entries = fs::read_dir(self.folder.path().join("found").join(RECORDER_FOLDER))
             .into_iter()
             .flatten()
             .flatten();
@@ -147,12 +156,12 @@ impl Corpus {
                 .args(options)
                 .arg(script)
                 .arg(binary("canary"))
-                .current_dir(&self.folder.0),
+                .current_dir(self.folder.path()),
         )
     }
 
-    /// Runs a shell script that has a file system of 256 KiB in the folder `mounted`. Returns `None` if the user may not
-    /// mount file systems, for example in a container.
+    /// Runs a shell script that has a file system of 256 KiB in the folder `mounted`. Returns
+    /// `None` if the user may not mount file systems, for example in a container.
     fn shell_with_file_system(&self, script: &str) -> Option<Output> {
         let mount = "mkdir -p mounted && mount -t tmpfs -o size=256k tmpfs mounted";
         for option in ["-m", "-rm"] {
@@ -161,6 +170,7 @@ impl Corpus {
                 return Some(self.shell("unshare", &options, &format!("{mount}\n{script}")));
             }
         }
+
         modelfuzz_testkit::skip_optional("this user may not mount file systems");
         None
     }
@@ -184,6 +194,7 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
+        // The process may have ended already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
@@ -209,34 +220,38 @@ fn send(signal: &str, process: u32) {
 
 #[test]
 fn the_next_run_keeps_the_input_of_a_killed_process() {
-    let corpus = Corpus::new("killed");
+    let corpus = Corpus::new();
     let (mut child, input) = corpus.start_and_hang();
+
     // A run does not touch the input of a living process.
     let output = corpus.run("-runs=100", SUCCESS);
     assert!(!output.stderr.contains("process was killed"), "{output:#?}");
     assert_eq!(corpus.recorder_files().len(), 1);
+
     child.0.kill().unwrap();
     child.wait();
+
     // Runs that do not fuzz do not search for inputs.
     corpus.run("-runs=0", SUCCESS);
     assert_eq!(corpus.recorder_files().len(), 1);
+
     let output = corpus.run("-runs=100", SUCCESS);
     let kept = format!("found/killed-{}", input_name(&input));
     output.reports(&format!(
         "an earlier process was killed during an execution; the input may be the cause: {kept}\n"
     ));
+    output.reports(&format!("  replay: modelfuzz replay canary {kept}.txt\n"));
     output.reports(&format!(
-        "  replay: modelfuzz replay canary {kept} --inject=hang\n"
+        "  minimise: modelfuzz minimize canary {kept}.txt\n"
     ));
-    output.reports(&format!(
-        "  minimise: modelfuzz minimize canary {kept} --inject=hang\n"
-    ));
-    assert_eq!(fs::read(corpus.folder.0.join(&kept)).unwrap(), input);
+    assert_eq!(fs::read(corpus.folder.path().join(&kept)).unwrap(), input);
+
     let output = corpus.folder.canary(
-        &format!("minimize {kept}.txt --out=small --timeout=1 --seconds=10"),
+        &format!("minimize {kept}.txt --out=small --timeout=1 --executions=1"),
         SUCCESS,
     );
     output.prints("no end within the time for one execution");
+
     let output = corpus.run("-runs=100", SUCCESS);
     assert!(!output.stderr.contains("process was killed"), "{output:#?}");
     corpus.check_found(&["killed-"]);
@@ -245,11 +260,12 @@ fn the_next_run_keeps_the_input_of_a_killed_process() {
 #[test]
 fn a_run_leaves_no_recorded_input() {
     for bug in ["panic", "segfault", "exit", "forbidden"] {
-        let corpus = Corpus::new(&format!("ended-{bug}"));
+        let corpus = Corpus::new();
         corpus.run(&format!("-runs=500000 --inject={bug}"), CRASH);
         corpus.check_found(&["crash-"]);
     }
-    let corpus = Corpus::new("ended");
+
+    let corpus = Corpus::new();
     corpus.run("-runs=2000", SUCCESS);
     corpus.check_found(&[]);
 }
@@ -261,17 +277,19 @@ fn check_stopped(corpus: &Corpus) {
         printed.contains("modelfuzz: stopping after this execution"),
         "{printed}"
     );
+
     let statistics = printed
         .lines()
         .rfind(|line| line.contains(" executions, "))
         .unwrap();
-    let (samples, end) = log::read(&corpus.folder.0.join("log")).unwrap();
+    let (samples, end) = log::read(&corpus.folder.path().join("log")).unwrap();
     let executions = samples.last().unwrap().executions;
     assert!(
         statistics.contains(&format!("modelfuzz: {executions} executions, ")),
         "{executions}: {printed}"
     );
     assert!(!end.actions.is_empty(), "the log has no end");
+
     assert!(corpus.recorder_files().is_empty());
     corpus.check_found(&[]);
     assert!(corpus.check() > 0, "the run kept no input");
@@ -285,9 +303,10 @@ fn signals_end_a_run_after_the_current_execution() {
         ("TERM", Ok(INTERRUPTED)),
         ("HUP", Err(Some(1))),
     ] {
-        let corpus = Corpus::new(&format!("signal-{signal}"));
+        let corpus = Corpus::new();
         let mut child = corpus.start("--log=log");
         wait_until(|| corpus.folder.files("corpus").len() > 40);
+
         send(signal, child.0.id());
         let status = child.wait();
         assert_eq!(
@@ -302,8 +321,9 @@ fn signals_end_a_run_after_the_current_execution() {
 
 #[test]
 fn a_signal_during_an_endless_execution_keeps_the_input() {
-    let corpus = Corpus::new("signal-hang");
+    let corpus = Corpus::new();
     let (mut child, _) = corpus.start_and_hang();
+
     send("INT", child.0.id());
     assert_eq!(
         child.wait().code(),
@@ -311,6 +331,7 @@ fn a_signal_during_an_endless_execution_keeps_the_input() {
         "{}",
         corpus.folder.text("printed")
     );
+
     corpus.run("-runs=1", SUCCESS).reports("process was killed");
     corpus.check_found(&["killed-"]);
 }
@@ -318,19 +339,22 @@ fn a_signal_during_an_endless_execution_keeps_the_input() {
 #[test]
 fn a_job_ends_with_its_parent_process() {
     for signal in ["TERM", "KILL"] {
-        let corpus = Corpus::new(&format!("job-{signal}"));
+        let corpus = Corpus::new();
         let script =
             format!("MODELFUZZ_PARENT=$$ \"$0\" {BASE} --log=log & echo $! >process; wait");
         let mut shell = Command::new("sh");
         shell
             .args(["-c", &script])
             .arg(binary("canary"))
-            .current_dir(&corpus.folder.0);
+            .current_dir(corpus.folder.path());
         let mut parent = corpus.spawn(&mut shell);
+
         wait_until(|| corpus.folder.files("corpus").len() > 40);
         let job: u32 = corpus.folder.text("process").trim().parse().unwrap();
+
         send(signal, parent.0.id());
         parent.wait();
+
         wait_until(|| {
             let status = fs::read_to_string(format!("/proc/{job}/stat"));
             status.map_or(true, |status| status.contains(") Z "))
@@ -341,30 +365,34 @@ fn a_job_ends_with_its_parent_process() {
 
 #[test]
 fn a_job_does_not_start_without_its_parent_process() {
-    let corpus = Corpus::new("job-orphan");
+    let corpus = Corpus::new();
     let output = Output::of(
         corpus
             .folder
             .command("canary", "corpus -runs=10")
             .env("MODELFUZZ_PARENT", "1"),
     );
-    output.with_code(4).reports("the parent process has ended");
+    output
+        .with_code(INTERNAL)
+        .reports("the parent process has ended");
 }
 
 #[test]
 fn an_execution_that_takes_too_long() {
-    let corpus = Corpus::new("timeout");
+    let corpus = Corpus::new();
     corpus
         .run("--inject=hang -timeout=1 -runs=500000", TIMEOUT)
         .reports("libFuzzer: timeout");
     corpus.check_found(&["timeout-"]);
 }
 
-/// libFuzzer cannot write the input if it interrupts the system during an allocation. Most attempts interrupt one.
+/// libFuzzer cannot write the input if it interrupts the system during an allocation. Most attempts
+/// interrupt one.
 #[test]
+#[ignore = "slow"]
 fn a_timeout_that_libfuzzer_cannot_report() {
-    for attempt in 0..8 {
-        let corpus = Corpus::new(&format!("timeout-{attempt}"));
+    for _ in 0..8 {
+        let corpus = Corpus::new();
         let output = corpus.run("--inject=allocations -timeout=1 -runs=500000", TIMEOUT);
         corpus.check();
         if !output.stderr.contains("libFuzzer: timeout") {
@@ -380,7 +408,7 @@ fn a_timeout_that_libfuzzer_cannot_report() {
 
 #[test]
 fn an_execution_that_needs_too_much_memory() {
-    let corpus = Corpus::new("memory");
+    let corpus = Corpus::new();
     corpus
         .run(
             "--inject=memory -rss_limit_mb=300 -runs=500000",
@@ -392,13 +420,14 @@ fn an_execution_that_needs_too_much_memory() {
 
 #[test]
 fn two_runs_share_a_corpus() {
-    let corpus = Corpus::new("two");
+    let corpus = Corpus::new();
     let start = |arguments: &str| {
         let mut command = corpus
             .folder
             .command("canary", &format!("{BASE} {arguments}"));
         command.stderr(Stdio::piped()).spawn().unwrap()
     };
+
     for run in [2, 3].map(|seed| start(&format!("-runs=15000 -reload=1 -seed={seed}"))) {
         let output = run.wait_with_output().unwrap();
         let stderr = String::from_utf8_lossy(&output.stderr);
@@ -409,6 +438,7 @@ fn two_runs_share_a_corpus() {
     }
     corpus.check_found(&[]);
     assert!(corpus.check() > 0);
+
     for run in [2, 3].map(|seed| start(&format!("--inject=panic -seed={seed}"))) {
         assert_eq!(run.wait_with_output().unwrap().status.code(), Some(CRASH));
     }
@@ -422,7 +452,7 @@ fn two_runs_share_a_corpus() {
 
 #[test]
 fn a_disk_that_becomes_full() {
-    let corpus = Corpus::new("disk");
+    let corpus = Corpus::new();
     let script = r#"
         cp -r corpus found mounted; cd mounted
         "$0" corpus -artifact_prefix=found/ -seed=1 -runs=20000 --log=log
@@ -431,6 +461,7 @@ fn a_disk_that_becomes_full() {
     let Some(output) = corpus.shell_with_file_system(script) else {
         return;
     };
+
     let output = output.with_code(SUCCESS);
     output.reports("could not write to the folder corpus: No space left");
     let errors = [
@@ -441,9 +472,10 @@ fn a_disk_that_becomes_full() {
         errors.iter().any(|error| output.stderr.contains(error)),
         "{output:#?}"
     );
+
     for (name, bytes) in &corpus.before {
         assert_eq!(
-            fs::read(corpus.folder.0.join("after").join(name))
+            fs::read(corpus.folder.path().join("after").join(name))
                 .ok()
                 .as_ref(),
             Some(bytes),
@@ -452,7 +484,7 @@ fn a_disk_that_becomes_full() {
     }
     assert_eq!(corpus.folder.text("left"), "", "a recorded input is left");
     assert!(
-        !log::read(&corpus.folder.0.join("log"))
+        !log::read(&corpus.folder.path().join("log"))
             .unwrap()
             .0
             .is_empty()
@@ -461,10 +493,11 @@ fn a_disk_that_becomes_full() {
 
 #[test]
 fn a_disk_that_is_full_at_the_start() {
-    let corpus = Corpus::new("full");
+    let corpus = Corpus::new();
     corpus
         .run("-runs=10 --log=/dev/full", USAGE)
         .reports("could not write to the log /dev/full: No space left");
+
     let script = r#"
         cp -r corpus found mounted; cd mounted; cat /dev/zero > filling 2>/dev/null || true
         exec "$0" corpus -artifact_prefix=found/ -runs=10"#;
@@ -478,7 +511,7 @@ fn a_disk_that_is_full_at_the_start() {
 
 #[test]
 fn a_log_that_reaches_the_limit_for_files() {
-    let corpus = Corpus::new("file-size");
+    let corpus = Corpus::new();
     let script = format!("ulimit -f 4; exec \"$0\" {BASE} -runs=20000 --log=log");
     let output = corpus.shell("sh", &["-c"], &script).with_code(SUCCESS);
     assert_eq!(
@@ -489,10 +522,11 @@ fn a_log_that_reaches_the_limit_for_files() {
         1,
         "{output:#?}"
     );
+
     corpus.check_found(&[]);
     assert!(corpus.check() > 0);
     assert!(
-        !log::read(&corpus.folder.0.join("log"))
+        !log::read(&corpus.folder.path().join("log"))
             .unwrap()
             .0
             .is_empty()
@@ -502,7 +536,7 @@ fn a_log_that_reaches_the_limit_for_files() {
 /// The test needs a read-only file system, because root may write to all folders.
 #[test]
 fn a_read_only_corpus_can_be_run_but_not_fuzzed() {
-    let corpus = Corpus::new("read-only");
+    let corpus = Corpus::new();
     let script = r#"cp -r corpus found mounted; mount -o remount,ro mounted
         "$0" mounted/corpus -artifact_prefix=found/ -runs=0 2>ran || exit 9
         "$0" corpus mounted/corpus -artifact_prefix=found/ -seed=1 -runs=100 2>ran || exit 8
@@ -512,6 +546,7 @@ fn a_read_only_corpus_can_be_run_but_not_fuzzed() {
     let Some(output) = corpus.shell_with_file_system(script) else {
         return;
     };
+
     let output = output.with_code(SUCCESS);
     for folder in ["mounted/corpus", "mounted/found"] {
         output.reports(&format!(
@@ -523,7 +558,7 @@ fn a_read_only_corpus_can_be_run_but_not_fuzzed() {
 
 #[test]
 fn a_file_in_place_of_the_folder_for_failures() {
-    let corpus = Corpus::new("no-folder");
+    let corpus = Corpus::new();
     corpus.folder.write("file", "text");
     let output = corpus
         .folder

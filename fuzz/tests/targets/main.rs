@@ -4,16 +4,17 @@
 
 #![allow(
     clippy::unwrap_used,
-    clippy::panic,
     clippy::disallowed_methods,
     reason = "a test panics when it fails"
 )]
 
 mod commands;
+mod exit_codes;
 mod failures;
 mod fuzzing;
 mod interrupted;
 mod runner;
+mod security;
 #[cfg(feature = "shared_library")]
 mod shared_library;
 mod systems;

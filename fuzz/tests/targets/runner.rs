@@ -4,11 +4,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use modelfuzz_adapter::schedule::Schedule;
+use tempfile::TempDir;
+
 /// Exit codes of commands.
 pub const SUCCESS: i32 = 0;
 pub const FAILURE: i32 = 1;
 pub const USAGE: i32 = 2;
 pub const DIFFERS: i32 = 3;
+pub const INTERNAL: i32 = 4;
+pub const OUTPUT_CLOSED: i32 = 141;
 
 /// Exit codes of libFuzzer.
 pub const TIMEOUT: i32 = 70;
@@ -16,8 +21,13 @@ pub const OUT_OF_MEMORY: i32 = 71;
 pub const INTERRUPTED: i32 = 72;
 pub const CRASH: i32 = 77;
 
+/// A schedule that triggers the fatal bugs of `canary`: it writes five times to the first register
+/// while the last node is down. Six choices are enough.
+pub const FAILING_SCHEDULE: &str = "write n1\nwrite n2\ncrash n3 lose\nwrite n1\nrestart \
+                                    n1\nwrite n1\nwrite n2\nwrite n1\nwrite n1\nwrite n2\n";
+
 /// A temporary folder for one test. It is removed at the end, unless the test fails.
-pub struct Folder(pub PathBuf);
+pub struct Folder(TempDir);
 
 /// The result of a process.
 #[derive(Debug)]
@@ -28,12 +38,16 @@ pub struct Output {
 }
 
 impl Folder {
-    /// Creates an empty folder. Each test needs its own name.
-    pub fn new(test: &str) -> Folder {
-        let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);
-        let _ = fs::remove_dir_all(&path);
-        fs::create_dir_all(&path).unwrap();
-        Folder(path)
+    pub fn new() -> Folder {
+        Folder(tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap())
+    }
+
+    pub fn path(&self) -> &Path {
+        self.0.path()
+    }
+
+    pub fn has(&self, name: &str) -> bool {
+        self.path().join(name).exists()
     }
 
     /// Creates a command that runs a target in this folder. Spaces separate the arguments.
@@ -41,8 +55,7 @@ impl Folder {
         let mut command = Command::new(binary(target));
         command
             .args(arguments.split_whitespace())
-            .current_dir(&self.0);
-        command
+            .current_dir(self.path())
             .env_remove("MODELFUZZ_OPTIONS")
             .env("RUST_BACKTRACE", "0");
         command
@@ -66,16 +79,19 @@ impl Folder {
         self.run("micro_raft", arguments, code)
     }
 
-    /// Fuzzes `canary` until an injected bug is found. Returns the output and the name of the file with the input.
+    /// Fuzzes `canary` until an injected bug is found. Returns the output and the name of the file
+    /// with the input.
     #[track_caller]
     pub fn find(&self, bug: &str) -> (Output, String) {
-        let (prefix, code) = if bug == "hang" {
-            ("timeout-", TIMEOUT)
+        // A loaded machine may stop a process for a second, so only the hang gets a short timeout.
+        let (prefix, code, timeout) = if bug == "hang" {
+            ("timeout-", TIMEOUT, 1)
         } else {
-            ("crash-", CRASH)
+            ("crash-", CRASH, 60)
         };
+
         let output = self.canary(
-            &format!("--inject={bug} -runs=500000 -timeout=1 -verbosity=0 -seed=1"),
+            &format!("--inject={bug} -runs=500000 -timeout={timeout} -verbosity=0 -seed=1"),
             code,
         );
         (output, self.schedule(".", prefix))
@@ -83,27 +99,27 @@ impl Folder {
 
     /// Creates a folder in this folder.
     pub fn create(&self, name: &str) {
-        fs::create_dir(self.0.join(name)).unwrap();
+        fs::create_dir(self.path().join(name)).unwrap();
     }
 
     /// Writes a file.
     pub fn write(&self, name: &str, bytes: impl AsRef<[u8]>) {
-        fs::write(self.0.join(name), bytes).unwrap();
+        fs::write(self.path().join(name), bytes).unwrap();
     }
 
     /// Reads a text file.
     pub fn text(&self, name: &str) -> String {
-        fs::read_to_string(self.0.join(name)).unwrap()
+        fs::read_to_string(self.path().join(name)).unwrap()
     }
 
     /// Returns the size of a file in bytes.
     pub fn size(&self, name: &str) -> u64 {
-        fs::metadata(self.0.join(name)).unwrap().len()
+        fs::metadata(self.path().join(name)).unwrap().len()
     }
 
     /// Returns the names of the files in a folder, in order.
     pub fn files(&self, folder: &str) -> Vec<String> {
-        let entries = fs::read_dir(self.0.join(folder)).unwrap();
+        let entries = fs::read_dir(self.path().join(folder)).unwrap();
         let mut names: Vec<String> = entries
             .map(|entry| entry.unwrap().file_name().into_string().unwrap())
             .collect();
@@ -132,6 +148,7 @@ impl Folder {
             1,
             "expected one file {prefix}* in {folder}, which contains {names:?}"
         );
+
         if folder == "." {
             found[0].clone()
         } else {
@@ -142,9 +159,7 @@ impl Folder {
 
 impl Drop for Folder {
     fn drop(&mut self) {
-        if !std::thread::panicking() {
-            let _ = fs::remove_dir_all(&self.0);
-        }
+        self.0.disable_cleanup(std::thread::panicking());
     }
 }
 
@@ -185,7 +200,8 @@ impl Output {
         );
     }
 
-    /// Returns the class of the first failure that was printed or reported. The class is empty if there is no failure.
+    /// Returns the class of the first failure that was printed or reported. The class is empty if
+    /// there is no failure.
     pub fn failure(&self) -> &str {
         let mut lines = self.stdout.lines().chain(self.stderr.lines());
         lines
@@ -201,15 +217,17 @@ impl Output {
             .lines()
             .rfind(|line| line.starts_with("modelfuzz: ") && line.contains(" executions, "));
         let line = line.unwrap_or_else(|| panic!("no statistics: {self:#?}"));
-        let numbers = line
-            .split([' ', ','])
-            .filter_map(|word| word.parse().ok())
-            .collect::<Vec<usize>>();
-        let pair = |word: &str| {
-            word.split_once('/')
-                .and_then(|(one, other)| Some((one.parse().ok()?, other.parse().ok()?)))
-        };
-        let counters = line.split([' ', ',']).filter_map(pair).collect();
+
+        let mut numbers = Vec::new();
+        let mut counters = Vec::new();
+        for word in line.split([' ', ',']) {
+            if let Some((set, all)) = word.split_once('/') {
+                counters.push((set.parse().unwrap(), all.parse().unwrap()));
+            } else if let Ok(number) = word.trim_start_matches('~').parse() {
+                numbers.push(number);
+            }
+        }
+
         Statistics {
             executions: numbers[0],
             states: numbers[1],
@@ -228,9 +246,15 @@ pub struct Statistics {
     pub states: usize,
     /// The number of different steps of the spec.
     pub steps: usize,
-    /// For states, steps and coverage keys: the number of libFuzzer counters that were set, and the number of counters.
+    /// For states, steps and coverage keys: the number of libFuzzer counters that were set, and the
+    /// number of counters.
     pub counters: Vec<(usize, usize)>,
     pub line: String,
+}
+
+/// Converts a schedule from text to bytes.
+pub fn bytes(schedule: &str) -> Vec<u8> {
+    schedule.parse::<Schedule>().unwrap().to_bytes()
 }
 
 pub fn binary(target: &str) -> PathBuf {

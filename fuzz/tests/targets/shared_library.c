@@ -25,6 +25,7 @@ static int32_t trigger_bug(mf_system *s, uint64_t value) {
     size_t start = mf_event(&s->out, 0, 0);
     mf_int(&s->out, (int64_t)value);
     mf_end(&s->out, start);
+
     switch (BUG) {
     case ABORT:
         abort();
@@ -77,29 +78,48 @@ int32_t mf_apply(mf_system *s, const mf_step *steps, size_t count) {
 }
 
 const uint64_t *mf_take(mf_system *s, size_t *words) {
-    if (BUG == NULL_WORDS && s->out.length)
-        return *words = s->out.length, mf_clear(&s->out), NULL;
+    if (BUG == NULL_WORDS && s->out.length) {
+        *words = s->out.length;
+        mf_clear(&s->out);
+        return NULL;
+    }
     return mf_hand_out(&s->out, &s->told, words);
 }
+
 uint32_t mf_accepts(mf_system *s, uint8_t node) {
-    return (void)s, node == 0 ? MF_WRITES : 0;
+    (void)s;
+    return node == 0 ? MF_WRITES : 0;
 }
+
 const uint64_t *mf_describe(mf_system *s, const void *bytes, uint32_t length, size_t *words) {
-    return (void)s, (void)bytes, (void)length, *words = 0, NULL;
+    (void)s;
+    (void)bytes;
+    (void)length;
+    *words = 0;
+    return NULL;
 }
+
 uint64_t mf_digest(mf_system *s) {
     static uint64_t calls; /* the digest depends on earlier calls, which is a bug */
-    return (void)s, BUG == DIGEST ? ++calls : 0;
+    (void)s;
+    return BUG == DIGEST ? ++calls : 0;
 }
+
 const char *mf_check(mf_system *s) {
     return BUG == CHECK && s->told.length ? "a < b\na is 3, b is 2" : NULL;
 }
+
 const char *mf_error(mf_system *s) {
     return s ? "assertion failed\nat line 3" : "out of licences";
 }
+
 void mf_reset(mf_system *s) {
-    mf_clear(&s->out), mf_clear(&s->told);
+    mf_clear(&s->out);
+    mf_clear(&s->told);
 }
+
 void mf_destroy(mf_system *s) {
-    mf_free(&s->out), mf_free(&s->told), free(s);
+    mf_free(&s->out);
+    mf_free(&s->told);
+    free(s);
 }

@@ -1,12 +1,13 @@
-//! The target `shared_library`, which runs systems in shared libraries: a correct library, and libraries with bugs.
+//! The target `shared_library`, which runs systems in shared libraries: a correct library, and
+//! libraries with bugs.
 
 use std::process::Command;
 
 use crate::runner::{CRASH, DIFFERS, FAILURE, Folder, Output, SUCCESS, TIMEOUT, USAGE, repository};
 
 /// The bugs of `shared_library.c`. Each one is a macro with its index as value.
-const BUGS: &str = "NONE VERSION NO_SCHEMA SCHEMA CREATE ABORT SEGFAULT LOOP APPLY JUNK CUT NAME OTHER_NODE DEEP NULL_WORDS \
-    CHECK EXIT TO_NOBODY TO_ITSELF DIGEST";
+const BUGS: &str = "NONE VERSION NO_SCHEMA SCHEMA CREATE ABORT SEGFAULT LOOP APPLY JUNK CUT NAME \
+                    OTHER_NODE DEEP NULL_WORDS CHECK EXIT TO_NOBODY TO_ITSELF DIGEST";
 
 const SPEC: &str = "---- MODULE Any ----
 EXTENDS Naturals
@@ -38,17 +39,15 @@ fn compile(folder: &Folder, source: &str, macros: &[String]) {
         .arg(repository("sdk/c"))
         .arg(repository(source))
         .args(macros)
-        .current_dir(&folder.0);
+        .current_dir(folder.path());
     Output::of(&mut command).with_code(0);
 }
 
 /// Runs a command on a library with a bug.
 #[track_caller]
 fn run(bug: &str, arguments: &str, code: i32) -> (Folder, Output) {
-    let folder = Folder::new(&format!(
-        "library-{bug}-{}",
-        arguments.split(' ').next().unwrap()
-    ));
+    let folder = Folder::new();
+
     let mut macros: Vec<String> = BUGS
         .split(' ')
         .enumerate()
@@ -58,6 +57,7 @@ fn run(bug: &str, arguments: &str, code: i32) -> (Folder, Output) {
     compile(&folder, "fuzz/tests/targets/shared_library.c", &macros);
     folder.write("Any.tla", SPEC);
     folder.write("Any.cfg", CONFIG);
+
     let output = folder.run(
         "shared_library",
         &format!("{arguments} --library=libsystem.so --spec=Any.tla"),
@@ -68,29 +68,35 @@ fn run(bug: &str, arguments: &str, code: i32) -> (Folder, Output) {
 
 #[test]
 fn a_correct_library_passes_and_its_injected_bug_is_found() {
-    let folder = Folder::new("library-register");
+    let folder = Folder::new();
     compile(&folder, "targets/c_register/register.c", &[]);
     for file in ["Register.tla", "Nodes3.cfg"] {
         std::fs::copy(
             repository("targets/c_register").join(file),
-            folder.0.join(file),
+            folder.path().join(file),
         )
         .unwrap();
     }
+
     let run = |arguments: &str, code: i32| {
         let options = "--library=libsystem.so --spec=Register.tla --config=Nodes3.cfg";
         folder.run("shared_library", &format!("{arguments} {options}"), code)
     };
+
     run("random --runs=2000 --oracles=all", SUCCESS);
     run("check-target --runs=30 --unused=tick", SUCCESS);
+
     let bug = "--options=bug=stale_ack_counted";
     let output = run(&format!("-runs=100000 -seed=1 -verbosity=0 {bug}"), CRASH);
     assert!(output.failure().starts_with("conformance: "), "{output:#?}");
+
     let file = folder.schedule(".", "crash-");
     run(&format!("replay {file} {bug}"), FAILURE);
     run(&format!("replay {file}"), SUCCESS);
-    // The text file contains the options.
-    folder.run("shared_library", &format!("replay {file}.txt"), FAILURE);
+
+    // The text file records the options, but only the command line may set them.
+    run(&format!("replay {file}.txt"), USAGE).reports(bug);
+    run(&format!("replay {file}.txt {bug}"), FAILURE);
 }
 
 #[test]
@@ -113,9 +119,10 @@ fn libraries_that_cannot_be_used_are_rejected() {
 
 #[test]
 fn errors_name_the_option() {
-    let folder = Folder::new("library-errors");
+    let folder = Folder::new();
     compile(&folder, "targets/c_register/register.c", &[]);
     folder.write("text.so", "no library");
+
     for (options, message) in [
         ("", "missing option `--library=FILE`"),
         ("--library=none.so", "--library=none.so: ./none.so: "),
@@ -182,6 +189,7 @@ fn bugs_of_a_library_are_failures() {
             class
         );
     }
+
     run("NONE", "random --runs=50", SUCCESS);
 }
 
@@ -193,6 +201,7 @@ fn fuzzing_keeps_inputs_that_crash_or_hang() {
         ("LOOP", "timeout-", TIMEOUT),
     ] {
         let (folder, _) = run(bug, "-runs=100000 -seed=1 -verbosity=0 -timeout=1", code);
+
         let file = folder.schedule(".", prefix);
         folder.run(
             "shared_library",
@@ -221,6 +230,7 @@ fn minimize_keeps_the_message_of_the_library() {
         "random --runs=50 --max-failures=1 --out=found",
         FAILURE,
     );
+
     let file = folder.schedule("found", "");
     let options = "--library=libsystem.so --spec=Any.tla --out=small";
     let output = folder.run(
@@ -228,6 +238,7 @@ fn minimize_keeps_the_message_of_the_library() {
         &format!("minimize {file} {options}"),
         SUCCESS,
     );
+
     assert_eq!(output.failure(), "check: a < b");
     assert!(
         folder.text("small.txt").contains("check: a < b"),
@@ -239,7 +250,11 @@ fn minimize_keeps_the_message_of_the_library() {
 #[test]
 fn check_target_reports_failures_and_changed_digests() {
     let (_, output) = run("CHECK", "check-target --runs=5", FAILURE);
-    output.prints("FAILURE executions: 5 of 5 schedules ended in a failure\n        for example, check: a < b\n");
+    output.prints(
+        "FAILURE executions: 5 of 5 schedules ended in a failure\n        for example, check: a < \
+         b\n",
+    );
+
     run("DIGEST", "check-target --runs=5", DIFFERS)
         .1
         .prints("hash of the system 1\n");

@@ -1,5 +1,5 @@
-//! The systems of this repository: random schedules and fuzz runs find no unknown bug, and find the bugs that are known
-//! or injected.
+//! The systems of this repository: random schedules and fuzz runs find no unknown bug, and find the
+//! bugs that are known or injected.
 //!
 //! Each test needs the feature of its system.
 
@@ -19,32 +19,22 @@ use crate::runner::{CRASH, FAILURE, Folder, Output, SUCCESS, USAGE, repository};
 const WITHOUT_SPEC: &str =
     "--no-model --oracles=agreement,quorum,commit,leader,durability,linearizability,progress";
 
-/// Checks that no oracle rejects an execution, that the target is deterministic, and that its corpus is up to date.
-/// `options` ignore known bugs.
+/// Checks that no oracle rejects an execution, that the target is deterministic, and that its
+/// corpus is up to date. `options` ignore known bugs.
 fn check(target: &str, options: &str) {
     check_corpus(target);
-    let folder = Folder::new(&format!("system-{target}"));
-    folder.run(target, &format!("random --runs=500 {options}"), SUCCESS);
-    folder.run(
-        target,
-        &format!("random --runs=100 --nodes=4 --choices=120 {options}"),
-        SUCCESS,
-    );
-    folder.run(
-        target,
-        &format!("random --runs=100 --nodes=5 --choices=120 {options}"),
-        SUCCESS,
-    );
-    folder.run(
-        target,
-        &format!("random --runs=20 --compare-evaluators {options}"),
-        SUCCESS,
-    );
-    folder.run(
-        target,
-        &format!("check-target --runs=30 {options}"),
-        SUCCESS,
-    );
+    let folder = Folder::new();
+
+    for command in [
+        "random --runs=500",
+        "random --runs=100 --nodes=4 --choices=120",
+        "random --runs=100 --nodes=5 --choices=120",
+        "random --runs=20 --compare-evaluators",
+        "check-target --runs=30",
+    ] {
+        folder.run(target, &format!("{command} {options}"), SUCCESS);
+    }
+
     let statistics = folder
         .run(
             target,
@@ -57,9 +47,10 @@ fn check(target: &str, options: &str) {
     assert!(statistics.states > expected, "{statistics:?}");
 }
 
-/// Checks that `random --seeds` writes the corpus that is in the repository. This works without the system.
+/// Checks that `random --seeds` writes the corpus that is in the repository. This works without the
+/// system.
 fn check_corpus(target: &str) {
-    let folder = Folder::new(&format!("system-{target}-files"));
+    let folder = Folder::new();
     folder.run(
         target,
         "random --seeds=seeds --runs=100 --choices=60",
@@ -72,23 +63,20 @@ fn check_corpus(target: &str) {
     );
     for name in folder.files("seeds") {
         assert_eq!(
-            fs::read(folder.0.join("seeds").join(&name)).unwrap(),
+            fs::read(folder.path().join("seeds").join(&name)).unwrap(),
             fs::read(corpus.join(&name)).unwrap()
         );
     }
 }
 
-/// Returns the name of the oracle that finds an injected bug first in random schedules, or an empty text.
+/// Returns the name of the oracle that finds an injected bug first in random schedules.
 fn oracle(target: &str, bug: &str, options: &str) -> String {
-    let folder = Folder::new(&format!("system-{target}-{bug}"));
+    let folder = Folder::new();
     let arguments = format!("random --max-failures=1 --out={bug} --inject={bug} {options}");
-    let output = Output::of(&mut folder.command(target, &arguments));
-    output
-        .failure()
-        .split(':')
-        .next()
-        .unwrap_or_default()
-        .to_owned()
+    let output = folder.run(target, &arguments, FAILURE);
+
+    let (oracle, _) = output.failure().split_once(':').unwrap();
+    oracle.to_owned()
 }
 
 /// Checks which oracle finds each injected bug.
@@ -97,6 +85,8 @@ fn check_injected_bugs(
     options: &str,
     expected: impl Fn(&str) -> &'static str,
 ) {
+    assert!(!target.injected_bugs().is_empty());
+
     for (bug, _) in target.injected_bugs() {
         let options = format!("--oracles=conformance,progress --choices=240 {options}");
         assert_eq!(oracle(target.name(), bug, &options), expected(bug), "{bug}");
@@ -107,15 +97,16 @@ fn check_injected_bugs(
 #[test]
 fn two_phase_commit() {
     check("two_phase_commit", "--oracles=all");
+
     let target = two_phase_commit_target::TwoPhaseCommit;
     check_injected_bugs(&target, "--runs=20000", |_| "conformance");
+
     for (bug, _) in target.injected_bugs() {
         let oracle = oracle(
             "two_phase_commit",
             bug,
             &format!("--runs=20000 {WITHOUT_SPEC}"),
         );
-        assert!(!oracle.is_empty(), "{bug}");
         assert!(
             *bug != "inquiry_not_answered" || oracle == "progress",
             "{oracle}"
@@ -132,7 +123,8 @@ fn c_register() {
 #[test]
 fn micro_raft() {
     check("micro_raft", "--oracles=all");
-    Folder::new("system-micro_raft-long").micro_raft("random --runs=1000 --oracles=all", SUCCESS);
+    Folder::new().micro_raft("random --runs=1000 --oracles=all", SUCCESS);
+
     for bug in ["read_without_quorum", "read_before_commit"] {
         assert_eq!(
             oracle("micro_raft", bug, &format!("--runs=4000 {WITHOUT_SPEC}")),
@@ -145,12 +137,13 @@ fn micro_raft() {
 /// The rarest bugs need more executions than this test has.
 #[test]
 fn micro_raft_bugs_are_found_and_minimised() {
-    let folder = Folder::new("system-micro_raft-injected");
+    let folder = Folder::new();
     let mut sizes = Vec::new();
     for (bug, _) in micro_raft_target::MicroRaft.injected_bugs() {
         let options = "--runs=4000 --choices=60 --max-failures=1 --oracles=conformance,progress";
         let arguments = format!("random {options} --inject={bug} --out={bug}");
         let output = Output::of(&mut folder.command("micro_raft", &arguments));
+
         let expected = match *bug {
             "candidate_gives_up" => "progress: ",
             "rejection_asserted" => "crash: ",
@@ -158,11 +151,13 @@ fn micro_raft_bugs_are_found_and_minimised() {
             _ => "conformance: ",
         };
         assert!(output.failure().starts_with(expected), "{bug}: {output:#?}");
+
         let file = folder.schedule(bug, "");
         folder.micro_raft(&format!("minimize {file}.txt --out={bug}/smaller"), SUCCESS);
-        let bytes = fs::read(folder.0.join(bug).join("smaller")).unwrap();
+        let bytes = fs::read(folder.path().join(bug).join("smaller")).unwrap();
         sizes.push(Schedule::from_bytes(&bytes, usize::MAX).0.len());
     }
+
     assert!(sizes.len() >= 39, "{sizes:?}");
     sizes.sort_unstable();
     assert!(sizes[sizes.len() / 2] <= 15, "{sizes:?}");
@@ -171,20 +166,25 @@ fn micro_raft_bugs_are_found_and_minimised() {
 #[test]
 fn minimize_is_at_least_as_good_as_libfuzzer() {
     for bug in ["applied_twice", "commit_old_term"] {
-        let folder = Folder::new(&format!("system-micro_raft-minimise-{bug}"));
+        let folder = Folder::new();
         folder.micro_raft(
             &format!("random --runs=20000 --max-failures=1 --out=found --inject={bug}"),
             FAILURE,
         );
         let file = folder.schedule("found", "");
+
         folder.micro_raft(
             &format!("minimize {file} --inject={bug} --out=ours"),
             SUCCESS,
         );
+
         // `cargo fuzz tmin` uses the same flags.
         let flags = "-minimize_crash=1 -runs=255 -exact_artifact_path=theirs -seed=1";
-        Output::of(&mut folder.command("micro_raft", &format!("{flags} --inject={bug} {file}")));
-        let theirs = fs::metadata(folder.0.join("theirs")).map_or(u64::MAX, |file| file.len());
+        folder.micro_raft(&format!("{flags} --inject={bug} {file}"), SUCCESS);
+        folder.micro_raft(&format!("replay theirs --inject={bug}"), FAILURE);
+
+        let theirs = folder.size("theirs");
+        assert!(theirs < folder.size(&file), "libFuzzer has removed nothing");
         assert!(
             folder.size("ours") <= theirs,
             "{bug}: {} bytes, libFuzzer {theirs}",
@@ -202,6 +202,7 @@ fn omnipaxos() {
         "--runs=3000",
         |_| "conformance",
     );
+
     let oracle = oracle(
         "omnipaxos",
         "last_entry_not_persisted",
@@ -227,11 +228,8 @@ fn openraft() {
             _ => "conformance",
         },
     );
-    let output = Folder::new("system-openraft-known").run(
-        "openraft",
-        "random --runs=1 --first=291",
-        FAILURE,
-    );
+
+    let output = Folder::new().run("openraft", "random --runs=1 --first=291", FAILURE);
     output.prints("SendLate needs");
 }
 
@@ -242,6 +240,7 @@ const RAFT_RS_BUGS: &str = "--ignore-bug=next_index_not_above_match";
 #[test]
 fn raft_rs() {
     check("raft_rs", &format!("--oracles=all {RAFT_RS_BUGS}"));
+
     for (bug, nodes) in [("ack_before_sync", 3), ("double_vote", 4)] {
         let oracle = oracle(
             "raft_rs",
@@ -272,7 +271,7 @@ fn raft_rs_bugs_are_found_by_fuzzing() {
         ),
         ("ack_before_sync", 3, "conformance: Handle"),
     ] {
-        let folder = Folder::new(&format!("system-raft_rs-fuzzing-{bug}"));
+        let folder = Folder::new();
         let options = format!("--inject={bug} --nodes={nodes} {RAFT_RS_BUGS}");
         let output = folder.run(
             "raft_rs",
@@ -280,16 +279,19 @@ fn raft_rs_bugs_are_found_by_fuzzing() {
             CRASH,
         );
         assert!(output.failure().starts_with(class), "{output:#?}");
+
         let file = folder.schedule(".", "crash-");
         let replay =
             |file: &str| folder.run("raft_rs", &format!("replay {file} {options}"), FAILURE);
         assert_eq!(replay(&file).failure(), output.failure());
+
         let flags = "-minimize_crash=1 -runs=1000 -seed=1 -exact_artifact_path=small";
-        Output::of(&mut folder.command("raft_rs", &format!("{flags} {options} {file}")));
+        folder.run("raft_rs", &format!("{flags} {options} {file}"), SUCCESS);
         assert!(folder.size("small") < folder.size(&file));
         assert!(replay("small").failure().starts_with("conformance: "));
     }
-    let folder = Folder::new("system-raft_rs-known");
+
+    let folder = Folder::new();
     let output = folder.run("raft_rs", "-runs=300000 -seed=1 -verbosity=0", CRASH);
     assert!(output.failure().contains("next > match"), "{output:#?}");
     folder.run(
@@ -329,8 +331,7 @@ fn redis_raft() {
 /// Checks the target of a system that is not in the build.
 fn check_missing(target: &str, message: &str) {
     check_corpus(target);
-    let output =
-        Folder::new(&format!("system-{target}-missing")).run(target, "random --runs=1", USAGE);
+    let output = Folder::new().run(target, "random --runs=1", USAGE);
     output.reports(message);
 }
 
@@ -340,10 +341,12 @@ fn c_raft() {
     if !modelfuzz_testkit::is_built(c_raft_target::IS_BUILT, "C-Raft (Debian: libraft-dev)") {
         return check_missing("c_raft", "this build does not contain C-Raft");
     }
+
     let patched = "--patch-bug=success_echoes_last_index";
     let ignored =
         "--ignore-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success";
     check("c_raft", &format!("{patched} {ignored}"));
+
     for (arguments, failure) in [
         (
             format!("-runs=5000 -seed=1 {ignored}"),
@@ -353,14 +356,14 @@ fn c_raft() {
             format!("-runs=20000 -seed=1 {patched}"),
             "log[i][c].term = currentTerm[i]",
         ),
-        // Figure 8 of the Raft paper: a leader commits an entry of an earlier term, and the entry is lost. Other seeds
-        // find the invariant CommittedIsDurable first.
+        // Figure 8 of the Raft paper: a leader commits an entry of an earlier term, and the entry
+        // is lost. Other seeds find the invariant CommittedIsDurable first.
         (
             format!("-runs=20000 -seed=2 -reload=0 {patched} {ignored}"),
             "invariant: LeaderCompleteness",
         ),
     ] {
-        let output = Folder::new("system-c_raft-known").run("c_raft", &arguments, CRASH);
+        let output = Folder::new().run("c_raft", &arguments, CRASH);
         assert!(output.failure().contains(failure), "{output:#?}");
     }
 }

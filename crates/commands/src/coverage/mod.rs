@@ -6,38 +6,40 @@ mod statistics;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::random::RandomSchedules;
-use super::{Runner, schedule_files as files};
-use crate::Settings;
-use crate::log;
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_cli::{CommandError, Console, CoverageArgs, Exit, Outcome, Progress, ReportFormat};
 use modelfuzz_engine::model::Model;
 use modelfuzz_tla::source::Span;
-
 use report::Report;
 pub(super) use statistics::Counts;
 use statistics::{Samples, SpecCoverage};
 
+use super::random::RandomSchedules;
+use super::{Runner, schedule_files as files};
+use crate::Settings;
+use crate::log;
+
+/// The number of random schedules if the user names neither a corpus nor a number.
+const DEFAULT_RUNS: u64 = 1000;
+
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &CoverageArgs, console: &mut Console<'_>) -> Outcome {
-    let growth = args
-        .log
-        .as_ref()
-        .map(|path| log::read(path.as_ref()))
-        .transpose()?;
+    let samples = match &args.log {
+        Some(path) => log::read(path.as_ref())?.0,
+        None => Vec::new(),
+    };
     let mut inputs = Inputs::new(target, args)?;
     let out = files::check_out(args.out.as_deref())?;
+
     let mut report = measure(target, &mut inputs, console)?;
-    report.log = growth.map(|(samples, _)| samples).unwrap_or_default();
+    report.log = samples;
+
     let text = match args.format {
         ReportFormat::Text => report.document().markdown(),
         ReportFormat::Html => report.document().html(),
         ReportFormat::Json => {
-            let json = serde_json::to_string_pretty(&report);
-            json.map_err(|error| CommandError::Internal(format!("could not write JSON: {error}")))?
-                + "\n"
+            serde_json::to_string_pretty(&report).expect("all keys are strings") + "\n"
         }
     };
     files::print_or_write(out, &text, console)?;
@@ -62,12 +64,14 @@ impl Inputs {
             ));
         }
         let random = RandomSchedules::new(target, &settings.options, &args.source)?;
+
         let mut files = Vec::new();
         for path in &args.corpus {
             if Path::new(path).is_file() {
                 files.push(path.clone());
                 continue;
             }
+
             let schedules = files::files_in(path)?;
             if schedules.is_empty() {
                 return Err(CommandError::usage(format!(
@@ -76,8 +80,9 @@ impl Inputs {
             }
             files.extend(schedules);
         }
+
         let count = if files.is_empty() {
-            args.runs.unwrap_or(1000)
+            args.runs.unwrap_or(DEFAULT_RUNS)
         } else {
             files.len() as u64
         };
@@ -95,15 +100,12 @@ impl Inputs {
         number: u64,
         console: &mut Console<'_>,
     ) -> Result<Schedule, CommandError> {
-        match usize::try_from(number)
-            .ok()
-            .and_then(|number| self.files.get(number))
-        {
-            Some(file) => {
-                files::read_schedule(target, file, self.settings.options.choices, console)
-            }
-            None => Ok(self.random.draw(number)),
+        if self.files.is_empty() {
+            return Ok(self.random.draw(number));
         }
+
+        let file = &self.files[number as usize];
+        files::read_schedule(target, file, self.settings.options.choices, console)
     }
 }
 
@@ -114,30 +116,33 @@ fn measure(
     console: &mut Console<'_>,
 ) -> Result<Report, CommandError> {
     let mut runner = Runner::new(target, &inputs.settings.options)?;
-    let (mut counts, mut samples, mut progress) =
-        (Counts::default(), Samples::default(), Progress::new());
+    let mut progress = Progress::new();
+    let mut counts = Counts::default();
+    let mut samples = Samples::default();
     let mut coverage =
         SpecCoverage::new(runner.variables().iter().map(ToString::to_string).collect());
+
     for number in 0..inputs.count {
         let schedule = inputs.schedule(target, number, console)?;
         let mut observers = (&mut counts, &mut samples);
         let failure = runner.run(&schedule, &mut (&mut observers, &mut coverage))?;
         coverage.end_execution(failure.map(|failure| failure.class.to_string()));
+
         progress.count(number + 1, || {
             format!("{} of {} schedules", number + 1, inputs.count)
         });
     }
     progress.clear();
-    let model = runner
-        .model_mut()
-        .ok_or_else(|| CommandError::Internal("the model is missing".to_owned()))?;
+
+    let model = runner.model_mut().expect("the command rejects --no-model");
     let conditions = Conditions::new(model, &counts, &samples);
     Ok(Report::new(
         target, inputs, model, &counts, coverage, conditions,
     ))
 }
 
-/// The conditions of the actions that some event took. Conditions that no sample reaches are left out.
+/// The conditions of the actions that some event took. Conditions that no sample reaches are left
+/// out.
 struct Conditions {
     count: usize,
     /// Conditions that were never false: the action, the position in the spec, the text.
@@ -145,8 +150,8 @@ struct Conditions {
 }
 
 impl Conditions {
-    /// Evaluates the conditions of sampled events in sampled states. Most events happened in another state, so a
-    /// condition that is never false does not restrict the system.
+    /// Evaluates the conditions of sampled events in sampled states. Most events happened in
+    /// another state, so a condition that is never false does not restrict the system.
     fn new(model: &mut Model, counts: &Counts, samples: &Samples) -> Conditions {
         // For each action, the conditions that were evaluated, and whether they were ever false.
         let mut evaluated: BTreeMap<String, BTreeMap<Span, bool>> = BTreeMap::new();
@@ -158,17 +163,19 @@ impl Conditions {
                 }
             }
         }
+
         let mut result = Conditions {
             count: 0,
             never_false: Vec::new(),
         };
         for (action, conditions) in model.conditions() {
-            let Some(was_false) = evaluated
-                .get(&action)
-                .filter(|_| counts.actions.contains_key(&action))
-            else {
+            if !counts.actions.contains_key(&action) {
+                continue;
+            }
+            let Some(was_false) = evaluated.get(&action) else {
                 continue;
             };
+
             for condition in conditions {
                 let Some(was_false) = was_false.get(&condition.span) else {
                     continue;

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_adapter::{self as target, Target};
+use modelfuzz_cli::{Block, Document};
+use modelfuzz_engine::model::{Condition, Model};
 use serde::Serialize;
 
 use super::statistics::{Counts, Estimate, SpecCoverage, Variable};
 use super::{Conditions, Inputs};
 use crate::log::Sample;
 use crate::report::{Curve, Plot};
-use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Target};
-use modelfuzz_cli::{Block, Document};
-use modelfuzz_engine::model::{Condition, Model};
 
 /// A coverage report. Its JSON form has the names of these fields.
 #[derive(Debug, Serialize)]
@@ -34,7 +34,8 @@ pub struct Report {
     pub events: BTreeMap<String, u64>,
     /// The parts of the spec that are evaluated slowly: the position in the spec, and the text.
     pub slow_parts: Vec<[String; 2]>,
-    /// The number of evaluations of each invariant. An invariant is only evaluated if a step changes its variables.
+    /// The number of evaluations of each invariant. An invariant is only evaluated if a step
+    /// changes its variables.
     pub invariants: BTreeMap<String, u64>,
     /// The numbers of choices of each kind with and without an effect.
     pub choices: BTreeMap<String, (u64, u64)>,
@@ -109,7 +110,7 @@ impl Report {
         }
     }
 
-    /// Returns the report as a document. What was not reached comes first.
+    /// Returns the report as a document. The failures and the gaps come first.
     pub fn document(&self) -> Document {
         let schedules = if self.random {
             "random schedules"
@@ -129,26 +130,33 @@ impl Report {
             title,
             blocks: Vec::new(),
         };
+
         if !self.failures.is_empty() {
             document.heading("Failures");
             add_counts(["class", "executions"], &self.failures, &mut document);
         }
+
         document.heading("Not reached");
         document
             .blocks
             .push(Block::List(self.gaps.lines(self.conditions)));
+
         self.add_reached(&mut document);
         self.add_growth(&mut document);
+
         document.heading("Steps of each action");
         add_counts(["action", "steps"], &self.actions, &mut document);
+
         document.heading("Events of each kind");
         add_counts(["event", "times"], &self.events, &mut document);
+
         document.heading("Invariants");
         add_counts(
             ["invariant", "evaluations"],
             &self.invariants,
             &mut document,
         );
+
         if !self.slow_parts.is_empty() {
             document.heading("Slow parts of the spec");
             document
@@ -160,33 +168,19 @@ impl Report {
                 .collect();
             document.blocks.push(Block::List(parts));
         }
+
         document.heading("Choices");
-        let choices = self.choices.iter();
-        let rows = choices.map(|(kind, (done, skipped))| {
-            vec![kind.clone(), done.to_string(), skipped.to_string()]
-        });
-        document.table(
-            &["choice", "with an effect", "without an effect"],
-            rows.collect(),
-        );
+        let mut rows = Vec::new();
+        for (kind, (done, skipped)) in &self.choices {
+            rows.push(vec![kind.clone(), done.to_string(), skipped.to_string()]);
+        }
+        document.table(&["choice", "with an effect", "without an effect"], rows);
+
         document
     }
 
     fn add_reached(&self, document: &mut Document) {
         document.heading("Reached");
-        let row = |name: &str, estimate: &Estimate| {
-            let number = |value: Option<f64>, digits: usize| {
-                value.map_or("-".to_owned(), |value| format!("{value:.digits$}"))
-            };
-            vec![
-                name.to_owned(),
-                estimate.distinct.to_string(),
-                estimate.once.to_string(),
-                number(estimate.expected_new, 3),
-                number(estimate.chance_of_new, 3),
-                number(estimate.at_least, 0),
-            ]
-        };
         let head = [
             "",
             "seen",
@@ -196,32 +190,37 @@ impl Report {
             "exist at least",
         ];
         let mut rows = vec![
-            row("spec states", &self.states),
-            row("steps", &self.transitions),
+            estimate_row("spec states", &self.states),
+            estimate_row("steps", &self.transitions),
         ];
         if self.coverage_keys.distinct > 0 {
-            rows.push(row("coverage keys", &self.coverage_keys));
+            rows.push(estimate_row("coverage keys", &self.coverage_keys));
         }
         document.table(&head, rows);
-        document.line("The last three columns are estimates (Good-Turing, Chao2) for more schedules of the same kind.");
+
+        document.line(
+            "The last three columns are estimates (Good-Turing, Chao2) for more schedules of the \
+             same kind.",
+        );
         if !self.random {
             document.line(
-                "A fuzz run adds schedules to a corpus only if they show something new. So its next schedule shows less \
-                 than these estimates say.",
+                "A fuzz run adds schedules to a corpus only if they show something new. So its \
+                 next schedule shows less than these estimates say.",
             );
         }
-        let rows = self.variables.iter().map(|variable| {
-            let values = variable
-                .values
-                .iter()
-                .map(String::as_str)
-                .collect::<Vec<_>>()
-                .join(", ");
-            vec![variable.name.clone(), variable.distinct.to_string(), values]
-        });
+
+        let mut rows = Vec::new();
+        for variable in &self.variables {
+            let values: Vec<&str> = variable.values.iter().map(String::as_str).collect();
+            rows.push(vec![
+                variable.name.clone(),
+                variable.distinct.to_string(),
+                values.join(", "),
+            ]);
+        }
         document.table(
             &["variable", "number of values", "values, if there are few"],
-            rows.collect(),
+            rows,
         );
     }
 
@@ -230,16 +229,19 @@ impl Report {
         if self.log.is_empty() {
             return;
         }
+
         let points: Vec<[u64; 3]> = self
             .log
             .iter()
             .map(|sample| [sample.executions, sample.states, sample.transitions])
             .collect();
         add_plot("Coverage during the logged run", &points, document);
+
         if let Some((executions, states)) = latest_growth(&self.log) {
             let rate = states as f64 * 1000.0 / executions as f64;
             document.line(format!(
-                "The last {executions} executions of the logged run found {states} new states: {rate:.1} per thousand executions."
+                "The last {executions} executions of the logged run found {states} new states: \
+                 {rate:.1} per thousand executions."
             ));
         }
     }
@@ -253,32 +255,41 @@ impl Gaps {
         counts: &Counts,
         conditions_never_false: Vec<[String; 3]>,
     ) -> Gaps {
-        let conditions: BTreeMap<String, Vec<Condition>> = model.conditions().into_iter().collect();
-        let conditions_of = |action: &str| -> Vec<String> {
-            let conditions = conditions.get(action).into_iter().flatten();
-            conditions
-                .map(|condition| format!("{}: {}", condition.place, condition.text))
-                .collect()
-        };
-        let never_taken = counts.actions_never_taken(model.spec());
-        let ignored = target
-            .ignored_events()
-            .iter()
-            .filter(|name| !counts.events.contains_key(**name));
-        let unused = target::unused(target, &inputs.settings.options);
-        let used = Kind::ALL.iter().filter(|kind| !unused.contains(kind));
-        let without_effect = used.filter(|kind| counts.choices(**kind).0 == 0);
-        let not_evaluated = model.evaluated().filter(|(_, times)| *times == 0);
-        Gaps {
-            actions_never_taken: never_taken
-                .iter()
-                .map(|name| (name.to_string(), conditions_of(name)))
-                .collect(),
-            events_never_seen: ignored.map(ToString::to_string).collect(),
-            invariants_never_evaluated: not_evaluated.map(|(name, _)| name.to_owned()).collect(),
-            choices_without_effect: without_effect.map(|kind| kind.word().to_owned()).collect(),
+        let mut gaps = Gaps {
             conditions_never_false,
+            ..Gaps::default()
+        };
+
+        let conditions: BTreeMap<String, Vec<Condition>> = model.conditions().into_iter().collect();
+        for action in counts.actions_never_taken(model.spec()) {
+            let mut lines = Vec::new();
+            for condition in conditions.get(&*action).into_iter().flatten() {
+                lines.push(format!("{}: {}", condition.place, condition.text));
+            }
+            gaps.actions_never_taken.insert(action.to_string(), lines);
         }
+
+        for &event in target.ignored_events() {
+            if !counts.events.contains_key(event) {
+                gaps.events_never_seen.push(event.to_owned());
+            }
+        }
+
+        for (invariant, evaluations) in model.evaluated() {
+            if evaluations == 0 {
+                gaps.invariants_never_evaluated.push(invariant.to_owned());
+            }
+        }
+
+        let unused = target::unused(target, &inputs.settings.options);
+        for kind in Kind::ALL {
+            let (done, _) = counts.choices(kind);
+            if done == 0 && !unused.contains(&kind) {
+                gaps.choices_without_effect.push(kind.word().to_owned());
+            }
+        }
+
+        gaps
     }
 
     fn lines(&self, conditions: usize) -> Vec<String> {
@@ -309,19 +320,35 @@ impl Gaps {
                 self.conditions_never_false.len()
             ),
         ];
+
         for (action, conditions) in &self.actions_never_taken {
-            let line = |condition| {
-                format!("never true together with the other conditions of {action}: {condition}")
-            };
-            lines.extend(conditions.iter().map(line));
+            for condition in conditions {
+                lines.push(format!(
+                    "never true together with the other conditions of {action}: {condition}"
+                ));
+            }
         }
-        let never_false = self.conditions_never_false.iter();
-        lines.extend(
-            never_false
-                .map(|[action, place, text]| format!("never false: {action}, {place}: {text}")),
-        );
+        for [action, place, text] in &self.conditions_never_false {
+            lines.push(format!("never false: {action}, {place}: {text}"));
+        }
         lines
     }
+}
+
+fn estimate_row(name: &str, estimate: &Estimate) -> Vec<String> {
+    let number = |value: Option<f64>, digits: usize| match value {
+        Some(value) => format!("{value:.digits$}"),
+        None => "-".to_owned(),
+    };
+
+    vec![
+        name.to_owned(),
+        estimate.distinct.to_string(),
+        estimate.once.to_string(),
+        number(estimate.expected_new, 3),
+        number(estimate.chance_of_new, 3),
+        number(estimate.at_least, 0),
+    ]
 }
 
 fn add_counts(head: [&str; 2], counts: &BTreeMap<String, u64>, document: &mut Document) {
@@ -331,17 +358,18 @@ fn add_counts(head: [&str; 2], counts: &BTreeMap<String, u64>, document: &mut Do
     document.table(&head, rows.collect());
 }
 
-/// Returns the number of executions in about the last tenth of a run, and the number of states that were new in them.
+/// Returns the number of executions in about the last tenth of a run, and the number of states that
+/// were new in them.
 fn latest_growth(log: &[Sample]) -> Option<(u64, u64)> {
     let last = log.last()?;
     let before = log
         .iter()
         .rev()
         .find(|sample| sample.executions <= last.executions / 10 * 9)?;
-    Some((
-        last.executions - before.executions,
-        last.states - before.states,
-    ))
+
+    // The number of states may fall, because large numbers are estimates.
+    let new_states = last.states.saturating_sub(before.states);
+    Some((last.executions - before.executions, new_states))
 }
 
 fn add_plot(caption: &str, points: &[[u64; 3]], document: &mut Document) {
@@ -352,6 +380,7 @@ fn add_plot(caption: &str, points: &[[u64; 3]], document: &mut Document) {
             .map(|point| (point[0] as f64, point[field] as f64))
             .collect(),
     };
+
     let curves = vec![curve("spec states", 1), curve("steps", 2)];
     let plot = Plot {
         x: "executions".to_owned(),

@@ -3,8 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use serde::Serialize;
-
 use modelfuzz_adapter::cluster::Applied;
 use modelfuzz_adapter::schedule::{Choice, Kind};
 use modelfuzz_adapter::trace::Event;
@@ -12,6 +10,7 @@ use modelfuzz_engine::execution::{Observer, Visit};
 use modelfuzz_tla::hash::{Map, Set, stable64};
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::{Spec, State};
+use serde::Serialize;
 
 /// Counts choices, events and actions by kind.
 #[derive(Debug, Default)]
@@ -38,39 +37,42 @@ impl Counts {
 
     /// Returns the actions of a spec that no event took.
     ///
-    /// An action counts as taken if a part of it was taken, or an action that it is a part of. If a composed action was
-    /// never taken, only the composed action is listed, not its parts. The next-state relation is never listed.
+    /// An action counts as taken if a part of it was taken, or an action that it is a part of. If a
+    /// composed action was never taken, only the composed action is listed, not its parts. The
+    /// next-state relation is never listed.
     pub fn actions_never_taken(&self, spec: &Spec) -> Vec<Rc<str>> {
         let next = spec.next().map(|next| spec.action_place(next).1);
-        let actions = spec
-            .definitions()
-            .into_iter()
-            .filter(|definition| definition.level == Level::Action);
-        let actions = actions.filter(|definition| Some(&definition.name) != next.as_ref());
-        let uses: Vec<(Rc<str>, BTreeSet<Rc<str>>)> = actions
-            .map(|action| (action.name.clone(), spec.uses(&action.name)))
-            .collect();
+
+        // The definitions that each action uses.
+        let mut actions = Vec::new();
+        for definition in spec.definitions() {
+            if definition.level == Level::Action && Some(&definition.name) != next.as_ref() {
+                let parts = spec.uses(&definition.name);
+                actions.push((definition.name, parts));
+            }
+        }
+
         let is_taken = |name: &Rc<str>| self.actions.contains_key(&**name);
-        let part_of_taken = |name: &Rc<str>| {
-            uses.iter()
-                .any(|(other, uses)| is_taken(other) && uses.contains(name))
-        };
-        let never: Vec<&(Rc<str>, BTreeSet<Rc<str>>)> = uses
-            .iter()
-            .filter(|(name, uses)| {
-                !is_taken(name) && !part_of_taken(name) && !uses.iter().any(is_taken)
-            })
-            .collect();
-        let part_of_never = |name: &Rc<str>| {
-            never
+        let mut never_taken = Vec::new();
+        for (name, parts) in &actions {
+            let is_part_of_taken = actions
                 .iter()
-                .any(|(other, uses)| other != name && uses.contains(name))
-        };
-        never
-            .iter()
-            .filter(|(name, _)| !part_of_never(name))
-            .map(|(name, _)| name.clone())
-            .collect()
+                .any(|(other, parts)| is_taken(other) && parts.contains(name));
+            if !is_taken(name) && !is_part_of_taken && !parts.iter().any(is_taken) {
+                never_taken.push((name, parts));
+            }
+        }
+
+        let mut outermost = Vec::new();
+        for &(name, _) in &never_taken {
+            let is_part = never_taken
+                .iter()
+                .any(|&(other, parts)| other != name && parts.contains(name));
+            if !is_part {
+                outermost.push(name.clone());
+            }
+        }
+        outermost
     }
 }
 
@@ -85,6 +87,7 @@ impl Observer for Counts {
 
     fn event(&mut self, event: &Event) {
         *self.events.entry(event.name.to_string()).or_default() += 1;
+
         let fields = event
             .fields
             .iter()
@@ -103,7 +106,7 @@ impl Observer for Counts {
 }
 
 /// The number of sampled states, and of sampled events.
-const SAMPLES: usize = 300;
+const MAX_SAMPLES: usize = 300;
 
 /// Random samples of the spec states and events of all executions.
 #[derive(Debug)]
@@ -117,8 +120,8 @@ pub struct Samples {
 impl Default for Samples {
     fn default() -> Samples {
         Samples {
-            states: Sample::new(SAMPLES),
-            events: Sample::new(SAMPLES),
+            states: Sample::new(MAX_SAMPLES),
+            events: Sample::new(MAX_SAMPLES),
         }
     }
 }
@@ -133,8 +136,8 @@ impl Observer for Samples {
     }
 }
 
-/// A sample without duplicates. All items have the same chance, and the same items give the same sample (reservoir
-/// sampling, Vitter, 1985).
+/// A sample without duplicates. All items have the same chance, and the same items give the same
+/// sample (reservoir sampling, Vitter, 1985).
 #[derive(Debug)]
 pub struct Sample<T> {
     items: Vec<T>,
@@ -154,15 +157,17 @@ impl<T: PartialEq> Sample<T> {
 
     fn add(&mut self, item: impl FnOnce() -> T) {
         self.count += 1;
+
         // A hash of the count replaces a random number.
-        let place = match self.items.len() < self.capacity {
-            true => self.items.len(),
-            false => usize::try_from(stable64(&self.count.to_le_bytes()) % self.count)
-                .unwrap_or(usize::MAX),
+        let place = if self.items.len() < self.capacity {
+            self.items.len()
+        } else {
+            (stable64(&self.count.to_le_bytes()) % self.count) as usize
         };
         if place >= self.capacity {
             return;
         }
+
         let item = item();
         if self.items.contains(&item) {
             return;
@@ -180,7 +185,7 @@ impl<T: PartialEq> Sample<T> {
 }
 
 /// The number of values of a variable that are listed.
-const VALUES: usize = 8;
+const MAX_LISTED_VALUES: usize = 8;
 
 /// The states, steps and coverage keys of a spec that executions reach.
 #[derive(Debug, Default)]
@@ -212,6 +217,21 @@ pub struct Variable {
     seen: Set<u64>,
 }
 
+impl Variable {
+    fn add(&mut self, value: &modelfuzz_tla::value::Value) {
+        if !self.seen.insert(value.fingerprint()) {
+            return;
+        }
+
+        self.distinct += 1;
+        if self.distinct <= MAX_LISTED_VALUES {
+            self.values.insert(value.to_string());
+        } else {
+            self.values.clear();
+        }
+    }
+}
+
 impl SpecCoverage {
     /// Creates empty coverage for a spec with these variables.
     pub fn new(variables: Vec<String>) -> SpecCoverage {
@@ -240,6 +260,8 @@ impl SpecCoverage {
         if let Some(class) = failure {
             *self.failures.entry(class).or_default() += 1;
         }
+
+        // The points are evenly spaced on a logarithmic axis.
         let executions = self.states.new_items.len() as u64;
         let last = self.growth.last().map_or(0, |last| last[0]);
         if executions >= last + (last / 12).max(1) {
@@ -255,20 +277,12 @@ impl SpecCoverage {
 impl Observer for SpecCoverage {
     fn visit(&mut self, visit: Visit<'_>) {
         if self.states.add(visit.to) {
-            for (variable, value) in self
-                .variables
-                .iter_mut()
-                .zip(visit.after.to_state().values())
-            {
-                if variable.seen.insert(value.fingerprint()) {
-                    variable.distinct += 1;
-                    match variable.distinct <= VALUES {
-                        true => _ = variable.values.insert(value.to_string()),
-                        false => variable.values.clear(),
-                    }
-                }
+            let state = visit.after.to_state();
+            for (variable, value) in self.variables.iter_mut().zip(state.values()) {
+                variable.add(value);
             }
         }
+
         if visit.before.is_some() {
             let bytes = [
                 &visit.from.to_le_bytes()[..],
@@ -278,10 +292,10 @@ impl Observer for SpecCoverage {
             .concat();
             self.transitions.add(stable64(&bytes));
         }
-        visit
-            .coverage_keys
-            .iter()
-            .for_each(|key| _ = self.coverage_keys.add(*key));
+
+        for key in visit.coverage_keys {
+            self.coverage_keys.add(*key);
+        }
     }
 }
 
@@ -324,12 +338,14 @@ impl Seen {
                 .filter(|executions| **executions == times)
                 .count() as u64
         };
-        let is_unique = |item: &u64| self.executions.get(item) == Some(&1);
+
+        let is_unique = |item: &u64| self.executions[item] == 1;
         let unique = self
             .new_items
             .iter()
             .filter(|new| new.iter().any(is_unique))
             .count() as u64;
+
         Estimate::new(
             self.new_items.len() as u64,
             self.distinct(),
@@ -356,29 +372,42 @@ pub struct Estimate {
 }
 
 impl Estimate {
-    /// Estimates from the number of executions, of items, of items in one and in two executions, and of executions with
-    /// an item that no other execution showed.
+    /// Estimates from the number of executions, of items, of items in one and in two executions,
+    /// and of executions with an item that no other execution showed.
     fn new(executions: u64, distinct: u64, once: u64, twice: u64, unique: u64) -> Estimate {
-        let some = |value: f64| (executions > 0).then_some(value);
-        let (total, single, double) = (executions as f64, once as f64, twice as f64);
+        if executions == 0 {
+            return Estimate {
+                distinct,
+                once,
+                expected_new: None,
+                chance_of_new: None,
+                at_least: None,
+            };
+        }
+
+        let total = executions as f64;
+        let single = once as f64;
+        let double = twice as f64;
         let unseen =
             (total - 1.0) / total * single * (single - 1.0).max(0.0) / (2.0 * (double + 1.0));
+
         Estimate {
             distinct,
             once,
-            expected_new: some(single / total),
-            chance_of_new: some(unique as f64 / total),
-            at_least: some(distinct as f64 + unseen),
+            expected_new: Some(single / total),
+            chance_of_new: Some(unique as f64 / total),
+            at_least: Some(distinct as f64 + unseen),
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use modelfuzz_adapter::Target;
+
     use super::*;
     use crate::Runner;
     use crate::toy::Toy;
-    use modelfuzz_adapter::Target;
 
     #[test]
     fn the_next_state_relation_is_not_an_action_that_was_never_taken() {
@@ -393,12 +422,17 @@ mod tests {
     #[test]
     fn a_sample_is_bounded_and_spread() {
         let mut sample = Sample::new(10);
-        (0..10_000).for_each(|number| sample.add(|| number));
+        for number in 0..10_000 {
+            sample.add(|| number);
+        }
         let items: Vec<i32> = sample.iter().copied().collect();
         assert_eq!((items.len(), sample.count), (10, 10_000));
         assert!(items.iter().any(|item| *item > 5_000), "{items:?}");
+
         let mut again = Sample::new(3);
-        (0..9).for_each(|_| again.add(|| 1));
+        for _ in 0..9 {
+            again.add(|| 1);
+        }
         assert_eq!(again.iter().count(), 1);
     }
 
@@ -406,9 +440,12 @@ mod tests {
     fn items_of_one_execution_are_counted() {
         let mut seen = Seen::default();
         for execution in [&[1, 2, 2][..], &[1, 3], &[1], &[3, 1]] {
-            execution.iter().for_each(|item| _ = seen.add(*item));
+            for item in execution {
+                seen.add(*item);
+            }
             seen.end_execution();
         }
+
         assert_eq!(seen.estimate(), Estimate::new(4, 3, 1, 1, 1));
         assert!(!seen.add(2) && seen.add(4) && !seen.add(4));
     }
@@ -422,6 +459,7 @@ mod tests {
             (Some(0.3), Some(0.2))
         );
         assert!((estimate.at_least.unwrap() - 8.9).abs() < 1e-12);
+
         let none = Estimate::new(0, 0, 0, 0, 0);
         assert_eq!((none.expected_new, none.at_least), (None, None));
     }
@@ -438,6 +476,7 @@ mod tests {
             .iter()
             .map(|chance| 200.0 * chance * (1.0 - chance).powi(199))
             .sum();
+
         let estimate = Estimate::new(200, 0, once.round() as u64, 0, 0);
         assert!((estimate.expected_new.unwrap() / expected - 1.0).abs() < 0.01);
     }

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use super::recording::{Message, Messages, Recording, SpecStep, Step, add_implied_messages, ends};
 use modelfuzz_adapter::cluster::Moved;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::oracle::Kind;
-use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
+use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_engine::oracle::{Failure, INVARIANT};
 use modelfuzz_tla::State;
 use modelfuzz_tla::value::Symbol;
+
+use super::recording::{Message, Messages, Recording, SpecStep, Step, add_implied_messages, ends};
 
 /// A description of the system that was run.
 #[derive(Clone, Debug, Default)]
@@ -62,9 +63,11 @@ impl Explanation {
         let violation = failure
             .as_ref()
             .map(|failure| failed_step(failure, &mut steps, schedule));
+
         add_implied_messages(&mut steps);
         let messages = Messages::new(&steps);
         let cone = causal_cone(&steps, &messages, violation);
+
         let choices = schedule.0.len();
         Explanation {
             subject,
@@ -96,7 +99,7 @@ impl Explanation {
 
     /// Returns whether the step at this position can have led to the failure.
     pub fn matters(&self, position: usize) -> bool {
-        self.cone.get(position).copied().unwrap_or(true)
+        self.cone[position]
     }
 
     /// Returns the failure if it happened in the step at this position.
@@ -106,8 +109,8 @@ impl Explanation {
             .filter(|_| self.violation == Some(position))
     }
 
-    /// Returns a behaviour of the spec that matches the events: the states, and the action that led to each state. If
-    /// the failure is a violated invariant, the last state violates it.
+    /// Returns a behaviour of the spec that matches the events: the states, and the action that led
+    /// to each state. If the failure is a violated invariant, the last state violates it.
     pub fn followed(&self) -> (Vec<State>, Vec<String>) {
         // The states are collected from the last one to the first one.
         let (mut states, mut actions) = self.violating_states();
@@ -122,6 +125,7 @@ impl Explanation {
                 let Some(step) = recorded.steps.iter().find(leads_here) else {
                     break;
                 };
+
                 if states.is_empty() {
                     states.push(step.after.clone());
                 }
@@ -134,10 +138,12 @@ impl Explanation {
                 internal = true;
             }
         }
+
         if states.is_empty() {
             states.extend(self.initial.first().cloned());
         }
         actions.push("Init".to_owned());
+
         states.reverse();
         actions.reverse();
         (states, actions)
@@ -145,26 +151,29 @@ impl Explanation {
 
     /// Returns the state that violates an invariant, then the state before it.
     fn violating_states(&self) -> (Vec<State>, Vec<String>) {
-        let violated = self
-            .failure
-            .as_ref()
-            .filter(|failure| failure.class.oracle == INVARIANT);
-        match (violated, &self.rejected) {
-            (Some(failure), Some((Some(before), after))) => {
-                let name = failure.event.split('(').next().unwrap_or_default();
-                (vec![after.clone(), before.clone()], vec![name.to_owned()])
+        let (Some(failure), Some((before, after))) = (&self.failure, &self.rejected) else {
+            return (Vec::new(), Vec::new());
+        };
+        if failure.class.oracle != INVARIANT {
+            return (Vec::new(), Vec::new());
+        }
+
+        match before {
+            Some(before) => {
+                let action = failure.event.chars().take_while(|c| *c != '(').collect();
+                (vec![after.clone(), before.clone()], vec![action])
             }
-            (Some(_), Some((None, after))) => (vec![after.clone()], Vec::new()),
-            _ => (Vec::new(), Vec::new()),
+            None => (vec![after.clone()], Vec::new()),
         }
     }
 }
 
-/// Returns the position of the step that failed. Adds a step for a choice that panicked, because the recording lacks
-/// it.
+/// Returns the position of the step that failed. Adds a step for a choice that panicked, because
+/// the recording lacks it.
 fn failed_step(failure: &Failure, steps: &mut Vec<Step>, schedule: &Schedule) -> usize {
-    let last = steps.len().saturating_sub(1);
+    let last = steps.len() - 1;
     let number = failure.choice.map_or(0, |index| index + 1);
+
     // A lack of progress shows after the choices that the execution adds to the schedule.
     if failure.class.oracle == Kind::Progress.name() {
         return last;
@@ -172,6 +181,7 @@ fn failed_step(failure: &Failure, steps: &mut Vec<Step>, schedule: &Schedule) ->
     if let Some(position) = steps.iter().position(|step| step.number == number) {
         return position;
     }
+
     let choice = failure
         .choice
         .and_then(|index| schedule.0.get(index))
@@ -180,22 +190,21 @@ fn failed_step(failure: &Failure, steps: &mut Vec<Step>, schedule: &Schedule) ->
     last + 1
 }
 
-/// Returns for each step whether it can have led to the failure (happened-before relation, Lamport, 1978). A loss or a
-/// reordering also counts if it decided which message a later step received.
+/// Returns for each step whether it can have led to the failure (happened-before relation, Lamport,
+/// 1978). A loss or a reordering also counts if it decided which message a later step received.
 fn causal_cone(steps: &[Step], messages: &Messages, violation: Option<usize>) -> Vec<bool> {
     let Some(violation) = violation else {
         return vec![true; steps.len()];
     };
+
     let mut past = Past {
         needed: BTreeSet::from([0, violation]),
         ..Past::default()
     };
     let mut cone = vec![false; steps.len()];
     for (position, step) in steps.iter().enumerate().take(violation + 1).rev() {
-        if past.includes(position, step)
-            && let Some(matters) = cone.get_mut(position)
-        {
-            *matters = true;
+        if past.includes(position, step) {
+            cone[position] = true;
             past.add(step, messages);
         }
     }
@@ -219,6 +228,7 @@ impl Past {
             }
             _ => false,
         };
+
         self.needed.contains(&position)
             || on_link
             || active_nodes(step)
@@ -228,6 +238,7 @@ impl Past {
 
     fn add(&mut self, step: &Step, messages: &Messages) {
         self.nodes.extend(active_nodes(step));
+
         for movement in &step.movements {
             match movement.what {
                 Moved::Sent { .. } => continue,
@@ -251,16 +262,18 @@ impl Past {
 /// Returns the nodes that did something in a step.
 pub(super) fn active_nodes(step: &Step) -> Vec<NodeId> {
     let mut nodes: Vec<NodeId> = Vec::new();
-    let named = step.choice.filter(|_| step.done).and_then(choice_node);
-    let moved = step
-        .movements
-        .iter()
-        .filter_map(|movement| match movement.what {
-            Moved::Sent { .. } => Some(movement.from),
-            Moved::Delivered => Some(movement.to),
-            Moved::Copied { .. } | Moved::Lost | Moved::Unsent => None,
-        });
-    for node in named.into_iter().chain(moved) {
+    if step.done
+        && let Some(node) = step.choice.and_then(choice_node)
+    {
+        nodes.push(node);
+    }
+
+    for movement in &step.movements {
+        let node = match movement.what {
+            Moved::Sent { .. } => movement.from,
+            Moved::Delivered => movement.to,
+            Moved::Copied { .. } | Moved::Lost | Moved::Unsent => continue,
+        };
         if !nodes.contains(&node) {
             nodes.push(node);
         }
@@ -271,35 +284,14 @@ pub(super) fn active_nodes(step: &Step) -> Vec<NodeId> {
 /// Returns the node of a choice that concerns one node and no message.
 pub(super) fn choice_node(choice: Choice) -> Option<NodeId> {
     match choice {
-        Choice::Timeout {
-            node: NodeRef(node),
-        }
-        | Choice::Tick {
-            node: NodeRef(node),
-            ..
-        }
-        | Choice::Write {
-            node: NodeRef(node),
-            ..
-        }
-        | Choice::Read {
-            node: NodeRef(node),
-        }
-        | Choice::Crash {
-            node: NodeRef(node),
-            ..
-        }
-        | Choice::Restart {
-            node: NodeRef(node),
-        }
-        | Choice::Disk {
-            node: NodeRef(node),
-            ..
-        }
-        | Choice::Late {
-            node: NodeRef(node),
-            ..
-        } => Some(NodeId(node)),
+        Choice::Timeout { node }
+        | Choice::Tick { node, .. }
+        | Choice::Write { node, .. }
+        | Choice::Read { node }
+        | Choice::Crash { node, .. }
+        | Choice::Restart { node }
+        | Choice::Disk { node, .. }
+        | Choice::Late { node, .. } => Some(NodeId(node.0)),
         Choice::Deliver { .. }
         | Choice::Reorder { .. }
         | Choice::Drop { .. }

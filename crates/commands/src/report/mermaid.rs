@@ -1,39 +1,42 @@
-//! An execution as a Mermaid sequence diagram (<https://mermaid.js.org/syntax/sequenceDiagram.html>).
+//! An execution as a Mermaid sequence diagram
+//! (<https://mermaid.js.org/syntax/sequenceDiagram.html>).
 //!
-//! Mermaid draws every arrow horizontally. So an arrow shows where a message was delivered or lost, and its text says
-//! when the message was sent.
+//! Mermaid draws every arrow horizontally. So an arrow shows where a message was delivered or lost,
+//! and its text says when the message was sent.
 
-use std::fmt::Write;
-
-use super::explanation::{Explanation, choice_node};
-use super::recording::{Message, Step};
 use modelfuzz_adapter::cluster::{Moved, Movement};
 use modelfuzz_adapter::schedule::Choice;
 
+use super::explanation::{Explanation, choice_node};
+use super::recording::{Message, Step};
+
 /// The maximum number of columns for an event or a message.
-const COLUMNS: usize = 80;
+const MAX_COLUMNS: usize = 80;
 
 /// Returns the diagram.
 pub fn mermaid(explanation: &Explanation) -> String {
     let mut out = "sequenceDiagram\n    participant client\n    participant fuzzer\n".to_owned();
     for node in explanation.nodes() {
-        let _ = writeln!(out, "    participant {node}");
+        push_line!(out, "    participant {node}");
     }
+
     for (position, step) in explanation.steps.iter().enumerate() {
         if step.done {
             draw(explanation, step, &mut out);
         }
+
         if let Some(failure) = explanation.failure_at(position) {
             let reason: Vec<String> = failure.reason.lines().map(escape).collect();
-            let (over, class) = (everything(explanation), escape(&failure.class.to_string()));
-            let _ = writeln!(out, "    rect rgba(200, 0, 0, 0.15)");
-            let _ = writeln!(
+            let over = all_participants(explanation);
+            let class = escape(&failure.class.to_string());
+            push_line!(out, "    rect rgba(200, 0, 0, 0.15)");
+            push_line!(
                 out,
                 "    Note over {over}: failure at {}<br/>{class}<br/>{}",
                 step.number,
                 reason.join("<br/>")
             );
-            let _ = writeln!(out, "    end");
+            push_line!(out, "    end");
         }
     }
     out
@@ -57,26 +60,28 @@ fn draw(explanation: &Explanation, step: &Step, out: &mut String) {
             | Choice::Duplicate { .. }
             | Choice::Reorder { .. },
         ) => {
-            let _ = writeln!(
+            push_line!(
                 out,
                 "    Note over {}: {}",
-                everything(explanation),
+                all_participants(explanation),
                 escape(&title)
             );
         }
         Some(choice) => match choice_node(choice) {
             Some(node) => {
-                let _ = writeln!(out, "    Note over {node}: {}", escape(&title));
+                push_line!(out, "    Note over {node}: {}", escape(&title));
             }
-            None => step
-                .movements
-                .iter()
-                .for_each(|movement| message(explanation, step, movement, out)),
+            None => {
+                for movement in &step.movements {
+                    message(explanation, step, movement, out);
+                }
+            }
         },
         None => {}
     }
+
     for recorded in &step.events {
-        let _ = writeln!(
+        push_line!(
             out,
             "    Note right of {}: {}",
             rightmost(explanation),
@@ -86,9 +91,8 @@ fn draw(explanation: &Explanation, step: &Step, out: &mut String) {
 }
 
 fn arrow(out: &mut String, from: &str, choice: Choice, title: &str) {
-    if let Some(node) = choice_node(choice) {
-        let _ = writeln!(out, "    {from}->>{node}: {}", escape(title));
-    }
+    let node = choice_node(choice).expect("the choice concerns one node");
+    push_line!(out, "    {from}->>{node}: {}", escape(title));
 }
 
 fn message(explanation: &Explanation, step: &Step, movement: &Movement, out: &mut String) {
@@ -97,27 +101,26 @@ fn message(explanation: &Explanation, step: &Step, movement: &Movement, out: &mu
         Moved::Lost => "--x",
         Moved::Sent { .. } | Moved::Copied { .. } | Moved::Unsent => return,
     };
-    let Some(Message {
-        number,
-        from,
-        to,
-        content,
-        sent,
-        ..
-    }) = explanation.message(movement.message)
-    else {
+
+    // A system with its own network may not have reported that it sent the message.
+    let Some(message) = explanation.message(movement.message) else {
         return;
     };
-    let sent = explanation.steps.get(*sent).map_or(0, |step| step.number);
-    let _ = writeln!(
+
+    let Message {
+        number, from, to, ..
+    } = message;
+    let sent = explanation.steps[message.sent].number;
+    push_line!(
         out,
         "    {from}{arrow}{to}: {}. m{number}, sent at {sent}: {}",
         step.number,
-        shown(content)
+        shown(&message.content)
     );
 }
 
-fn everything(explanation: &Explanation) -> String {
+/// Returns the range of participants for a note that spans the diagram.
+fn all_participants(explanation: &Explanation) -> String {
     format!("client,{}", rightmost(explanation))
 }
 
@@ -130,7 +133,7 @@ fn rightmost(explanation: &Explanation) -> String {
 
 /// Cuts and escapes a text.
 fn shown(text: &str) -> String {
-    let cut: String = text.chars().take(COLUMNS).collect();
+    let cut: String = text.chars().take(MAX_COLUMNS).collect();
     let more = if cut.len() < text.len() { "..." } else { "" };
     escape(&format!("{cut}{more}"))
 }
@@ -141,7 +144,7 @@ fn escape(text: &str) -> String {
     for c in text.chars() {
         match c {
             '#' | ';' | '<' | '>' | '&' | '"' | '%' | '{' | '}' => {
-                let _ = write!(escaped, "#{};", u32::from(c));
+                escaped.push_str(&format!("#{};", u32::from(c)));
             }
             c if c.is_control() => escaped.push(' '),
             c => escaped.push(c),

@@ -1,7 +1,7 @@
 //! Prints executions for people and for other tools.
 //!
-//! A [`Recording`] observes an execution. Together with the failure it becomes an [`Explanation`], which each format
-//! prints in its own file.
+//! A [`Recording`] observes an execution. Together with the failure it becomes an [`Explanation`],
+//! which each format prints in its own file.
 
 mod explanation;
 mod html;
@@ -21,4 +21,4 @@ pub use plot::{Curve, Plot};
 pub use recording::{End, Message, RecordedEvent, Recording, SpecStep, Step};
 pub use shiviz::shiviz;
 pub use text::{itf, text};
-pub use trace_spec::{MODULE as TRACE_MODULE, trace_spec};
+pub use trace_spec::{MODULE as TRACE_MODULE, TraceSpecError, trace_spec};

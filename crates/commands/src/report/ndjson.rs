@@ -1,8 +1,9 @@
 //! An execution as JSON, one object a line.
 //!
-//! The first line is `{"kind": "modelfuzz", "version": 1, ...}`. It contains the version of this schema, the target,
-//! its options, its nodes and the variables of its spec. All other lines have a `kind` and the number of a `step`. Step
-//! 0 is the start of the system, and step 1 is the first choice.
+//! The first line is `{"kind": "modelfuzz", "version": 1, ...}`. It contains the version of this
+//! schema, the target, its options, its nodes and the variables of its spec. All other lines have a
+//! `kind` and the number of a `step`. Step 0 is the start of the system, and step 1 is the first
+//! choice.
 //!
 //! | kind | fields |
 //! | --- | --- |
@@ -14,13 +15,13 @@
 //! | `model` | `action`, `changes` as text: a step of the spec that matches the event before |
 //! | `failure` | `oracle`, `cause`, `event`, `reason` |
 
+use modelfuzz_adapter::cluster::{Moved, Movement};
+use modelfuzz_adapter::trace::{Event, Text, Value};
+use modelfuzz_tla::state_changes;
 use serde_json::{Map, Value as Json, json};
 
 use super::explanation::Explanation;
 use super::recording::Step;
-use modelfuzz_adapter::cluster::{Moved, Movement};
-use modelfuzz_adapter::trace::{Event, Text, Value};
-use modelfuzz_tla::state_changes;
 
 /// The version of the schema. It increases when a field changes its meaning or is removed.
 pub const VERSION: u32 = 1;
@@ -34,71 +35,76 @@ pub fn ndjson(explanation: &Explanation) -> String {
         .map(|variable| variable.as_str())
         .collect();
     let mut lines = vec![json!({
-        "kind": "modelfuzz", "version": VERSION, "target": subject.target, "options": subject.options,
-        "nodes": subject.nodes, "variables": variables,
+        "kind": "modelfuzz",
+        "version": VERSION,
+        "target": subject.target,
+        "options": subject.options,
+        "nodes": subject.nodes,
+        "variables": variables,
     })];
+
     for (position, step) in explanation.steps.iter().enumerate() {
         add_step(explanation, position, step, &mut lines);
         if let Some(failure) = explanation.failure_at(position) {
             lines.push(json!({
-                "kind": "failure", "step": step.number, "oracle": failure.class.oracle, "cause": failure.class.detail,
-                "event": failure.event, "reason": failure.reason,
+                "kind": "failure",
+                "step": step.number,
+                "oracle": failure.class.oracle,
+                "cause": failure.class.detail,
+                "event": failure.event,
+                "reason": failure.reason,
             }));
         }
     }
+
     lines.iter().map(|line| format!("{line}\n")).collect()
 }
 
 fn add_step(explanation: &Explanation, position: usize, step: &Step, lines: &mut Vec<Json>) {
     let number = step.number;
     if let Some(choice) = step.choice {
-        let (choice, cone) = (choice.to_string(), explanation.matters(position));
-        lines.push(json!({"kind": "choice", "step": number, "choice": choice, "done": step.done, "cone": cone}));
+        lines.push(json!({
+            "kind": "choice",
+            "step": number,
+            "choice": choice.to_string(),
+            "done": step.done,
+            "cone": explanation.matters(position),
+        }));
     }
-    lines.extend(
-        step.movements
-            .iter()
-            .map(|movement| self::movement(number, movement)),
-    );
+
+    for moved in &step.movements {
+        lines.push(movement(number, moved));
+    }
+
     for recorded in &step.events {
         lines.push(event(number, &recorded.event));
         for step in &recorded.steps {
             let changes = state_changes(&explanation.subject.variables, &step.before, &step.after);
-            lines.push(json!({"kind": "model", "step": number, "action": recorded.event.name, "changes": changes}));
+            lines.push(json!({
+                "kind": "model",
+                "step": number,
+                "action": recorded.event.name,
+                "changes": changes,
+            }));
         }
     }
 }
 
-fn movement(
-    step: usize,
-    Movement {
-        message,
-        from,
-        to,
-        what,
-    }: &Movement,
-) -> Json {
-    let (from, to) = (from.to_string(), to.to_string());
-    let plain = |kind: &str| json!({"kind": kind, "step": step, "message": message, "from": from, "to": to});
-    let mut line = match what {
-        Moved::Sent { .. } => plain("send"),
-        Moved::Copied { .. } => plain("copy"),
-        Moved::Delivered => plain("deliver"),
-        Moved::Lost => plain("lose"),
-        Moved::Unsent => plain("unsend"),
-    };
-    if let Json::Object(fields) = &mut line {
-        match what {
-            Moved::Sent { content, waits } => {
-                fields.insert("content".to_owned(), json!(content.to_string()));
-                fields.insert("waits".to_owned(), json!(waits));
-            }
-            Moved::Copied { of } => {
-                fields.insert("of".to_owned(), json!(of));
-            }
-            Moved::Delivered | Moved::Lost | Moved::Unsent => {}
+fn movement(step: usize, movement: &Movement) -> Json {
+    let mut line = match &movement.what {
+        Moved::Sent { content, waits } => {
+            json!({"kind": "send", "content": content.to_string(), "waits": waits})
         }
-    }
+        Moved::Copied { of } => json!({"kind": "copy", "of": of}),
+        Moved::Delivered => json!({"kind": "deliver"}),
+        Moved::Lost => json!({"kind": "lose"}),
+        Moved::Unsent => json!({"kind": "unsend"}),
+    };
+
+    line["step"] = json!(step);
+    line["message"] = json!(movement.message);
+    line["from"] = json!(movement.from.to_string());
+    line["to"] = json!(movement.to.to_string());
     line
 }
 
@@ -116,13 +122,13 @@ fn record(fields: &[(Text, Value)]) -> Json {
 }
 
 /// The largest number that all JSON parsers read exactly.
-const EXACT: i64 = (1 << 53) - 1;
+const MAX_EXACT: i64 = (1 << 53) - 1;
 
 fn json(value: &Value) -> Json {
     let all = |values: &[Value]| values.iter().map(json).collect::<Vec<Json>>();
     match value {
         Value::Bool(value) => json!(value),
-        Value::Int(value) if (-EXACT..=EXACT).contains(value) => json!(value),
+        Value::Int(value) if (-MAX_EXACT..=MAX_EXACT).contains(value) => json!(value),
         Value::Int(value) => json!({"#bigint": value.to_string()}),
         Value::Str(text) | Value::Constant(text) => json!(text),
         Value::Node(node) => json!(node.to_string()),
@@ -134,8 +140,9 @@ fn json(value: &Value) -> Json {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use modelfuzz_adapter::node::NodeId;
+
+    use super::*;
 
     #[test]
     fn all_values_have_a_json_form() {

@@ -1,7 +1,5 @@
 //! Curves as SVG, for [`Document`](modelfuzz_cli::Document).
 
-use std::fmt::Write;
-
 use modelfuzz_cli::escape;
 
 const WIDTH: f64 = 620.0;
@@ -40,32 +38,33 @@ impl Plot {
         let points = || self.curves.iter().flat_map(|curve| &curve.points);
         let x = Axis::new(true, points().map(|point| point.0), (left, WIDTH - right));
         let y = Axis::new(false, points().map(|point| point.1), (HEIGHT - bottom, top));
+
         let mut legend = String::new();
         let mut svg = self.frame(x, y);
         for (index, curve) in self.curves.iter().enumerate() {
-            let (class, name) = (
-                format!("curve style{}", index % STYLES),
-                escape(&curve.name),
-            );
-            // Writing to a string cannot fail.
-            let _ = write!(
-                legend,
-                "<span><svg width=\"28\" height=\"10\" aria-hidden=\"true\"><line class=\"{class}\" x1=\"0\" y1=\"5\" x2=\"28\" y2=\"5\"/></svg> {name}</span> "
-            );
+            let class = format!("curve style{}", index % STYLES);
+            let name = escape(&curve.name);
+            legend.push_str(&format!(
+                "<span><svg width=\"28\" height=\"10\" aria-hidden=\"true\"><line \
+                 class=\"{class}\" x1=\"0\" y1=\"5\" x2=\"28\" y2=\"5\"/></svg> {name}</span> "
+            ));
+
             let place = |(at, value): &(f64, f64)| {
                 format!("{:.1} {:.1}", x.position(*at), y.position(*value))
             };
             let line = curve.points.iter().map(place).collect::<Vec<_>>().join("L");
             if !line.is_empty() {
-                let _ = writeln!(
+                push_line!(
                     svg,
                     "<path class=\"{class}\" d=\"M{line}\"><title>{name}</title></path>"
                 );
             }
         }
+
         let title = escape(&format!("{} over {}", self.y, self.x));
         format!(
-            "<p class=\"legend\">{}</p>\n<svg width=\"{WIDTH}\" height=\"{HEIGHT}\" viewBox=\"0 0 {WIDTH} {HEIGHT}\" role=\"img\" aria-label=\"{title}\">\n{svg}</svg>\n",
+            "<p class=\"legend\">{}</p>\n<svg width=\"{WIDTH}\" height=\"{HEIGHT}\" viewBox=\"0 0 \
+             {WIDTH} {HEIGHT}\" role=\"img\" aria-label=\"{title}\">\n{svg}</svg>\n",
             legend.trim_end()
         )
     }
@@ -73,46 +72,51 @@ impl Plot {
     /// Draws the grid with its numbers and the names of the axes.
     fn frame(&self, x: Axis, y: Axis) -> String {
         let [left, right, top, bottom] = MARGINS;
-        let (floor, end) = (HEIGHT - bottom, WIDTH - right);
+        let floor = HEIGHT - bottom;
+        let end = WIDTH - right;
         let mut svg = String::new();
+
         for tick in y.ticks() {
-            let (at, name) = (y.position(tick), label(tick));
-            let _ = writeln!(
+            let at = y.position(tick);
+            let name = label(tick);
+            push_line!(
                 svg,
                 "<line class=\"grid\" x1=\"{left}\" y1=\"{at:.1}\" x2=\"{end}\" y2=\"{at:.1}\"/>"
             );
-            let _ = writeln!(
+            push_line!(
                 svg,
                 "<text x=\"{}\" y=\"{:.1}\" text-anchor=\"end\">{name}</text>",
                 left - 6.0,
                 at + 4.0
             );
         }
+
         for tick in x.ticks() {
-            let (at, name) = (x.position(tick), label(tick));
-            let _ = writeln!(
+            let at = x.position(tick);
+            let name = label(tick);
+            push_line!(
                 svg,
                 "<line class=\"grid\" x1=\"{at:.1}\" y1=\"{top}\" x2=\"{at:.1}\" y2=\"{floor}\"/>"
             );
-            let _ = writeln!(
+            push_line!(
                 svg,
                 "<text x=\"{at:.1}\" y=\"{}\" text-anchor=\"middle\">{name}</text>",
                 floor + 16.0
             );
         }
-        let (middle, below, centre) = (
-            f64::midpoint(left, end),
-            HEIGHT - 6.0,
-            f64::midpoint(top, floor),
-        );
+
+        let middle = f64::midpoint(left, end);
+        let below = HEIGHT - 6.0;
+        let centre = f64::midpoint(top, floor);
         let (x, y) = (escape(&self.x), escape(&self.y));
-        let _ = writeln!(
+        push_line!(
             svg,
             "<text x=\"{middle}\" y=\"{below}\" text-anchor=\"middle\">{x}</text>"
         );
-        let _ = writeln!(
+        push_line!(
             svg,
-            "<text x=\"12\" y=\"{centre}\" text-anchor=\"middle\" transform=\"rotate(-90 12 {centre})\">{y}</text>"
+            "<text x=\"12\" y=\"{centre}\" text-anchor=\"middle\" transform=\"rotate(-90 12 \
+             {centre})\">{y}</text>"
         );
         svg
     }
@@ -128,17 +132,22 @@ struct Axis {
 }
 
 impl Axis {
-    /// Creates an axis for all finite numbers. A logarithmic axis ignores numbers that are not positive.
+    /// Creates an axis for all finite numbers. A logarithmic axis ignores numbers that are not
+    /// positive.
     fn new(is_logarithmic: bool, numbers: impl Iterator<Item = f64>, pixels: (f64, f64)) -> Axis {
-        let (mut from, mut to) = (f64::INFINITY, f64::NEG_INFINITY);
-        for number in
-            numbers.filter(|number| number.is_finite() && (!is_logarithmic || *number > 0.0))
-        {
-            (from, to) = (from.min(number), to.max(number));
+        let mut from = f64::INFINITY;
+        let mut to = f64::NEG_INFINITY;
+        for number in numbers {
+            if number.is_finite() && (!is_logarithmic || number > 0.0) {
+                from = from.min(number);
+                to = to.max(number);
+            }
         }
         if !is_logarithmic {
             from = from.min(0.0);
         }
+
+        // `position` divides by the length of the range.
         if from >= to {
             to = if to.is_finite() && to > 0.0 {
                 to * 2.0
@@ -147,6 +156,7 @@ impl Axis {
             };
             from = if is_logarithmic { to / 10.0 } else { 0.0 };
         }
+
         Axis {
             is_logarithmic,
             from,
@@ -157,51 +167,61 @@ impl Axis {
 
     /// Returns the position of a number in pixels.
     fn position(self, number: f64) -> f64 {
-        let share = match self.is_logarithmic {
-            true => (number.max(self.from) / self.from).ln() / (self.to / self.from).ln(),
-            false => (number - self.from) / (self.to - self.from),
+        let share = if self.is_logarithmic {
+            (number.max(self.from) / self.from).ln() / (self.to / self.from).ln()
+        } else {
+            (number - self.from) / (self.to - self.from)
         };
         self.pixels.0 + share.clamp(0.0, 1.0) * (self.pixels.1 - self.pixels.0)
     }
 
     /// Returns the numbers that get a grid line and a label.
     fn ticks(self) -> Vec<f64> {
-        let ticks: Vec<f64> = if self.is_logarithmic {
-            let (first, last) = (
-                self.from.log10().floor() as i32,
-                self.to.log10().ceil() as i32,
-            );
-            // A short axis has few powers of ten, so numbers between them get labels, too.
-            let factors: &[f64] = if last - first > 3 {
-                &[1.0]
-            } else {
-                &[1.0, 2.0, 5.0]
-            };
-            (first..=last)
-                .flat_map(|power| {
-                    factors
-                        .iter()
-                        .map(move |factor| factor * 10_f64.powi(power))
-                })
-                .collect()
+        let mut ticks = if self.is_logarithmic {
+            self.logarithmic_ticks()
         } else {
-            let rough = (self.to - self.from) / 5.0;
-            let size = 10_f64.powf(rough.log10().floor());
-            let steps = [1.0, 2.0, 5.0, 10.0].map(|factor| factor * size);
-            let step = steps
-                .into_iter()
-                .find(|step| *step >= rough)
-                .unwrap_or(rough);
-            let first = (self.from / step).ceil();
-            (0..12)
-                .map(|index| (first + f64::from(index)) * step)
-                .collect()
+            self.linear_ticks()
         };
+
         // Because of rounding, the last number may be slightly larger than the end.
         let end = self.to + (self.to - self.from).abs() * 1e-9;
+        ticks.retain(|tick| (self.from..=end).contains(tick));
         ticks
+    }
+
+    fn logarithmic_ticks(self) -> Vec<f64> {
+        let first = self.from.log10().floor() as i32;
+        let last = self.to.log10().ceil() as i32;
+
+        // A short axis has few powers of ten, so numbers between them get labels, too.
+        let factors: &[f64] = if last - first > 3 {
+            &[1.0]
+        } else {
+            &[1.0, 2.0, 5.0]
+        };
+
+        let mut ticks = Vec::new();
+        for power in first..=last {
+            for factor in factors {
+                ticks.push(factor * 10_f64.powi(power));
+            }
+        }
+        ticks
+    }
+
+    fn linear_ticks(self) -> Vec<f64> {
+        // The step is the first round number that is at least a fifth of the axis.
+        let fifth = (self.to - self.from) / 5.0;
+        let magnitude = 10_f64.powf(fifth.log10().floor());
+        let steps = [1.0, 2.0, 5.0].map(|factor| factor * magnitude);
+        let step = steps
             .into_iter()
-            .filter(|tick| (self.from..=end).contains(tick))
+            .find(|step| *step >= fifth)
+            .unwrap_or(10.0 * magnitude);
+
+        let first = (self.from / step).ceil();
+        (0..12)
+            .map(|index| (first + f64::from(index)) * step)
             .collect()
     }
 }
@@ -214,6 +234,7 @@ fn label(number: f64) -> String {
         _ if number >= 1e3 => (number / 1e3, "k"),
         _ => (number, ""),
     };
+
     let text = format!("{value:.3}");
     format!("{}{unit}", text.trim_end_matches('0').trim_end_matches('.'))
 }
@@ -238,6 +259,7 @@ mod tests {
             curves,
         }
         .svg();
+
         let path =
             "<path class=\"curve style0\" d=\"M64.0 134.0L604.0 12.0\"><title>a &amp; b</title>";
         assert!(figure.contains(path), "{figure}");
@@ -262,6 +284,7 @@ mod tests {
             [0.0, 100.0, 200.0, 200.0]
         );
         assert_eq!(axis.ticks(), [0.0, 20.0, 40.0, 60.0, 80.0, 100.0]);
+
         let axis = Axis::new(true, [0.0, 1.0, 10_000.0].into_iter(), (200.0, 0.0));
         let positions = [0.0, 1.0, 100.0, 10_000.0].map(|number| axis.position(number).round());
         assert_eq!(positions, [200.0, 200.0, 100.0, 0.0]);

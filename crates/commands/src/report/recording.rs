@@ -13,7 +13,8 @@ use modelfuzz_tla::State;
 pub struct Step {
     /// 0 for the start, otherwise the number of the choice from 1.
     pub number: usize,
-    /// The choice as the system applied it, or as the schedule has it if it had no effect. The start has no choice.
+    /// The choice as the system applied it, or as the schedule has it if it had no effect. The
+    /// start has no choice.
     pub choice: Option<Choice>,
     /// Whether the choice had an effect.
     pub done: bool,
@@ -39,7 +40,8 @@ pub struct SpecStep {
     pub before: State,
     /// The state after the step.
     pub after: State,
-    /// Whether this is an internal step, which has no event. Internal steps come before the step of the event.
+    /// Whether this is an internal step, which has no event. Internal steps come before the step of
+    /// the event.
     pub internal: bool,
 }
 
@@ -64,6 +66,12 @@ impl Recording {
             steps: vec![Step::new(0, None, true)],
             rejected: None,
         }
+    }
+
+    fn current_step(&mut self) -> &mut Step {
+        self.steps
+            .last_mut()
+            .expect("a recording begins with the start of the system")
     }
 }
 
@@ -104,30 +112,24 @@ impl Observer for Recording {
     }
 
     fn movement(&mut self, movement: &Movement) {
-        if let Some(step) = self.steps.last_mut() {
-            step.movements.push(movement.clone());
-        }
+        self.current_step().movements.push(movement.clone());
     }
 
     fn event(&mut self, event: &Event) {
-        if let Some(step) = self.steps.last_mut() {
-            step.events.push(RecordedEvent {
-                event: event.clone(),
-                steps: Vec::new(),
-            });
-        }
+        self.current_step().events.push(RecordedEvent {
+            event: event.clone(),
+            steps: Vec::new(),
+        });
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
         let after = visit.after.to_state();
         let Some(before) = visit.before else {
-            return self.initial.push(after);
+            self.initial.push(after);
+            return;
         };
-        if let Some(event) = self
-            .steps
-            .last_mut()
-            .and_then(|step| step.events.last_mut())
-        {
+
+        if let Some(event) = self.current_step().events.last_mut() {
             let internal = visit.action == INTERNAL_ACTION;
             event.steps.push(SpecStep {
                 before: before.to_state(),
@@ -187,70 +189,65 @@ impl Messages {
     pub(super) fn new(steps: &[Step]) -> Messages {
         let mut messages = Messages::default();
         for (position, step) in steps.iter().enumerate() {
-            step.movements
-                .iter()
-                .for_each(|movement| messages.add(movement, position));
+            for movement in &step.movements {
+                messages.add(movement, position);
+            }
         }
         messages
     }
 
     pub(super) fn get(&self, number: u64) -> Option<&Message> {
-        let found = self
-            .0
+        Some(&self.0[self.index(number)?])
+    }
+
+    fn index(&self, number: u64) -> Option<usize> {
+        self.0
             .binary_search_by_key(&number, |message| message.number)
-            .ok()?;
-        self.0.get(found)
+            .ok()
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Message> {
         self.0.iter()
     }
 
-    fn add(
-        &mut self,
-        Movement {
-            message,
-            from,
-            to,
-            what,
-        }: &Movement,
-        at: usize,
-    ) {
-        let new = |content, sent, copied, waits| Message {
-            number: *message,
-            from: *from,
-            to: *to,
-            content,
-            sent,
-            copied,
-            waits,
+    /// Records a movement of the step at position `at`.
+    ///
+    /// Systems with their own network report movements, too. So a number may be unknown.
+    fn add(&mut self, movement: &Movement, at: usize) {
+        let mut message = Message {
+            number: movement.message,
+            from: movement.from,
+            to: movement.to,
+            content: String::new(),
+            sent: at,
+            copied: None,
+            waits: false,
             end: End::Pending,
         };
-        match what {
+
+        match &movement.what {
             Moved::Sent { content, waits } => {
-                self.0.push(new(content.to_string(), at, None, *waits))
+                message.content = content.to_string();
+                message.waits = *waits;
+                self.0.push(message);
             }
             Moved::Copied { of } => {
-                let original = self.get(*of);
-                let content = original
-                    .map(|original| original.content.clone())
-                    .unwrap_or_default();
-                let sent = original.map_or(at, |original| original.sent);
-                self.0.push(new(content, sent, Some((*of, at)), false));
+                if let Some(original) = self.get(*of) {
+                    message.content = original.content.clone();
+                    message.sent = original.sent;
+                }
+                message.copied = Some((*of, at));
+                self.0.push(message);
             }
-            Moved::Delivered => self.end(*message, End::Delivered(at)),
-            Moved::Lost => self.end(*message, End::Lost(at)),
-            Moved::Unsent => self.end(*message, End::Unsent(at)),
+            Moved::Delivered => self.end(message.number, End::Delivered(at)),
+            Moved::Lost => self.end(message.number, End::Lost(at)),
+            Moved::Unsent => self.end(message.number, End::Unsent(at)),
         }
     }
 
     fn end(&mut self, number: u64, end: End) {
-        if let Ok(found) = self
-            .0
-            .binary_search_by_key(&number, |message| message.number)
-            && let Some(message) = self.0.get_mut(found)
-        {
-            message.end = end;
+        if let Some(index) = self.index(number) {
+            self.0[index].end = end;
         }
     }
 }
@@ -260,25 +257,27 @@ pub(super) fn add_implied_messages(steps: &mut [Step]) {
     if steps.iter().any(|step| !step.movements.is_empty()) {
         return;
     }
-    let deliveries = steps
-        .iter_mut()
-        .filter(|step| step.done && matches!(step.choice, Some(Choice::Deliver { .. })));
-    for (message, step) in (1..).zip(deliveries) {
+
+    let mut message = 0;
+    for step in steps.iter_mut().filter(|step| step.done) {
         let Some(Choice::Deliver { link, .. }) = step.choice else {
             continue;
         };
+
+        message += 1;
         let (from, to) = ends(link);
         let sent = Moved::Sent {
             content: Value::constant("a message"),
             waits: false,
         };
-        step.movements
-            .extend([sent, Moved::Delivered].map(|what| Movement {
+        for what in [sent, Moved::Delivered] {
+            step.movements.push(Movement {
                 message,
                 from,
                 to,
                 what,
-            }));
+            });
+        }
     }
 }
 

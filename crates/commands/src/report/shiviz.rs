@@ -1,16 +1,17 @@
 //! An execution as a log with vector clocks for ShiViz (<https://bestchai.bitbucket.io/shiviz/>).
 //!
-//! Each entry has two lines: the host with its clock, then the event. They match the default regular expression of
-//! ShiViz, `(?<host>\S*) (?<clock>{.*})\n(?<event>.*)`. The hosts are the nodes, `client` and `fuzzer`.
+//! Each entry has two lines: the host with its clock, then the event. They match the default
+//! regular expression of ShiViz, `(?<host>\S*) (?<clock>{.*})\n(?<event>.*)`. The hosts are the
+//! nodes, `client` and `fuzzer`.
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
 
-use super::explanation::{Explanation, choice_node};
-use super::recording::Step;
 use modelfuzz_adapter::cluster::Moved;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
+
+use super::explanation::{Explanation, choice_node};
+use super::recording::Step;
 
 /// Returns the log.
 pub fn shiviz(explanation: &Explanation) -> String {
@@ -56,6 +57,7 @@ impl Log {
             *known = (*known).max(*count);
         }
         *clock.entry(host.to_owned()).or_default() += 1;
+
         let clock = clock.clone();
         self.entries.push(Entry {
             host: host.to_owned(),
@@ -71,6 +73,7 @@ impl Log {
         if let Some(choice) = step.choice.filter(|_| step.done) {
             self.choice(choice, step);
         }
+
         for movement in &step.movements {
             let text = |what: &str| format!("{}. {what} m{}", step.number, movement.message);
             match &movement.what {
@@ -91,19 +94,13 @@ impl Log {
                 Moved::Unsent => {}
             }
         }
-        // The node of an event is not known in general, so the events are added to the last entry of the step.
-        let events: Vec<String> = step
-            .events
-            .iter()
-            .map(|recorded| recorded.event.to_string())
-            .collect();
-        if let Some(entry) = self
-            .entries
-            .get_mut(first..)
-            .and_then(<[Entry]>::last_mut)
-            .filter(|_| !events.is_empty())
-        {
-            let _ = write!(entry.text, " | {}", events.join(" | "));
+
+        // The node of an event is not known in general, so the events are added to the last entry
+        // of the step.
+        if let Some(entry) = self.entries[first..].last_mut() {
+            for recorded in &step.events {
+                entry.text += &format!(" | {}", recorded.event);
+            }
         }
     }
 
@@ -125,22 +122,22 @@ impl Log {
             | Choice::Timeout { .. }
             | Choice::Tick { .. } => None,
         };
+
         let heard = cause.map(|host| self.add(host, None, &text));
         if let Some(node) = choice_node(choice) {
             self.add(&node.to_string(), heard.as_ref(), &text);
         }
     }
 
+    /// Stores the clock of a message. `first` is the index of the first entry of the step.
     fn send(&mut self, first: usize, from: NodeId, message: u64, step: &Step) {
         let host = from.to_string();
-        let acted = self
-            .entries
-            .iter()
-            .skip(first)
-            .any(|entry| entry.host == host);
-        let clock = match self.clocks.get(&host).filter(|_| acted) {
-            Some(clock) => clock.clone(),
-            None => self.add(&host, None, &format!("{}. sends", step.number)),
+        let has_entry = self.entries[first..].iter().any(|entry| entry.host == host);
+
+        let clock = if has_entry {
+            self.clocks[&host].clone()
+        } else {
+            self.add(&host, None, &format!("{}. sends", step.number))
         };
         self.messages.insert(message, clock);
     }
@@ -152,11 +149,8 @@ impl Log {
                 .iter()
                 .map(|(host, count)| format!("\"{host}\":{count}"))
                 .collect();
-            let text: String = text
-                .chars()
-                .map(|c| if c.is_control() { ' ' } else { c })
-                .collect();
-            let _ = writeln!(out, "{host} {{{}}}\n{text}", clock.join(","));
+            let text = text.replace(char::is_control, " ");
+            push_line!(out, "{host} {{{}}}\n{text}", clock.join(","));
         }
         out
     }

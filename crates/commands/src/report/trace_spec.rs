@@ -1,7 +1,8 @@
-//! A TLA+ spec whose behaviours have the events of an execution, so that TLC can check the result of modelfuzz.
+//! A TLA+ spec whose behaviours have the events of an execution, so that TLC can check the result
+//! of modelfuzz.
 //!
-//! The module extends the root module of the target with a variable that counts events. The n-th step of every
-//! behaviour is the n-th event. The results correspond as follows:
+//! The module extends the root module of the target with a variable that counts events. The n-th
+//! step of every behaviour is the n-th event. The results correspond as follows:
 //!
 //! | TLC | modelfuzz |
 //! | --- | --- |
@@ -9,14 +10,12 @@
 //! | There is no error: no behaviour has all events. | The spec does not allow the last event. |
 //! | Another invariant is violated. | The same invariant is violated. |
 //!
-//! It may surprise that a violated invariant means success. But this is the only way to ask any version of TLC whether
-//! a behaviour of this length exists.
+//! It may surprise that a violated invariant means success. But this is the only way to ask any
+//! version of TLC whether a behaviour of this length exists.
 
 use std::collections::BTreeSet;
-use std::fmt::Write;
+use std::fmt;
 
-use super::explanation::Explanation;
-use super::recording::RecordedEvent;
 use modelfuzz_adapter::SpecFiles;
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_engine::model::INTERNAL_ACTION;
@@ -24,35 +23,77 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::cfg::{Config, Constant, ConstantKind};
 use modelfuzz_tla::level::Level;
 
+use super::explanation::Explanation;
+use super::recording::RecordedEvent;
+
 /// The name of the generated module.
 pub const MODULE: &str = "ExplainedTrace";
 
-/// Returns the names and texts of the files: the generated module, its configuration, and the modules of the spec.
+/// A reason why an execution cannot be written as a spec.
+#[derive(Debug, PartialEq, Eq)]
+pub enum TraceSpecError {
+    /// The root module does not define the initial predicate.
+    NoInit {
+        /// The file of the configuration.
+        config: String,
+        /// The file of the root module.
+        root: String,
+    },
+    /// The event with this name has no action.
+    NoAction(String),
+    /// An event lacks a parameter of its action.
+    NoField {
+        /// The event as text.
+        event: String,
+        /// The name of the parameter.
+        field: String,
+    },
+}
+
+impl fmt::Display for TraceSpecError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NoInit { config, root } => write!(
+                f,
+                "the initial predicate of the SPECIFICATION in {config} is not defined in {root}; \
+                 use INIT and NEXT instead"
+            ),
+            Self::NoAction(name) => write!(f, "the spec has no action {name}"),
+            Self::NoField { event, field } => write!(
+                f,
+                "the event {event} has no field {field}, but its action has this parameter"
+            ),
+        }
+    }
+}
+
+impl std::error::Error for TraceSpecError {}
+
+/// Returns the names and texts of the files: the generated module, its configuration, and the
+/// modules of the spec.
 ///
 /// # Errors
 ///
-/// Returns a message for the user if an event has no action, or if the initial predicate cannot be written as text.
+/// Returns an error if an event has no action, or if the initial predicate cannot be written as
+/// text.
 pub fn trace_spec(
     explanation: &Explanation,
     files: &SpecFiles,
     spec: &Spec,
-) -> Result<Vec<(String, String)>, String> {
+) -> Result<Vec<(String, String)>, TraceSpecError> {
     let config = spec.config();
-    let init = spec.initial_predicate().ok_or_else(|| {
-        format!(
-            "the initial predicate of the SPECIFICATION in {} is not defined in {}; use INIT and NEXT instead",
-            files.config, files.root
-        )
-    })?;
+    let Some(init) = spec.initial_predicate() else {
+        return Err(TraceSpecError::NoInit {
+            config: files.config.clone(),
+            root: files.root.clone(),
+        });
+    };
     let root = files.root.strip_suffix(".tla").unwrap_or(&files.root);
     let steps = steps(explanation, spec)?;
     let fresh = fresh_names(spec, config);
-    let mut written: Vec<(String, String)> = files
-        .files
-        .iter()
-        .filter(|(name, _)| name.ends_with(".tla"))
-        .cloned()
-        .collect();
+
+    let mut written = files.files.clone();
+    written.retain(|(name, _)| name.ends_with(".tla"));
     written.push((
         format!("{MODULE}.tla"),
         module(root, &init, &steps, &fresh, spec, explanation),
@@ -62,59 +103,51 @@ pub fn trace_spec(
 }
 
 /// Returns the events that the model does not ignore, as calls of their actions.
-fn steps(explanation: &Explanation, spec: &Spec) -> Result<Vec<String>, String> {
+fn steps(explanation: &Explanation, spec: &Spec) -> Result<Vec<String>, TraceSpecError> {
     let mut steps = Vec::new();
     for RecordedEvent { event, .. } in explanation.steps.iter().flat_map(|step| &step.events) {
-        let definition = spec
-            .definition(&event.name)
-            .filter(|found| found.level == Level::Action);
-        let unmapped = explanation
-            .failure
-            .as_ref()
-            .is_some_and(|failure| failure.class.detail == format!("{} has no action", event.name));
-        match definition {
-            Some(definition) => steps.push(call(event, &definition.params)?),
-            None if unmapped => {
-                return Err(format!("the spec has no action {}", event.name));
-            }
-            None => {}
+        if let Some(definition) = spec.definition(&event.name)
+            && definition.level == Level::Action
+        {
+            steps.push(call(event, &definition.params)?);
+        } else if let Some(failure) = &explanation.failure
+            && failure.class.detail == format!("{} has no action", event.name)
+        {
+            return Err(TraceSpecError::NoAction(event.name.to_string()));
         }
     }
     Ok(steps)
 }
 
-fn call(event: &Event, params: &[std::rc::Rc<str>]) -> Result<String, String> {
-    let argument = |name: &std::rc::Rc<str>| {
-        let value = event.field(name).map(ToString::to_string);
-        value.ok_or_else(|| {
-            format!("the event {event} has no field {name}, but its action has this parameter")
-        })
-    };
-    let arguments = params
-        .iter()
-        .map(argument)
-        .collect::<Result<Vec<String>, String>>()?;
-    Ok(if arguments.is_empty() {
-        event.name.to_string()
-    } else {
-        format!("{}({})", event.name, arguments.join(", "))
-    })
+fn call(event: &Event, params: &[std::rc::Rc<str>]) -> Result<String, TraceSpecError> {
+    if params.is_empty() {
+        return Ok(event.name.to_string());
+    }
+
+    let mut arguments = Vec::new();
+    for name in params {
+        let Some(value) = event.field(name) else {
+            return Err(TraceSpecError::NoField {
+                event: event.to_string(),
+                field: name.to_string(),
+            });
+        };
+        arguments.push(value.to_string());
+    }
+    Ok(format!("{}({})", event.name, arguments.join(", ")))
 }
 
 /// Returns the model values of the configuration that the spec does not declare.
 fn fresh_names(spec: &Spec, config: &Config) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
-    config
-        .assignments
-        .iter()
-        .for_each(|assignment| model_values(&assignment.value, &mut names));
-    let named = |name: &String| {
-        config
-            .assignments
-            .iter()
-            .any(|assignment| *assignment.name.name == **name)
-    };
-    names.retain(|name| !named(name) && spec.definition(name).is_none());
+    for assignment in &config.assignments {
+        model_values(&assignment.value, &mut names);
+    }
+
+    for assignment in &config.assignments {
+        names.remove(&*assignment.name.name);
+    }
+    names.retain(|name| spec.definition(name).is_none());
     names
 }
 
@@ -123,9 +156,11 @@ fn model_values(Constant { kind, .. }: &Constant, names: &mut BTreeSet<String>) 
         ConstantKind::ModelValue(name) => {
             names.insert(name.to_string());
         }
-        ConstantKind::Set(elements) => elements
-            .iter()
-            .for_each(|element| model_values(element, names)),
+        ConstantKind::Set(elements) => {
+            for element in elements {
+                model_values(element, names);
+            }
+        }
         ConstantKind::Number(_) | ConstantKind::String(_) | ConstantKind::Bool(_) => {}
     }
 }
@@ -143,26 +178,28 @@ fn module(
         Some(failure) => format!("with the failure {}", failure.class),
         None => "without a failure".to_owned(),
     };
-    let _ = writeln!(
+    push_line!(
         text,
         "\\* An execution of {} {verdict}",
         explanation.subject.target
     );
-    let _ = writeln!(text, "EXTENDS {root}");
+
+    push_line!(text, "EXTENDS {root}");
     if !fresh.is_empty() {
         let names: Vec<&str> = fresh.iter().map(String::as_str).collect();
-        let _ = writeln!(text, "CONSTANTS {}", names.join(", "));
+        push_line!(text, "CONSTANTS {}", names.join(", "));
     }
-    let _ = writeln!(
+    push_line!(
         text,
         "\n\\* The number of events so far.\nVARIABLE traceStep\n"
     );
-    let _ = writeln!(
+
+    push_line!(
         text,
         "TraceInit == {init} /\\ traceStep = 0\n\nTraceNext =="
     );
     for (number, step) in steps.iter().enumerate() {
-        let _ = writeln!(
+        push_line!(
             text,
             "    \\/ traceStep = {number} /\\ traceStep' = {} /\\ {step}",
             number + 1
@@ -172,8 +209,9 @@ fn module(
         .definition(INTERNAL_ACTION)
         .is_some_and(|definition| definition.params.is_empty())
     {
-        let _ = writeln!(text, "    \\/ {INTERNAL_ACTION} /\\ UNCHANGED traceStep");
+        push_line!(text, "    \\/ {INTERNAL_ACTION} /\\ UNCHANGED traceStep");
     }
+
     // Stuttering steps, because TLC would otherwise report the end of the execution as a deadlock.
     let variables = explanation
         .subject
@@ -181,12 +219,13 @@ fn module(
         .iter()
         .map(|name| format!(", {name}"))
         .collect::<String>();
-    let _ = writeln!(text, "    \\/ UNCHANGED <<traceStep{variables}>>");
-    let _ = writeln!(
+    push_line!(text, "    \\/ UNCHANGED <<traceStep{variables}>>");
+
+    push_line!(
         text,
         "\n\\* Violated if a behaviour has all events, that is, if the spec allows them."
     );
-    let _ = writeln!(
+    push_line!(
         text,
         "TraceIsNotFollowed == traceStep /= {}\n====",
         steps.len()
@@ -207,37 +246,38 @@ fn configuration(config: &Config, fresh: &BTreeSet<String>) -> String {
             .module
             .as_ref()
             .map_or_else(String::new, |module| format!("[{}]", module.name));
-        let _ = writeln!(
+        push_line!(
             text,
             "CONSTANT {}{args} = {module}{}",
             assignment.name.name,
             constant(&assignment.value)
         );
     }
+
     for substitution in &config.substitutions {
         let module = substitution
             .module
             .as_ref()
             .map_or_else(String::new, |module| format!("[{}]", module.name));
-        let _ = writeln!(
+        push_line!(
             text,
             "CONSTANT {} <- {module}{}",
-            substitution.name.name, substitution.replacement.name
+            substitution.name.name,
+            substitution.replacement.name
         );
     }
-    fresh.iter().for_each(|name| {
-        let _ = writeln!(text, "CONSTANT {name} = {name}");
-    });
-    let _ = writeln!(text, "INIT TraceInit\nNEXT TraceNext");
-    // If a state violates two invariants, TLC reports the first. The invariants of the spec are more important.
-    for invariant in config
-        .invariants
-        .iter()
-        .map(|invariant| &*invariant.name)
-        .chain(["TraceIsNotFollowed"])
-    {
-        let _ = writeln!(text, "INVARIANT {invariant}");
+
+    for name in fresh {
+        push_line!(text, "CONSTANT {name} = {name}");
     }
+    push_line!(text, "INIT TraceInit\nNEXT TraceNext");
+
+    // If a state violates two invariants, TLC reports the first. The invariants of the spec are
+    // more important.
+    for invariant in &config.invariants {
+        push_line!(text, "INVARIANT {}", invariant.name);
+    }
+    push_line!(text, "INVARIANT TraceIsNotFollowed");
     text
 }
 

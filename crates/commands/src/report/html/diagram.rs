@@ -1,23 +1,24 @@
 //! The diagram of an execution: a lane for each node, with time from top to bottom.
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
 
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_cli::escape;
 
 use super::Row;
 use crate::report::explanation::{Explanation, active_nodes, choice_node};
 use crate::report::recording::{End, Message};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, NodeRef};
 
 /// The distance between two lanes in pixels. The names of the lanes must fit.
 const DISTANCE: usize = 64;
 
-/// The distance of the diagram from the left edge of the page in pixels. The numbers of the steps are before it.
+/// The distance of the diagram from the left edge of the page in pixels. The numbers of the steps
+/// are before it.
 const LEFT: usize = 56;
 
-/// The horizontal positions of the lanes: the client, the fuzzer, the nodes. All positions are in pixels.
+/// The horizontal positions of the lanes: the client, the fuzzer, the nodes. All positions are in
+/// pixels.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Lanes {
     nodes: u8,
@@ -52,10 +53,8 @@ impl Lanes {
 
     /// Adds the names of the lanes, which stay visible while the page scrolls.
     pub(super) fn add_names(self, explanation: &Explanation, page: &mut String) {
-        let _ = write!(
-            page,
-            "<div class=\"lanes\"><span style=\"left:0px\">step</span>"
-        );
+        page.push_str("<div class=\"lanes\"><span style=\"left:0px\">step</span>");
+
         let others = [
             ("client".to_owned(), self.client()),
             ("fuzzer".to_owned(), self.fuzzer()),
@@ -64,26 +63,28 @@ impl Lanes {
             .nodes()
             .map(|node| (node.to_string(), self.node(node)));
         for (name, x) in others.into_iter().chain(nodes) {
-            let _ = write!(
-                page,
+            page.push_str(&format!(
                 "<span style=\"left:{}px\">{name}</span>",
                 LEFT + x - DISTANCE / 2
-            );
+            ));
         }
-        let _ = writeln!(page, "</div>");
+        push_line!(page, "</div>");
     }
 }
 
 /// Adds the diagram to the page.
 pub(super) fn draw(explanation: &Explanation, rows: &[Row], lanes: &Lanes, page: &mut String) {
-    let (width, height) = (lanes.width(), rows.last().map_or(0, Row::bottom));
-    let _ = writeln!(
+    let width = lanes.width();
+    let height = rows.last().expect("the start has a row").bottom();
+    push_line!(
         page,
-        "<svg style=\"left:{LEFT}px\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\" role=\"img\" \
-         aria-label=\"messages between the nodes, with time from top to bottom\">\n\
-         <defs><marker id=\"head\" viewBox=\"0 0 8 8\" refX=\"8\" refY=\"4\" markerWidth=\"8\" markerHeight=\"8\" \
-         orient=\"auto\"><path class=\"head\" d=\"M0 0L8 4L0 8z\"/></marker></defs>"
+        "<svg style=\"left:{LEFT}px\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} \
+         {height}\" role=\"img\" aria-label=\"messages between the nodes, with time from top to \
+         bottom\">\n<defs><marker id=\"head\" viewBox=\"0 0 8 8\" refX=\"8\" refY=\"4\" \
+         markerWidth=\"8\" markerHeight=\"8\" orient=\"auto\"><path class=\"head\" d=\"M0 0L8 4L0 \
+         8z\"/></marker></defs>"
     );
+
     let mut diagram = Diagram {
         explanation,
         rows,
@@ -91,11 +92,15 @@ pub(super) fn draw(explanation: &Explanation, rows: &[Row], lanes: &Lanes, page:
         page,
     };
     diagram.background(height);
-    explanation
-        .messages()
-        .for_each(|message| diagram.message(message));
-    (0..rows.len()).for_each(|position| diagram.step(position));
-    let _ = writeln!(page, "</svg>");
+    diagram.bands(height);
+    for message in explanation.messages() {
+        diagram.message(message);
+    }
+    for position in 0..rows.len() {
+        diagram.step(position);
+    }
+
+    push_line!(page, "</svg>");
 }
 
 struct Diagram<'a> {
@@ -106,46 +111,49 @@ struct Diagram<'a> {
 }
 
 impl Diagram<'_> {
-    /// Draws the lanes, the row of the failure, and bands for crashed nodes and partitions.
+    /// Draws the lanes and the row of the failure.
     fn background(&mut self, bottom: usize) {
         if let Some(Row { top, height, .. }) = self.rows.iter().find(|row| row.violation) {
             let width = self.lanes.width();
-            let _ = writeln!(
+            push_line!(
                 self.page,
-                "<rect class=\"violation\" x=\"0\" y=\"{top}\" width=\"{width}\" height=\"{height}\"/>"
+                "<rect class=\"violation\" x=\"0\" y=\"{top}\" width=\"{width}\" \
+                 height=\"{height}\"/>"
             );
         }
+
         let nodes = self.explanation.nodes().map(|node| self.lanes.node(node));
         for x in [self.lanes.client(), self.lanes.fuzzer()]
             .into_iter()
             .chain(nodes)
         {
-            let _ = writeln!(
+            push_line!(
                 self.page,
                 "<line class=\"life\" x1=\"{x}\" y1=\"0\" x2=\"{x}\" y2=\"{bottom}\"/>"
             );
         }
+    }
+
+    /// Draws the bands for crashed nodes and partitions.
+    fn bands(&mut self, bottom: usize) {
         // The start of each band that has not ended.
-        let (mut down, mut partition) = (BTreeMap::new(), None);
-        let explanation = self.explanation;
-        for (step, row) in explanation
-            .steps
-            .iter()
-            .zip(self.rows)
-            .filter(|(step, _)| step.done)
-        {
+        let mut down = BTreeMap::new();
+        let mut partition = None;
+
+        for (step, row) in self.explanation.steps.iter().zip(self.rows) {
+            if !step.done {
+                continue;
+            }
+
             let y = row.middle();
             match step.choice {
-                Some(Choice::Crash {
-                    node: NodeRef(node),
-                    ..
-                }) => _ = down.insert(NodeId(node), y),
-                Some(Choice::Restart {
-                    node: NodeRef(node),
-                }) => {
-                    down.remove(&NodeId(node))
-                        .into_iter()
-                        .for_each(|from| self.down(NodeId(node), from, y));
+                Some(Choice::Crash { node, .. }) => {
+                    down.insert(NodeId(node.0), y);
+                }
+                Some(Choice::Restart { node }) => {
+                    if let Some(from) = down.remove(&NodeId(node.0)) {
+                        self.down(NodeId(node.0), from, y);
+                    }
                 }
                 Some(Choice::Partition { sides }) => {
                     self.partition(partition.replace((y, sides)), y)
@@ -154,9 +162,11 @@ impl Diagram<'_> {
                 _ => {}
             }
         }
+
         self.partition(partition, bottom);
-        down.into_iter()
-            .for_each(|(node, from)| self.down(node, from, bottom));
+        for (node, from) in down {
+            self.down(node, from, bottom);
+        }
     }
 
     fn down(&mut self, node: NodeId, from: usize, to: usize) {
@@ -173,6 +183,7 @@ impl Diagram<'_> {
         let Some((from, sides)) = partition else {
             return;
         };
+
         self.band(
             "split",
             self.lanes.fuzzer(),
@@ -180,6 +191,7 @@ impl Diagram<'_> {
             (from, to),
             "the network is partitioned",
         );
+
         for node in self.explanation.nodes() {
             let class = if sides >> (node.0 % 8) & 1 == 1 {
                 "side-a"
@@ -204,35 +216,37 @@ impl Diagram<'_> {
         (from, to): (usize, usize),
         title: &str,
     ) {
-        let (x, height) = (middle - width / 2, to.saturating_sub(from));
-        let _ = writeln!(
+        let x = middle - width / 2;
+        let height = to - from;
+        push_line!(
             self.page,
-            "<rect class=\"{class}\" x=\"{x}\" y=\"{from}\" width=\"{width}\" height=\"{height}\"><title>{title}</title></rect>"
+            "<rect class=\"{class}\" x=\"{x}\" y=\"{from}\" width=\"{width}\" \
+             height=\"{height}\"><title>{title}</title></rect>"
         );
     }
 
     fn message(&mut self, message: &Message) {
-        let (from, to) = (self.lanes.node(message.from), self.lanes.node(message.to));
-        let Some(sent) = self.rows.get(message.sent).map(Row::middle) else {
-            return;
-        };
+        let from = self.lanes.node(message.from);
+        let to = self.lanes.node(message.to);
+        let sent = self.rows[message.sent].middle();
         let title = self.message_title(message);
+
         let (position, end) = match message.end {
             End::Delivered(position) => (position, "delivered"),
             End::Lost(position) => (position, "lost"),
             End::Unsent(position) => (position, "unsent"),
             End::Pending => return self.pending_message(from, to, sent, &title),
         };
-        let Some(row) = self.rows.get(position) else {
-            return;
-        };
+        let y = self.rows[position].middle();
+
         let matters = self.explanation.matters(position) && self.explanation.matters(message.sent);
-        let (class, y) = (if matters { "in" } else { "out" }, row.middle());
+        let class = if matters { "in" } else { "out" };
         let copy = if message.copied.is_some() {
             " copy"
         } else {
             ""
         };
+
         // The line of a lost message ends with a cross before the lane of the receiver.
         let before = if to > from { to - 14 } else { to + 14 };
         let (x, head) = if end == "delivered" {
@@ -240,19 +254,19 @@ impl Diagram<'_> {
         } else {
             (before, "")
         };
-        let _ = write!(
-            self.page,
-            "<g class=\"message {end}{copy} {class}\"><title>{title}</title>\
-             <line x1=\"{from}\" y1=\"{sent}\" x2=\"{x}\" y2=\"{y}\"{head}/>"
-        );
+
+        self.page.push_str(&format!(
+            "<g class=\"message {end}{copy} {class}\"><title>{title}</title><line x1=\"{from}\" \
+             y1=\"{sent}\" x2=\"{x}\" y2=\"{y}\"{head}/>"
+        ));
         if end != "delivered" {
-            let (left, right, top, bottom) = (x - 5, x + 5, y.saturating_sub(5), y + 5);
-            let _ = write!(
-                self.page,
-                "<path class=\"cross\" d=\"M{left} {top}L{right} {bottom}M{right} {top}L{left} {bottom}\"/>"
-            );
+            let (left, right, top, bottom) = (x - 5, x + 5, y - 5, y + 5);
+            self.page.push_str(&format!(
+                "<path class=\"cross\" d=\"M{left} {top}L{right} {bottom}M{right} {top}L{left} \
+                 {bottom}\"/>"
+            ));
         }
-        let _ = writeln!(self.page, "</g>");
+        push_line!(self.page, "</g>");
     }
 
     /// Draws a message that is still in the network: a short line with a ring at its end.
@@ -264,26 +278,25 @@ impl Diagram<'_> {
         };
         let x = if to > from { from + 20 } else { from - 20 };
         let y = sent + 8;
-        let _ = writeln!(
+
+        push_line!(
             self.page,
-            "<g class=\"message pending {class}\"><title>{title}</title>\
-             <line x1=\"{from}\" y1=\"{sent}\" x2=\"{x}\" y2=\"{y}\"/><circle class=\"ring\" cx=\"{x}\" cy=\"{y}\" r=\"3\"/></g>"
+            "<g class=\"message pending {class}\"><title>{title}</title><line x1=\"{from}\" \
+             y1=\"{sent}\" x2=\"{x}\" y2=\"{y}\"/><circle class=\"ring\" cx=\"{x}\" cy=\"{y}\" \
+             r=\"3\"/></g>"
         );
     }
 
     fn message_title(&self, message: &Message) -> String {
-        let number = |position: usize| {
-            self.explanation
-                .steps
-                .get(position)
-                .map_or(0, |step| step.number)
-        };
+        let number = |position: usize| self.explanation.steps[position].number;
         let Message {
             from, to, content, ..
         } = message;
-        let copy = message.copied.map_or_else(String::new, |(of, at)| {
-            format!(" (a copy of m{of}, made at {})", number(at))
-        });
+
+        let copy = match message.copied {
+            Some((original, at)) => format!(" (a copy of m{original}, made at {})", number(at)),
+            None => String::new(),
+        };
         let end = match message.end {
             End::Pending => "still in the network".to_owned(),
             End::Delivered(at) => format!("delivered at {}", number(at)),
@@ -293,6 +306,7 @@ impl Diagram<'_> {
                 number(at)
             ),
         };
+
         escape(&format!(
             "m{}{copy} {from}->{to}, sent at {}, {end}: {content}",
             message.number,
@@ -302,18 +316,17 @@ impl Diagram<'_> {
 
     /// Draws a dot for each node that acts, and an arrow from the client or the fuzzer.
     fn step(&mut self, position: usize) {
-        let (Some(step), Some(row)) = (
-            self.explanation.steps.get(position),
-            self.rows.get(position),
-        ) else {
-            return;
-        };
+        let step = &self.explanation.steps[position];
         if !step.done {
             return;
         }
-        let (y, class) = (row.middle(), if row.matters { "in" } else { "out" });
+
+        let row = &self.rows[position];
+        let y = row.middle();
+        let class = if row.matters { "in" } else { "out" };
         let title = escape(&format!("{}. {}", step.number, step.title()));
-        let _ = writeln!(self.page, "<g class=\"{class}\"><title>{title}</title>");
+        push_line!(self.page, "<g class=\"{class}\"><title>{title}</title>");
+
         let source = step.choice.and_then(|choice| match choice {
             Choice::Write { .. } | Choice::Read { .. } => Some((self.lanes.client(), "client")),
             Choice::Deliver { .. } | Choice::Timeout { .. } | Choice::Tick { .. } => None,
@@ -330,24 +343,27 @@ impl Diagram<'_> {
         if let Some((x, class)) = source {
             if let Some(node) = step.choice.and_then(choice_node) {
                 let to = self.lanes.node(node);
-                let _ = writeln!(
+                push_line!(
                     self.page,
-                    "<line class=\"{class}\" x1=\"{x}\" y1=\"{y}\" x2=\"{to}\" y2=\"{y}\" marker-end=\"url(#head)\"/>"
+                    "<line class=\"{class}\" x1=\"{x}\" y1=\"{y}\" x2=\"{to}\" y2=\"{y}\" \
+                     marker-end=\"url(#head)\"/>"
                 );
             }
-            let (left, right, top, bottom) = (x - 6, x + 6, y.saturating_sub(6), y + 6);
-            let _ = writeln!(
+
+            let (left, right, top, bottom) = (x - 6, x + 6, y - 6, y + 6);
+            push_line!(
                 self.page,
                 "<path class=\"{class}\" d=\"M{left} {y}L{x} {top}L{right} {y}L{x} {bottom}z\"/>"
             );
         }
+
         for node in active_nodes(step) {
-            let _ = writeln!(
+            push_line!(
                 self.page,
                 "<circle class=\"dot\" cx=\"{}\" cy=\"{y}\" r=\"4\"/>",
                 self.lanes.node(node)
             );
         }
-        let _ = writeln!(self.page, "</g>");
+        push_line!(self.page, "</g>");
     }
 }

@@ -1,20 +1,19 @@
-//! An execution as an HTML page without external resources: rows of text next to a diagram of the nodes.
+//! An execution as an HTML page without external resources: rows of text next to a diagram of the
+//! nodes.
 //!
-//! The text is wrapped here, and all lines have the same height. So the height of each row is known, and the diagram
-//! (an SVG without text) fits the rows with any font.
+//! The text is wrapped here, and all lines have the same height. So the height of each row is
+//! known, and the diagram (an SVG without text) fits the rows with any font.
 
 mod diagram;
 
-use std::fmt::Write;
-
+use diagram::{Lanes, draw};
+use modelfuzz_adapter::cluster::Moved;
+use modelfuzz_cli::{escape, quoted};
+use modelfuzz_tla::state_changes;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 use super::explanation::Explanation;
 use super::recording::{RecordedEvent, Step};
-use diagram::{Lanes, draw};
-use modelfuzz_adapter::cluster::Moved;
-use modelfuzz_cli::escape;
-use modelfuzz_tla::state_changes;
 
 /// Returns the page.
 pub fn html(explanation: &Explanation) -> String {
@@ -25,91 +24,92 @@ pub fn html(explanation: &Explanation) -> String {
         explanation.subject.target,
         verdict(explanation)
     ));
+
     let mut page = String::new();
-    // Writing to a string cannot fail.
-    let _ = write!(
-        page,
-        "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'\">\n\
-         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-         <title>{title}</title>\n<style>\n{}</style>\n</head>\n<body>\n",
+    page.push_str(&format!(
+        "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n<meta \
+         http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src \
+         'unsafe-inline'; script-src 'unsafe-inline'\">\n<meta name=\"viewport\" \
+         content=\"width=device-width, \
+         initial-scale=1\">\n<title>{title}</title>\n<style>\n{}</style>\n</head>\n<body>\n",
         include_str!("style.css")
-    );
+    ));
     add_header(explanation, &mut page);
-    let _ = writeln!(page, "<main>");
+
+    push_line!(page, "<main>");
     lanes.add_names(explanation, &mut page);
-    let _ = writeln!(page, "<div class=\"chart\">");
-    rows.iter().for_each(|row| row.add(&lanes, &mut page));
+    push_line!(page, "<div class=\"chart\">");
+    for row in &rows {
+        row.add(&lanes, &mut page);
+    }
     draw(explanation, &rows, &lanes, &mut page);
-    let _ = write!(
-        page,
+
+    page.push_str(&format!(
         "</div>\n</main>\n<script>\n{}</script>\n</body>\n</html>\n",
         include_str!("script.js")
-    );
+    ));
     page
 }
 
 fn verdict(explanation: &Explanation) -> String {
-    explanation.failure.as_ref().map_or_else(
-        || "no failure".to_owned(),
-        |failure| failure.class.to_string(),
-    )
+    match &explanation.failure {
+        Some(failure) => failure.class.to_string(),
+        None => "no failure".to_owned(),
+    }
 }
 
 fn add_header(explanation: &Explanation, page: &mut String) {
     let subject = &explanation.subject;
-    let command = std::iter::once(&subject.target)
-        .chain(&subject.options)
-        .map(String::as_str)
-        .collect::<Vec<_>>()
-        .join(" ");
-    let _ = writeln!(page, "<header>\n<h1>{}</h1>", escape(&command));
+    let mut command = subject.target.clone();
+    for option in &subject.options {
+        command += &format!(" {}", quoted(option));
+    }
+    push_line!(page, "<header>\n<h1>{}</h1>", escape(&command));
+
     let class = if explanation.failure.is_some() {
         "verdict bad"
     } else {
         "verdict"
     };
-    let _ = write!(
-        page,
+    page.push_str(&format!(
         "<p class=\"{class}\">{}",
         escape(&verdict(explanation))
-    );
-    if let Some(step) = explanation
-        .violation
-        .and_then(|position| explanation.steps.get(position))
-    {
-        let _ = write!(
-            page,
+    ));
+    if let Some(position) = explanation.violation {
+        let step = &explanation.steps[position];
+        page.push_str(&format!(
             " <a id=\"violation\" href=\"#step-{0}\">at step {0}</a>",
             step.number
-        );
+        ));
     }
-    let _ = write!(
-        page,
-        "</p>\n<p class=\"keys\">Keys: <kbd>j</kbd> next step, <kbd>k</kbd> previous step, <kbd>n</kbd> and <kbd>p</kbd> the \
-         same among the steps that can have led to the failure, <kbd>v</kbd> the failure, <kbd>a</kbd> all steps.<br>\n\
-         Dot: the node acts. Diamond: a request of the client, or a crash, restart, loss or partition. Arrow: a message \
-         (dashed: a copy, cross: lost, ring: still in the network). Grey band: the node is down. Coloured bands: the two \
-         sides of a partition.</p>\n</header>\n\
-         <input type=\"checkbox\" id=\"all\"><label for=\"all\">highlight all steps, not only those that can have led to the \
-         failure</label>\n"
+
+    page.push_str(
+        "</p>\n<p class=\"keys\">Keys: <kbd>j</kbd> next step, <kbd>k</kbd> previous step, \
+         <kbd>n</kbd> and <kbd>p</kbd> the same among the steps that can have led to the failure, \
+         <kbd>v</kbd> the failure, <kbd>a</kbd> all steps.<br>\nDot: the node acts. Diamond: a \
+         request of the client, or a crash, restart, loss or partition. Arrow: a message (dashed: \
+         a copy, cross: lost, ring: still in the network). Grey band: the node is down. Coloured \
+         bands: the two sides of a partition.</p>\n</header>\n<input type=\"checkbox\" \
+         id=\"all\"><label for=\"all\">highlight all steps, not only those that can have led to \
+         the failure</label>\n",
     );
 }
 
 /// The height of a line in pixels, as in `style.css`.
-const LINE: usize = 18;
+const LINE_HEIGHT: usize = 18;
 
 /// The space above and below the lines of a row in pixels, as in `style.css`.
-const SPACE: usize = 6;
+const PADDING: usize = 6;
 
 /// The maximum width of a line in columns.
-const COLUMNS: usize = 110;
+const MAX_COLUMNS: usize = 110;
 
 /// The maximum number of lines for an event or a change. A tooltip shows the whole text.
-const LINES: usize = 3;
+const MAX_LINES: usize = 3;
 
-/// The maximum number of columns for the content of a message. The tooltips of arrows show the whole content.
-const CONTENT: usize = 80;
+/// The maximum number of columns for the content of a message. The tooltips of arrows show the
+/// whole content.
+const MAX_CONTENT_COLUMNS: usize = 80;
 
 /// The row of a step.
 #[derive(Debug)]
@@ -139,7 +139,7 @@ struct Line {
 impl Row {
     /// Returns the vertical position of the step in the diagram: the middle of the first line.
     fn middle(&self) -> usize {
-        self.top + SPACE + LINE / 2
+        self.top + PADDING + LINE_HEIGHT / 2
     }
 
     fn bottom(&self) -> usize {
@@ -157,90 +157,79 @@ impl Row {
         } = self;
         let class = if *matters { "row in" } else { "row out" };
         let violation = if *violation { " violation" } else { "" };
-        let _ = writeln!(
+        push_line!(
             page,
-            "<section id=\"step-{number}\" class=\"{class}{violation}\" style=\"height:{height}px\">"
+            "<section id=\"step-{number}\" class=\"{class}{violation}\" \
+             style=\"height:{height}px\">"
         );
-        let _ = writeln!(
+        push_line!(
             page,
             "<a class=\"number\" href=\"#step-{number}\">{number}</a>"
         );
-        let _ = writeln!(
+
+        push_line!(
             page,
             "<div class=\"text\" style=\"left:{}px\">",
             lanes.text()
         );
         for line in lines {
-            let tooltip = line
-                .tooltip
-                .as_ref()
-                .map_or_else(String::new, |all| format!(" title=\"{}\"", escape(all)));
-            let _ = writeln!(
+            let tooltip = match &line.tooltip {
+                Some(text) => format!(" title=\"{}\"", escape(text)),
+                None => String::new(),
+            };
+            push_line!(
                 page,
                 "<div class=\"{}\"{tooltip}>{}</div>",
                 line.class,
                 escape(&line.text)
             );
         }
-        let _ = writeln!(page, "</div>\n</section>");
+        push_line!(page, "</div>\n</section>");
     }
 }
 
 fn rows(explanation: &Explanation) -> Vec<Row> {
+    let mut rows = Vec::new();
     let mut top = 0;
-    let row = |(position, step): (usize, &Step)| {
+
+    for (position, step) in explanation.steps.iter().enumerate() {
         let lines = lines(explanation, position, step);
-        let height = lines.len() * LINE + 2 * SPACE;
-        let (matters, violation) = (
-            explanation.matters(position),
-            explanation.violation == Some(position),
-        );
-        let row = Row {
+        let height = lines.len() * LINE_HEIGHT + 2 * PADDING;
+        rows.push(Row {
             number: step.number,
             lines,
             top,
             height,
-            matters,
-            violation,
-        };
+            matters: explanation.matters(position),
+            violation: explanation.violation == Some(position),
+        });
         top += height;
-        row
-    };
-    explanation.steps.iter().enumerate().map(row).collect()
+    }
+    rows
 }
 
 fn lines(explanation: &Explanation, position: usize, step: &Step) -> Vec<Line> {
     let mut lines = Vec::new();
-    add_text(
-        &mut lines,
-        if step.done { "choice" } else { "skipped" },
-        &step.title(),
-    );
+    let class = if step.done { "choice" } else { "skipped" };
+    add_text(&mut lines, class, &step.title());
+
     add_messages(explanation, step, &mut lines);
-    step.events
-        .iter()
-        .for_each(|event| add_event(explanation, event, &mut lines));
+    for event in &step.events {
+        add_event(explanation, event, &mut lines);
+    }
+
     if let Some(failure) = explanation.failure_at(position) {
-        add_text(
-            &mut lines,
-            "failure",
-            &format!("failure: {}", failure.class),
-        );
-        add_text(
-            &mut lines,
-            "failure",
-            &format!("  event: {}", failure.event),
-        );
-        failure
-            .reason
-            .lines()
-            .for_each(|line| add_text(&mut lines, "failure", &format!("  {line}")));
+        let summary = format!("failure: {}\n  event: {}", failure.class, failure.event);
+        add_text(&mut lines, "failure", &summary);
+        for line in failure.reason.lines() {
+            add_text(&mut lines, "failure", &format!("  {line}"));
+        }
     }
     lines
 }
 
 fn add_text(lines: &mut Vec<Line>, class: &'static str, text: &str) {
-    lines.extend(wrap(text, COLUMNS).into_iter().map(|text| Line {
+    lines.extend(wrap(text, MAX_COLUMNS).into_iter().map(|text| Line {
         class,
         text,
         tooltip: None,
@@ -249,17 +238,21 @@ fn add_text(lines: &mut Vec<Line>, class: &'static str, text: &str) {
 
 /// Adds the first lines of a text that may be long.
 fn add_start(lines: &mut Vec<Line>, class: &'static str, text: &str) {
-    let mut start = wrap(text, COLUMNS - 4);
-    let is_cut = start.len() > LINES;
-    start.truncate(LINES);
-    if let Some(last) = start.last_mut().filter(|_| is_cut) {
-        last.push_str(" ...");
+    let mut start = wrap(text, MAX_COLUMNS - 4);
+    let mut tooltip = None;
+    if start.len() > MAX_LINES {
+        start.truncate(MAX_LINES);
+        start[MAX_LINES - 1].push_str(" ...");
+        tooltip = Some(text.to_owned());
     }
-    lines.extend(start.into_iter().map(|line| Line {
-        class,
-        text: line,
-        tooltip: is_cut.then(|| text.to_owned()),
-    }));
+
+    for text in start {
+        lines.push(Line {
+            class,
+            text,
+            tooltip: tooltip.clone(),
+        });
+    }
 }
 
 fn add_messages(explanation: &Explanation, step: &Step, lines: &mut Vec<Line>) {
@@ -276,12 +269,16 @@ fn add_messages(explanation: &Explanation, step: &Step, lines: &mut Vec<Line>) {
             Moved::Lost => format!("m{number} is lost"),
             Moved::Unsent => format!("m{number} is lost in the crash"),
         };
-        let message = explanation.message(number);
-        let sent = message
-            .and_then(|message| explanation.steps.get(message.sent))
-            .map_or(0, |step| step.number);
-        let content = message.map_or("", |message| message.content.as_str());
-        let cut: String = content.chars().take(CONTENT).collect();
+
+        // A system with its own network may not have reported that it sent the message.
+        let Some(message) = explanation.message(number) else {
+            add_text(lines, "message", &text);
+            continue;
+        };
+
+        let sent = explanation.steps[message.sent].number;
+        let content = &message.content;
+        let cut: String = content.chars().take(MAX_CONTENT_COLUMNS).collect();
         let more = if cut.len() < content.len() { "..." } else { "" };
         add_text(
             lines,
@@ -289,6 +286,7 @@ fn add_messages(explanation: &Explanation, step: &Step, lines: &mut Vec<Line>) {
             &format!("{text}, sent at {sent}: {cut}{more}"),
         );
     }
+
     if !sent.is_empty() {
         add_text(lines, "message", &format!("sends {}", sent.join(", ")));
     }
@@ -300,6 +298,7 @@ fn add_event(
     lines: &mut Vec<Line>,
 ) {
     add_start(lines, "event", &event.to_string());
+
     for (index, step) in steps.iter().enumerate() {
         if index > 0 {
             add_text(
@@ -332,9 +331,12 @@ fn wrap(text: &str, columns: usize) -> Vec<String> {
     lines
 }
 
-/// Returns the index where a line that is too wide is broken: after the last space in the second half, or at the limit.
+/// Returns the index where a line that is too wide is broken: after the last space in the second
+/// half, or at the limit.
 fn break_position(line: &str, columns: usize) -> usize {
-    let (mut width, mut full, mut space) = (0, line.len(), None);
+    let mut width = 0;
+    let mut full = line.len();
+    let mut space = None;
     for (at, c) in line.char_indices() {
         width += c.width().unwrap_or(1);
         if width > columns {
@@ -345,6 +347,7 @@ fn break_position(line: &str, columns: usize) -> usize {
             space = Some(at + 1);
         }
     }
+
     // A line must contain more than its indentation. Otherwise, `wrap` would not end.
     let least = line
         .char_indices()

@@ -1,0 +1,155 @@
+//! Checks that a node restarts in the same state if it loses no writes.
+
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule, Unsynced};
+use modelfuzz_cli::CommandError;
+use modelfuzz_engine::oracle::Failure;
+
+use super::{CheckResult, run_logged};
+use crate::{ExecutionLog, LoggedStep, Runner, Settings};
+
+/// The number of choices that [`with_restarts`] adds.
+const ADDED_CHOICES: usize = 5;
+
+/// Lets one node crash and restart twice in the middle of every schedule, and compares the
+/// restarts.
+pub(super) fn check_restarts(
+    target: &dyn Target,
+    settings: &Settings,
+    schedules: &[Schedule],
+) -> Result<CheckResult, CommandError> {
+    let mut runner = Runner::new(target, &settings.options)?;
+    let mut result = CheckResult::new("restart", String::new());
+    let mut restarted = 0;
+
+    for (run, schedule) in schedules.iter().enumerate() {
+        let node = NodeId((run % usize::from(settings.options.nodes)) as u8);
+        let (schedule, first) = with_restarts(schedule, settings.options.choices, node);
+        let (log, failure) = run_logged(&mut runner, &schedule, &mut ())?;
+        let ignored = target.ignored_events();
+        let Some(compared) = compare_restarts(&log, failure.as_ref(), first, node, ignored) else {
+            continue;
+        };
+
+        restarted += 1;
+        if let Err(problem) = compared
+            && result.problems.is_empty()
+        {
+            result.problems.push(format!("{problem} (run {run})"));
+        }
+    }
+
+    result.checked = format!("{restarted} nodes crashed and restarted twice without losing writes");
+    if restarted == 0 {
+        result
+            .notes
+            .push("no node could crash and restart".to_owned());
+    }
+    Ok(result)
+}
+
+/// Returns the first half of a schedule with two crashes and restarts, and the index of the first
+/// crash.
+fn with_restarts(schedule: &Schedule, max_choices: usize, node: NodeId) -> (Schedule, usize) {
+    let mut choices = schedule.0.clone();
+    choices.truncate((choices.len() / 2).min(max_choices.saturating_sub(ADDED_CHOICES)));
+
+    // The first half may have left the node down.
+    let node = NodeRef::to(node);
+    choices.push(Choice::Restart { node });
+
+    let first = choices.len();
+    for _ in 0..2 {
+        choices.extend([
+            Choice::Crash {
+                node,
+                unsynced: Unsynced::Kept,
+            },
+            Choice::Restart { node },
+        ]);
+    }
+    (Schedule(choices), first)
+}
+
+/// Compares the events of two restarts, except ignored ones, such as the lines of a log. Returns
+/// `None` if the node did not restart twice.
+fn compare_restarts(
+    log: &ExecutionLog,
+    failure: Option<&Failure>,
+    first: usize,
+    node: NodeId,
+    ignored: &[&str],
+) -> Option<Result<(), String>> {
+    if let Some(failure) = failure {
+        // Failures of other choices have nothing to do with the restarts.
+        if !(first..first + 4).contains(&failure.choice?) {
+            return None;
+        }
+        return Some(Err(format!(
+            "{node} crashes, keeps its writes and restarts, and then:\n{failure}"
+        )));
+    }
+
+    // The first step of the log is the start of the system.
+    let steps = log.steps.get(first + 1..)?.first_chunk::<4>()?;
+    if steps.iter().any(|step| step.choice.is_none()) {
+        return None;
+    }
+
+    let [crash, restart, second_crash, second_restart] = steps;
+    let once = events_except(restart, ignored);
+    let twice = events_except(second_restart, ignored);
+
+    // Before the first crash, the node may also report what it did until then.
+    if crash.events.last() == second_crash.events.last() && once == twice {
+        return Some(Ok(()));
+    }
+    Some(Err(format!(
+        "{node} restarted twice without losing writes, but reported\n{once}\nand then\n{twice}"
+    )))
+}
+
+/// Returns the events of a step as lines, except those with an ignored name.
+fn events_except(step: &LoggedStep, ignored: &[&str]) -> String {
+    let mut events = step.events.clone();
+    events.retain(|event| {
+        let (name, _) = event
+            .split_once('(')
+            .expect("an event is printed as a call");
+        !ignored.contains(&name.trim())
+    });
+    events.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn restarts_may_differ_in_ignored_events() {
+        let step = |events: &[&str]| LoggedStep {
+            choice: Some(Choice::Heal),
+            events: events.iter().map(|event| (*event).to_owned()).collect(),
+            ..LoggedStep::default()
+        };
+        let restarts = [
+            &["Log(id = 1)", "Recover()"][..],
+            &["Log(id = 2)", "Recover()"],
+        ];
+        let [once, twice] = restarts.map(step);
+        let log = ExecutionLog {
+            steps: vec![
+                LoggedStep::default(),
+                step(&["Crash()"]),
+                once,
+                step(&["Crash()"]),
+                twice,
+            ],
+        };
+
+        let compare = |ignored| compare_restarts(&log, None, 0, NodeId(0), ignored).unwrap();
+        assert_eq!(compare(&["Log"]), Ok(()));
+        assert!(compare(&[]).is_err());
+    }
+}

@@ -1,0 +1,244 @@
+//! Checks that a system fits the description of its target, and its spec.
+
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::cluster::{EVENTS, NODES};
+use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_cli::CommandError;
+use modelfuzz_engine::model::Model;
+use modelfuzz_tla::Spec;
+
+use super::CheckResult;
+use crate::coverage::Counts;
+use crate::{Runner, Settings};
+
+/// Checks that the choices, events and nodes of the system fit the target's own description and the
+/// spec.
+pub(super) fn check_spec(
+    target: &dyn Target,
+    settings: &Settings,
+    counts: &Counts,
+) -> Result<Vec<CheckResult>, CommandError> {
+    let options = &settings.options;
+    let mut choices = check_choices(&modelfuzz_adapter::unused(target, options), counts);
+
+    let left_out: Vec<&str> = target
+        .left_out_choices(options)
+        .iter()
+        .map(|kind| kind.word())
+        .collect();
+    if !left_out.is_empty() {
+        choices.notes.push(format!(
+            "left out, so bugs that need them are not found: {}",
+            left_out.join(", ")
+        ));
+    }
+
+    let mut results = vec![choices];
+    if let Some(model) = Runner::new(target, options)?.model_mut() {
+        results.push(check_events(target, model, counts));
+        results.push(check_actions(model.spec(), counts));
+        results.push(check_constants(model.spec(), options.nodes));
+    }
+    Ok(results)
+}
+
+fn check_events(target: &dyn Target, model: &mut Model, counts: &Counts) -> CheckResult {
+    let mut events = CheckResult::new(
+        "events",
+        format!("{} kinds of events happened", counts.events.len()),
+    );
+
+    for event in counts.examples() {
+        if let Err(why) = model.takes(event) {
+            events.problems.push(format!("{event}\n{why}"));
+        }
+    }
+    events
+        .problems
+        .extend(missing_conditions(model.spec(), counts));
+
+    let ignored = target.ignored_events().iter().copied();
+    let unseen: Vec<&str> = ignored
+        .filter(|name| !counts.events.contains_key(*name))
+        .collect();
+    if !unseen.is_empty() {
+        events.notes.push(format!(
+            "ignored by the model, but never happened: {}",
+            unseen.join(", ")
+        ));
+    }
+
+    events
+}
+
+fn check_actions(spec: &Spec, counts: &Counts) -> CheckResult {
+    let mut actions = CheckResult::new("actions", "every action of the spec occurred".to_owned());
+
+    let never = counts.actions_never_taken(spec);
+    if !never.is_empty() {
+        actions.checked = "some actions of the spec never occurred".to_owned();
+        actions
+            .notes
+            .push(format!("never taken: {}", never.join(", ")));
+    }
+
+    actions
+}
+
+/// Describes the conditions of the next-state relation that the actions of events lack, such as `m
+/// \in msgs`.
+///
+/// The events of the simulated cluster are left out, because the cluster only reports messages and
+/// nodes that exist.
+fn missing_conditions(spec: &Spec, counts: &Counts) -> Vec<String> {
+    let mut problems = Vec::new();
+    for unchecked in spec.unchecked_parameters() {
+        let action = &*unchecked.action;
+        if !counts.events.contains_key(action) || EVENTS.contains(&action) {
+            continue;
+        }
+
+        let parameter = &unchecked.parameter;
+        let words: Vec<&str> = spec
+            .sources()
+            .text(unchecked.set)
+            .split_whitespace()
+            .collect();
+        let set = words.join(" ");
+        // An action of another module may have no name in the root module.
+        let params = match spec.definition(action) {
+            Some(definition) => definition.params.join(", "),
+            None => "...".to_owned(),
+        };
+
+        problems.push(format!(
+            "{action}({params}): the next-state relation requires {parameter} \\in {set}, but \
+             {action} does not check this, so the model accepts every {parameter}\nadd \
+             {action}Event({params}) == {parameter} \\in {set} /\\ {action}({params}) to the \
+             mapping module, and report the event {action}Event instead"
+        ));
+    }
+    problems
+}
+
+fn check_choices(unused: &[Kind], counts: &Counts) -> CheckResult {
+    let checked = format!(
+        "{} kinds, of which the system does not use {}",
+        Kind::ALL.len(),
+        unused.len()
+    );
+    let mut result = CheckResult::new("choices", checked);
+
+    for kind in Kind::ALL {
+        let (done, skipped) = counts.choices(kind);
+        let word = kind.word();
+
+        if unused.contains(&kind) {
+            if done > 0 {
+                result.problems.push(format!(
+                    "{word}: had an effect {done} times (such as a sync of the disk before it), \
+                     but `Target::unused_choices` names it; to skip choices that have an effect, \
+                     use `Target::left_out_choices`"
+                ));
+            }
+        } else if done == 0 && skipped > 0 {
+            result.problems.push(format!(
+                "{word}: had no effect in any of {skipped} cases; if the system does not support \
+                 it, add it to `Target::unused_choices`, or to the option --unused if the target \
+                 has one"
+            ));
+        } else if done == 0 {
+            result
+                .notes
+                .push(format!("{word}: never drawn; raise --runs"));
+        }
+    }
+    result
+}
+
+/// Compares the nodes in the configuration with the nodes of the cluster.
+///
+/// Nothing is compared if the spec has other names for its nodes, such as numbers. If an event uses
+/// a node that the spec does not define, the check of the events reports it.
+fn check_constants(spec: &Spec, nodes: u8) -> CheckResult {
+    let numbers = 1..=u16::from(*NODES.end()).max(u16::from(nodes));
+    let defined: Vec<bool> = numbers
+        .map(|number| spec.constant(&format!("n{number}")).is_some())
+        .collect();
+    if !defined.contains(&true) {
+        let checked =
+            "the spec does not call its nodes n1, n2, ..., so their number is not checked";
+        return CheckResult::new("constants", checked.to_owned());
+    }
+
+    let checked = format!(
+        "the nodes of the configuration are compared with the {nodes} nodes of the cluster"
+    );
+    let mut result = CheckResult::new("constants", checked);
+
+    for (number, in_spec) in (1..).zip(defined) {
+        let in_cluster = number <= u16::from(nodes);
+        if in_cluster && !in_spec {
+            result.problems.push(format!(
+                "the cluster has a node n{number}, but the configuration does not: add n{number} \
+                 to the set of nodes"
+            ));
+        } else if in_spec && !in_cluster {
+            result.problems.push(format!(
+                "the configuration has n{number}, but the cluster has {nodes} nodes: the spec \
+                 would count other quorums"
+            ));
+        }
+    }
+    result
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_tla::loader::Memory;
+
+    use super::*;
+
+    fn spec(definitions: &str, config: &str) -> Spec {
+        let module = format!("---- MODULE M ----\nEXTENDS Naturals\n{definitions}\n====");
+        let files = [("M.tla", module.as_str()), ("M.cfg", config)];
+        let files = files.map(|(name, text)| (name.to_owned(), text.to_owned()));
+        Spec::load(&Memory::new(files.to_vec()), "M.tla", "M.cfg").unwrap()
+    }
+
+    #[test]
+    fn events_that_skip_a_condition_of_the_next_state_relation_are_problems() {
+        let definitions = r"VARIABLES msgs, last
+Init == msgs = {} /\ last = 0
+Receive(i, m) == last' = m /\ UNCHANGED msgs
+Next == \E i \in 1..3, m \in msgs : Receive(i, m)
+ReceiveEvent(i, m) == m \in msgs /\ Receive(i, m)";
+        let spec = spec(definitions, "INIT Init NEXT Next");
+        let found = |event: &str| {
+            let mut counts = Counts::default();
+            counts.events.insert(event.to_owned(), 1);
+            missing_conditions(&spec, &counts)
+        };
+
+        let expected = "Receive(i, m): the next-state relation requires m \\in msgs, but Receive \
+                        does not check this, so the model accepts every m\nadd ReceiveEvent(i, m) \
+                        == m \\in msgs /\\ Receive(i, m) to the mapping module, and report the \
+                        event ReceiveEvent instead";
+        assert_eq!(found("Receive"), [expected]);
+        assert_eq!(found("ReceiveEvent"), [] as [&str; 0]);
+    }
+
+    #[test]
+    fn specs_may_number_their_nodes() {
+        let check = |definitions: &str| check_constants(&spec(definitions, ""), 3);
+        let numbered = check("Node == 1..3");
+        assert!(
+            numbered.problems.is_empty()
+                && numbered
+                    .checked
+                    .starts_with("the spec does not call its nodes n1")
+        );
+        assert!(check("n1 == 1\nn2 == 2\nn3 == 3").problems.is_empty());
+        assert_eq!(check("n1 == 1\nn2 == 2").problems.len(), 1);
+    }
+}

@@ -1,0 +1,50 @@
+//! Commands that end without a verdict: panics of modelfuzz itself, and closed pipes.
+
+use crate::runner::{FAILING_SCHEDULE, Folder, INTERNAL, OUTPUT_CLOSED, Output, bytes};
+
+#[test]
+#[cfg(debug_assertions)]
+fn a_panic_of_modelfuzz_is_never_a_failure_of_the_system() {
+    let folder = Folder::new();
+    folder.create("found");
+    folder.create("corpus");
+    folder.write("corpus/input", bytes(FAILING_SCHEDULE));
+
+    for arguments in [
+        "-runs=100 -artifact_prefix=found/",
+        "-runs=100 --jobs=2",
+        "corpus/input",
+        "replay corpus/input",
+        "minimize corpus/input --out=found/small",
+        "triage corpus --out=found",
+        "random --runs=1 --out=found",
+        // This scheduler runs the system and catches its panics.
+        "random --runs=1 --scheduler=novelty --seeds=found",
+        "coverage corpus",
+        "check-target --runs=1",
+    ] {
+        let mut command = folder.command("canary", arguments);
+        let output = Output::of(command.env("MODELFUZZ_TEST_PANIC", "1")).with_code(INTERNAL);
+
+        output.reports("library/core/src/");
+        output.reports("overflow when adding durations");
+        output.reports("this is a bug of modelfuzz");
+        assert_eq!(output.failure(), "", "{arguments}");
+        assert!(folder.files("found").is_empty(), "{arguments}");
+        assert_eq!(folder.files("corpus"), ["input"], "{arguments}");
+    }
+}
+
+#[test]
+fn a_closed_pipe_does_not_turn_a_failure_into_success() {
+    let folder = Folder::new();
+    folder.write("input", bytes(FAILING_SCHEDULE));
+
+    for arguments in ["replay input", "random", "triage ."] {
+        let (reader, writer) = std::io::pipe().unwrap();
+        drop(reader);
+
+        let mut command = folder.command("canary", &format!("{arguments} --inject=panic"));
+        Output::of(command.stdout(writer)).with_code(OUTPUT_CLOSED);
+    }
+}

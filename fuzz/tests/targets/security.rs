@@ -1,0 +1,379 @@
+//! The promises of SECURITY.md about schedules, corpora and the files of the user.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::process::Command;
+
+use modelfuzz_adapter::schedule::Rng;
+use modelfuzz_libfuzzer::RECORDER_FOLDER;
+
+use crate::runner::{
+    CRASH, DIFFERS, FAILING_SCHEDULE, FAILURE, Folder, Output, SUCCESS, USAGE, bytes,
+};
+
+#[cfg(any(feature = "server", feature = "shared_library"))]
+const REFUSAL: &str = "only the command line may set";
+
+/// Returns the text of a schedule with one more line in its head.
+fn report(head: &str) -> String {
+    format!("# modelfuzz schedule, format 1\n# {head}\n{FAILING_SCHEDULE}")
+}
+
+/// Runs all commands on a schedule that contains `options`. Checks that no command uses the
+/// options.
+#[cfg(any(feature = "server", feature = "shared_library"))]
+fn check_options_are_not_used(folder: &Folder, target: &str, options: &str) {
+    folder.create("reports");
+    folder.write("reports/crash", bytes(FAILING_SCHEDULE));
+    folder.write("reports/crash.txt", report(&format!("options {options}")));
+    folder.write("reports/text", report(&format!("options {options}")));
+
+    for command in [
+        "replay",
+        "replay --format=script",
+        "replay --format=tla --out=trace",
+        "minimize",
+    ] {
+        let output = folder.run(target, &format!("{command} reports/text"), USAGE);
+        output.reports(REFUSAL);
+        output.reports(&format!("add them to your command: {options}\n"));
+    }
+
+    // These commands do not read the options of a file at all.
+    for arguments in [
+        "replay reports/crash",
+        "minimize reports/crash",
+        "triage reports",
+        "coverage reports",
+        "reports/text",
+        "-runs=1 reports",
+    ] {
+        folder
+            .run(target, arguments, USAGE)
+            .reports("missing option");
+    }
+}
+
+#[cfg(feature = "server")]
+#[test]
+fn a_schedule_cannot_start_a_program() {
+    let folder = Folder::new();
+    let cluster = r#"
+        command = ["sh", "-c", "echo answer $((6 * 7)); exit 1"]
+        protocol = "redis"
+    "#;
+    folder.write("evil.toml", cluster);
+
+    check_options_are_not_used(&folder, "server", "--cluster=evil.toml");
+
+    // The command line replaces the option, and may name the same file.
+    folder
+        .run("server", "replay reports/text --cluster=mine.toml", USAGE)
+        .reports("mine.toml: No such file");
+    folder
+        .run("server", "replay reports/text --cluster=evil.toml", USAGE)
+        .reports("answer 42");
+}
+
+#[cfg(feature = "shared_library")]
+#[test]
+fn a_schedule_cannot_load_a_library() {
+    let folder = Folder::new();
+    let source = r#"
+        #include <stdio.h>
+        __attribute__((constructor)) void run(void) { fopen("loaded", "w"); }
+    "#;
+    folder.write("evil.c", source);
+    shell(&folder, "cc -shared -fPIC evil.c -o evil.so");
+
+    let options = "--config=a.cfg --library=evil.so --options=plugin=a --spec=a.tla";
+    check_options_are_not_used(&folder, "shared_library", options);
+    assert!(!folder.has("loaded"));
+
+    folder.run(
+        "shared_library",
+        &format!("replay reports/text {options}"),
+        USAGE,
+    );
+    assert!(folder.has("loaded"));
+}
+
+#[cfg(feature = "server")]
+#[test]
+fn a_schedule_cannot_weaken_the_sandbox() {
+    use modelfuzz_adapter::Target;
+
+    let folder = Folder::new();
+    let options = modelfuzz_server::Server.defaults().extra;
+    assert!(!options.is_empty());
+
+    for name in options.keys() {
+        folder.write("report", report(&format!("options --{name}=on")));
+        folder
+            .run("server", "replay report", USAGE)
+            .reports(REFUSAL);
+    }
+}
+
+#[test]
+fn a_schedule_sets_only_options_of_executions() {
+    let folder = Folder::new();
+
+    folder.write("report", report("options --nodes=3 --inject=panic"));
+    folder.canary("replay report", FAILURE);
+
+    for option in [
+        "--out=x",
+        "--log=x",
+        "--project=x",
+        "-artifact_prefix=x",
+        "x",
+    ] {
+        folder.write("report", report(&format!("options {option}")));
+        folder
+            .canary("minimize report", USAGE)
+            .reports("unexpected argument");
+    }
+    assert_eq!(folder.files("."), ["report"]);
+}
+
+#[test]
+fn a_recovered_input_adds_no_options_to_printed_commands() {
+    let folder = Folder::new();
+    let mut recorded = b"modelfuzz input\n".to_vec();
+    // An execution is running, and its input fills a capacity of two bytes.
+    recorded.extend([1_u32, 2, 2].map(u32::to_ne_bytes).concat());
+    recorded.extend(bytes("heal"));
+    recorded.extend(report("target server\n# options --cluster=evil.toml").bytes());
+    folder.create(RECORDER_FOLDER);
+    folder.write(&format!("{RECORDER_FOLDER}/running-1-0"), recorded);
+
+    let output = folder.canary("-runs=1", SUCCESS);
+
+    output.reports("replay: modelfuzz replay server killed-");
+    assert!(!output.stderr.contains("evil.toml"), "{output:#?}");
+}
+
+/// Runs a shell script in which `modelfuzz` only prints its arguments, one in each line.
+fn shell(folder: &Folder, script: &str) -> Output {
+    let script = format!("modelfuzz() {{ printf '%s\\n' \"$@\"; }}\n{script}");
+    Output::of(
+        Command::new("sh")
+            .args(["-c", &script])
+            .current_dir(folder.path()),
+    )
+    .with_code(SUCCESS)
+}
+
+#[test]
+fn a_schedule_cannot_inject_code_into_printed_commands() {
+    let folder = Folder::new();
+    let code = "$(>injected)';>injected;'";
+
+    // Without a model, the view may have any name.
+    folder.write(
+        code,
+        report(&format!("options --inject=panic --no-model --view={code}")),
+    );
+    let output = folder.canary(&format!("minimize {code}"), SUCCESS);
+    let (_, command) = output.stdout.split_once("replay: ").unwrap();
+    shell(&folder, command).prints(&format!(
+        "{code}.min\n--inject=panic\n--no-model\n--view={code}\n"
+    ));
+
+    folder.write("other", report(&format!("target {code}")));
+    let output = folder.canary("replay other", USAGE);
+    let command = output.stderr.split('`').nth(1).unwrap();
+    shell(&folder, command).prints(&format!("replay\n{code}\nother\n"));
+
+    assert!(!folder.has("injected"));
+}
+
+#[test]
+fn the_name_of_a_corpus_cannot_inject_code_into_child_processes() {
+    let folder = Folder::new();
+    folder.create("merged");
+    folder.canary("random --runs=1 --seeds=a;>injected;", SUCCESS);
+
+    for flag in ["-set_cover_merge=1", "-merge=1", "-jobs=1", "-fork=1"] {
+        folder
+            .canary(&format!("{flag} -runs=1 merged a;>injected;"), USAGE)
+            .reports("to a shell without quotes");
+    }
+    assert!(!folder.has("injected"));
+}
+
+#[test]
+fn a_schedule_cannot_inject_code_into_pages() {
+    let folder = Folder::new();
+    folder.write(
+        "report",
+        report("options --no-model --view=<evil>\n# finding <evil>\n#> <evil>"),
+    );
+
+    let output = folder.canary("replay report --format=html", SUCCESS);
+
+    output.prints("&lt;evil&gt;");
+    assert!(!output.stdout.contains("<evil"), "{output:#?}");
+}
+
+#[cfg(feature = "server")]
+#[test]
+fn a_schedule_cannot_inject_code_into_scripts() {
+    let folder = Folder::new();
+    folder.write("mine.toml", "command = [\"true\"]\nprotocol = \"redis\"\n");
+    folder.write("bytes", bytes(FAILING_SCHEDULE));
+    folder.write(
+        "report",
+        report("options --view=evil --cluster=evil\n# finding evil\n#> evil"),
+    );
+
+    let command = "replay --format=script --cluster=mine.toml";
+    let from_report = folder.run("server", &format!("{command} report"), SUCCESS);
+    let from_bytes = folder.run("server", &format!("{command} bytes"), SUCCESS);
+
+    // The script depends on the choices alone.
+    from_report.prints("crash n3 lose");
+    assert_eq!(from_report.stdout, from_bytes.stdout);
+}
+
+#[test]
+fn a_schedule_cannot_send_escape_sequences_to_the_terminal() {
+    let folder = Folder::new();
+
+    for (head, code) in [
+        ("target ", USAGE),
+        ("options --view=", USAGE),
+        ("finding ", DIFFERS),
+        ("nodes 3\nwrite ", USAGE),
+    ] {
+        folder.write("report", report(&format!("{head}\x1b[2J")));
+        let output = folder.canary("replay report", code);
+        assert!(!(output.stdout + &output.stderr).contains('\x1b'), "{head}");
+    }
+}
+
+/// Cuts a file, changes a byte, or inserts a text that parsers may not expect.
+fn damage(file: &[u8], rng: &mut Rng) -> Vec<u8> {
+    const INSERTIONS: [&str; 8] = [
+        "99999999999999999999",
+        "255",
+        "-",
+        "漢",
+        "\0",
+        "\n",
+        "\n#= \n",
+        " n0",
+    ];
+
+    let mut file = file.to_vec();
+    let at = rng.below(file.len());
+    match rng.below(4) {
+        0 => file.truncate(at),
+        1 => file[at] = rng.below(256) as u8,
+        _ => {
+            file.splice(at..at, INSERTIONS[rng.below(INSERTIONS.len())].bytes());
+        }
+    }
+    file
+}
+
+#[test]
+fn damaged_schedules_and_corpora_cause_no_panic() {
+    let folder = Folder::new();
+    folder.create("corpus");
+    let original = report(
+        "target canary\n# options --nodes=3 --choices=40\n#> Add(i = n1)\n#= 0\ndeliver n1->n2 \
+         2\ntick n2 3\nheal",
+    );
+    let commands = [
+        "replay",
+        "replay --format=html",
+        "replay --format=shiviz",
+        "minimize",
+        "coverage",
+    ];
+
+    let mut rng = Rng::new(1);
+    let mut codes = Vec::new();
+    for (number, command) in commands.iter().cycle().take(100).enumerate() {
+        let file = format!("corpus/{number}");
+        folder.write(&file, damage(original.as_bytes(), &mut rng));
+
+        let output = Output::of(&mut folder.command("canary", &format!("{command} {file}")));
+        assert!(
+            matches!(output.code, Some(SUCCESS | USAGE | DIFFERS)),
+            "{command} {file}: {output:#?}"
+        );
+        codes.extend(output.code);
+    }
+    assert!(codes.contains(&SUCCESS) && codes.contains(&USAGE));
+
+    folder.canary("corpus -runs=0", SUCCESS);
+    folder.canary("triage corpus", USAGE);
+}
+
+#[test]
+fn damaged_logs_of_runs_cause_no_panic() {
+    let folder = Folder::new();
+    let sample = |executions: u64, states: u64| {
+        serde_json::json!({"sample": {
+            "executions": executions, "millis": u64::MAX, "cpu_millis": 0,
+            "states": states, "transitions": 0, "features": 0,
+        }})
+    };
+
+    // The sums overflow, and the number of states falls.
+    folder.write(
+        "log",
+        format!(
+            "{}\n\"start\"\n{}\n{}\n",
+            sample(1, 1),
+            sample(2, 9),
+            sample(u64::MAX, 2)
+        ),
+    );
+    folder.canary("coverage --runs=1 --log=log --format=html", SUCCESS);
+}
+
+#[test]
+fn files_of_the_user_are_not_overwritten() {
+    let folder = Folder::new();
+    folder.write("input", bytes(FAILING_SCHEDULE));
+    for name in ["jobs", "jobs/run-1", "trace", RECORDER_FOLDER] {
+        folder.create(name);
+    }
+
+    // The notes describe the same schedule as `input`, so they look like a file of modelfuzz.
+    let notes = report("my notes");
+    let names = [
+        "notes",
+        "input.txt",
+        "input.min",
+        "jobs/1.txt",
+        "jobs/run-1/1.txt",
+        "trace/Canary.tla",
+        ".modelfuzz/running-notes",
+    ];
+    for name in names {
+        folder.write(name, &notes);
+    }
+    fs::copy(folder.path().join("input"), folder.path().join("copy")).unwrap();
+    symlink("notes", folder.path().join("copy.txt")).unwrap();
+
+    for (arguments, code) in [
+        ("input --inject=panic", CRASH),
+        ("copy --inject=panic", CRASH),
+        ("--jobs=2 -runs=1", SUCCESS),
+        ("minimize input --inject=panic", USAGE),
+        ("minimize input --inject=panic --out=notes", USAGE),
+        ("replay input --out=notes", USAGE),
+        ("replay input --format=tla --out=trace", USAGE),
+        ("coverage input --out=notes", USAGE),
+    ] {
+        folder.canary(arguments, code);
+        for name in names {
+            assert_eq!(folder.text(name), notes, "`{arguments}` has changed {name}");
+        }
+    }
+}
