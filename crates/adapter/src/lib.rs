@@ -97,9 +97,11 @@ mod injected_bug;
 pub mod node;
 pub mod observation;
 pub mod oracle;
+mod owner;
 pub mod schedule;
 mod target;
 pub mod trace;
 
 pub use error::{CheckError, TargetError};
+pub use owner::{Owner, OwnerScope};
 pub use target::{Options, SpecFiles, Target, configuration, unused};

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fs, io};
 
+use crate::Owner;
 use crate::TargetError;
 use crate::cluster::System;
 use crate::observation::Observe;
@@ -173,6 +174,28 @@ pub trait Target {
     /// Describes each option in [`Options::extra`], as pairs of name and one line of help.
     fn option_help(&self) -> &'static [(&'static str, &'static str)] {
         &[]
+    }
+
+    /// Returns whether the line `# options` of a schedule may set an option of [`Options::extra`].
+    ///
+    /// Users replay the schedules of strangers. So return `false` for each option that names code
+    /// or a file, or that weakens a sandbox. The user must pass these options on the command line.
+    ///
+    /// By default, a schedule may set `ignore-bug`, `patch-bug`, and the options whose default is
+    /// `on`, `off` or a number.
+    fn schedule_may_set(&self, option: &str) -> bool {
+        let Some(default) = self.defaults().extra.remove(option) else {
+            return false;
+        };
+
+        matches!(option, "ignore-bug" | "patch-bug")
+            || matches!(default.as_str(), "on" | "off")
+            || default.parse::<u64>().is_ok()
+    }
+
+    /// Returns who is responsible for a panic in the target. Adapters keep the default.
+    fn owner(&self) -> Owner {
+        Owner::System
     }
 
     /// Lists the bugs that [`Options::injected_bug`] may name, as pairs of name and description.

@@ -178,7 +178,7 @@ fn parse_class(text: &str) -> Option<Class> {
 
 /// Runs schedules in child processes.
 #[derive(Debug)]
-pub struct ChildRunner {
+pub(crate) struct ChildRunner {
     options: Vec<String>,
     /// The maximum time for one choice.
     timeout: Duration,
@@ -186,7 +186,7 @@ pub struct ChildRunner {
 
 /// The result of an execution in a child process.
 #[derive(Clone, Debug)]
-pub struct ChildOutcome {
+pub(crate) struct ChildOutcome {
     /// The failure, if there is one.
     pub failure: Option<FailedRun>,
     /// Whether the schedule ended the child process or did not end itself.
@@ -203,7 +203,7 @@ struct EndedChild {
 
 impl ChildRunner {
     /// Creates a runner. An execution that makes no progress for `seconds` seconds is a hang.
-    pub fn new(target: &dyn Target, settings: &Settings, seconds: u64) -> ChildRunner {
+    pub(crate) fn new(target: &dyn Target, settings: &Settings, seconds: u64) -> ChildRunner {
         ChildRunner {
             options: settings.to_args(target),
             timeout: Duration::from_secs(seconds),
@@ -216,7 +216,7 @@ impl ChildRunner {
     /// # Errors
     ///
     /// Returns an error if no process can be started or the options do not fit the target.
-    pub fn run_all(
+    pub(crate) fn run_all(
         &self,
         schedules: &[Schedule],
     ) -> Result<Option<Vec<ChildOutcome>>, CommandError> {
@@ -250,7 +250,10 @@ impl ChildRunner {
     /// # Errors
     ///
     /// Fails like [`ChildRunner::run_all`].
-    pub fn failed_run(&self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
+    pub(crate) fn failed_run(
+        &self,
+        schedule: &Schedule,
+    ) -> Result<Option<FailedRun>, CommandError> {
         match self.run_all(std::slice::from_ref(schedule))? {
             Some(mut outcomes) => Ok(outcomes.remove(0).failure),
             None => Err(internal("it printed nothing")),
@@ -312,7 +315,7 @@ impl ChildRunner {
 /// Returns an error if the messages of a child process show that modelfuzz itself has panicked.
 ///
 /// The exit code does not show this, because the system can exit with any code.
-pub fn check_for_own_bug(stderr: &str) -> Result<(), CommandError> {
+pub(crate) fn check_for_own_bug(stderr: &str) -> Result<(), CommandError> {
     if stderr.contains(BUG_NOTICE) {
         return Err(internal(stderr));
     }

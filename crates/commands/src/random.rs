@@ -37,7 +37,7 @@ const MACRO_PERCENT: u8 = 10;
 
 /// Random schedules. Each one depends only on its number, the seed and the options, unless the
 /// scheduler learns.
-pub struct RandomSchedules {
+pub(crate) struct RandomSchedules {
     source: ScheduleSource,
     scheduler: Box<dyn Scheduler>,
     choices: usize,
@@ -49,7 +49,7 @@ impl RandomSchedules {
     /// # Errors
     ///
     /// Returns an error if the scheduler does not exist or the options do not fit the target.
-    pub fn new(
+    pub(crate) fn new(
         target: &dyn Target,
         options: &Options,
         source: &ScheduleSource,
@@ -63,7 +63,7 @@ impl RandomSchedules {
     }
 
     /// Draws the schedule with this number.
-    pub fn draw(&mut self, number: u64) -> Schedule {
+    pub(crate) fn draw(&mut self, number: u64) -> Schedule {
         let key = [self.source.seed.to_le_bytes(), number.to_le_bytes()].concat();
         self.scheduler
             .schedule(&mut Rng::new(stable64(&key)), self.choices)

@@ -23,7 +23,7 @@ const MAX_BYTES: u64 = 16 << 20;
 
 /// A schedule from a file, with the settings to run it.
 #[derive(Debug)]
-pub struct Input {
+pub(crate) struct Input {
     /// The path of the file.
     pub path: String,
     /// The settings from the command line and from the file. The command line wins.
@@ -41,7 +41,7 @@ impl Input {
     ///
     /// Returns an error if an option is wrong, or if the file cannot be read, is too large or
     /// belongs to another target.
-    pub fn read(
+    pub(crate) fn read(
         target: &dyn Target,
         path: &str,
         args: &ExecutionArgs,
@@ -80,12 +80,12 @@ impl Input {
     /// # Errors
     ///
     /// Fails like [`Runner::new`]. The error names the options from the file.
-    pub fn runner<'t>(&self, target: &'t dyn Target) -> Result<Runner<'t>, CommandError> {
+    pub(crate) fn runner<'t>(&self, target: &'t dyn Target) -> Result<Runner<'t>, CommandError> {
         Runner::new(target, &self.settings.options).map_err(|error| self.with_options(error))
     }
 
     /// Adds the options from the file to an error that they may have caused.
-    pub fn with_options(&self, error: CommandError) -> CommandError {
+    pub(crate) fn with_options(&self, error: CommandError) -> CommandError {
         if let CommandError::Usage(message) = &error
             && let Some(recorded) = &self.recorded
             && !recorded.options.is_empty()
@@ -106,7 +106,7 @@ impl Input {
 /// # Errors
 ///
 /// Returns an error if the file cannot be read, is too large or belongs to another target.
-pub fn read_schedule(
+pub(crate) fn read_schedule(
     target: &dyn Target,
     path: &str,
     choices: usize,
@@ -254,7 +254,7 @@ fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {
 /// # Errors
 ///
 /// Returns an error if the folder cannot be read.
-pub fn files_in(folder: &str) -> Result<Vec<String>, CommandError> {
+pub(crate) fn files_in(folder: &str) -> Result<Vec<String>, CommandError> {
     let failed =
         |error| CommandError::usage(format!("could not read the folder {folder}: {error}"));
 
@@ -289,7 +289,7 @@ fn text_path(path: &Path) -> PathBuf {
 /// # Errors
 ///
 /// Returns an error if the folder or a file in it cannot be created.
-pub fn create_folder(path: &str) -> Result<PathBuf, CommandError> {
+pub(crate) fn create_folder(path: &str) -> Result<PathBuf, CommandError> {
     if path.is_empty() {
         return Err(CommandError::usage(
             "the name of the folder is empty; use '.' for the current folder",
@@ -313,7 +313,7 @@ pub fn create_folder(path: &str) -> Result<PathBuf, CommandError> {
 /// # Errors
 ///
 /// Returns an error if a file cannot be written.
-pub fn write_failure(folder: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
+pub(crate) fn write_failure(folder: &Path, file: &ReproFile) -> Result<PathBuf, CommandError> {
     let path = folder.join(format!("failure-{}", file_name(&file.schedule.to_bytes())));
     write_schedule(&path, &file.schedule)?;
     write_text_beside(&path, file)?;
@@ -350,7 +350,7 @@ pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, Comma
 /// # Errors
 ///
 /// Returns an error if the file has other contents or cannot be written.
-pub fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), CommandError> {
+pub(crate) fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), CommandError> {
     let bytes = schedule.to_bytes();
     match files::create(path, &bytes) {
         Ok(()) => Ok(()),
@@ -370,7 +370,7 @@ pub fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), CommandErr
 ///
 /// Returns an error if the path exists and is not a regular file, or if no file can be created
 /// there.
-pub fn check_schedule_path(path: &Path) -> Result<(), CommandError> {
+pub(crate) fn check_schedule_path(path: &Path) -> Result<(), CommandError> {
     match files::creatable(path) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => files::regular(path),
         Err(error) => Err(not_written(path, &error)),
@@ -383,7 +383,7 @@ pub fn check_schedule_path(path: &Path) -> Result<(), CommandError> {
 /// # Errors
 ///
 /// Returns an error if the file exists or the text cannot be written.
-pub fn print_or_write(
+pub(crate) fn print_or_write(
     path: Option<&str>,
     text: &str,
     console: &mut Console<'_>,
@@ -403,7 +403,7 @@ pub fn print_or_write(
 /// # Errors
 ///
 /// Returns an error if the file exists or cannot be written.
-pub fn write_text(path: &Path, text: &str) -> Result<(), CommandError> {
+pub(crate) fn write_text(path: &Path, text: &str) -> Result<(), CommandError> {
     files::create(path, text.as_bytes()).map_err(|error| not_created(path, &error))
 }
 
@@ -413,7 +413,7 @@ pub fn write_text(path: &Path, text: &str) -> Result<(), CommandError> {
 /// # Errors
 ///
 /// Returns an error if the file exists or cannot be created.
-pub fn check_out(out: Option<&str>) -> Result<Option<&str>, CommandError> {
+pub(crate) fn check_out(out: Option<&str>) -> Result<Option<&str>, CommandError> {
     let Some(path) = out.filter(|path| *path != "-") else {
         return Ok(None);
     };

@@ -8,7 +8,7 @@ use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 
 /// A counter modulo 8. Each write adds 1.
 #[derive(Debug)]
-pub struct Toy;
+pub(crate) struct Toy;
 
 /// The spec of the counter.
 const SPEC: &str = "---- MODULE Toy ----

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use modelfuzz_adapter::CheckError;
+use modelfuzz_adapter::Owner;
 use modelfuzz_adapter::cluster::{Boot, Context, Durable, Node};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Unsynced;
@@ -143,6 +144,8 @@ impl Node for GoNode {
     type Message = Message;
     type Durable = Disk;
     type Options = Rc<Machines>;
+
+    const OWNER: Owner = Owner::Modelfuzz;
 
     const HAS_TICKS: bool = true;
     const ORDERED_LINKS: bool = true;

@@ -10,7 +10,7 @@ use crate::input_recorder::input_name;
 
 /// The location of artifacts: the files to which libFuzzer writes failing inputs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Artifacts {
+pub(crate) struct Artifacts {
     prefix: String,
     exact: Option<String>,
     /// The files that libFuzzer runs if the command line names only files. It writes no artifacts
@@ -20,7 +20,7 @@ pub struct Artifacts {
 
 impl Artifacts {
     /// Reads the location from libFuzzer's arguments, which do not include the name of the program.
-    pub fn from_arguments(arguments: &[OsString]) -> Artifacts {
+    pub(crate) fn from_arguments(arguments: &[OsString]) -> Artifacts {
         let mut files: Vec<PathBuf> = inputs(arguments).map(Path::to_owned).collect();
         if !files.iter().all(|input| input.is_file()) {
             files.clear();
@@ -36,12 +36,12 @@ impl Artifacts {
     }
 
     /// Returns the start of the paths of all artifacts.
-    pub fn prefix(&self) -> &str {
+    pub(crate) fn prefix(&self) -> &str {
         &self.prefix
     }
 
     /// Returns the folder for artifacts.
-    pub fn folder(&self) -> PathBuf {
+    pub(crate) fn folder(&self) -> PathBuf {
         let path = self.exact.as_deref().unwrap_or(&self.prefix);
         match path.rsplit_once('/') {
             Some(("", _)) => PathBuf::from("/"),
@@ -51,13 +51,13 @@ impl Artifacts {
     }
 
     /// Returns the path for all artifacts that the user named, if there is one.
-    pub fn exact(&self) -> Option<&str> {
+    pub(crate) fn exact(&self) -> Option<&str> {
         self.exact.as_deref()
     }
 
     /// Returns the path of the file that contains a failing input, or will contain it. `kind` is
     /// `crash` or `timeout`.
-    pub fn path(&self, kind: &str, input: &[u8]) -> String {
+    pub(crate) fn path(&self, kind: &str, input: &[u8]) -> String {
         if let Some(exact) = &self.exact {
             return relative(exact);
         }
@@ -98,7 +98,7 @@ const OTHER_MODES: [&str; 9] = [
 
 /// Returns the first path in libFuzzer's arguments that does not exist and that libFuzzer will not
 /// create.
-pub fn missing_path(arguments: &[OsString], artifacts: &Artifacts) -> Option<PathBuf> {
+pub(crate) fn missing_path(arguments: &[OsString], artifacts: &Artifacts) -> Option<PathBuf> {
     let mut required: Vec<PathBuf> = inputs(arguments).map(Path::to_owned).collect();
 
     // With this flag, libFuzzer creates the first corpus and the folder for artifacts.
@@ -120,7 +120,7 @@ fn inputs(arguments: &[OsString]) -> impl Iterator<Item = &Path> {
 
 /// The folders that a fuzz run writes to. libFuzzer prints no error if it cannot write a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Folders {
+pub(crate) struct Folders {
     /// The folder for new inputs, if there is one.
     corpus: Option<PathBuf>,
     artifacts: PathBuf,
@@ -129,7 +129,7 @@ pub struct Folders {
 impl Folders {
     /// Reads the folders from libFuzzer's arguments, which do not include the name of the program.
     /// Returns `None` if nothing will be fuzzed.
-    pub fn from_arguments(arguments: &[OsString], artifacts: &Artifacts) -> Option<Folders> {
+    pub(crate) fn from_arguments(arguments: &[OsString], artifacts: &Artifacts) -> Option<Folders> {
         let has_other_mode = OTHER_MODES.iter().any(|mode| is_flag_on(arguments, mode));
         let only_replays =
             !artifacts.files.is_empty() || flag_value(arguments, "runs") == Some("0");
@@ -149,7 +149,7 @@ impl Folders {
     /// # Errors
     ///
     /// Returns an error that names the folder and what to do.
-    pub fn check(&self) -> Result<(), CommandError> {
+    pub(crate) fn check(&self) -> Result<(), CommandError> {
         let check = |folder: &Path, help: &str| match writable(folder) {
             // libFuzzer creates missing folders.
             Err(error) if folder.exists() => Err(CommandError::usage(format!(
@@ -173,7 +173,7 @@ impl Folders {
     }
 
     /// Prints a warning if a folder has become read-only or its disk is full.
-    pub fn warn(&self) {
+    pub(crate) fn warn(&self) {
         if let Err(error) = self.check() {
             print_message(format_args!("modelfuzz: {error}\n"));
         }

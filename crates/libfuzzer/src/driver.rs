@@ -26,7 +26,7 @@ use crate::{input_recorder, internal_error, report, shutdown, signals, timeout_w
 /// The environment variable with a path to which the schedule is written as text, instead of
 /// executing it. `cargo fuzz fmt`, and `cargo fuzz run` and `tmin` after a crash, set this variable
 /// and show the text.
-pub const DEBUG_PATH_VARIABLE: &str = "RUST_LIBFUZZER_DEBUG_PATH";
+pub(crate) const DEBUG_PATH_VARIABLE: &str = "RUST_LIBFUZZER_DEBUG_PATH";
 
 /// Statistics are printed after this number of executions, after twice as many, and so on.
 const FIRST_STATISTICS: u64 = 1 << 10;
@@ -45,7 +45,7 @@ thread_local! {
 static FOLDERS: OnceLock<Folders> = OnceLock::new();
 
 /// A target with everything that a fuzz run needs.
-pub struct Driver {
+pub(crate) struct Driver {
     execution: Execution,
     coverage: CoverageObserver<'static>,
     /// Selects the executions that the model checks, or `None` if it checks all.
@@ -70,7 +70,7 @@ impl Driver {
     /// # Errors
     ///
     /// Returns an error if the options do not fit the target or the spec has errors.
-    pub fn new(
+    pub(crate) fn new(
         target: &dyn Target,
         settings: &Settings,
         debug_path: Option<OsString>,
@@ -226,7 +226,7 @@ fn run(
 }
 
 /// Sets the driver that executes all inputs. `folders` are checked whenever statistics are printed.
-pub fn install(driver: Driver, folders: Option<Folders>) {
+pub(crate) fn install(driver: Driver, folders: Option<Folders>) {
     DRIVER.set(Some(Box::leak(Box::new(RefCell::new(driver)))));
     if let Some(folders) = folders {
         FOLDERS.set(folders).expect("a process has one driver");
@@ -237,7 +237,7 @@ pub fn install(driver: Driver, folders: Option<Folders>) {
 }
 
 /// Prints the final statistics and closes the files of the run.
-pub extern "C" fn finish() {
+pub(crate) extern "C" fn finish() {
     // The driver is not available if the system exits during an execution or in another thread.
     if let Some(driver) = DRIVER.get()
         && let Ok(mut driver) = driver.try_borrow_mut()
@@ -262,7 +262,7 @@ fn check_folders() {
     improper_ctypes_definitions,
     reason = "libfuzzer-sys declares it like this, and Rust is on both sides"
 )]
-pub extern "C" fn rust_fuzzer_test_input(bytes: &[u8]) -> i32 {
+pub(crate) extern "C" fn rust_fuzzer_test_input(bytes: &[u8]) -> i32 {
     // SAFETY: the bytes outlive the call.
     test(unsafe { Input::fixed(bytes.as_ptr(), bytes.len()) });
     0
@@ -270,7 +270,7 @@ pub extern "C" fn rust_fuzzer_test_input(bytes: &[u8]) -> i32 {
 
 /// Executes one input. After a failure, the process ends like after a crash, so that libFuzzer
 /// writes the input to a file.
-pub fn test(mut input: Input) {
+pub(crate) fn test(mut input: Input) {
     shutdown::poll();
     timeout_watchdog::install();
 

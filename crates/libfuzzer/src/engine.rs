@@ -30,7 +30,7 @@ unsafe extern "C" {
 }
 
 /// Runs libFuzzer. It usually ends the process and does not return.
-pub fn run(arguments: &[CString]) -> ExitCode {
+pub(crate) fn run(arguments: &[CString]) -> ExitCode {
     let mut pointers: Vec<*mut libc::c_char> = arguments
         .iter()
         .map(|argument| argument.as_ptr().cast_mut())
@@ -74,7 +74,7 @@ thread_local! {
 
 /// Installs the mutator that libFuzzer calls. `may_replace` says whether an execution may replace
 /// choices in its input.
-pub fn install_mutator(mutator: Mutator, may_replace: bool) {
+pub(crate) fn install_mutator(mutator: Mutator, may_replace: bool) {
     MAY_REPLACE.set(may_replace);
     MUTATOR.set(Some(Box::leak(Box::new(RefCell::new(mutator)))));
 }
@@ -86,12 +86,12 @@ fn mutator() -> &'static RefCell<Mutator> {
 }
 
 /// Reports to the mutator that its last mutation was executed.
-pub fn mutation_executed() {
+pub(crate) fn mutation_executed() {
     mutator().borrow_mut().executed();
 }
 
 /// Returns whether the current input is a new mutation; see [`Mutator::made_next`].
-pub fn is_new_mutation() -> bool {
+pub(crate) fn is_new_mutation() -> bool {
     mutator().borrow().made_next()
 }
 
@@ -118,7 +118,7 @@ unsafe extern "C" fn LLVMFuzzerCustomMutator(
 }
 
 /// An input that is being executed.
-pub struct Input {
+pub(crate) struct Input {
     /// The copy that libFuzzer passed to the target.
     data: *const u8,
     size: usize,
@@ -134,7 +134,7 @@ impl Input {
     /// # Safety
     ///
     /// `data` must point to `size` bytes that stay valid as long as the input is used.
-    pub unsafe fn fixed(data: *const u8, size: usize) -> Input {
+    pub(crate) unsafe fn fixed(data: *const u8, size: usize) -> Input {
         Input {
             data,
             size,
@@ -170,7 +170,7 @@ impl Input {
     }
 
     /// Returns the current bytes.
-    pub fn bytes(&self) -> &[u8] {
+    pub(crate) fn bytes(&self) -> &[u8] {
         if self.size == 0 {
             return &[];
         }
@@ -182,7 +182,7 @@ impl Input {
 
     /// Returns the index of the first choice that the next execution should replace, if there is
     /// one. Later executions of the same input replace nothing.
-    pub fn take_undecided(&mut self) -> Option<usize> {
+    pub(crate) fn take_undecided(&mut self) -> Option<usize> {
         self.undecided.take()
     }
 
@@ -214,7 +214,7 @@ impl Input {
 }
 
 /// Replaces the undecided choices of an input by those of the novelty scheduler.
-pub struct InputChooser<'a> {
+pub(crate) struct InputChooser<'a> {
     scheduler: &'a mut NoveltyScheduler,
     input: &'a mut Input,
     schedule: &'a mut Schedule,
@@ -229,7 +229,7 @@ pub struct InputChooser<'a> {
 impl<'a> InputChooser<'a> {
     /// Creates a chooser that keeps the first `undecided` choices of the schedule, and stores all
     /// choices in the input and in the schedule.
-    pub fn new(
+    pub(crate) fn new(
         scheduler: &'a mut NoveltyScheduler,
         input: &'a mut Input,
         schedule: &'a mut Schedule,

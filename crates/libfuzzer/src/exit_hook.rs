@@ -21,7 +21,7 @@ const HELP: &str = "\nhelp: `modelfuzz minimize` and `modelfuzz triage` run sche
                     processes, and report crashes and hangs\n";
 
 /// Starts to watch the process, until [`remove`] is called.
-pub fn install() {
+pub(crate) fn install() {
     IS_RUNNING.store(true, Ordering::Relaxed);
     signals::at_exit(report_exit);
     signals::report_and_exit();
@@ -32,7 +32,7 @@ pub fn install() {
 }
 
 /// Ends the watch: the command is done.
-pub fn remove() {
+pub(crate) fn remove() {
     IS_RUNNING.store(false, Ordering::Relaxed);
 }
 
@@ -63,7 +63,7 @@ extern "C" fn report_exit() {
 }
 
 /// Prints an error and ends the process. Signal handlers may call this function.
-pub fn fail(message: &str) -> ! {
+pub(crate) fn fail(message: &str) -> ! {
     for text in ["error: ", message, HELP] {
         signals::write(text.as_bytes());
     }

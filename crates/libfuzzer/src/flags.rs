@@ -16,7 +16,7 @@ use crate::artifacts::{Artifacts, Folders, missing_path};
 /// The environment variable that passes options to child processes. libFuzzer starts them for
 /// `-jobs`, `-fork`, `-merge` and `-minimize_crash`, with its own flags alone. Options on the
 /// command line win.
-pub const OPTIONS_VARIABLE: &str = "MODELFUZZ_OPTIONS";
+pub(crate) const OPTIONS_VARIABLE: &str = "MODELFUZZ_OPTIONS";
 
 /// The seconds that one execution may take. Most take less than a millisecond, but a loaded machine
 /// may stop a process for ten seconds. libFuzzer's default is 1,200.
@@ -24,7 +24,7 @@ const TIMEOUT_SECONDS: u32 = 60;
 
 /// A parsed command line.
 #[derive(Debug)]
-pub struct CommandLine {
+pub(crate) struct CommandLine {
     /// Settings of executions.
     pub settings: Settings,
     /// The file to which the growth of coverage is logged.
@@ -43,7 +43,7 @@ pub struct CommandLine {
 
 /// The result of parsing a command line.
 #[derive(Debug)]
-pub enum Parsed {
+pub(crate) enum Parsed {
     /// A run of libFuzzer.
     Run(Box<CommandLine>),
     /// A help text that the user asked for.
@@ -56,7 +56,7 @@ impl CommandLine {
     /// # Errors
     ///
     /// Returns an error if an option does not exist or its value is not allowed.
-    pub fn parse(
+    pub(crate) fn parse(
         target: &dyn Target,
         arguments: &[OsString],
         inherited: &str,
@@ -116,7 +116,7 @@ fn is_libfuzzer_flag(argument: &OsStr) -> bool {
 }
 
 /// Returns the value of a flag of libFuzzer. The last value wins.
-pub fn flag_value<'a>(arguments: &'a [OsString], name: &str) -> Option<&'a str> {
+pub(crate) fn flag_value<'a>(arguments: &'a [OsString], name: &str) -> Option<&'a str> {
     let prefix = format!("-{name}=");
     arguments
         .iter()
@@ -125,7 +125,7 @@ pub fn flag_value<'a>(arguments: &'a [OsString], name: &str) -> Option<&'a str> 
 }
 
 /// Returns whether a flag of libFuzzer has another value than 0.
-pub fn is_flag_on(arguments: &[OsString], name: &str) -> bool {
+pub(crate) fn is_flag_on(arguments: &[OsString], name: &str) -> bool {
     flag_value(arguments, name).is_some_and(|value| value != "0")
 }
 

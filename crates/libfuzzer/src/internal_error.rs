@@ -10,7 +10,7 @@ use modelfuzz_adapter::cluster::{Applied, Movement, Pending, System};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::{Choice, Kind, Schedule};
 use modelfuzz_adapter::trace::Trace;
-use modelfuzz_adapter::{Options, Owner, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{CheckError, Options, Owner, SpecFiles, Target, TargetError};
 use modelfuzz_cli::{Exit, is_test_panic_requested, print_bug_notice, test_panic};
 
 use crate::{input_recorder, signals};
@@ -19,7 +19,7 @@ use crate::{input_recorder, signals};
 ///
 /// The process ends before the panic unwinds, so no `catch_unwind` can take the panic for a
 /// failure. Later hooks must pass panics of modelfuzz on to this hook.
-pub fn install_panic_hook() {
+pub(crate) fn install_panic_hook() {
     let print_panic = panic::take_hook();
     panic::set_hook(Box::new(move |info| {
         print_panic(info);
@@ -32,7 +32,7 @@ pub fn install_panic_hook() {
 }
 
 /// Ends the process during an execution, and stores no input.
-pub fn exit_without_failure(exit: Exit) -> ! {
+pub(crate) fn exit_without_failure(exit: Exit) -> ! {
     input_recorder::discard();
 
     // The exit handlers would report that the system has ended the process.
@@ -40,7 +40,7 @@ pub fn exit_without_failure(exit: Exit) -> ! {
 }
 
 /// A target that sets the owner of the thread for each call.
-pub struct ScopedTarget<'a>(pub &'a dyn Target);
+pub(crate) struct ScopedTarget<'a>(pub &'a dyn Target);
 
 // A method that is not forwarded would silently get its default.
 #[deny(clippy::missing_trait_methods)]
@@ -140,7 +140,7 @@ impl System for ScopedSystem {
         applied
     }
 
-    fn check(&mut self) -> Result<(), String> {
+    fn check(&mut self) -> Result<(), CheckError> {
         self.owner.run(|| self.system.check())
     }
 

@@ -18,7 +18,7 @@ use modelfuzz_commands::log::{self, Sample};
 use crate::input_recorder::recover;
 
 /// The environment variable with the ID of the process that a job must not outlive.
-pub const PARENT_VARIABLE: &str = "MODELFUZZ_PARENT";
+pub(crate) const PARENT_VARIABLE: &str = "MODELFUZZ_PARENT";
 
 /// The time between two checks of the jobs.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -38,7 +38,7 @@ const SHOWN: [&str; 5] = ["failure:", "  replay:", "  minimise:", "error:", "SUM
 /// # Errors
 ///
 /// Returns an error if the folder cannot be written to or the binary cannot be started.
-pub fn run(
+pub(crate) fn run(
     binary: &Path,
     arguments: &[OsString],
     count: u16,

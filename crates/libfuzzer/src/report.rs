@@ -26,7 +26,7 @@ struct Context {
 }
 
 /// Sets the target and the settings of the run. Only the first call has an effect.
-pub fn install(target: &dyn Target, settings: &Settings, artifacts: Artifacts) {
+pub(crate) fn install(target: &dyn Target, settings: &Settings, artifacts: Artifacts) {
     CONTEXT.get_or_init(|| Context {
         target: target.name(),
         options: settings.to_args(target),
@@ -40,7 +40,7 @@ pub fn install(target: &dyn Target, settings: &Settings, artifacts: Artifacts) {
 ///
 /// The process ends before the panic unwinds. So a panic that the system would catch is reported,
 /// too, and a panic in another thread is not lost.
-pub fn install_panic_hook() {
+pub(crate) fn install_panic_hook() {
     let previous_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |info| {
         input_recorder::freeze();
@@ -60,7 +60,7 @@ pub fn install_panic_hook() {
 }
 
 /// Lets libFuzzer store the input of the reported failure, and ends the process.
-pub fn store_input_and_exit() -> ! {
+pub(crate) fn store_input_and_exit() -> ! {
     #[cfg(not(any(fuzzing, sanitized)))]
     crate::sanitizer::store_input_and_exit();
 
@@ -73,7 +73,7 @@ pub fn store_input_and_exit() -> ! {
 
 /// Prints a failure, and writes a text file next to the file that libFuzzer writes. The text file
 /// of a panic has no events, because the system cannot run again.
-pub fn print(failure: &Failure, input: &[u8], log: &ExecutionLog) {
+pub(crate) fn print(failure: &Failure, input: &[u8], log: &ExecutionLog) {
     let context = CONTEXT
         .get()
         .expect("the context is installed before libFuzzer starts");

@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::{Owner, Target};
-use modelfuzz_cli::{CommandError, Console, Exit, not_there, print_message};
+use modelfuzz_cli::{CommandError, Console, not_there, print_message};
 use modelfuzz_commands::log::Log;
 use modelfuzz_commands::{ReproFile, Settings};
 use modelfuzz_engine::mutate::Mutator;

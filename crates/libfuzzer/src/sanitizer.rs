@@ -26,7 +26,7 @@ static PRINTS_STATISTICS: AtomicBool = AtomicBool::new(false);
 
 /// Reads the flags of libFuzzer that matter at the end of the process. Call this before libFuzzer
 /// starts.
-pub fn install(arguments: &[CString]) {
+pub(crate) fn install(arguments: &[CString]) {
     if let Some(code) = flag_number(arguments, "-error_exitcode=") {
         EXIT_CODE.store(code, Ordering::Relaxed);
     }
@@ -54,7 +54,7 @@ fn flag_number(arguments: &[CString], prefix: &str) -> Option<i32> {
 
 /// Stores the current input and ends the process. Returns if this is impossible: libFuzzer has not
 /// started, or this is not the main thread.
-pub fn store_input_and_exit() {
+pub(crate) fn store_input_and_exit() {
     let Some(store_input) = STORE_INPUT.get().filter(|_| signals::is_main_thread()) else {
         return;
     };

@@ -28,7 +28,7 @@ const MESSAGE: &str = "modelfuzz: stopping after this execution; press Ctrl-C ag
 
 /// Ends the process if a signal was received. Call this before each execution: libFuzzer has then
 /// installed its handlers and kept the previous input.
-pub fn poll() {
+pub(crate) fn poll() {
     REPLACED.get_or_init(|| {
         SIGNALS.map(|signal| replace(signal).expect("these signals can be handled"))
     });
@@ -107,7 +107,7 @@ fn pass_on(signal: libc::c_int) {
 
 /// Lets the operating system send SIGTERM to this process when its parent ends. Returns whether the
 /// parent is still running.
-pub fn follow_parent(parent: u32) -> bool {
+pub(crate) fn follow_parent(parent: u32) -> bool {
     // SAFETY: these calls have no preconditions.
     unsafe {
         libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGTERM);

@@ -56,7 +56,7 @@ static MAIN_THREAD: AtomicUsize = AtomicUsize::new(0);
 /// # Errors
 ///
 /// Returns an error if the operating system rejects a handler.
-pub fn install() -> io::Result<()> {
+pub(crate) fn install() -> io::Result<()> {
     // SAFETY: the function has no preconditions.
     MAIN_THREAD.store(unsafe { libc::pthread_self() } as usize, Ordering::Relaxed);
 
@@ -95,7 +95,7 @@ pub fn install() -> io::Result<()> {
 }
 
 /// Reports crashes during a command as failures.
-pub fn report_and_exit() {
+pub(crate) fn report_and_exit() {
     if cfg!(sanitized) {
         return;
     }
@@ -126,7 +126,7 @@ fn handle(signal: libc::c_int, handler: libc::sighandler_t, flags: libc::c_int) 
 /// # Errors
 ///
 /// Returns an error if the signal does not exist.
-pub fn current_action(signal: libc::c_int) -> io::Result<libc::sigaction> {
+pub(crate) fn current_action(signal: libc::c_int) -> io::Result<libc::sigaction> {
     let mut action = MaybeUninit::<libc::sigaction>::uninit();
     // SAFETY: the pointer is to memory for an action.
     check(unsafe { libc::sigaction(signal, ptr::null(), action.as_mut_ptr()) })?;
@@ -139,7 +139,7 @@ pub fn current_action(signal: libc::c_int) -> io::Result<libc::sigaction> {
 /// # Errors
 ///
 /// Returns the last error of the operating system.
-pub fn check(result: libc::c_int) -> io::Result<()> {
+pub(crate) fn check(result: libc::c_int) -> io::Result<()> {
     if result == 0 {
         Ok(())
     } else {
@@ -170,14 +170,14 @@ fn write_message(signal: libc::c_int) {
 }
 
 /// Writes to standard error. Signal handlers may call this function.
-pub fn write(text: &[u8]) {
+pub(crate) fn write(text: &[u8]) {
     // SAFETY: the pointer and the length belong to one slice, and signal handlers may call `write`.
     unsafe { libc::write(libc::STDERR_FILENO, text.as_ptr().cast(), text.len()) };
 }
 
 /// Discards everything that the process writes to standard error from now on.
 #[cfg(not(any(fuzzing, sanitized)))]
-pub fn silence() {
+pub(crate) fn silence() {
     // SAFETY: the path is a C string. If it cannot be opened, `dup2` fails and changes nothing.
     unsafe {
         libc::dup2(
@@ -188,14 +188,14 @@ pub fn silence() {
 }
 
 /// Ends the process without exit handlers. Signal handlers may call this function.
-pub fn exit(code: libc::c_int) -> ! {
+pub(crate) fn exit(code: libc::c_int) -> ! {
     // SAFETY: the function has no preconditions, and signal handlers may call it.
     unsafe { libc::_exit(code) }
 }
 
 /// Registers a function that runs when the process exits. It must not use thread-local values that
 /// have a destructor.
-pub fn at_exit(run: extern "C" fn()) {
+pub(crate) fn at_exit(run: extern "C" fn()) {
     // SAFETY: the function exists as long as the process. If it cannot be registered, it does not
     // run.
     unsafe { libc::atexit(run) };
@@ -203,14 +203,14 @@ pub fn at_exit(run: extern "C" fn()) {
 
 /// Returns whether this is the thread that called [`install`].
 #[cfg(not(any(fuzzing, sanitized)))]
-pub fn is_main_thread() -> bool {
+pub(crate) fn is_main_thread() -> bool {
     // SAFETY: the function has no preconditions.
     MAIN_THREAD.load(Ordering::Relaxed) == unsafe { libc::pthread_self() } as usize
 }
 
 /// Ends the process like after a crash: the main thread lets libFuzzer write the input. Other
 /// threads wait here.
-pub fn fail() -> ! {
+pub(crate) fn fail() -> ! {
     // SAFETY: the main thread lives as long as the process, and signal handlers may call the
     // function.
     unsafe {
@@ -220,7 +220,7 @@ pub fn fail() -> ! {
 }
 
 /// Waits until another thread ends the process. The thread still handles signals.
-pub fn wait() -> ! {
+pub(crate) fn wait() -> ! {
     loop {
         // SAFETY: the function has no preconditions.
         unsafe { libc::pause() };

@@ -40,7 +40,7 @@ struct Watchdog {
 
 /// Watches libFuzzer's handler from now on. Call this when libFuzzer has installed it. Later calls
 /// have no effect.
-pub fn install() {
+pub(crate) fn install() {
     WATCHDOG.get_or_init(replace_handler);
 }
 

@@ -24,7 +24,7 @@ use std::path::Path;
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::{Observe, declared};
 use modelfuzz_adapter::schedule::{Kind, Schedule};
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, Owner, SpecFiles, Target, TargetError};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_validate::EventReader;
@@ -61,6 +61,15 @@ impl Target for Server {
 
     fn option_help(&self) -> &'static [(&'static str, &'static str)] {
         &OPTION_HELP
+    }
+
+    fn schedule_may_set(&self, _: &str) -> bool {
+        // Each option names programs or weakens the sandbox.
+        false
+    }
+
+    fn owner(&self) -> Owner {
+        Owner::Modelfuzz
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {

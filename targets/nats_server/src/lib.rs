@@ -54,6 +54,10 @@ impl Target for NatsServer {
         &HELP
     }
 
+    fn schedule_may_set(&self, option: &str) -> bool {
+        matches!(option, "sync" | "log")
+    }
+
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let config = configuration("nats_server", options.nodes, &CONFIGURATIONS)?;
         Ok(SpecFiles::new(

@@ -1,6 +1,7 @@
 //! The interface of a node, and the disk on which it stores its state.
 
 use crate::CheckError;
+use crate::Owner;
 use crate::node::NodeId;
 use crate::schedule::Unsynced;
 use crate::trace::{Event, Value};
@@ -162,6 +163,9 @@ pub trait Node: Sized {
     /// Whether links deliver messages in order and exactly once, like TCP connections. If so, the cluster never reorders or
     /// duplicates messages. It still drops them.
     const ORDERED_LINKS: bool = false;
+
+    /// The side that is responsible for a panic in the node. Adapters keep the default.
+    const OWNER: Owner = Owner::System;
 
     /// Starts a node from the contents of its disk, `cx.disk.contents()`.
     fn start(

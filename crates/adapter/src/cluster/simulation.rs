@@ -6,6 +6,7 @@ use super::network::{Network, Route};
 use super::node::{Boot, Context, Disk, Node, SendWhen};
 use super::system::{Applied, Moved, Movement, Pending, System};
 use crate::CheckError;
+use crate::Owner;
 use crate::TargetError;
 use crate::node::NodeId;
 use crate::schedule::{Choice, LinkRef, NodeRef, Unsynced};
@@ -97,12 +98,13 @@ impl<N: Node> Cluster<N> {
 
     /// Empties all disks and the network, and starts every node for the first time.
     fn start_all(&mut self, trace: &mut Trace) {
-        self.network.reset();
+        let _scope = Owner::Modelfuzz.enter();
+        N::OWNER.run(|| self.network.reset());
         self.movements.iter_mut().for_each(Vec::clear);
         (self.writes, self.reads) = (0, 0);
         for host in &mut self.hosts {
-            host.node = None;
-            host.disk.wipe();
+            N::OWNER.run(|| host.node = None);
+            N::OWNER.run(|| host.disk.wipe());
         }
         for id in (0..self.size()).map(NodeId) {
             self.start(id, Boot::First, trace);
@@ -120,7 +122,7 @@ impl<N: Node> Cluster<N> {
             sent: &mut self.sent,
             trace,
         };
-        host.node = Some(N::start(id, nodes, &self.options, boot, &mut cx));
+        host.node = Some(N::OWNER.run(|| N::start(id, nodes, &self.options, boot, &mut cx)));
         self.send_messages(id);
     }
 
@@ -129,7 +131,7 @@ impl<N: Node> Cluster<N> {
         self.hosts
             .iter_mut()
             .filter_map(|host| host.node.as_mut())
-            .try_for_each(N::check)
+            .try_for_each(|node| N::OWNER.run(|| node.check()))
     }
 
     /// Crashes a node. Messages that wait for its disk are discarded, and its other messages stay in the network.
@@ -139,17 +141,19 @@ impl<N: Node> Cluster<N> {
         };
         match unsynced {
             Unsynced::Lost => host.disk.lose_unsynced(),
-            Unsynced::Kept => host.disk.sync(),
+            Unsynced::Kept => N::OWNER.run(|| host.disk.sync()),
         }
         if let Some(node) = host.node.take() {
-            node.crash(
-                unsynced,
-                &mut Context {
-                    disk: &mut host.disk,
-                    sent: &mut self.sent,
-                    trace,
-                },
-            );
+            N::OWNER.run(|| {
+                node.crash(
+                    unsynced,
+                    &mut Context {
+                        disk: &mut host.disk,
+                        sent: &mut self.sent,
+                        trace,
+                    },
+                )
+            });
             host.disk.lose_unsynced();
             self.sent.clear();
         }
@@ -192,7 +196,7 @@ impl<N: Node> Cluster<N> {
         else {
             return false;
         };
-        host.disk.sync();
+        N::OWNER.run(|| host.disk.sync());
         self.network.release(id);
         let first = trace.len();
         self.call(id, trace, N::synced);
@@ -223,14 +227,16 @@ impl<N: Node> Cluster<N> {
         else {
             return;
         };
-        act(
-            node,
-            &mut Context {
-                disk,
-                sent: &mut self.sent,
-                trace,
-            },
-        );
+        N::OWNER.run(|| {
+            act(
+                node,
+                &mut Context {
+                    disk,
+                    sent: &mut self.sent,
+                    trace,
+                },
+            )
+        });
         self.send_messages(id);
     }
 
@@ -238,7 +244,10 @@ impl<N: Node> Cluster<N> {
     fn send_messages(&mut self, from: NodeId) {
         for (to, message, when) in self.sent.drain(..) {
             let waits = when == SendWhen::AfterSync;
-            let content = self.movements.as_ref().map(|_| N::describe(&message));
+            let content = self
+                .movements
+                .as_ref()
+                .map(|_| N::OWNER.run(|| N::describe(&message)));
             let number = self.network.send(Route { from, to }, message, waits);
             if let (Some(movements), Some(content), Some(message)) =
                 (&mut self.movements, content, number)
@@ -276,11 +285,13 @@ impl<N: Node> System for Cluster<N> {
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
+        let _scope = Owner::Modelfuzz.enter();
         self.act(choice, trace)
             .map_or(Applied::Skipped, Applied::Done)
     }
 
     fn pending(&self) -> Vec<Pending> {
+        let _scope = Owner::Modelfuzz.enter();
         let nodes = || (0..self.size()).map(NodeId);
         let routes = nodes().flat_map(|from| nodes().map(move |to| Route { from, to }));
         let open = routes.filter(|route| self.holds(*route, 1) && !self.network.is_cut(*route));
@@ -396,7 +407,7 @@ impl<N: Node> Cluster<N> {
         })?;
         self.release_message(route, 0, trace);
         let of = self.network.head(route)?;
-        let message = self.network.duplicate(route)?;
+        let message = N::OWNER.run(|| self.network.duplicate(route))?;
         trace.push(about_message::<N>("DuplicateMessage", route, message));
         self.record(route, self.network.newest(), Moved::Copied { of });
         Some(Choice::Duplicate {
@@ -428,7 +439,7 @@ impl<N: Node> Cluster<N> {
         let id = self.pick_node(node, N::accepts_write)?;
         self.write_next(id, trace);
         let more = repeat(count.saturating_sub(1), || {
-            let accepts = self.node(id).is_some_and(N::accepts_write);
+            let accepts = N::OWNER.run(|| self.node(id).is_some_and(N::accepts_write));
             if accepts {
                 self.write_next(id, trace);
             }
@@ -487,7 +498,9 @@ impl<N: Node> Cluster<N> {
 
     /// Resolves an operand to a running node that fulfils the condition.
     fn pick_node(&self, named: NodeRef, condition: impl Fn(&N) -> bool) -> Option<NodeId> {
-        named.resolve(self.size(), |id| self.node(id).is_some_and(&condition))
+        named.resolve(self.size(), |id| {
+            N::OWNER.run(|| self.node(id).is_some_and(&condition))
+        })
     }
 
     /// Resolves an operand to a link that fulfils the condition.
@@ -516,5 +529,5 @@ fn about_message<N: Node>(name: &'static str, route: Route, message: &N::Message
     let event = Event::new(name)
         .with("i", Value::Node(route.from))
         .with("j", Value::Node(route.to));
-    event.with("m", N::describe(message))
+    event.with("m", N::OWNER.run(|| N::describe(message)))
 }

@@ -15,7 +15,7 @@ use crate::report::{Curve, Plot};
 
 /// A coverage report. Its JSON form has the names of these fields.
 #[derive(Debug, Serialize)]
-pub struct Report {
+pub(crate) struct Report {
     /// The name of the target.
     pub target: String,
     /// The options that differ from the defaults.
@@ -57,7 +57,7 @@ pub struct Report {
 
 /// Everything that executions did not reach.
 #[derive(Debug, Default, Serialize)]
-pub struct Gaps {
+pub(crate) struct Gaps {
     /// Actions without steps, each with its conditions. No state made all conditions true.
     pub actions_never_taken: BTreeMap<String, Vec<String>>,
     /// Events that the target hides from the model, and that never happened.
@@ -72,7 +72,7 @@ pub struct Gaps {
 
 impl Report {
     /// Combines the results of all executions.
-    pub fn new(
+    pub(crate) fn new(
         target: &dyn Target,
         inputs: &Inputs,
         model: &Model,
@@ -111,7 +111,7 @@ impl Report {
     }
 
     /// Returns the report as a document. The failures and the gaps come first.
-    pub fn document(&self) -> Document {
+    pub(crate) fn document(&self) -> Document {
         let schedules = if self.random {
             "random schedules"
         } else {

@@ -14,7 +14,7 @@ use serde::Serialize;
 
 /// Counts choices, events and actions by kind.
 #[derive(Debug, Default)]
-pub struct Counts {
+pub(crate) struct Counts {
     choices: BTreeMap<Kind, (u64, u64)>,
     /// The number of events with each name.
     pub events: BTreeMap<String, u64>,
@@ -26,12 +26,12 @@ pub struct Counts {
 
 impl Counts {
     /// Returns the numbers of choices of a kind with and without an effect.
-    pub fn choices(&self, kind: Kind) -> (u64, u64) {
+    pub(crate) fn choices(&self, kind: Kind) -> (u64, u64) {
         self.choices.get(&kind).copied().unwrap_or_default()
     }
 
     /// Returns one event for each name and list of fields.
-    pub fn examples(&self) -> impl Iterator<Item = &Event> {
+    pub(crate) fn examples(&self) -> impl Iterator<Item = &Event> {
         self.examples.values()
     }
 
@@ -40,7 +40,7 @@ impl Counts {
     /// An action counts as taken if a part of it was taken, or an action that it is a part of. If a
     /// composed action was never taken, only the composed action is listed, not its parts. The
     /// next-state relation is never listed.
-    pub fn actions_never_taken(&self, spec: &Spec) -> Vec<Rc<str>> {
+    pub(crate) fn actions_never_taken(&self, spec: &Spec) -> Vec<Rc<str>> {
         let next = spec.next().map(|next| spec.action_place(next).1);
 
         // The definitions that each action uses.
@@ -110,7 +110,7 @@ const MAX_SAMPLES: usize = 300;
 
 /// Random samples of the spec states and events of all executions.
 #[derive(Debug)]
-pub struct Samples {
+pub(crate) struct Samples {
     /// Spec states.
     pub states: Sample<State>,
     /// Events.
@@ -139,7 +139,7 @@ impl Observer for Samples {
 /// A sample without duplicates. All items have the same chance, and the same items give the same
 /// sample (reservoir sampling, Vitter, 1985).
 #[derive(Debug)]
-pub struct Sample<T> {
+pub(crate) struct Sample<T> {
     items: Vec<T>,
     capacity: usize,
     /// The number of items that were added.
@@ -179,7 +179,7 @@ impl<T: PartialEq> Sample<T> {
     }
 
     /// Returns the sampled items.
-    pub fn iter(&self) -> impl Iterator<Item = &T> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
         self.items.iter()
     }
 }
@@ -189,7 +189,7 @@ const MAX_LISTED_VALUES: usize = 8;
 
 /// The states, steps and coverage keys of a spec that executions reach.
 #[derive(Debug, Default)]
-pub struct SpecCoverage {
+pub(crate) struct SpecCoverage {
     /// Spec states.
     pub states: Seen,
     /// Steps between two states.
@@ -206,7 +206,7 @@ pub struct SpecCoverage {
 
 /// The values of a variable.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Variable {
+pub(crate) struct Variable {
     /// The name of the variable.
     pub name: String,
     /// The number of different values.
@@ -234,7 +234,7 @@ impl Variable {
 
 impl SpecCoverage {
     /// Creates empty coverage for a spec with these variables.
-    pub fn new(variables: Vec<String>) -> SpecCoverage {
+    pub(crate) fn new(variables: Vec<String>) -> SpecCoverage {
         let variables = variables
             .into_iter()
             .map(|name| Variable {
@@ -249,7 +249,7 @@ impl SpecCoverage {
     }
 
     /// Ends an execution. `failure` is the class of its failure.
-    pub fn end_execution(&mut self, failure: Option<String>) {
+    pub(crate) fn end_execution(&mut self, failure: Option<String>) {
         for seen in [
             &mut self.states,
             &mut self.transitions,
@@ -301,7 +301,7 @@ impl Observer for SpecCoverage {
 
 /// Items, such as spec states, and the number of executions that show each of them.
 #[derive(Debug, Default)]
-pub struct Seen {
+pub(crate) struct Seen {
     executions: Map<u64, u32>,
     current: Set<u64>,
     /// For each execution the items that no execution before showed.
@@ -331,7 +331,7 @@ impl Seen {
     }
 
     /// Estimates what the next execution would add.
-    pub fn estimate(&self) -> Estimate {
+    pub(crate) fn estimate(&self) -> Estimate {
         let seen_in = |times: u32| {
             self.executions
                 .values()
@@ -358,7 +358,7 @@ impl Seen {
 
 /// The number of items that executions showed, and what the next execution would add.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub struct Estimate {
+pub(crate) struct Estimate {
     /// The number of different items.
     pub distinct: u64,
     /// The number of items that only one execution showed.

@@ -17,7 +17,7 @@ use modelfuzz_adapter::observation::{Observation, Observe};
 use modelfuzz_adapter::oracle::{Kind, Selection};
 use modelfuzz_adapter::schedule::{Choice, Kind as ChoiceKind, Rng, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_adapter::{Options, Owner, Target};
 use modelfuzz_tla::LoadError;
 use progress::Progress;
 
@@ -357,7 +357,7 @@ impl Execution {
             return Ok(());
         };
         self.observations.clear();
-        observe(event, &mut self.observations);
+        Owner::System.run(|| observe(event, &mut self.observations));
         for observation in &self.observations {
             self.progress.observe(observation);
             self.oracles.observe(observation, event)?;

@@ -25,8 +25,9 @@ use modelfuzz_cli::print_message;
 
 pub use self::file::RecorderFile;
 use self::file::{HEAD, create_file, remove};
+pub use self::recovery::input_name;
 use self::recovery::is_kept;
-pub use self::recovery::{input_name, recover};
+pub(crate) use self::recovery::recover;
 use crate::artifacts::Artifacts;
 
 /// The hidden folder for the files of all processes. libFuzzer does not read hidden folders.
@@ -40,7 +41,7 @@ static INPUT: Mutex<Option<Vec<u8>>> = Mutex::new(None);
 static IS_FROZEN: AtomicBool = AtomicBool::new(false);
 
 /// The index of the choice that the system is applying.
-pub static CHOICE: AtomicUsize = AtomicUsize::new(0);
+pub(crate) static CHOICE: AtomicUsize = AtomicUsize::new(0);
 
 /// The number of attempts to lock [`INPUT`].
 const MAX_LOCK_ATTEMPTS: u32 = 1000;
@@ -60,7 +61,7 @@ struct Settings {
 
 /// Records inputs of at most `capacity` bytes from now on. `description` is the text of a
 /// [`ReproFile`](modelfuzz_commands::ReproFile) without choices.
-pub fn install(artifacts: Artifacts, capacity: usize, description: String) {
+pub(crate) fn install(artifacts: Artifacts, capacity: usize, description: String) {
     let capacity = u32::try_from(capacity).unwrap_or(u32::MAX / 2);
     SETTINGS.get_or_init(|| Settings {
         artifacts,
@@ -70,7 +71,7 @@ pub fn install(artifacts: Artifacts, capacity: usize, description: String) {
 }
 
 /// Starts the execution of an input.
-pub fn begin(input: &[u8]) {
+pub(crate) fn begin(input: &[u8]) {
     let mut current = INPUT.lock().unwrap_or_else(PoisonError::into_inner);
     let bytes = current.get_or_insert_default();
     bytes.clear();
@@ -82,7 +83,7 @@ pub fn begin(input: &[u8]) {
 }
 
 /// Replaces some bytes of the current input.
-pub fn change(at: usize, bytes: &[u8]) {
+pub(crate) fn change(at: usize, bytes: &[u8]) {
     let mut current = INPUT.lock().unwrap_or_else(PoisonError::into_inner);
     let input = current.as_mut().expect("an execution is running");
     input[at..at + bytes.len()].copy_from_slice(bytes);
@@ -93,7 +94,7 @@ pub fn change(at: usize, bytes: &[u8]) {
 }
 
 /// Ends the execution.
-pub fn end() {
+pub(crate) fn end() {
     *INPUT.lock().unwrap_or_else(PoisonError::into_inner) = None;
     if let Some(Some(recorder)) = RECORDER.get() {
         recorder.running().store(0, Ordering::Release);
@@ -101,18 +102,18 @@ pub fn end() {
 }
 
 /// Forbids changes of the current input, because it is being reported.
-pub fn freeze() {
+pub(crate) fn freeze() {
     IS_FROZEN.store(true, Ordering::Relaxed);
 }
 
 /// Returns whether changes of the current input are forbidden.
-pub fn is_frozen() -> bool {
+pub(crate) fn is_frozen() -> bool {
     IS_FROZEN.load(Ordering::Relaxed)
 }
 
 /// Returns the current input and the index of the current choice. Returns `None` between
 /// executions.
-pub fn current() -> Option<(Vec<u8>, usize)> {
+pub(crate) fn current() -> Option<(Vec<u8>, usize)> {
     // Waiting for the lock could block a thread that panics while another one holds the lock.
     for _ in 0..MAX_LOCK_ATTEMPTS {
         if let Ok(input) = INPUT.try_lock() {
@@ -124,14 +125,14 @@ pub fn current() -> Option<(Vec<u8>, usize)> {
 }
 
 /// Removes the file of this process, so that the next run does not report the current input.
-pub fn discard() {
+pub(crate) fn discard() {
     if let Some(Some(recorder)) = RECORDER.get() {
         remove(&recorder.path);
     }
 }
 
 /// Removes the file of this process, unless it has the only copy of an input.
-pub fn close() {
+pub(crate) fn close() {
     let Some(Some(recorder)) = RECORDER.get() else {
         return;
     };
@@ -145,7 +146,7 @@ pub fn close() {
 /// Replaces the function of the C library. libFuzzer calls it after it has written an artifact or
 /// was interrupted, and no exit handlers run then.
 #[unsafe(no_mangle)]
-pub extern "C" fn _Exit(code: libc::c_int) -> ! {
+pub(crate) extern "C" fn _Exit(code: libc::c_int) -> ! {
     close();
     // SAFETY: the function has no preconditions.
     unsafe { libc::_exit(code) }

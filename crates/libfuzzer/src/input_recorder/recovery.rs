@@ -38,7 +38,7 @@ pub(super) fn is_kept(prefix: &str, exact: Option<&str>, input: &[u8]) -> bool {
 /// # Errors
 ///
 /// Returns an error if an input cannot be written. The recorder's file then stays for the next run.
-pub fn recover(prefix: &str) -> Result<Vec<String>, CommandError> {
+pub(crate) fn recover(prefix: &str) -> Result<Vec<String>, CommandError> {
     let (folder, start) = location(prefix);
     let Ok(entries) = fs::read_dir(folder) else {
         return Ok(Vec::new());

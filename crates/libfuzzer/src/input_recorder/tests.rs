@@ -14,7 +14,7 @@ fn folder() -> (TempDir, String) {
 
 /// Creates the file of a process that executes two bytes. The process lives until the returned
 /// file is dropped.
-pub fn execute(prefix: &str, input: [u8; 2]) -> File {
+pub(crate) fn execute(prefix: &str, input: [u8; 2]) -> File {
     let (file, path) = create_file(prefix, 10, DESCRIPTION).unwrap();
     let mut bytes = fs::read(&path).unwrap();
     (bytes[RecorderFile::RUNNING], bytes[RecorderFile::LENGTH]) = (1, 2);

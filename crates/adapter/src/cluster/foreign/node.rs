@@ -7,6 +7,7 @@ use std::rc::Rc;
 use super::abi::{Accepts, Step, StepKind};
 use super::instance::Instance;
 use super::records::Record;
+use crate::Owner;
 use crate::cluster::node::{Boot, Context, Durable, Node};
 use crate::node::NodeId;
 use crate::schedule::Unsynced;
@@ -82,6 +83,8 @@ impl Node for LibraryNode {
     type Message = Packet;
     type Durable = DiskInLibrary;
     type Options = SharedInstance;
+
+    const OWNER: Owner = Owner::Modelfuzz;
 
     fn start(
         id: NodeId,

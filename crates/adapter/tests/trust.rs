@@ -1,0 +1,135 @@
+//! The borders between modelfuzz, an adapter, and the schedule of a stranger.
+
+use modelfuzz_adapter::cluster::{Applied, Boot, Cluster, Context, Durable, Node, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::Unsynced;
+use modelfuzz_adapter::trace::{Trace, Value};
+use modelfuzz_adapter::{CheckError, Options, Owner, SpecFiles, Target, TargetError};
+
+/// Returns a value after checking that a panic here would be a failure of the system.
+#[track_caller]
+fn in_system<T>(value: T) -> T {
+    assert_eq!(Owner::current(), Owner::System);
+    value
+}
+
+/// A node, message and disk that checks the owner in each call.
+#[derive(Default)]
+struct Probe;
+
+impl Clone for Probe {
+    fn clone(&self) -> Probe {
+        in_system(Probe)
+    }
+}
+
+impl Durable for Probe {
+    type Write = ();
+
+    fn apply(&mut self, _: &()) {
+        in_system(());
+    }
+}
+
+impl Node for Probe {
+    type Message = Probe;
+    type Durable = Probe;
+    type Options = ();
+
+    fn start(_: NodeId, _: u8, _: &(), _: Boot, _: &mut Context<'_, Self>) -> Probe {
+        in_system(Probe)
+    }
+
+    fn accepts_write(&self) -> bool {
+        in_system(true)
+    }
+
+    fn write(&mut self, _: u64, cx: &mut Context<'_, Self>) {
+        cx.disk.write(());
+        cx.send(NodeId(1), in_system(Probe));
+    }
+
+    fn receive(&mut self, _: NodeId, _: Probe, _: &mut Context<'_, Self>) {
+        in_system(());
+    }
+
+    fn timeout(&mut self, _: &mut Context<'_, Self>) {
+        in_system(());
+    }
+
+    fn crash(self, _: Unsynced, _: &mut Context<'_, Self>) {
+        in_system(());
+    }
+
+    fn check(&mut self) -> Result<(), CheckError> {
+        in_system(Ok(()))
+    }
+
+    fn describe(_: &Probe) -> Value {
+        in_system(Value::Bool(true))
+    }
+}
+
+#[test]
+fn the_cluster_calls_an_adapter_as_the_system() {
+    let _scope = Owner::Modelfuzz.enter();
+    let mut cluster = Cluster::<Probe>::new(2, ()).unwrap();
+    cluster.watch_messages(true);
+
+    for choice in [
+        "write n1 2",
+        "duplicate n1->n2",
+        "deliver n1->n2",
+        "drop n1->n2",
+        "timeout n2",
+        "crash n1 keep",
+        "restart n1",
+    ] {
+        let applied = cluster.apply(choice.parse().unwrap(), &mut Trace::new());
+        assert_ne!(applied, Applied::Skipped, "{choice}");
+        cluster.check().unwrap();
+    }
+}
+
+/// A target that does not say which options a schedule may set.
+struct PlainTarget;
+
+impl Target for PlainTarget {
+    fn name(&self) -> &'static str {
+        "plain"
+    }
+
+    fn defaults(&self) -> Options {
+        let extra = [
+            ("pre-vote", "off"),
+            ("batch", "8"),
+            ("ignore-bug", "none"),
+            ("program", ""),
+            ("plugin", "none"),
+        ];
+        Options {
+            extra: extra
+                .map(|(name, value)| (name.into(), value.into()))
+                .into(),
+            ..Options::default()
+        }
+    }
+
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
+        unreachable!("the test runs nothing")
+    }
+
+    fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
+        unreachable!("the test runs nothing")
+    }
+}
+
+#[test]
+fn a_schedule_may_not_set_options_with_text_by_default() {
+    for option in ["pre-vote", "batch", "ignore-bug"] {
+        assert!(PlainTarget.schedule_may_set(option), "{option}");
+    }
+    for option in ["program", "plugin", "unknown"] {
+        assert!(!PlainTarget.schedule_may_set(option), "{option}");
+    }
+}
