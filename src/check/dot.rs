@@ -3,7 +3,6 @@
 use std::io::{self, Write};
 
 use modelfuzz_tla::checker::Step;
-use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Spec, shorten};
 
 /// The number of bytes of a value that are written.
@@ -20,18 +19,13 @@ pub(super) fn start(out: &mut dyn Write) -> io::Result<()> {
 /// Writes a step, and its second state if the state is new.
 pub(super) fn step(spec: &Spec, step: &Step<'_>, out: &mut dyn Write) -> io::Result<()> {
     if step.is_new {
-        let line = |(name, value): (&_, &Value)| {
-            format!(
-                "{name} = {}\\l",
-                escape(&value.brief(MAX_VALUE).to_string())
-            )
-        };
-        let label: String = spec
-            .variables()
-            .iter()
-            .zip(step.state.values())
-            .map(line)
-            .collect();
+        let mut label = String::new();
+        for (name, value) in spec.variables().iter().zip(step.state.values()) {
+            // `\l` ends a line and aligns it to the left.
+            let value = escape(&value.brief(MAX_VALUE).to_string());
+            label += &format!("{name} = {value}\\l");
+        }
+
         let style = if step.from.is_none() {
             ", style=filled"
         } else {
@@ -39,15 +33,12 @@ pub(super) fn step(spec: &Spec, step: &Step<'_>, out: &mut dyn Write) -> io::Res
         };
         writeln!(out, "  {} [label=\"{label}\"{style}]", step.to)?;
     }
-    match step.from {
-        Some(from) => writeln!(
-            out,
-            "  {from} -> {} [label=\"{}\"]",
-            step.to,
-            escape(&shorten(step.action))
-        ),
-        None => Ok(()),
+
+    if let Some(from) = step.from {
+        let action = escape(&shorten(step.action));
+        writeln!(out, "  {from} -> {} [label=\"{action}\"]", step.to)?;
     }
+    Ok(())
 }
 
 /// Writes the end of a graph.

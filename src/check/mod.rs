@@ -5,6 +5,7 @@ mod monitor;
 mod output;
 #[cfg(test)]
 mod tests;
+mod watchdog;
 
 use std::fs::File;
 use std::io::{self, ErrorKind, Write};
@@ -13,17 +14,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum, value_parser};
-use modelfuzz_cli::{CommandError, Console, Exit, creatable, folder, positive, print_message};
+use modelfuzz_cli::{CommandError, Console, Exit, creatable, positive, print_message};
 use modelfuzz_tla::checker::{
-    CheckLimits, Limit, Progress, Simulation, Verdict, Workers, check_with, liveness_error,
-    simulate, visit_steps,
+    CheckLimits, CheckResult, Limit, Progress, Simulation, Verdict, Workers, check_with,
+    liveness_error, simulate, visit_steps,
 };
-use modelfuzz_tla::{EvalError, Spec, itf};
+use modelfuzz_tla::{Spec, itf};
 
 use crate::Ended;
 use crate::spec_source::{SpecSource, inputs};
 use monitor::Monitor;
-use output::{Result, Shown, with_loop};
+use output::{Report, Shown, with_loop};
+use watchdog::Watchdog;
 
 /// The default length of random behaviours.
 const SIMULATED_DEPTH: usize = 100;
@@ -43,6 +45,9 @@ pub struct CheckArgs {
     /// Set an environment variable that the spec reads
     #[arg(long, value_name = "NAME=VALUE")]
     env: Vec<String>,
+    /// Allow the spec to read this file, or the files in this folder
+    #[arg(long, value_name = "PATH")]
+    allow_read: Vec<PathBuf>,
     /// Number of threads [default: one for each core]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
     workers: Option<u16>,
@@ -56,7 +61,8 @@ pub struct CheckArgs {
     #[arg(long = "continue")]
     all_violations: bool,
     /// Check this number of random behaviours instead of all states
-    #[arg(long, value_name = "N", value_parser = positive, conflicts_with_all = ["all_violations", "states", "dot"])]
+    #[arg(long, value_name = "N", value_parser = positive)]
+    #[arg(conflicts_with_all = ["all_violations", "states", "dot"])]
     simulate: Option<u64>,
     /// Seed of the random behaviours
     #[arg(long, value_name = "N", default_value_t = 0, requires = "simulate")]
@@ -97,60 +103,38 @@ enum Format {
 
 /// Runs the command.
 pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
+    // A search can take hours, so report problems with the output files first.
     for file in args.itf.iter().chain(&args.dot) {
         creatable(file).map_err(|error| unwritable(file, &error))?;
     }
+
+    let time = args.seconds.map(Duration::from_secs);
+    let memory = args.memory.map(|mib| mib.saturating_mul(1 << 20));
+    let _watchdog = Watchdog::start(time, memory);
+    let monitor = Arc::new(Monitor::new(time, memory));
+
     let source = SpecSource::new(&args.spec, args.config.as_deref(), args.library.as_deref())?;
-    // Like TLC, let the spec read files, such as a log.
-    let folders = [
-        Some(PathBuf::from(".")),
-        Some(folder(&args.spec)),
-        args.library.clone(),
-    ];
-    let inputs = inputs(&args.env, folders.into_iter().flatten().collect())?;
+    let inputs = inputs(&args.env, &args.allow_read)?;
     let load = || source.load_with_inputs(inputs.clone());
     let spec = load().map_err(|error| CommandError::Usage(error.render()))?;
+
     spec.check_behaviour()
         .map_err(|error| CommandError::Usage(error.render(spec.sources())))?;
     warn(&spec, console)?;
     check_liveness(args, &spec, console)?;
-    let memory = args
-        .memory
-        .map(|mebibytes| mebibytes.saturating_mul(1 << 20));
-    let monitor = Arc::new(Monitor::new(args.seconds.map(Duration::from_secs), memory));
+
     let watching = monitor.clone();
     let cores = || std::thread::available_parallelism().map_or(1, usize::from);
-    // Standard output is for results alone.
     let workers = Workers {
         count: args.workers.map_or_else(cores, usize::from),
         load: &|| load().ok(),
+        // Standard output contains only the result.
         print: &|line| print_message(format_args!("{line}\n")),
         interrupt: Some(Arc::new(move || watching.is_over())),
     };
-    let (limits, watch) = (limits(args, &spec), |progress: &Progress| {
-        monitor.look(progress)
-    });
-    let found = match args.simulate {
-        Some(behaviours) => {
-            let depth = if args.depth.is_some() {
-                limits.depth
-            } else {
-                SIMULATED_DEPTH
-            };
-            simulate(
-                &spec,
-                Simulation {
-                    behaviours,
-                    depth,
-                    seed: args.seed,
-                },
-                limits,
-                &workers,
-                &watch,
-            )
-        }
-        None => check_with(&spec, limits, &workers, &watch),
-    };
+
+    let limits = limits(args, &spec);
+    let found = search(args, &spec, limits, &workers, &monitor);
     monitor.clear();
     if matches!(found.verdict, Verdict::Ok) && found.generated == 0 && spec.init().is_some() {
         writeln!(
@@ -158,8 +142,9 @@ pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
             "warning: no state satisfies the initial predicate; nothing was checked"
         )?;
     }
+
     let shown = Shown::new(&spec, &found.verdict);
-    let result = Result {
+    let result = Report {
         spec: &spec,
         found: &found,
         shown: &shown,
@@ -169,34 +154,53 @@ pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
         Format::Text => result.print_text(!args.no_coverage, console.out)?,
         Format::Json => result.print_json(console.out)?,
     }
+
     if let Some(file) = &args.itf {
         write_itf(file, &result, console)?;
     }
     if let Some(file) = &args.dot {
-        write_dot(
-            file,
-            &spec,
-            CheckLimits {
-                depth: found.depth,
-                ..limits
-            },
-            &workers,
-        )?;
+        let depth = found.depth;
+        write_dot(file, &spec, CheckLimits { depth, ..limits }, &workers)?;
     }
+
     Ok(exit(&found.verdict, args.memory.is_some()).into())
+}
+
+/// Checks all states, or random behaviours with `--simulate`.
+fn search(
+    args: &CheckArgs,
+    spec: &Spec,
+    limits: CheckLimits,
+    workers: &Workers<'_>,
+    monitor: &Monitor,
+) -> CheckResult {
+    let watch = |progress: &Progress| monitor.poll(progress);
+    let Some(behaviours) = args.simulate else {
+        return check_with(spec, limits, workers, &watch);
+    };
+
+    let simulation = Simulation {
+        behaviours,
+        depth: count_or(args.depth, SIMULATED_DEPTH),
+        seed: args.seed,
+    };
+    simulate(spec, simulation, limits, workers, &watch)
+}
+
+fn count_or(option: Option<u64>, default: usize) -> usize {
+    match option {
+        Some(count) => usize::try_from(count).unwrap_or(usize::MAX),
+        None => default,
+    }
 }
 
 fn limits(args: &CheckArgs, spec: &Spec) -> CheckLimits {
     let defaults = CheckLimits::default();
-    let number = |given: Option<u64>, default| {
-        given.map_or(default, |given| {
-            usize::try_from(given).unwrap_or(usize::MAX)
-        })
-    };
     let configured = spec.config().check_deadlock.map(|(check, _)| check);
+
     CheckLimits {
-        states: number(args.states, defaults.states),
-        depth: number(args.depth, defaults.depth),
+        states: count_or(args.states, defaults.states),
+        depth: count_or(args.depth, defaults.depth),
         deadlock: !args.no_deadlock && configured.unwrap_or(true),
         liveness: !args.skip_liveness,
         all_violations: args.all_violations,
@@ -220,10 +224,11 @@ fn check_liveness(
     args: &CheckArgs,
     spec: &Spec,
     console: &mut Console<'_>,
-) -> std::result::Result<(), CommandError> {
+) -> Result<(), CommandError> {
     if spec.properties().liveness.is_empty() {
         return Ok(());
     }
+
     if args.skip_liveness || args.simulate.is_some() {
         for part in &spec.properties().liveness {
             writeln!(
@@ -234,22 +239,28 @@ fn check_liveness(
         }
         return Ok(());
     }
+
     if let Some(error) = liveness_error(spec) {
         let error = error.note(
             "help: `--skip-liveness` checks invariants and the parts []P and [][A]_v of properties",
         );
         return Err(CommandError::Usage(error.render(spec.sources())));
     }
-    let constraints = spec.constraints().iter().chain(spec.action_constraints());
-    if let Some((name, _)) = constraints.into_iter().next() {
-        let warning = format!(
-            "the constraint {name} removes behaviours, so violations of liveness properties may be missed"
-        );
-        writeln!(console.err, "warning: {warning}")?;
+
+    let mut constraints = spec.constraints().iter().chain(spec.action_constraints());
+    if let Some((name, _)) = constraints.next() {
+        writeln!(
+            console.err,
+            "warning: the constraint {name} removes behaviours, \
+             so violations of liveness properties may be missed"
+        )?;
     }
     if spec.view().is_some() {
-        let warning = "states with the same VIEW count as one, so the result for liveness properties may be wrong";
-        writeln!(console.err, "warning: {warning}")?;
+        writeln!(
+            console.err,
+            "warning: states with the same VIEW count as one, \
+             so the result for liveness properties may be wrong"
+        )?;
     }
     if spec.symmetry().is_some() {
         writeln!(
@@ -260,7 +271,8 @@ fn check_liveness(
     Ok(())
 }
 
-/// Returns the exit code. A limit that the user sets is no error; a search that ends early for another reason is one.
+/// Returns the exit code. A limit that the user sets is no error; a search that ends early for
+/// another reason is one.
 fn exit(verdict: &Verdict, is_memory_limited: bool) -> Exit {
     match verdict {
         Verdict::Ok => Exit::Success,
@@ -293,35 +305,35 @@ fn write_dot(
     spec: &Spec,
     limits: CheckLimits,
     workers: &Workers<'_>,
-) -> std::result::Result<(), CommandError> {
-    let write = || -> io::Result<std::result::Result<(), EvalError>> {
-        let mut out = io::BufWriter::new(File::create_new(file)?);
-        dot::start(&mut out)?;
-        let mut written = Ok(());
-        let visited = visit_steps(spec, limits, workers, &mut |step| {
-            if written.is_ok() {
-                written = dot::step(spec, step, &mut out);
-            }
-        });
-        written?;
-        dot::end(&mut out)?;
-        out.flush()?;
-        Ok(visited)
-    };
-    let visited = write().map_err(|error| unwritable(file, &error))?;
+) -> Result<(), CommandError> {
+    let write_error = |error| unwritable(file, &error);
+    let mut out = io::BufWriter::new(File::create_new(file).map_err(write_error)?);
+
+    // The visitor cannot return an error, so it keeps the first error and writes nothing more.
+    let mut written = dot::start(&mut out);
+    let visited = visit_steps(spec, limits, workers, &mut |step| {
+        if written.is_ok() {
+            written = dot::step(spec, step, &mut out);
+        }
+    });
+    written.map_err(write_error)?;
+
+    dot::end(&mut out).map_err(write_error)?;
+    out.flush().map_err(write_error)?;
     visited.map_err(|error| CommandError::Usage(error.to_diagnostic().render(spec.sources())))
 }
 
 /// Writes the counterexample, if there is one.
 fn write_itf(
     file: &Path,
-    result: &Result<'_>,
+    result: &Report<'_>,
     console: &mut Console<'_>,
-) -> std::result::Result<(), CommandError> {
+) -> Result<(), CommandError> {
     let path = result.found.verdict.path();
     if path.is_empty() {
         return Ok(());
     }
+
     let names: Vec<&str> = result
         .spec
         .variables()
@@ -335,6 +347,7 @@ fn write_itf(
     if let Some(cut) = itf::cut(&trace) {
         writeln!(console.err, "note: {}: {cut}", file.display())?;
     }
+
     // Another process may have created the file during the search.
     let written = File::create_new(file)
         .and_then(|mut created| created.write_all(format!("{trace:#}\n").as_bytes()));

@@ -1,5 +1,10 @@
 //! Progress of a search, and its limits on time and memory.
 
+#![expect(
+    clippy::disallowed_methods,
+    reason = "progress and time limits need a clock"
+)]
+
 use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -9,8 +14,8 @@ use modelfuzz_tla::checker::{Limit, Progress, Stage};
 /// The time between two lines of progress where the output is not a terminal.
 const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The time between two looks at the memory of the process.
-const LOOK: Duration = Duration::from_millis(100);
+/// The time between two measurements of the memory of the process.
+const MEMORY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Prints the progress of a search and stops it at a limit.
 pub(super) struct Monitor {
@@ -26,24 +31,21 @@ pub(super) struct Monitor {
 struct State {
     printed: Instant,
     line: StatusLine,
-    looked: Instant,
+    measured: Instant,
     last: Progress,
 }
 
 impl Monitor {
     /// Creates a monitor. The default memory limit is the free memory of the machine.
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "progress and time limits need a clock"
-    )]
     pub(super) fn new(time: Option<Duration>, memory: Option<u64>) -> Monitor {
         let start = Instant::now();
         let state = Mutex::new(State {
             printed: start,
             line: StatusLine::new(),
-            looked: start,
+            measured: start,
             last: Progress::default(),
         });
+
         Monitor {
             start,
             time,
@@ -58,70 +60,75 @@ impl Monitor {
         self.allowed
     }
 
-    /// Prints progress at intervals. Returns the limit that was reached, if any; all later calls return it again.
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "progress and time limits need a clock"
-    )]
-    pub(super) fn look(&self, progress: &Progress) -> Option<Limit> {
+    /// Prints progress at intervals. Returns the limit that was reached, if any; all later calls
+    /// return it again.
+    pub(super) fn poll(&self, progress: &Progress) -> Option<Limit> {
         let now = Instant::now();
         if let Some(limit) = self.reached(now) {
             return Some(limit);
         }
-        // If the state is locked, another worker is looking.
+
+        // If the state is locked, another worker does this work right now.
         let mut state = self.state.try_lock().ok()?;
         let interval = if state.line.is_terminal() {
             Duration::from_secs(1)
         } else {
             LOG_INTERVAL
         };
+
         if now.duration_since(state.printed) >= interval {
             let seconds = now.duration_since(state.printed).as_secs_f64();
             let rate = progress.generated.saturating_sub(state.last.generated) as f64 / seconds;
             state
                 .line
                 .update(&line(progress, now.duration_since(self.start), rate));
-            (state.printed, state.last) = (now, *progress);
+            state.printed = now;
+            state.last = *progress;
         }
-        self.look_at_memory(&mut state, now)
+
+        self.check_memory(&mut state, now)
     }
 
     /// Removes the line of progress from the terminal.
     pub(super) fn clear(&self) {
-        if let Ok(mut state) = self.state.lock() {
-            state.line.clear();
-        }
+        self.state.lock().expect("no worker panics").line.clear();
     }
 
     /// Returns whether a limit was reached, so that a single long evaluation can stop.
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "progress and time limits need a clock"
-    )]
     pub(super) fn is_over(&self) -> bool {
         let now = Instant::now();
-        let look = || self.look_at_memory(&mut *self.state.try_lock().ok()?, now);
-        self.reached(now).or_else(look).is_some()
+        if self.reached(now).is_some() {
+            return true;
+        }
+
+        match self.state.try_lock() {
+            Ok(mut state) => self.check_memory(&mut state, now).is_some(),
+            Err(_) => false,
+        }
     }
 
     /// Returns the memory limit if it was reached before, or the time limit if it is reached now.
     fn reached(&self, now: Instant) -> Option<Limit> {
-        let late = self
-            .time
-            .is_some_and(|time| now.duration_since(self.start) >= time);
-        self.over.get().copied().or(late.then_some(Limit::Time))
+        if let Some(limit) = self.over.get() {
+            return Some(*limit);
+        }
+
+        if now.duration_since(self.start) >= self.time? {
+            return Some(Limit::Time);
+        }
+        None
     }
 
-    fn look_at_memory(&self, state: &mut State, now: Instant) -> Option<Limit> {
-        if now.duration_since(state.looked) < LOOK {
+    fn check_memory(&self, state: &mut State, now: Instant) -> Option<Limit> {
+        if now.duration_since(state.measured) < MEMORY_INTERVAL {
             return None;
         }
-        state.looked = now;
-        let over = self
-            .allowed
-            .zip(resident())
-            .is_some_and(|(allowed, taken)| taken > allowed);
-        over.then(|| *self.over.get_or_init(|| Limit::Memory))
+        state.measured = now;
+
+        if resident()? <= self.allowed? {
+            return None;
+        }
+        Some(*self.over.get_or_init(|| Limit::Memory))
     }
 }
 
@@ -137,6 +144,7 @@ fn line(progress: &Progress, elapsed: Duration, rate: f64) -> String {
         "{} s: {generated} states generated ({rate:.0}/s)",
         elapsed.as_secs()
     );
+
     match stage {
         Stage::Search => {
             format!("{generated}, {distinct} distinct states, {queued} on queue, depth {depth}")
@@ -149,25 +157,25 @@ fn line(progress: &Progress, elapsed: Duration, rate: f64) -> String {
 }
 
 /// Returns the memory of this process in bytes, if the system reports it.
-fn resident() -> Option<u64> {
-    field(
-        &std::fs::read_to_string("/proc/self/status").ok()?,
-        "VmRSS:",
-    )
+pub(super) fn resident() -> Option<u64> {
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    field(&status, "VmRSS:")
 }
 
-/// Returns nine tenths of the memory that this process can use, in bytes: the free memory of the machine, or the limit of
-/// the control group if that is less.
+/// Returns nine tenths of the memory that this process can use, in bytes: the free memory of the
+/// machine, or the limit of the control group if that is less.
 fn available() -> Option<u64> {
-    let free = field(
-        &std::fs::read_to_string("/proc/meminfo").ok()?,
-        "MemAvailable:",
-    )?;
-    let group = std::fs::read_to_string("/sys/fs/cgroup/memory.max")
-        .ok()
-        .and_then(|text| text.trim().parse().ok());
-    let all = free.saturating_add(resident().unwrap_or(0));
-    Some(group.map_or(all, |group: u64| group.min(all)) / 10 * 9)
+    let meminfo = std::fs::read_to_string("/proc/meminfo").ok()?;
+    let mut usable = field(&meminfo, "MemAvailable:")? + resident()?;
+
+    // The file contains `max` if the control group has no limit.
+    if let Ok(text) = std::fs::read_to_string("/sys/fs/cgroup/memory.max")
+        && let Ok(limit) = text.trim().parse()
+    {
+        usable = usable.min(limit);
+    }
+
+    Some(usable / 10 * 9)
 }
 
 /// Returns a field of a file below `/proc`, converted from KiB to bytes.
@@ -193,21 +201,21 @@ mod tests {
     #[test]
     fn time_ends() {
         let monitor = Monitor::new(Some(Duration::ZERO), None);
-        assert_eq!(monitor.look(&Progress::default()), Some(Limit::Time));
+        assert_eq!(monitor.poll(&Progress::default()), Some(Limit::Time));
         assert!(monitor.is_over());
-        assert_eq!(Monitor::new(None, None).look(&Progress::default()), None);
+        assert_eq!(Monitor::new(None, None).poll(&Progress::default()), None);
     }
 
     #[test]
     #[cfg(target_os = "linux")]
     fn memory_ends() {
         let monitor = Monitor::new(None, Some(1));
-        std::thread::sleep(LOOK);
+        std::thread::sleep(MEMORY_INTERVAL);
         assert!(monitor.is_over());
         assert_eq!(
-            monitor.look(&Progress::default()),
+            monitor.poll(&Progress::default()),
             Some(Limit::Memory),
-            "it stays a reason"
+            "the limit stays reached"
         );
         assert!(available().is_some_and(|bytes| bytes > 1 << 20));
     }

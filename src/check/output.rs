@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use modelfuzz_tla::checker::{CheckResult, Limit, Verdict};
-use modelfuzz_tla::diagnostic::Diagnostic;
+use modelfuzz_tla::diagnostic::{Diagnostic, floor_char_boundary};
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Evaluator, Spec, State, changes, itf, shorten};
 use serde_json::{Value as Json, json};
@@ -15,7 +15,7 @@ const SCHEMA: &str = "modelfuzz-check/1";
 const MAX_VALUE: usize = 10_000;
 
 /// The result of a search.
-pub(super) struct Result<'r> {
+pub(super) struct Report<'r> {
     pub spec: &'r Spec,
     pub found: &'r CheckResult,
     pub shown: &'r Shown,
@@ -30,7 +30,7 @@ pub(super) type Fields = Vec<(String, Value)>;
 pub(super) struct Shown {
     pub states: Vec<Fields>,
     /// The error of an ALIAS that cannot be evaluated. The variables are printed instead.
-    pub trouble: Option<String>,
+    pub alias_error: Option<String>,
 }
 
 impl Shown {
@@ -41,84 +41,79 @@ impl Shown {
         } else {
             None
         };
+
         match aliased(spec, path, after_last) {
             Ok(Some(states)) => Shown {
                 states,
-                trouble: None,
+                alias_error: None,
             },
             Ok(None) => Shown {
                 states: plain(spec, path),
-                trouble: None,
+                alias_error: None,
             },
-            Err(trouble) => Shown {
+            Err(alias_error) => Shown {
                 states: plain(spec, path),
-                trouble: Some(trouble),
+                alias_error: Some(alias_error),
             },
         }
     }
 }
 
 fn plain(spec: &Spec, path: &[State]) -> Vec<Fields> {
-    let names: Vec<String> = spec.variables().iter().map(ToString::to_string).collect();
-    path.iter()
-        .map(|state| {
-            names
-                .iter()
-                .cloned()
-                .zip(state.values().iter().cloned())
-                .collect()
-        })
-        .collect()
+    let mut states = Vec::new();
+    for state in path {
+        let names = spec.variables().iter().map(ToString::to_string);
+        states.push(names.zip(state.values().iter().cloned()).collect());
+    }
+    states
 }
 
-/// Evaluates the ALIAS in each state. Without a loop, the last state is its own successor, as in TLC.
+/// Evaluates the ALIAS in each state. Without a loop, the last state is its own successor, as in
+/// TLC.
 fn aliased(
     spec: &Spec,
     path: &[State],
     after_last: Option<&State>,
-) -> std::result::Result<Option<Vec<Fields>>, String> {
+) -> Result<Option<Vec<Fields>>, String> {
     let Some(alias) = spec.alias() else {
         return Ok(None);
     };
+
     let mut evaluator = Evaluator::new(spec);
     let mut states = Vec::new();
     for (at, state) in path.iter().enumerate() {
         let next = path.get(at + 1).or(after_last).unwrap_or(state);
         let value = evaluator.eval_between(spec, alias, state, next);
-        match value.map_err(|error| error.to_diagnostic().render(spec.sources()))? {
-            Value::Record(record) => {
-                states.push(
-                    record
-                        .fields()
-                        .map(|(name, value)| (name.to_string(), value.clone()))
-                        .collect(),
-                );
-            }
-            other => {
-                return Err(format!(
-                    "expected a record as the ALIAS, found {}\n",
-                    other.kind()
-                ));
-            }
-        }
+        let value = value.map_err(|error| error.to_diagnostic().render(spec.sources()))?;
+
+        let Value::Record(record) = &value else {
+            let kind = value.kind();
+            return Err(format!("expected a record as the ALIAS, found {kind}\n"));
+        };
+        let fields = record
+            .fields()
+            .map(|(name, value)| (name.to_string(), value.clone()));
+        states.push(fields.collect());
     }
+
     Ok(Some(states))
 }
 
-impl Result<'_> {
-    /// Prints the verdict, the counterexample, what each action did, and the counts.
+impl Report<'_> {
+    /// Prints the verdict, the counterexample, the counts of each action, and the totals.
     pub(super) fn print_text(&self, coverage: bool, out: &mut dyn Write) -> io::Result<()> {
         self.print_verdict(out)?;
         let found = self.found;
         for other in &self.others() {
             let shown = Shown::new(self.spec, &other.verdict);
-            Result {
+            Report {
                 found: other,
                 shown: &shown,
                 ..*self
             }
             .print_verdict(out)?;
         }
+
         if let Some(behaviours) = found.behaviours {
             return writeln!(
                 out,
@@ -126,6 +121,7 @@ impl Result<'_> {
                 found.generated
             );
         }
+
         if coverage && !found.coverage.is_empty() {
             writeln!(out, "Actions (distinct states : generated states)")?;
             for action in &found.coverage {
@@ -138,6 +134,7 @@ impl Result<'_> {
                 )?;
             }
         }
+
         if found.distinct > 0 {
             write!(
                 out,
@@ -153,6 +150,7 @@ impl Result<'_> {
                 None => writeln!(out)?,
             }
         }
+
         writeln!(
             out,
             "{} states generated, {} distinct states found, {} states left on queue, depth {}",
@@ -162,64 +160,72 @@ impl Result<'_> {
 
     /// Returns the results for the further violated conditions.
     fn others(&self) -> Vec<CheckResult> {
-        let result = |(verdict, actions): &(Verdict, Vec<String>)| {
-            let (verdict, actions) = (verdict.clone(), actions.clone());
-            CheckResult {
-                verdict,
-                actions,
+        let mut results = Vec::new();
+        for (verdict, actions) in &self.found.others {
+            results.push(CheckResult {
+                verdict: verdict.clone(),
+                actions: actions.clone(),
                 others: Vec::new(),
                 ..self.found.clone()
-            }
-        };
-        self.found.others.iter().map(result).collect()
+            });
+        }
+        results
     }
 
     /// Prints the verdict and its counterexample.
     fn print_verdict(&self, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "{}", shorten(&self.message()))?;
-        path(self, out)?;
-        match &self.found.verdict {
-            Verdict::Liveness {
-                path, repeats_from, ..
-            } => {
-                writeln!(
-                    out,
-                    "{}\n",
-                    repetition(
-                        path.len(),
-                        *repeats_from,
-                        self.found.actions.get(path.len())
-                    )
-                )
-            }
-            _ => Ok(()),
+        print_path(self, out)?;
+
+        if let Verdict::Liveness {
+            path, repeats_from, ..
+        } = &self.found.verdict
+        {
+            let action = self.found.actions.get(path.len());
+            writeln!(out, "{}\n", repetition(path.len(), *repeats_from, action))?;
         }
+        Ok(())
     }
 
     /// Prints one JSON object:
     ///
     /// - `schema`: [`SCHEMA`];
-    /// - `verdict`: `ok`, `invariant`, `property`, `assumption`, `postcondition`, `possible`, `deadlock`, `error` (a fault of the spec),
-    ///   or what stopped it: `bound`, `time`, `memory`, `fault`; and `message`, the same for people;
+    /// - `verdict`: `ok`, `invariant`, `property`, `assumption`, `postcondition`, `possible`,
+    ///   `deadlock`, `error` (an error in the spec), or the reason for an early end: `bound`,
+    ///   `time`, `memory`, `fault`;
+    /// - `message`: the verdict as a sentence;
     /// - `generated`, `distinct`, `depth`, `left_on_queue`: counts;
-    /// - `collision`: `calculated` and `actual` (or null), probabilities that two states were taken for one;
+    /// - `collision`: `calculated` and `actual` (or null), probabilities that two states were taken
+    ///   for one;
     /// - `coverage`: for each action its `action`, `distinct` and `generated`;
-    /// - `counterexample`: null, or a trace in the Informal Trace Format, of the fields of the ALIAS where there is one;
+    /// - `counterexample`: null, or a trace in the Informal Trace Format, of the fields of the
+    ///   ALIAS where there is one;
     /// - `others`: the messages about further violated conditions, with `--continue`;
     /// - `behaviours`: null, or the number of random behaviours, with `--simulate`.
     pub(super) fn print_json(&self, out: &mut dyn Write) -> io::Result<()> {
         let found = self.found;
-        let coverage: Vec<Json> = found
-            .coverage
-            .iter()
-            .map(|one| json!({"action": one.action, "distinct": one.distinct, "generated": one.generated}))
-            .collect();
+
+        let mut coverage = Vec::new();
+        for counts in &found.coverage {
+            coverage.push(json!({
+                "action": counts.action,
+                "distinct": counts.distinct,
+                "generated": counts.generated,
+            }));
+        }
+
+        let mut others = Vec::new();
+        for found in &self.others() {
+            others.push(Report { found, ..*self }.message());
+        }
+
         let counterexample = if self.shown.states.is_empty() {
             Json::Null
         } else {
             itf::trace_of(&self.shown.states, &found.actions)
         };
         let counterexample = with_loop(counterexample, &found.verdict);
+
         let object = json!({
             "schema": SCHEMA,
             "verdict": self.word(),
@@ -228,11 +234,14 @@ impl Result<'_> {
             "distinct": found.distinct,
             "depth": found.depth,
             "left_on_queue": found.left_on_queue,
-            "collision": {"calculated": found.collision.calculated, "actual": found.collision.actual},
+            "collision": {
+                "calculated": found.collision.calculated,
+                "actual": found.collision.actual,
+            },
             "coverage": coverage,
             "counterexample": counterexample,
             "behaviours": found.behaviours,
-            "others": self.others().iter().map(|other| Result { found: other, ..*self }.message()).collect::<Vec<_>>(),
+            "others": others,
         });
         writeln!(out, "{object:#}")
     }
@@ -288,13 +297,10 @@ impl Result<'_> {
 
     fn assumption(&self, index: usize) -> String {
         let spec = self.spec;
-        let place = spec
-            .assumptions()
-            .get(index)
-            .map(|(_, id)| spec.expression_place(*id).0);
-        let message = format!("assumption {} is false", index + 1);
-        let fault = Diagnostic::new(place.unwrap_or_default(), message);
-        fault
+        let (_, id) = spec.assumptions()[index];
+        let (span, _) = spec.expression_place(id);
+
+        Diagnostic::new(span, format!("assumption {} is false", index + 1))
             .render(spec.sources())
             .trim_end()
             .replacen("error: ", "", 1)
@@ -306,10 +312,13 @@ impl Result<'_> {
             Limit::Depth => "depth limit reached".to_owned(),
             Limit::Successors => "one state has more than 4,194,304 successors".to_owned(),
             Limit::Time => "time limit reached".to_owned(),
-            Limit::Memory => {
-                let mebibytes = self.memory.unwrap_or_default() >> 20;
-                format!("memory limit reached: the process uses more than {mebibytes} MiB")
-            }
+            Limit::Memory => match self.memory {
+                Some(bytes) => format!(
+                    "memory limit reached: the process uses more than {} MiB",
+                    bytes >> 20
+                ),
+                None => "memory limit reached".to_owned(),
+            },
             Limit::InternalError => {
                 "internal error: a worker was lost; please report this with the spec".to_owned()
             }
@@ -333,8 +342,17 @@ fn repetition(states: usize, from: usize, action: Option<&String>) -> String {
             "nothing changes after state {states}, and no fairness condition forbids this"
         );
     }
-    let action = action.map_or(String::new(), |action| format!(" ({})", shorten(action)));
+
+    let action = action_suffix(action);
     format!("back to state {}{action}, and so on forever", from + 1)
+}
+
+/// Returns a text such as ` (Send)`, or the empty text if the action is not known.
+fn action_suffix(action: Option<&String>) -> String {
+    match action {
+        Some(action) => format!(" ({})", shorten(action)),
+        None => String::new(),
+    }
 }
 
 fn probability(value: f64) -> String {
@@ -345,36 +363,37 @@ fn probability(value: f64) -> String {
     }
 }
 
-/// The states of a counterexample: the first in full, then what changes, and the last in full again.
-fn path(result: &Result<'_>, out: &mut dyn Write) -> io::Result<()> {
+/// Prints a counterexample: the whole first state, the changes of each step, and the whole last
+/// state.
+fn print_path(result: &Report<'_>, out: &mut dyn Write) -> io::Result<()> {
     let states = &result.shown.states;
-    if let Some(trouble) = &result.shown.trouble {
-        writeln!(out, "could not evaluate the ALIAS:\n{}", trouble.trim_end())?;
+    if let Some(alias_error) = &result.shown.alias_error {
+        writeln!(
+            out,
+            "could not evaluate the ALIAS:\n{}",
+            alias_error.trim_end()
+        )?;
     }
-    let mut before: Option<&Vec<(String, Value)>> = None;
+
     for (index, state) in states.iter().enumerate() {
-        let action = result
-            .found
-            .actions
-            .get(index)
-            .map_or(String::new(), |action| format!(" ({})", shorten(action)));
+        let action = action_suffix(result.found.actions.get(index));
         writeln!(out, "\nstate {}{action}", index + 1)?;
-        if let Some(before) = before {
-            changed(before, state, out)?;
+
+        if index > 0 {
+            print_changes(&states[index - 1], state, out)?;
         }
-        if before.is_none() || index + 1 == states.len() {
-            full(state, out)?;
+        if index == 0 || index + 1 == states.len() {
+            print_state(state, out)?;
         }
-        before = Some(state);
     }
-    if states.is_empty() {
-        Ok(())
-    } else {
-        writeln!(out)
+
+    if !states.is_empty() {
+        writeln!(out)?;
     }
+    Ok(())
 }
 
-fn changed(
+fn print_changes(
     before: &[(String, Value)],
     after: &[(String, Value)],
     out: &mut dyn Write,
@@ -386,30 +405,25 @@ fn changed(
             writeln!(out, "    {}", cut(line))?;
         }
     }
-    if any {
-        Ok(())
-    } else {
-        writeln!(out, "    nothing changes")
+
+    if !any {
+        writeln!(out, "    nothing changes")?;
     }
+    Ok(())
 }
 
-fn full(state: &[(String, Value)], out: &mut dyn Write) -> io::Result<()> {
-    state.iter().try_for_each(|(name, value)| {
-        writeln!(out, "/\\ {} = {}", shorten(name), value.brief(MAX_VALUE))
-    })
+fn print_state(state: &[(String, Value)], out: &mut dyn Write) -> io::Result<()> {
+    for (name, value) in state {
+        writeln!(out, "/\\ {} = {}", shorten(name), value.brief(MAX_VALUE))?;
+    }
+    Ok(())
 }
 
 fn cut(line: String) -> String {
     if line.len() <= MAX_VALUE {
         return line;
     }
-    let end = (0..=MAX_VALUE)
-        .rev()
-        .find(|at| line.is_char_boundary(*at))
-        .unwrap_or(0);
-    format!(
-        "{}... (cut: {} bytes in all)",
-        line.get(..end).unwrap_or_default(),
-        line.len()
-    )
+
+    let start = &line[..floor_char_boundary(&line, MAX_VALUE)];
+    format!("{start}... (cut: {} bytes in all)", line.len())
 }

@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use clap::Parser;
+use tempfile::{TempDir, tempdir};
 
 use super::*;
 
@@ -14,17 +15,20 @@ struct TestCli {
 
 /// Runs the command and returns its output, its errors and its exit code.
 fn run_line(line: &str) -> (String, String, ExitCode) {
-    let (mut out, mut err) = (Vec::new(), Vec::new());
+    let mut out = Vec::new();
+    let mut err = Vec::new();
     let mut console = Console {
         out: &mut out,
         err: &mut err,
     };
+
     let args = TestCli::try_parse_from(["check"].into_iter().chain(line.split_whitespace()));
     let args = args
         .map(|cli| cli.args)
         .map_err(|error| CommandError::usage(error.to_string()));
     let ended = args.and_then(|args| run(&args, &mut console));
     let code = ended.unwrap_or_else(|error| console.conclude(Err(error)).into());
+
     (
         String::from_utf8(out).unwrap(),
         String::from_utf8(err).unwrap(),
@@ -32,58 +36,86 @@ fn run_line(line: &str) -> (String, String, ExitCode) {
     )
 }
 
-/// Writes a spec that counts to three, and its configuration. Returns the path of the spec.
-fn counting(test: &str, config: &str) -> String {
-    let folder =
-        std::env::temp_dir().join(format!("modelfuzz-check-{test}-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).unwrap();
-    let spec = "---- MODULE Count ----\nEXTENDS Naturals\nVARIABLES n, m\nInit == n = 0 /\\ m = \"a\"\n\
-                Add == n < 3 /\\ n' = n + 1 /\\ m' = m\nNever == n > 9 /\\ UNCHANGED <<n, m>>\nNext == Add \\/ Never\n\
-                Small == n < 3\nWrong == n < \"a\"\nGrows == [][n' > n]_n\nLive == <>(n = 3)\nBoth == []Small /\\ Live\n\
-                Al == [twice |-> 2 * n, next |-> n']\nNot == n\nEmpty == n = 0 /\\ n = 1 /\\ m = n\nPost == 1 = 2\n\
-                ASSUME 1 + 1 = 2\nFalse == FALSE\nGrown == n' > n\n====\n";
-    std::fs::write(folder.join("Count.tla"), spec).unwrap();
+/// A spec that counts to three.
+const COUNT: &str = r#"---- MODULE Count ----
+EXTENDS Naturals
+VARIABLES n, m
+Init == n = 0 /\ m = "a"
+Add == n < 3 /\ n' = n + 1 /\ m' = m
+Never == n > 9 /\ UNCHANGED <<n, m>>
+Next == Add \/ Never
+Small == n < 3
+Wrong == n < "a"
+Grows == [][n' > n]_n
+Live == <>(n = 3)
+Both == []Small /\ Live
+Al == [twice |-> 2 * n, next |-> n']
+Not == n
+Empty == n = 0 /\ n = 1 /\ m = n
+Post == 1 = 2
+ASSUME 1 + 1 = 2
+False == FALSE
+Grown == n' > n
+====
+"#;
+
+/// Writes [`COUNT`] and a configuration to a folder. Returns the path of the spec.
+fn counting(folder: &TempDir, config: &str) -> String {
+    let folder = folder.path();
+    std::fs::write(folder.join("Count.tla"), COUNT).unwrap();
+
     let relations = if config.contains("INIT") {
         ""
     } else {
         "INIT Init\nNEXT Next\n"
     };
     std::fs::write(folder.join("Count.cfg"), format!("{relations}{config}\n")).unwrap();
+
     folder.join("Count.tla").to_str().unwrap().to_owned()
 }
 
 #[test]
 fn a_correct_spec_has_counts_coverage_and_a_probability() {
+    let temp = tempdir().unwrap();
     let (out, err, code) = run_line(&format!(
         "{} --no-deadlock --workers=2",
-        counting("explores", "")
+        counting(&temp, "")
     ));
-    let start = "no error found\nActions (distinct states : generated states)\n    Init: 1:1\n    Add: 3:3\n    Never: 0:0\n\
-                 Probability of a fingerprint collision: 0 calculated, ";
+
+    let start = "no error found\n\
+        Actions (distinct states : generated states)\n    \
+        Init: 1:1\n    \
+        Add: 3:3\n    \
+        Never: 0:0\n\
+        Probability of a fingerprint collision: 0 calculated, ";
     assert!(out.starts_with(start), "{out}");
-    let end = " based on the actual fingerprints\n4 states generated, 4 distinct states found, 0 states left on queue, \
-               depth 4\n";
+    let end = " based on the actual fingerprints\n\
+        4 states generated, 4 distinct states found, 0 states left on queue, depth 4\n";
     assert!(out.ends_with(end), "{out}");
     assert_eq!((err.as_str(), code), ("", ExitCode::SUCCESS));
 }
 
 #[test]
 fn the_configuration_and_an_option_disable_the_deadlock_check() {
-    let (out, _, code) = run_line(&counting("deadlock", ""));
+    let temp = tempdir().unwrap();
+    let (out, _, code) = run_line(&counting(&temp, ""));
     assert!(
         out.starts_with("deadlock reached\n\nstate 1 (Init)\n/\\ n = 0\n/\\ m = \"a\"\n"),
         "{out}"
     );
     assert_eq!(code, Exit::Failure.into());
-    let configured = counting("deadlock_off", "CHECK_DEADLOCK FALSE");
+
+    let configured = counting(&temp, "CHECK_DEADLOCK FALSE");
     assert_eq!(run_line(&configured).2, ExitCode::SUCCESS);
-    let option = format!("{} --no-deadlock", counting("deadlock_option", ""));
+
+    let option = format!("{} --no-deadlock", counting(&temp, ""));
     assert_eq!(run_line(&option).2, ExitCode::SUCCESS);
 }
 
 #[test]
 fn a_search_stops_at_its_limits() {
-    let spec = counting("bounds", "CHECK_DEADLOCK FALSE");
+    let temp = tempdir().unwrap();
+    let spec = counting(&temp, "CHECK_DEADLOCK FALSE");
     for (option, message, left) in [
         ("depth", "depth limit reached", 1),
         ("states", "limit of distinct states reached", 0),
@@ -100,6 +132,7 @@ fn a_search_stops_at_its_limits() {
             "{out}"
         );
     }
+
     for value in ["0", "many"] {
         let (_, err, code) = run_line(&format!("{spec} --depth={value}"));
         let expected =
@@ -113,13 +146,22 @@ fn a_search_stops_at_its_limits() {
 
 #[test]
 fn a_counterexample_shows_changes_and_the_last_state() {
-    let (out, _, code) = run_line(&counting("invariant", "INVARIANT Small"));
+    let temp = tempdir().unwrap();
+    let (out, _, code) = run_line(&counting(&temp, "INVARIANT Small"));
     assert!(
         out.starts_with("invariant Small is violated\n\nstate 1 (Init)\n/\\ n = 0\n"),
         "{out}"
     );
     assert!(
-        out.contains("\n\nstate 3 (Add)\n    n: 1 -> 2\n\nstate 4 (Add)\n    n: 2 -> 3\n/\\ n = 3\n/\\ m = \"a\"\n\n"),
+        out.contains(
+            "\n\n\
+            state 3 (Add)\n    \
+            n: 1 -> 2\n\n\
+            state 4 (Add)\n    \
+            n: 2 -> 3\n\
+            /\\ n = 3\n\
+            /\\ m = \"a\"\n\n"
+        ),
         "{out}"
     );
     assert_eq!(code, Exit::Failure.into());
@@ -127,12 +169,14 @@ fn a_counterexample_shows_changes_and_the_last_state() {
 
 #[test]
 fn the_safety_parts_of_properties_are_checked_first() {
-    let (out, _, code) = run_line(&counting("grows", "PROPERTY Grows CHECK_DEADLOCK FALSE"));
+    let temp = tempdir().unwrap();
+    let (out, _, code) = run_line(&counting(&temp, "PROPERTY Grows CHECK_DEADLOCK FALSE"));
     assert!(
         out.starts_with("no error found") && code == ExitCode::SUCCESS,
         "{out}"
     );
-    let (out, _, code) = run_line(&counting("both", "PROPERTY Both CHECK_DEADLOCK FALSE"));
+
+    let (out, _, code) = run_line(&counting(&temp, "PROPERTY Both CHECK_DEADLOCK FALSE"));
     assert!(
         out.starts_with("property Both is violated\n") && out.contains("\n/\\ n = 3\n"),
         "{out}"
@@ -142,7 +186,8 @@ fn the_safety_parts_of_properties_are_checked_first() {
 
 #[test]
 fn a_counterexample_to_liveness_ends_in_a_loop() {
-    let spec = counting("live", "PROPERTY Live CHECK_DEADLOCK FALSE");
+    let temp = tempdir().unwrap();
+    let spec = counting(&temp, "PROPERTY Live CHECK_DEADLOCK FALSE");
     let (out, _, code) = run_line(&spec);
     let end = "nothing changes after state 1, and no fairness condition forbids this\n";
     assert!(
@@ -151,39 +196,52 @@ fn a_counterexample_to_liveness_ends_in_a_loop() {
         "{out}"
     );
     assert_eq!(code, Exit::Failure.into());
+
     let (out, err, code) = run_line(&format!("{spec} --skip-liveness"));
     assert_eq!(err, "skipped: the liveness formula in the property Live\n");
     assert!(
         out.starts_with("no error found") && code == ExitCode::SUCCESS,
         "{out}"
     );
+
     let text = std::fs::read_to_string(&spec).unwrap();
     let text = text.replace(
         "Small ==",
-        "Turn == m' = m /\\ n' = (n + 1) % 3\nFair == Init /\\ [][Turn]_<<n, m>> /\\ WF_n(Turn)\nSmall ==",
+        "Turn == m' = m /\\ n' = (n + 1) % 3\n\
+         Fair == Init /\\ [][Turn]_<<n, m>> /\\ WF_n(Turn)\n\
+         Small ==",
     );
     std::fs::write(&spec, text).unwrap();
-    let config = std::path::Path::new(&spec).with_extension("cfg");
+    let config = Path::new(&spec).with_extension("cfg");
     std::fs::write(config, "SPECIFICATION Fair PROPERTY Live").unwrap();
+
     let (out, _, _) = run_line(&spec);
     assert!(
-        out.contains("state 3 (Turn)\n    n: 1 -> 2\n/\\ n = 2\n/\\ m = \"a\"\n\nback to state 1 (Turn), and so on"),
+        out.contains(
+            "state 3 (Turn)\n    \
+            n: 1 -> 2\n\
+            /\\ n = 2\n\
+            /\\ m = \"a\"\n\n\
+            back to state 1 (Turn), and so on"
+        ),
         "{out}"
     );
 }
 
 #[test]
 fn a_possible_condition_must_be_true_somewhere() {
+    let temp = tempdir().unwrap();
     let (out, _, code) = run_line(&counting(
-        "possible",
+        &temp,
         "_POSSIBLE Small Grown CHECK_DEADLOCK FALSE",
     ));
     assert!(
         out.starts_with("no error found") && code == ExitCode::SUCCESS,
         "{out}"
     );
+
     let (out, _, code) = run_line(&counting(
-        "impossible",
+        &temp,
         "_POSSIBLE Small Never CHECK_DEADLOCK FALSE",
     ));
     assert!(
@@ -195,7 +253,8 @@ fn a_possible_condition_must_be_true_somewhere() {
 
 #[test]
 fn the_search_can_continue_after_violations() {
-    let spec = counting("continue", "INVARIANTS Small NotOne PROPERTY Still");
+    let temp = tempdir().unwrap();
+    let spec = counting(&temp, "INVARIANTS Small NotOne PROPERTY Still");
     let text = std::fs::read_to_string(&spec).unwrap();
     std::fs::write(
         &spec,
@@ -205,6 +264,7 @@ fn the_search_can_continue_after_violations() {
         ),
     )
     .unwrap();
+
     let (out, _, code) = run_line(&format!("{spec} --continue --workers=2"));
     let messages = [
         "Still is violated",
@@ -225,6 +285,7 @@ fn the_search_can_continue_after_violations() {
         "{out}"
     );
     assert_eq!(code, Exit::Failure.into());
+
     let (out, _, _) = run_line(&format!("{spec} --continue --format=json"));
     let json: serde_json::Value = serde_json::from_str(&out).unwrap();
     assert_eq!(json["others"].as_array().unwrap().len(), 3, "{out}");
@@ -232,7 +293,8 @@ fn the_search_can_continue_after_violations() {
 
 #[test]
 fn random_behaviours_are_reproducible() {
-    let spec = counting("simulate", "INVARIANT Small");
+    let temp = tempdir().unwrap();
+    let spec = counting(&temp, "INVARIANT Small");
     let line = format!("{spec} --simulate=50 --seed=3");
     let (out, _, code) = run_line(&format!("{line} --workers=1"));
     assert!(
@@ -244,12 +306,14 @@ fn random_behaviours_are_reproducible() {
         "{out}"
     );
     assert_eq!(code, Exit::Failure.into());
+
     let (out, _, code) = run_line(&format!("{line} --depth=3 --workers=2"));
     assert_eq!(
         out,
         "no error found\n50 random behaviours, 150 states generated\n"
     );
     assert_eq!(code, ExitCode::SUCCESS);
+
     let (_, err, code) = run_line(&format!("{spec} --seed=3"));
     assert!(
         err.contains("--simulate <N>") && code == Exit::Usage.into(),
@@ -259,11 +323,13 @@ fn random_behaviours_are_reproducible() {
 
 #[test]
 fn the_graph_of_states_is_written_for_graphviz() {
-    let spec = counting("dot", "CHECK_DEADLOCK FALSE CONSTRAINT Small");
-    let file = std::path::Path::new(&spec).with_file_name("states.dot");
-    let _ = std::fs::remove_file(&file);
+    let temp = tempdir().unwrap();
+    let spec = counting(&temp, "CHECK_DEADLOCK FALSE CONSTRAINT Small");
+    let file = Path::new(&spec).with_file_name("states.dot");
+
     let (out, err, code) = run_line(&format!("{spec} --dot={}", file.display()));
     assert_eq!(code, ExitCode::SUCCESS, "{out}{err}");
+
     let graph = std::fs::read_to_string(&file).unwrap();
     let state = r#"  0 [label="n = 0\lm = \"a\"\l", style=filled]"#;
     assert!(
@@ -276,19 +342,24 @@ fn the_graph_of_states_is_written_for_graphviz() {
 
 #[test]
 fn specs_can_read_files_and_variables() {
-    let spec = counting("inputs", "CHECK_DEADLOCK FALSE INVARIANT Read");
+    let temp = tempdir().unwrap();
+    let spec = counting(&temp, "CHECK_DEADLOCK FALSE INVARIANT Read");
     let text = std::fs::read_to_string(&spec)
         .unwrap()
         .replace("EXTENDS Naturals", "EXTENDS Naturals, IOUtils, Json");
     let read = "Read == JsonDeserialize(IOEnv.LOG) = <<1, 2>>\nSmall ==";
     std::fs::write(&spec, text.replace("Small ==", read)).unwrap();
-    let log = std::path::Path::new(&spec).with_file_name("log.json");
+
+    let log = Path::new(&spec).with_file_name("log.json");
     std::fs::write(&log, "[1, 2]").unwrap();
-    let (out, err, code) = run_line(&format!("{spec} --env=LOG=log.json"));
+
+    let line = format!("{spec} --env=LOG=log.json --allow-read={}", log.display());
+    let (out, err, code) = run_line(&line);
     assert!(
         out.starts_with("no error found") && code == ExitCode::SUCCESS,
         "{out}{err}"
     );
+
     let (_, err, code) = run_line(&format!("{spec} --env=LOG"));
     assert!(
         err.contains("invalid value 'LOG' for '--env'") && code == Exit::Usage.into(),
@@ -298,8 +369,9 @@ fn specs_can_read_files_and_variables() {
 
 #[test]
 fn the_file_of_the_spec_may_contain_the_configuration() {
-    let spec = counting("embedded", "CHECK_DEADLOCK FALSE");
-    let config = std::path::Path::new(&spec).with_extension("cfg");
+    let temp = tempdir().unwrap();
+    let spec = counting(&temp, "CHECK_DEADLOCK FALSE");
+    let config = Path::new(&spec).with_extension("cfg");
     let text = format!(
         "{}---- CONFIG Count ----\n{}====\n",
         std::fs::read_to_string(&spec).unwrap(),
@@ -307,6 +379,7 @@ fn the_file_of_the_spec_may_contain_the_configuration() {
     );
     std::fs::write(&spec, text).unwrap();
     std::fs::remove_file(&config).unwrap();
+
     for line in [spec.clone(), format!("{spec} --config={spec}")] {
         let (out, err, code) = run_line(&line);
         assert!(
@@ -318,7 +391,8 @@ fn the_file_of_the_spec_may_contain_the_configuration() {
 
 #[test]
 fn the_alias_replaces_the_variables() {
-    let (out, _, _) = run_line(&counting("alias", "INVARIANT Small ALIAS Al"));
+    let temp = tempdir().unwrap();
+    let (out, _, _) = run_line(&counting(&temp, "INVARIANT Small ALIAS Al"));
     assert!(
         out.contains("state 1 (Init)\n/\\ next = 1\n/\\ twice = 0\n"),
         "{out}"
@@ -327,7 +401,8 @@ fn the_alias_replaces_the_variables() {
         out.contains("state 4 (Add)\n    twice: 4 -> 6\n/\\ next = 3\n/\\ twice = 6\n"),
         "{out}"
     );
-    let (out, _, _) = run_line(&counting("no_alias", "INVARIANT Small ALIAS Not"));
+
+    let (out, _, _) = run_line(&counting(&temp, "INVARIANT Small ALIAS Not"));
     assert!(
         out.contains(
             "could not evaluate the ALIAS:\nexpected a record as the ALIAS, found an integer\n"
@@ -338,23 +413,27 @@ fn the_alias_replaces_the_variables() {
 
 #[test]
 fn postconditions_assumptions_and_initial_states_are_checked() {
-    let (out, _, code) = run_line(&counting("post", "POSTCONDITION Post CHECK_DEADLOCK FALSE"));
+    let temp = tempdir().unwrap();
+    let (out, _, code) = run_line(&counting(&temp, "POSTCONDITION Post CHECK_DEADLOCK FALSE"));
     assert!(
         out.starts_with("postcondition Post is false\n") && code == Exit::Failure.into(),
         "{out}"
     );
-    let spec = counting("assume", "");
+
+    let spec = counting(&temp, "");
     let text = std::fs::read_to_string(&spec)
         .unwrap()
         .replace("ASSUME 1 + 1 = 2", "ASSUME 1 + 1 = 3");
     std::fs::write(&spec, text).unwrap();
+
     let (out, _, code) = run_line(&spec);
     assert!(
         out.starts_with("assumption 1 is false\n  --> ") && out.contains("Count.tla:17:8\n"),
         "{out}"
     );
     assert_eq!(code, Exit::Failure.into());
-    let (out, err, code) = run_line(&counting("empty", "INIT Empty NEXT Next"));
+
+    let (out, err, code) = run_line(&counting(&temp, "INIT Empty NEXT Next"));
     assert!(
         err.starts_with("warning: no state satisfies the initial predicate"),
         "{err}"
@@ -367,31 +446,36 @@ fn postconditions_assumptions_and_initial_states_are_checked() {
 
 #[test]
 fn errors_name_the_place_or_the_argument() {
-    for (test, config, place) in [
-        ("wrong", "INVARIANT Wrong", "Count.tla:9:"),
-        ("unknown", "INVARIANT Smal", "Count.cfg:3:"),
+    let temp = tempdir().unwrap();
+    for (config, place) in [
+        ("INVARIANT Wrong", "Count.tla:9:"),
+        ("INVARIANT Smal", "Count.cfg:3:"),
     ] {
-        let (out, err, code) = run_line(&counting(test, config));
+        let (out, err, code) = run_line(&counting(&temp, config));
         assert!(format!("{out}{err}").contains(place), "{out}{err}");
         assert_eq!(code, Exit::Usage.into());
     }
+
     let (_, err, code) = run_line("Nowhere.tla");
     assert!(
         err.starts_with("error: could not read Nowhere.tla: ") && code == Exit::Usage.into(),
         "{err}"
     );
+
     let (_, err, _) = run_line("src");
     assert!(
         err.starts_with("error: src is a folder, expected a file"),
         "{err}"
     );
-    let (_, err, code) = run_line(&format!("{} --config=/dev/null", counting("device", "")));
+
+    let (_, err, code) = run_line(&format!("{} --config=/dev/null", counting(&temp, "")));
     let device = "error: /dev/null is a pipe, a socket or a device, expected a regular file";
     assert!(
         err.starts_with(device) && code == Exit::Usage.into(),
         "{err}"
     );
-    let (_, err, _) = run_line(&format!("{} --no-deadlok", counting("option", "")));
+
+    let (_, err, _) = run_line(&format!("{} --no-deadlok", counting(&temp, "")));
     assert!(
         err.contains("a similar argument exists: '--no-deadlock'"),
         "{err}"
@@ -400,10 +484,11 @@ fn errors_name_the_place_or_the_argument() {
 
 #[test]
 fn results_can_be_json_and_trace_files_are_not_overwritten() {
-    let spec = counting("json", "INVARIANT Small");
-    let file = std::path::Path::new(&spec).with_file_name("trace.itf.json");
-    let _ = std::fs::remove_file(&file);
+    let temp = tempdir().unwrap();
+    let spec = counting(&temp, "INVARIANT Small");
+    let file = Path::new(&spec).with_file_name("trace.itf.json");
     let line = format!("{spec} --format=json --itf={}", file.display());
+
     let (out, _, code) = run_line(&line);
     let json: serde_json::Value = serde_json::from_str(&out).unwrap();
     assert_eq!(
@@ -418,14 +503,17 @@ fn results_can_be_json_and_trace_files_are_not_overwritten() {
         (&4.into(), &3.into())
     );
     assert_eq!(code, Exit::Failure.into());
+
     let trace: serde_json::Value =
         serde_json::from_str(&std::fs::read_to_string(&file).unwrap()).unwrap();
     assert_eq!(trace["states"][1]["#meta"]["action"], "Add");
+
     let (_, err, code) = run_line(&line);
     assert!(
         err.contains("trace.itf.json already exists") && code == Exit::Usage.into(),
         "{err}"
     );
+
     // The error is reported before the search, which may take hours.
     let (out, err, code) = run_line(&format!("{spec} --itf={spec}/below.json"));
     assert!(
@@ -435,11 +523,12 @@ fn results_can_be_json_and_trace_files_are_not_overwritten() {
         "{err}"
     );
     assert_eq!(out, "");
+
     let other = file.with_file_name("other.itf.json");
     assert_eq!(
         run_line(&format!(
             "{} --itf={}",
-            counting("json", ""),
+            counting(&temp, ""),
             other.display()
         ))
         .2,
@@ -447,7 +536,8 @@ fn results_can_be_json_and_trace_files_are_not_overwritten() {
     );
     assert!(other.exists());
     std::fs::remove_file(&other).unwrap();
-    let fine = counting("json", "CHECK_DEADLOCK FALSE");
+
+    let fine = counting(&temp, "CHECK_DEADLOCK FALSE");
     assert_eq!(
         run_line(&format!("{fine} --itf={}", other.display())).2,
         ExitCode::SUCCESS
@@ -458,11 +548,13 @@ fn results_can_be_json_and_trace_files_are_not_overwritten() {
 /// The folder of the spec has another configuration with the same name.
 #[test]
 fn the_option_selects_the_configuration() {
-    let spec = counting("configuration", "");
-    let folder = std::path::Path::new(&spec).parent().unwrap().join("other");
+    let temp = tempdir().unwrap();
+    let spec = counting(&temp, "");
+    let folder = Path::new(&spec).parent().unwrap().join("other");
     std::fs::create_dir_all(&folder).unwrap();
     let config = folder.join("Count.cfg");
     std::fs::write(&config, "INIT Init NEXT Next INVARIANT Small").unwrap();
+
     let (out, err, code) = run_line(&format!("{spec} --config={}", config.display()));
     assert!(out.starts_with("invariant Small is violated"), "{out}{err}");
     assert_eq!(code, Exit::Failure.into());
@@ -470,25 +562,29 @@ fn the_option_selects_the_configuration() {
 
 #[test]
 fn modules_are_found_in_the_library() {
-    let spec = counting("library", "");
-    let folder = std::path::Path::new(&spec).parent().unwrap();
+    let temp = tempdir().unwrap();
+    let spec = counting(&temp, "");
+    let folder = Path::new(&spec).parent().unwrap();
     let library = folder.join("shared");
     std::fs::create_dir_all(&library).unwrap();
     std::fs::rename(&spec, library.join("Count.tla")).unwrap();
     let root = folder.join("Checked.tla");
     std::fs::write(&root, "---- MODULE Checked ----\nEXTENDS Count\n====\n").unwrap();
     std::fs::rename(folder.join("Count.cfg"), folder.join("Checked.cfg")).unwrap();
+
     let (_, err, code) = run_line(&root.display().to_string());
     assert!(
         err.contains("there is no module `Count`") && code == Exit::Usage.into(),
         "{err}"
     );
+
     let (out, err, _) = run_line(&format!(
         "{} --library={}",
         root.display(),
         library.display()
     ));
     assert!(out.contains(" distinct states"), "{out}{err}");
+
     let (_, err, code) = run_line(&format!("{} --library=nowhere", root.display()));
     assert!(
         err.contains("no such folder: nowhere") && code == Exit::Usage.into(),

@@ -64,6 +64,7 @@ fn expressions_with_primed_variables_are_evaluated_again() {
         next("LET z == x' + 1 IN (x' = 1 \\/ x' = 2) /\\ y' = z"),
         ["Next [1, 2]", "Next [2, 3]"]
     );
+
     let body = "Op(z) == (x' = 1 \\/ x' = 2) /\\ y' = z\nNext == Op(x' * 10)";
     let spec = spec(&format!("{HEAD}{body}"), "INIT Init\nNEXT Next");
     assert_eq!(
@@ -74,15 +75,19 @@ fn expressions_with_primed_variables_are_evaluated_again() {
 
 #[test]
 fn quantified_alternatives_inside_a_universal_one() {
-    let action = "(\\A i \\in {1, 2} : \\E j \\in {1, 2} : LET k == i + j IN (k = 3 \\/ k = 2)) /\\ x' = 1 /\\ y' = 2";
-    // The condition is true for (1, 1), (1, 2) and (2, 1). The first two have the same `i`, so there are two
-    // successors.
+    let action = "(\\A i \\in {1, 2} : \\E j \\in {1, 2} : LET k == i + j IN (k = 3 \\/ k = 2)) \
+        /\\ x' = 1 /\\ y' = 2";
+    // The condition is true for (1, 1), (1, 2) and (2, 1). The first two have the same `i`, so
+    // there are two successors.
     assert_eq!(next(action).len(), 2);
 }
 
 #[test]
 fn successors_have_the_names_of_their_actions() {
-    let body = "A(n) == x' = n /\\ UNCHANGED y\nB == y' = 1 /\\ UNCHANGED x\nC == \\/ A(3) \\/ B\nNext == (\\E n \\in 1..2 : A(n)) \\/ C";
+    let body = "A(n) == x' = n /\\ UNCHANGED y\n\
+        B == y' = 1 /\\ UNCHANGED x\n\
+        C == \\/ A(3) \\/ B\n\
+        Next == (\\E n \\in 1..2 : A(n)) \\/ C";
     let spec = spec(&format!("{HEAD}{body}"), "INIT Init\nNEXT Next");
     assert_eq!(
         successors(&spec, &initial(&spec)[0]),
@@ -103,6 +108,7 @@ fn initial_states() {
         states.sort();
         states
     };
+
     assert_eq!(get("x = 1 /\\ y = x + 1"), ["[1, 2]"]);
     assert_eq!(get("x \\in 1..2 /\\ y = x * 2"), ["[1, 2]", "[2, 4]"]);
     assert_eq!(get("x \\in 1..3 /\\ y = 0 /\\ x > 1"), ["[2, 0]", "[3, 0]"]);
@@ -125,9 +131,11 @@ fn actions_take_their_arguments() {
     let body = "Set(n, m) == /\\ x < n\n              /\\ x' = n\n              /\\ y' = m";
     let mut spec = spec(&format!("{HEAD}{body}"), "");
     let set = spec.action("Set").unwrap();
+
     let mut evaluator = Evaluator::new(&spec);
     let start = State::new(vec![Value::Int(0), Value::Int(0)]);
     let mut out = Vec::new();
+
     evaluator
         .step(
             &spec,
@@ -138,6 +146,7 @@ fn actions_take_their_arguments() {
         )
         .unwrap();
     assert_eq!(format!("{out:?}"), "[[3, 4]]");
+
     evaluator
         .step(
             &spec,
@@ -148,6 +157,7 @@ fn actions_take_their_arguments() {
         )
         .unwrap();
     assert_eq!(out.len(), 1, "not enabled");
+
     let error = evaluator
         .step(&spec, set, &start, &[Value::Int(0)], &mut out)
         .unwrap_err();
@@ -160,6 +170,7 @@ fn duplicates_are_removed_from_steps_only() {
     let mut spec = spec(&format!("{HEAD}{body}"), "INIT Init\nNEXT Next");
     let any = spec.action("Any").unwrap();
     let start = State::new(vec![Value::Int(0), Value::Int(0)]);
+
     let mut out = Vec::new();
     Evaluator::new(&spec)
         .step(&spec, any, &start, &[], &mut out)
@@ -170,8 +181,10 @@ fn duplicates_are_removed_from_steps_only() {
 
 #[test]
 fn enabled_looks_for_one_step() {
-    let body = "A == x < 2 /\\ x' = x + 1 /\\ UNCHANGED y\nNext == y' = (IF ENABLED A THEN 1 ELSE 2) /\\ x' = 2";
+    let body = "A == x < 2 /\\ x' = x + 1 /\\ UNCHANGED y\n\
+        Next == y' = (IF ENABLED A THEN 1 ELSE 2) /\\ x' = 2";
     let spec = spec(&format!("{HEAD}{body}"), "INIT Init\nNEXT Next");
+
     let at = |x| successors(&spec, &State::new(vec![Value::Int(x), Value::Int(0)]));
     assert_eq!(at(0), ["Next [2, 1]"]);
     assert_eq!(at(2), ["Next [2, 2]"]);
@@ -179,7 +192,9 @@ fn enabled_looks_for_one_step() {
 
 #[test]
 fn a_recursive_action() {
-    let body = "RECURSIVE Walk(_)\nWalk(n) == IF n = 0 THEN x' = x /\\ y' = 0 ELSE (x' = n /\\ y' = n) \\/ Walk(n - 1)\nNext == Walk(2)";
+    let body = "RECURSIVE Walk(_)\n\
+        Walk(n) == IF n = 0 THEN x' = x /\\ y' = 0 ELSE (x' = n /\\ y' = n) \\/ Walk(n - 1)\n\
+        Next == Walk(2)";
     let spec = spec(&format!("{HEAD}{body}"), "INIT Init\nNEXT Next");
     assert_eq!(
         successors(&spec, &initial(&spec)[0]),
@@ -189,30 +204,40 @@ fn a_recursive_action() {
 
 #[test]
 fn explain_finds_the_failed_condition() {
-    let body = "Set(n) == /\\ x = 0\n          /\\ LET m == n + 1\n             IN /\\ n > 0\n                /\\ m <= y + 5\n          /\\ x' = n\n          /\\ UNCHANGED y";
+    let body = "Set(n) == /\\ x = 0\n          \
+        /\\ LET m == n + 1\n             \
+        IN /\\ n > 0\n                \
+        /\\ m <= y + 5\n          \
+        /\\ x' = n\n          \
+        /\\ UNCHANGED y";
     let mut spec = spec(&format!("{HEAD}{body}"), "");
     let set = spec.action("Set").unwrap();
+
     let mut evaluator = Evaluator::new(&spec);
     let start = State::new(vec![Value::Int(0), Value::Int(1)]);
-    let blame = evaluator
+
+    let failed = evaluator
         .explain(&spec, set, &start, &[Value::Int(9)])
         .unwrap()
         .unwrap();
-    assert_eq!(blame.text, "m <= y + 5");
-    assert_eq!(blame.progress, 2);
-    let told: Vec<String> = blame
+    assert_eq!(failed.text, "m <= y + 5");
+    assert_eq!(failed.progress, 2);
+
+    let values: Vec<String> = failed
         .values
         .iter()
         .map(|(text, value)| format!("{text} = {value}"))
         .collect();
-    assert!(told.contains(&"y + 5 = 6".to_owned()), "{told:?}");
-    assert!(told.contains(&"y = 1".to_owned()), "{told:?}");
+    assert!(values.contains(&"y + 5 = 6".to_owned()), "{values:?}");
+    assert!(values.contains(&"y = 1".to_owned()), "{values:?}");
+
     assert!(
         evaluator
             .explain(&spec, set, &start, &[Value::Int(2)])
             .unwrap()
             .is_none()
     );
+
     // A condition that does not depend on the name of the quantifier is evaluated before the set.
     for condition in ["", "y = 1 /\\ "] {
         let body = format!(
@@ -229,6 +254,7 @@ fn explain_finds_the_failed_condition() {
             ("{m \\in 1..3 : m < x}", 1)
         );
     }
+
     let body = "Some == (\\E n \\in 1..3 : y = 1 /\\ n > 5) /\\ x' = 1 /\\ y' = 1";
     let mut never = super::spec(&format!("{HEAD}{body}"), "");
     let some = never.action("Some").unwrap();
@@ -238,17 +264,21 @@ fn explain_finds_the_failed_condition() {
             .unwrap()
             .is_some()
     );
-    let blame = evaluator
+
+    let failed = evaluator
         .explain(&spec, set, &start, &[Value::Int(0)])
         .unwrap()
         .unwrap();
-    assert_eq!(blame.text, "n > 0");
+    assert_eq!(failed.text, "n > 0");
 }
 
 #[test]
 fn disjuncts_that_a_constant_disables_are_not_reported() {
     let failed = |bugs: &str| {
-        let body = "CONSTANT Bugs\nSet(n) == /\\ n > x \\/ \"Back\" \\in Bugs \\/ \"Other\" \\in Bugs\n          /\\ x' = n\n          /\\ y' = n";
+        let body = "CONSTANT Bugs\n\
+            Set(n) == /\\ n > x \\/ \"Back\" \\in Bugs \\/ \"Other\" \\in Bugs\n          \
+            /\\ x' = n\n          \
+            /\\ y' = n";
         let mut spec = spec(&format!("{HEAD}{body}"), &format!("CONSTANT Bugs = {bugs}"));
         let set = spec.action("Set").unwrap();
         let start = State::new(vec![Value::Int(5), Value::Int(0)]);
@@ -257,6 +287,7 @@ fn disjuncts_that_a_constant_disables_are_not_reported() {
             .unwrap()
             .map(|failed| failed.text)
     };
+
     assert_eq!(failed("{}").as_deref(), Some("n > x"));
     assert_eq!(failed("{\"Back\"}"), None);
 }
@@ -270,12 +301,14 @@ fn values_of_the_spec_and_of_the_event_are_distinguished() {
         );
         let set = spec.action("Set").unwrap();
         let start = State::new(vec![Value::Int(x), Value::Int(0)]);
-        let blame = Evaluator::new(&spec)
+
+        let failed = Evaluator::new(&spec)
             .explain(&spec, set, &start, &[Value::Int(n)])
             .unwrap()
             .unwrap();
-        blame.compared.unwrap().differences()
+        failed.compared.unwrap().differences()
     };
+
     assert_eq!(
         compared("x = n", 5, 3),
         ["x: the spec has 5, the event has 3"]
@@ -304,10 +337,12 @@ fn values_of_the_spec_and_of_the_event_are_distinguished() {
 
 #[test]
 fn the_conditions_of_all_disjuncts_are_evaluated() {
-    let body = "Set(n) == \\/ n = 1 /\\ x >= 0 /\\ x' = 1 /\\ y' = 1\n          \\/ n = 2 /\\ (y = 0 /\\ x < 9) /\\ x' = 2 /\\ y' = 2";
+    let body = "Set(n) == \\/ n = 1 /\\ x >= 0 /\\ x' = 1 /\\ y' = 1\n          \
+        \\/ n = 2 /\\ (y = 0 /\\ x < 9) /\\ x' = 2 /\\ y' = 2";
     let mut spec = spec(&format!("{HEAD}{body}"), "");
     let set = spec.action("Set").unwrap();
     let state = State::new(vec![Value::Int(0), Value::Int(1)]);
+
     let evaluated = |n| -> Vec<(String, bool)> {
         let found = Evaluator::new(&spec)
             .evaluated_conditions(&spec, set, &state, &[Value::Int(n)])
@@ -323,6 +358,7 @@ fn the_conditions_of_all_disjuncts_are_evaluated() {
             .map(|(text, was)| ((*text).to_owned(), *was))
             .collect::<Vec<_>>()
     };
+
     assert_eq!(
         evaluated(1),
         pairs(&[("n = 1", false), ("x >= 0", false), ("n = 2", true)])
@@ -339,6 +375,7 @@ fn composed_actions_try_every_intermediate_state() {
         next("(x' = x + 1 /\\ y' = 5) \\cdot (x' = x * 10 /\\ y' = y + x)"),
         ["Next [10, 6]"]
     );
+
     let both = "(x' \\in {1, 2} /\\ y' = y) \\cdot (x > 1 /\\ x' \\in {x, x + 1} /\\ UNCHANGED y)";
     assert_eq!(next(both), ["Next [2, 0]", "Next [3, 0]"]);
     assert_eq!(
@@ -354,6 +391,7 @@ fn composed_actions_try_every_intermediate_state() {
         next("(x' = 1 /\\ y' = 1) \\cdot (x > 1 /\\ UNCHANGED vars)"),
         [] as [&str; 0]
     );
+
     let three =
         "((x' = x + 1 /\\ y' = y) \\cdot (y' = x /\\ x' = x + 1)) \\cdot (x' = x * y /\\ y' = x)";
     assert_eq!(next(three), ["Next [2, 2]"]);
@@ -366,6 +404,7 @@ fn names_in_a_composed_action_refer_to_the_intermediate_state() {
         next("LET s == x + y IN (x' = s + 1 /\\ y' = s + 4) \\cdot (x' = s /\\ y' = s * 2)"),
         ["Next [5, 10]"]
     );
+
     let body = "By(k) == x' = x + k /\\ y' = y + k\nTwice(k) == By(k) \\cdot By(k)\n\
         Next == \\E k \\in 1..2 : Twice(k + x)";
     let spec = spec(&format!("{HEAD}{body}"), "INIT Init\nNEXT Next");
@@ -379,12 +418,15 @@ fn names_in_a_composed_action_refer_to_the_intermediate_state() {
 fn unsupported_composed_actions_are_errors() {
     let errors =
         |next: &str| super::load_errors(&format!("{HEAD}Next == {next}"), "INIT Init\nNEXT Next");
-    let recursive = "LET f[n \\in 0..2] == IF n = 0 THEN x ELSE f[n - 1] IN (UNCHANGED vars) \\cdot (x' = f[2] /\\ y' = y)";
+
+    let recursive = "LET f[n \\in 0..2] == IF n = 0 THEN x ELSE f[n - 1] IN (UNCHANGED vars) \
+        \\cdot (x' = f[2] /\\ y' = y)";
     assert!(
         errors(recursive).contains("a recursive function of a LET cannot be used"),
         "{}",
         errors(recursive)
     );
+
     let doubled: String = (0..40)
         .map(|n| format!(" n{} == n{n} + n{n}", n + 1))
         .collect();
@@ -392,6 +434,7 @@ fn unsupported_composed_actions_are_errors() {
         "LET n0 == x{doubled} IN (UNCHANGED vars) \\cdot (x' = n40 /\\ y' = y)"
     ));
     assert!(large.contains("an expression this large"), "{large}");
+
     let spec = spec(
         &format!("{HEAD}Next == (x' = 1) \\cdot (UNCHANGED vars)"),
         "INIT Init\nNEXT Next",
@@ -428,17 +471,21 @@ fn composed_actions_may_leave_variables_open() {
 fn a_composed_action_is_a_condition_on_a_step() {
     let body = |sum: u8| {
         format!(
-            "{HEAD}Add(n) == x' = x + n /\\ y' = y\nNext == Add(3)\nHolds == [][Add(1) \\cdot Add({sum})]_vars"
+            "{HEAD}Add(n) == x' = x + n /\\ y' = y\n\
+             Next == Add(3)\n\
+             Holds == [][Add(1) \\cdot Add({sum})]_vars"
         )
     };
     for (sum, holds) in [(2, true), (3, false)] {
         let spec = spec(&body(sum), "INIT Init\nNEXT Next\nPROPERTY Holds");
+
         let before = initial(&spec).remove(0);
         let mut evaluator = Evaluator::new(&spec);
         let mut after = Vec::new();
         evaluator
             .successors(&spec, &before, &mut |_, state| after.push(state))
             .unwrap();
+
         let property = spec.properties().steps[0].1;
         assert_eq!(
             evaluator
@@ -459,10 +506,12 @@ Check(m) == m \in y /\ Take(m)
 Arrives(n) == n \in y
 Call(m) == x = 0 /\ Arrives(m) /\ Take(m)
 Either(m) == Take(m) \/ Check(m)";
+
         let spec = spec(
             &format!("{HEAD}{definitions}\nNext == {next}\nSpec == Init /\\ [][Next]_vars"),
             "SPECIFICATION Spec",
         );
+
         let found = spec.unchecked_parameters().into_iter();
         let found = found.map(|one| {
             format!(
@@ -474,6 +523,7 @@ Either(m) == Take(m) \/ Check(m)";
         });
         found.collect::<Vec<_>>()
     };
+
     assert_eq!(unchecked(r"\E a \in y : Take(a)"), ["Take(m): y"]);
     assert_eq!(
         unchecked(r"x = 0 /\ \E a \in {b \in y : b > x} : Take(a)"),
@@ -483,9 +533,11 @@ Either(m) == Take(m) \/ Check(m)";
         unchecked(r"\E a \in y : Either(a)"),
         ["Either(m): y", "Take(m): y"]
     );
+
     // The body of Take is reached through an action that checks the parameter.
     assert_eq!(unchecked(r"\E a \in y : Check(a)"), ["Take(m): y"]);
     assert_eq!(unchecked(r"\E a \in y : Call(a)"), ["Take(m): y"]);
+
     for next in [
         r"\E a \in 1..3 : Take(a)",
         r"\E a \in 1..x : Take(a)",

@@ -6,13 +6,27 @@ use crate::level::Level;
 
 #[test]
 fn constants_take_values_and_definitions() {
-    let body = "EXTENDS Naturals\nCONSTANTS N, S, Nil, Op(_), Big\nVARIABLE x\nTwice(a) == a * 2\nHundred == 100\n\
-        Init == x = Op(N)\nNext == x' = Big /\\ Nil \\notin S";
-    let config = "CONSTANTS\n  N = 3\n  S = {a, b}\n  Nil = Nil\n  Op <- Twice\n  Big <- Hundred\nINIT Init\nNEXT Next";
+    let body = "EXTENDS Naturals\n\
+        CONSTANTS N, S, Nil, Op(_), Big\n\
+        VARIABLE x\n\
+        Twice(a) == a * 2\n\
+        Hundred == 100\n\
+        Init == x = Op(N)\n\
+        Next == x' = Big /\\ Nil \\notin S";
+    let config = "CONSTANTS\n  \
+        N = 3\n  \
+        S = {a, b}\n  \
+        Nil = Nil\n  \
+        Op <- Twice\n  \
+        Big <- Hundred\n\
+        INIT Init\n\
+        NEXT Next";
     let spec = spec(body, config);
+
     let start = super::initial(&spec);
     assert_eq!(format!("{start:?}"), "[[6]]");
     assert_eq!(successors(&spec, &start[0]), ["Next [100]"]);
+
     assert_eq!(spec.constant("N").unwrap().to_string(), "3");
     assert_eq!(spec.constant("a").unwrap().to_string(), "a");
     assert_eq!(spec.constant("S").unwrap().to_string(), "{a, b}");
@@ -24,10 +38,17 @@ fn constants_take_values_and_definitions() {
 
 #[test]
 fn definitions_and_standard_operators_are_replaced() {
-    let body = "EXTENDS Naturals\nVARIABLE x\nNone == CHOOSE v : v \\notin {1}\nSmall == 0..2\nF(a) == a\nG(a) == a + 10\n\
-        Init == x \\in Nat\nNext == x' = F(x) /\\ None /= x";
+    let body = "EXTENDS Naturals\n\
+        VARIABLE x\n\
+        None == CHOOSE v : v \\notin {1}\n\
+        Small == 0..2\n\
+        F(a) == a\n\
+        G(a) == a + 10\n\
+        Init == x \\in Nat\n\
+        Next == x' = F(x) /\\ None /= x";
     let config = "CONSTANTS Nat <- Small\n None = None\n F <- G\nINIT Init\nNEXT Next";
     let spec = spec(body, config);
+
     let start = super::initial(&spec);
     assert_eq!(format!("{start:?}"), "[[0], [1], [2]]");
     assert_eq!(successors(&spec, &start[1]), ["Next [11]"]);
@@ -35,12 +56,19 @@ fn definitions_and_standard_operators_are_replaced() {
 
 #[test]
 fn specifications_are_split_into_init_and_next() {
-    let body = "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nNext == x' = 1 - x\nFair == WF_x(Next) /\\ \\A i \\in {1} : SF_x(Next)\n\
-        Safety == Init /\\ [][Next]_x\nSpec == Safety /\\ Fair /\\ WF_x(Next)";
+    let body = "EXTENDS Naturals\n\
+        VARIABLE x\n\
+        Init == x = 0\n\
+        Next == x' = 1 - x\n\
+        Fair == WF_x(Next) /\\ \\A i \\in {1} : SF_x(Next)\n\
+        Safety == Init /\\ [][Next]_x\n\
+        Spec == Safety /\\ Fair /\\ WF_x(Next)";
     let spec = spec(body, "SPECIFICATION Spec");
+
     assert_eq!(format!("{:?}", super::initial(&spec)), "[[0]]");
     let state = State::new(vec![crate::value::Value::Int(1)]);
     assert_eq!(successors(&spec, &state), ["Next [0]"]);
+
     let errors = load_errors(
         &format!("{body}\nBad == Safety /\\ [](x = 0)"),
         "SPECIFICATION Bad",
@@ -51,6 +79,7 @@ fn specifications_are_split_into_init_and_next() {
 #[test]
 fn invalid_configurations() {
     let body = "CONSTANT N\nVARIABLE x\nInit == x = 0\nNext == x' = x\nInv == x' = x\nOp(a) == a";
+
     assert!(load_errors(body, "INIT Init\nNEXT Next").contains("`N` has no value"));
     assert!(
         load_errors(body, "CONSTANT N = 1\nINIT Intt\nNEXT Next").contains("did you mean `Init`")
@@ -76,6 +105,7 @@ fn definitions_have_levels() {
         "VARIABLE x\nC(a) == a\nS == x\nA(a, b) == x' = a\nT == [][A(1, 2)]_x",
         "",
     );
+
     let level = |name: &str| spec.definition(name).unwrap().level;
     assert_eq!(
         [level("C"), level("S"), level("A"), level("T")],
@@ -86,6 +116,7 @@ fn definitions_have_levels() {
             Level::Temporal
         ]
     );
+
     let names: Vec<String> = spec
         .definitions()
         .iter()
@@ -99,7 +130,14 @@ fn definitions_have_levels() {
 /// Only `modelfuzz check` evaluates some statements. Other users of a spec get an error for them.
 #[test]
 fn statements_for_the_model_checker_are_listed() {
-    let body = "VARIABLE x\nInit == x = TRUE\nNext == x' = ~x\nP == [](x = TRUE)\nS == {}\nA == x\nT == TRUE";
+    let body = "VARIABLE x\n\
+        Init == x = TRUE\n\
+        Next == x' = ~x\n\
+        P == [](x = TRUE)\n\
+        S == {}\n\
+        A == x\n\
+        T == TRUE";
+
     for (statement, what) in [
         ("PROPERTY P", "PROPERTY"),
         ("SYMMETRY S", "SYMMETRY"),
@@ -115,6 +153,7 @@ fn statements_for_the_model_checker_are_listed() {
             "{message}"
         );
     }
+
     assert!(
         spec(body, "INIT Init NEXT Next INVARIANT T VIEW A CONSTRAINT T")
             .checker_only_errors()
@@ -124,10 +163,19 @@ fn statements_for_the_model_checker_are_listed() {
 
 #[test]
 fn properties_are_split_into_parts() {
-    let body = "EXTENDS Naturals\nVARIABLE x\nvars == <<x>>\nInit == x = 0\nNext == x' = 1 - x\nLow == x < 2\n\
-        Spec == Init /\\ [][Next]_vars\nFair == Spec /\\ WF_x(Next)\nBoth == Low /\\ []Low /\\ [](Low /\\ [][Next]_x)\n\
-        Live == []<>Low /\\ (Low ~> x = 1) /\\ <>[]Low\nEach == \\A i \\in 1..2 : []Low\n\
+    let body = "EXTENDS Naturals\n\
+        VARIABLE x\n\
+        vars == <<x>>\n\
+        Init == x = 0\n\
+        Next == x' = 1 - x\n\
+        Low == x < 2\n\
+        Spec == Init /\\ [][Next]_vars\n\
+        Fair == Spec /\\ WF_x(Next)\n\
+        Both == Low /\\ []Low /\\ [](Low /\\ [][Next]_x)\n\
+        Live == []<>Low /\\ (Low ~> x = 1) /\\ <>[]Low\n\
+        Each == \\A i \\in 1..2 : []Low\n\
         Let == LET l == []Low IN l\n";
+
     let counts = |name: &str| {
         let spec = spec(body, &format!("INIT Init NEXT Next PROPERTY {name}"));
         let properties = spec.properties();
@@ -138,6 +186,7 @@ fn properties_are_split_into_parts() {
             properties.liveness.len(),
         )
     };
+
     assert_eq!(counts("Low"), (1, 0, 0, 0));
     assert_eq!(counts("Spec"), (1, 0, 1, 0));
     assert_eq!(counts("Fair"), (1, 0, 1, 1));
@@ -150,8 +199,15 @@ fn properties_are_split_into_parts() {
 /// A property must be about behaviours. The error message for an action suggests `[][A]_v`.
 #[test]
 fn a_property_that_is_a_bare_action_is_refused() {
-    let body = "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nNext == x' = 1 - x\nSquare == [Next]_x\n\
-        Still == UNCHANGED x\nMixed == x = 0 /\\ Next\nBoxed == LET a == x' > 0 IN x = 0 /\\ a\n";
+    let body = "EXTENDS Naturals\n\
+        VARIABLE x\n\
+        Init == x = 0\n\
+        Next == x' = 1 - x\n\
+        Square == [Next]_x\n\
+        Still == UNCHANGED x\n\
+        Mixed == x = 0 /\\ Next\n\
+        Boxed == LET a == x' > 0 IN x = 0 /\\ a\n";
+
     for (name, place) in [
         ("Next", "M.tla:5:9"),
         ("Square", "M.tla:6:11"),
@@ -173,10 +229,12 @@ fn a_property_that_is_a_bare_action_is_refused() {
             "{message}"
         );
     }
+
     assert!(
         super::load_errors(body, "INIT Init NEXT Next PROPERTY Mixed")
             .contains("contains an action outside of")
     );
+
     let enabled = spec(
         &format!("{body}May == ENABLED Next\n"),
         "INIT Init NEXT Next PROPERTY May",
@@ -194,6 +252,7 @@ fn a_configuration_without_a_behaviour_is_an_error() {
             "the configuration names neither INIT and NEXT nor a SPECIFICATION"
         );
     }
+
     assert_eq!(spec("Two == 2", "").check_behaviour(), Ok(()));
 }
 
@@ -208,6 +267,7 @@ fn invalid_replacements_in_a_module() {
     assert!(error("Nat <- [Naturls]Few").contains("did you mean `Naturals`"));
     assert!(error("Other <- [M]Few").contains("`Other` is not known in the module `M`"));
     assert!(error("Next <- [M]One").contains("takes 0 arguments"));
+
     let inner = "---- MODULE In ----\nCONSTANT k\nD == k\n====\n";
     spec_of(
         &format!("{REPLACED}{}", "I == INSTANCE In WITH k <- 1"),
@@ -224,6 +284,7 @@ fn invalid_parts_of_definitions() {
             &format!("{REPLACEMENT}\nINVARIANT Inv"),
         )
     };
+
     assert!(error("Few!3 = 1").contains("there is no part 3 here; there are 2"));
     assert!(error("Few!(1) = 1").contains("this expression binds none"));
     assert!(error("One(1, 2)!: = 1").contains("takes 1 argument"));
@@ -233,7 +294,8 @@ fn invalid_parts_of_definitions() {
     assert!(error("Few!@ = 1").contains("this expression binds none"));
 }
 
-/// Some configurations also set the elements of a set. TLC ignores such values, and the elements are model values.
+/// Some configurations also set the elements of a set. TLC ignores such values, and the elements
+/// are model values.
 #[test]
 fn values_of_undeclared_constants_are_ignored_with_a_warning() {
     let body = "CONSTANT Server\nVARIABLE x\nSize == 5\nInit == x \\in Server\nNext == x' = Size";
@@ -241,8 +303,10 @@ fn values_of_undeclared_constants_are_ignored_with_a_warning() {
         body,
         "CONSTANTS\n a = 1\n b = 2\n Server = {a, b}\n Size = 3\nINIT Init NEXT Next",
     );
+
     assert_eq!(format!("{:?}", super::initial(&spec)), "[[a], [b]]");
     assert_eq!(successors(&spec, &super::initial(&spec)[0]), ["Next [3]"]);
+
     let [warning] = spec.warnings() else {
         panic!("{:?}", spec.warnings())
     };
@@ -255,6 +319,7 @@ fn values_of_undeclared_constants_are_ignored_with_a_warning() {
         1,
         "other commands reject them"
     );
+
     let typo = super::spec(body, "CONSTANTS Server = {} Sizes = 3");
     assert_eq!(typo.warnings()[0].notes, ["did you mean `Size`?"]);
 }
@@ -267,13 +332,16 @@ fn a_configuration_can_be_in_the_file_of_a_module() {
         let files = crate::loader::Memory::new(vec![("M.tla".to_owned(), text.to_owned())]);
         crate::Spec::load(&files, "M.tla", "M.tla")
     };
+
     let spec = load(module).unwrap_or_else(|error| panic!("{}", error.render()));
     assert_eq!(format!("{:?}", super::initial(&spec)), "[[1]]");
+
     let wrong = load(&module.replace("NEXT Next", "NEXT Nxt"))
         .err()
         .unwrap()
         .render();
     assert!(wrong.contains("M.tla:8:6"), "{wrong}");
+
     let missing = load(&module.replace("CONFIG", "NO"))
         .err()
         .unwrap()
@@ -287,8 +355,13 @@ fn a_configuration_can_be_in_the_file_of_a_module() {
 /// The parts of a specification may be arguments, or behind names and LETs.
 #[test]
 fn specifications_are_found_behind_definitions() {
-    let body = "VARIABLE x\nInit == x = 0\nNext(n) == x' = n\nId(a) == a\nApply(Op(_), a) == Op(a)\n\
+    let body = "VARIABLE x\n\
+        Init == x = 0\n\
+        Next(n) == x' = n\n\
+        Id(a) == a\n\
+        Apply(Op(_), a) == Op(a)\n\
         Plain == Init /\\ [][Next(1)]_x\n";
+
     for form in [
         r"Id(Plain)",
         r"LET id(a) == a IN id(Init /\ [][Next(1)]_x)",

@@ -26,7 +26,9 @@ fn endless_recursion_is_an_error() {
             "RECURSIVE F(_)\nF(n) == LET a == F(n + 1) IN a",
             "RECURSIVE F(_)\nF(n) == SelectSeq(<<n>>, LAMBDA x : F(x))",
             "f[n \\in Nat] == f[n + 1]\nF(n) == f[n]",
-            "RECURSIVE G(_, _)\nG(Op(_), n) == G(LAMBDA x : Op(x) + 1, Op(n))\nF(n) == G(LAMBDA x : x, n)",
+            "RECURSIVE G(_, _)\n\
+             G(Op(_), n) == G(LAMBDA x : Op(x) + 1, Op(n))\n\
+             F(n) == G(LAMBDA x : x, n)",
             "RECURSIVE F(_)\nF(n) == Append(<<>>, F(n + 1))[1].a[2]",
         ] {
             let error = value_with(definitions, "F(1)").unwrap_err();
@@ -45,6 +47,7 @@ fn endless_recursion_of_an_action_is_an_error() {
         let body = "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nRECURSIVE A(_)\n\
             A(n) == (n >= 0 /\\ A(n + 1)) \\/ x' = 1\nNext == A(0)";
         let spec = super::spec(body, "INIT Init\nNEXT Next");
+
         let state = State::new(vec![crate::value::Value::Int(0)]);
         let error = Evaluator::new(&spec)
             .successors(&spec, &state, &mut |_, _| {})
@@ -69,11 +72,13 @@ fn too_many_steps_are_an_error() {
     let body = "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\n\
         Next == x' = IF \\A a, b, c, d, e, f \\in 1..100 : a + b + x > 0 THEN 1 ELSE 2";
     let spec = super::spec(body, "INIT Init\nNEXT Next");
+
     let state = State::new(vec![crate::value::Value::Int(0)]);
     let limits = Limits {
         steps: 10_000,
         ..Limits::default()
     };
+
     let error = Evaluator::with_limits(&spec, limits)
         .successors(&spec, &state, &mut |_, _| {})
         .unwrap_err();
@@ -100,22 +105,25 @@ fn the_deepest_expressions_that_parse_evaluate_or_are_refused() {
     on_small_stack(|| {
         let chain = vec!["1"; 240].join(" + ");
         assert_eq!(value_with("", &chain).unwrap().to_string(), "240");
+
         let nested = format!(
             "{}1{}",
             "(IF TRUE THEN {".repeat(60),
             "} ELSE 0)".repeat(60)
         );
         assert!(value_with("", &nested).is_ok());
+
         let mut body = "D0(a) == a\n".to_owned();
         for n in 1..120 {
             body += &format!("D{n}(a) == ((((((((D{}(a) + 1)))))))) - 1\n", n - 1);
         }
         assert_eq!(value_with(&body, "D119(7)").unwrap().to_string(), "7");
+
         let long = vec!["x"; 480].join(" + ");
-        let _ = super::try_spec(
-            &format!("EXTENDS Naturals\nVARIABLE x\nInit == x = 1\nNext == x' = {long}"),
-            "INIT Init\nNEXT Next",
-        );
+        let body = format!("EXTENDS Naturals\nVARIABLE x\nInit == x = 1\nNext == x' = {long}");
+        if let Err(error) = super::try_spec(&body, "INIT Init\nNEXT Next") {
+            assert!(error.render().contains("deep"), "{error}");
+        }
     });
 }
 

@@ -1,6 +1,6 @@
 //! Error messages: about names and levels when a spec is loaded, and during evaluation.
 
-use super::{HEADLESS, load_errors, spec};
+use super::{TWO_VARIABLES, load_errors, spec};
 use crate::value::Value;
 use crate::{EvalError, Evaluator, Limits, State};
 
@@ -50,6 +50,7 @@ fn levels() {
 #[test]
 fn instances() {
     assert!(message("I == INSTANCE Naturals\nA == I!Foo").contains("does not define `Foo`"));
+
     let body = "---- MODULE In ----\nCONSTANT k\nD == k\n====\n";
     assert!(message(&format!("{body}I == INSTANCE In")).contains("without a value"));
     assert!(
@@ -60,6 +61,7 @@ fn instances() {
         message(&format!("{body}I == INSTANCE In WITH k <- 2\nA == I!E"))
             .contains("does not define `E`")
     );
+
     assert!(message("A == 1\nB == A!name").contains("there is no label `name`"));
     assert!(
         message("A == \\A i \\in {1} : lab :: i = 1")
@@ -92,7 +94,8 @@ fn names_of_megabytes_are_cut_in_messages() {
     );
 }
 
-/// The time to load a spec must be proportional to its length. With quadratic time, this test would take minutes.
+/// The time to load a spec must be proportional to its length. With quadratic time, this test would
+/// take minutes.
 #[test]
 fn long_specs_and_configurations_load_quickly() {
     let definitions: String = (0..30_000)
@@ -101,11 +104,13 @@ fn long_specs_and_configurations_load_quickly() {
     let models: Vec<String> = (0..30_000).map(|number| format!("m{number}")).collect();
     let body = format!("CONSTANT S\n{definitions}");
     super::spec(&body, &format!("CONSTANT S = {{{}}}", models.join(", ")));
+
     let name = vec!["A"; 30_000].join("!");
     assert!(
         load_errors(&body, &format!("CONSTANT S = 1 INVARIANT {name}"))
             .contains("is not known in the root module")
     );
+
     let unknown: String = (0..3_000)
         .map(|number| format!("Unknown{number} == Defintion{number}\n"))
         .collect();
@@ -113,6 +118,7 @@ fn long_specs_and_configurations_load_quickly() {
         .err()
         .unwrap()
         .render();
+
     assert_eq!(message.matches("error: name `Defintion").count(), 100);
     assert!(
         message.contains("did you mean `Definition")
@@ -126,7 +132,7 @@ fn at(x: i64) -> State {
 }
 
 fn evaluation_error(body: &str) -> (EvalError, String) {
-    let spec = spec(&format!("{HEADLESS}{body}"), "INIT Init\nNEXT Next");
+    let spec = spec(&format!("{TWO_VARIABLES}{body}"), "INIT Init\nNEXT Next");
     let state = State::new(vec![Value::Int(0), Value::Int(0)]);
     let error = Evaluator::new(&spec)
         .successors(&spec, &state, &mut |_, _| {})
@@ -144,8 +150,9 @@ fn a_variable_without_a_value_is_named_with_its_action() {
         error.message
     );
     assert_eq!(text, "Move");
+
     let spec = spec(
-        &format!("{HEADLESS}Half == x = 1\nNext == UNCHANGED <<x, y>>"),
+        &format!("{TWO_VARIABLES}Half == x = 1\nNext == UNCHANGED <<x, y>>"),
         "INIT Half\nNEXT Next",
     );
     let error = Evaluator::new(&spec).initial_states(&spec).unwrap_err();
@@ -179,7 +186,9 @@ fn errors_have_a_chain_of_calls() {
 #[test]
 fn the_chain_of_calls_includes_recursive_calls() {
     let (error, _) = evaluation_error(
-        "RECURSIVE F(_)\nF(n) == IF n = 0 THEN Head(<<>>) ELSE F(n - 1)\nNext == x' = F(x + 2) /\\ y' = 0",
+        "RECURSIVE F(_)\n\
+         F(n) == IF n = 0 THEN Head(<<>>) ELSE F(n - 1)\n\
+         Next == x' = F(x + 2) /\\ y' = 0",
     );
     let names: Vec<&str> = error.chain.iter().map(|(name, _)| &**name).collect();
     assert_eq!(names, ["F", "F", "F", "Next"]);
@@ -188,12 +197,14 @@ fn the_chain_of_calls_includes_recursive_calls() {
 #[test]
 fn an_evaluator_can_be_used_after_an_error() {
     let spec = spec(
-        &format!("{HEADLESS}Next == x' = 1 /\\ y' = 1 \\div x"),
+        &format!("{TWO_VARIABLES}Next == x' = 1 /\\ y' = 1 \\div x"),
         "INIT Init\nNEXT Next",
     );
     let mut evaluator = Evaluator::new(&spec);
     let at = |x| State::new(vec![Value::Int(x), Value::Int(0)]);
+
     assert!(evaluator.successors(&spec, &at(0), &mut |_, _| {}).is_err());
+
     let mut count = 0;
     evaluator
         .successors(&spec, &at(1), &mut |_, _| count += 1)
@@ -210,10 +221,12 @@ fn assertions_and_output() {
         "{}",
         error.message
     );
+
     let spec = spec(
-        &format!("{HEADLESS}Next == PrintT(<<\"at\", x>>) /\\ UNCHANGED <<x, y>>"),
+        &format!("{TWO_VARIABLES}Next == PrintT(<<\"at\", x>>) /\\ UNCHANGED <<x, y>>"),
         "INIT Init\nNEXT Next",
     );
+
     let mut evaluator = Evaluator::new(&spec);
     let state = State::new(vec![Value::Int(7), Value::Int(0)]);
     evaluator.successors(&spec, &state, &mut |_, _| {}).unwrap();
@@ -230,6 +243,7 @@ fn values_that_double_are_stopped() {
              Next == x' = Len(Grow({start}, 50 + x))\n"
         )
     };
+
     for (step, start) in [
         ("v \\o v", "<<1>>"),
         ("v \\o v", "\"a\""),
@@ -240,6 +254,7 @@ fn values_that_double_are_stopped() {
             steps: 1_000_000,
             ..Limits::default()
         };
+
         let error = Evaluator::with_limits(&spec, limits)
             .successors(&spec, &at(0), &mut |_, _| {})
             .unwrap_err();
@@ -253,8 +268,12 @@ fn values_that_double_are_stopped() {
 
 #[test]
 fn messages_do_not_grow_with_the_values_in_them() {
-    let body = "EXTENDS Naturals, Sequences\nVARIABLE x\nInit == x = 0\nNext == x' = [i \\in 1..(x + 50000) |-> i][0]\n";
+    let body = "EXTENDS Naturals, Sequences\n\
+        VARIABLE x\n\
+        Init == x = 0\n\
+        Next == x' = [i \\in 1..(x + 50000) |-> i][0]\n";
     let spec = spec(body, "INIT Init NEXT Next");
+
     let error = Evaluator::new(&spec)
         .successors(&spec, &at(0), &mut |_, _| {})
         .unwrap_err();

@@ -3,10 +3,20 @@
 use super::spec;
 use crate::checker::{CheckLimits, CheckResult, Limit, Verdict, check};
 
-const COUNTER: &str = "EXTENDS Naturals\nCONSTANT N\nVARIABLES x, y\nInit == x = 0 /\\ y = 0\n\
-    Next == \\/ x < N /\\ x' = x + 1 /\\ y' \\in 0..1\n        \\/ x = N /\\ UNCHANGED <<x, y>>\n\
-    Stuck == x < N /\\ x' = x + 1 /\\ y' = 0\nSmall == x < 3\nLow == x <= 2\nOnlyX == x\nBad == 1 \\div (2 - x) >= 0\n\
-    True == TRUE\nFalls == x' > x\nASSUME N > 0\n";
+const COUNTER: &str = "EXTENDS Naturals\n\
+    CONSTANT N\n\
+    VARIABLES x, y\n\
+    Init == x = 0 /\\ y = 0\n\
+    Next == \\/ x < N /\\ x' = x + 1 /\\ y' \\in 0..1\n        \
+    \\/ x = N /\\ UNCHANGED <<x, y>>\n\
+    Stuck == x < N /\\ x' = x + 1 /\\ y' = 0\n\
+    Small == x < 3\n\
+    Low == x <= 2\n\
+    OnlyX == x\n\
+    Bad == 1 \\div (2 - x) >= 0\n\
+    True == TRUE\n\
+    Falls == x' > x\n\
+    ASSUME N > 0\n";
 
 fn run(config: &str, limits: CheckLimits) -> CheckResult {
     check(&spec(COUNTER, &format!("CONSTANT N = 4\n{config}")), limits)
@@ -33,8 +43,10 @@ fn all_states_are_counted() {
 fn views_constraints_and_action_constraints() {
     let found = run("INIT Init NEXT Next VIEW OnlyX", CheckLimits::default());
     assert_eq!(counts(&found), (1 + 4 * 2 + 1, 5, 5, 0));
+
     let found = run("INIT Init NEXT Next CONSTRAINT Low", CheckLimits::default());
     assert_eq!(counts(&found), (1 + 2 + 2 * 4, 5, 3, 0));
+
     let found = run(
         "INIT Init NEXT Next ACTION_CONSTRAINT Falls",
         CheckLimits::default(),
@@ -51,6 +63,7 @@ fn a_violated_invariant_comes_with_a_shortest_path() {
     let Verdict::Invariant { name, path } = &found.verdict else {
         panic!("{:?}", found.verdict)
     };
+
     assert_eq!(&**name, "Small");
     let xs: Vec<String> = path
         .iter()
@@ -79,6 +92,7 @@ fn a_state_without_successors_is_a_deadlock_if_that_counts() {
         panic!("{:?}", found.verdict)
     };
     assert_eq!(path.len(), 5);
+
     let found = run(
         "INIT Init NEXT Stuck",
         CheckLimits {
@@ -97,6 +111,7 @@ fn faults_limits_and_assumptions_end_it() {
     };
     assert!(error.message.contains("\\div 0"), "{}", error.message);
     assert_eq!(path.len(), 3);
+
     let few = CheckLimits {
         states: 3,
         ..CheckLimits::default()
@@ -105,6 +120,7 @@ fn faults_limits_and_assumptions_end_it() {
         run("INIT Init NEXT Next", few).verdict,
         Verdict::LimitReached(Limit::States)
     ));
+
     let shallow = CheckLimits {
         depth: 2,
         ..CheckLimits::default()
@@ -113,23 +129,35 @@ fn faults_limits_and_assumptions_end_it() {
         run("INIT Init NEXT Next", shallow).verdict,
         Verdict::LimitReached(Limit::Depth)
     ));
+
     let wrong = spec(COUNTER, "CONSTANT N = 0\nINIT Init NEXT Next");
     assert!(matches!(
         check(&wrong, CheckLimits::default()).verdict,
         Verdict::Assumption { index: 0 }
     ));
+
     let nothing = run("", CheckLimits::default());
     assert!(matches!(nothing.verdict, Verdict::Ok));
 }
 
-const TEMPORAL: &str = "EXTENDS Naturals\nVARIABLES x, y\nvars == <<x, y>>\n\
+const TEMPORAL: &str = "EXTENDS Naturals\n\
+    VARIABLES x, y\n\
+    vars == <<x, y>>\n\
     Next(k) == x < 4 /\\ x' = x + k /\\ UNCHANGED y\n\
-    Spec == LET Start == x = 0\n            Step(k) == Next(k)\n            Fair == WF_vars(Step(1))\n        \
-            IN Start /\\ y = 0 /\\ [][Step(1)]_vars /\\ Fair\n\
-    Until(k) == x = 0 /\\ y = 0 /\\ [][Next(k)]_vars\nTwos == Until(2)\n\
-    Box(p) == []p\nBelow(n) == LET Less == x < n IN Less /\\ Box(Less)\nBelow5 == Below(5)\nBelow3 == Below(3)\n\
-    Stepwise == LET Up(n) == [][x' <= n]_vars IN y = 0 /\\ Up(2)\nNested == [](x < 9 /\\ [](x < 2))\n\
-    Held == LET Zero == y = 0 IN [](Zero /\\ LET Sum(a) == a + y IN Sum(x) < 5)\nThen == x = 0 => [](x < 2)\n";
+    Spec == LET Start == x = 0\n            \
+    Step(k) == Next(k)\n            \
+    Fair == WF_vars(Step(1))\n        \
+    IN Start /\\ y = 0 /\\ [][Step(1)]_vars /\\ Fair\n\
+    Until(k) == x = 0 /\\ y = 0 /\\ [][Next(k)]_vars\n\
+    Twos == Until(2)\n\
+    Box(p) == []p\n\
+    Below(n) == LET Less == x < n IN Less /\\ Box(Less)\n\
+    Below5 == Below(5)\n\
+    Below3 == Below(3)\n\
+    Stepwise == LET Up(n) == [][x' <= n]_vars IN y = 0 /\\ Up(2)\n\
+    Nested == [](x < 9 /\\ [](x < 2))\n\
+    Held == LET Zero == y = 0 IN [](Zero /\\ LET Sum(a) == a + y IN Sum(x) < 5)\n\
+    Then == x = 0 => [](x < 2)\n";
 
 #[test]
 fn temporal_formulas_may_stand_in_let_and_take_arguments() {
@@ -142,6 +170,7 @@ fn temporal_formulas_may_stand_in_let_and_take_arguments() {
             },
         )
     };
+
     for (specification, distinct) in [("Spec", 5), ("Twos", 3)] {
         let found = explored(&format!(
             "SPECIFICATION {specification} PROPERTIES Below5 Held"
@@ -149,6 +178,7 @@ fn temporal_formulas_may_stand_in_let_and_take_arguments() {
         assert!(matches!(found.verdict, Verdict::Ok), "{:?}", found.verdict);
         assert_eq!(found.distinct, distinct);
     }
+
     for (property, length) in [("Below3", 4), ("Stepwise", 4), ("Nested", 3)] {
         let found = explored(&format!("SPECIFICATION Spec PROPERTY {property}"));
         let Verdict::Property { name, path } = &found.verdict else {
@@ -156,6 +186,7 @@ fn temporal_formulas_may_stand_in_let_and_take_arguments() {
         };
         assert_eq!((&**name, path.len()), (property, length));
     }
+
     let refused = spec(TEMPORAL, "SPECIFICATION Spec PROPERTY Then");
     assert_eq!(refused.properties().liveness.len(), 1);
 }

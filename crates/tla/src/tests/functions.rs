@@ -16,6 +16,7 @@ fn recursive_operators_take_operators() {
           ELSE LET x == CHOOSE x \\in S : TRUE IN Op(x, Fold(Op, base, S \\ {x}))\n\
         Plus(a, b) == a + b\n\
         Scaled(k, S) == Fold(LAMBDA a, b : k * a + b, 0, S)";
+
     assert_eq!(get(definitions, "Fold(Plus, 0, 1..10)"), "55");
     assert_eq!(get(definitions, "Fold(+, 0, 1..10)"), "55");
     assert_eq!(
@@ -33,8 +34,10 @@ fn recursive_operators_take_operators() {
 
 #[test]
 fn mutual_recursion() {
-    let definitions = "RECURSIVE Even(_)\nRECURSIVE Odd(_)\n\
-        Even(n) == IF n = 0 THEN TRUE ELSE Odd(n - 1)\nOdd(n) == IF n = 0 THEN FALSE ELSE Even(n - 1)";
+    let definitions = "RECURSIVE Even(_)\n\
+        RECURSIVE Odd(_)\n\
+        Even(n) == IF n = 0 THEN TRUE ELSE Odd(n - 1)\n\
+        Odd(n) == IF n = 0 THEN FALSE ELSE Even(n - 1)";
     assert_eq!(
         get(definitions, "<<Even(10), Odd(7), Even(3)>>"),
         "<<TRUE, TRUE, FALSE>>"
@@ -47,6 +50,7 @@ fn recursive_functions() {
         gcd[a \\in 0..20, b \\in 0..20] == IF b = 0 THEN a ELSE gcd[b, a % b]\n\
         double[n \\in Nat] == 2 * n\n\
         table[n \\in 0..5] == IF n = 0 THEN 0 ELSE table[n - 1] + n";
+
     assert_eq!(
         get(definitions, "fib[40]"),
         "102334155",
@@ -59,6 +63,7 @@ fn recursive_functions() {
         "(0 :> 0 @@ 1 :> 1 @@ 2 :> 3 @@ 3 :> 6 @@ 4 :> 10 @@ 5 :> 15)"
     );
     assert_eq!(get("", "[n \\in Nat |-> n + 1][4]"), "5");
+
     let error = value_with(definitions, "fib[-1]").unwrap_err();
     assert!(
         error.message.contains("not in the domain"),
@@ -86,9 +91,11 @@ fn functions_of_the_state_are_not_mistaken_for_constants() {
     let spec_text = "EXTENDS Naturals\nVARIABLE x\nInit == x = 3\nNext == x' = x + 1\n\
         up[n \\in 0..5] == IF n = 0 THEN x ELSE up[n - 1] + x\nR == up[2]\n\
         RECURSIVE Mul(_)\nMul(n) == IF n = 0 THEN 0 ELSE x + Mul(n - 1)\nQ == Mul(4)";
+
     let mut spec = spec(spec_text, "INIT Init\nNEXT Next");
     let (r, q) = (spec.expression("R").unwrap(), spec.expression("Q").unwrap());
     assert_eq!(spec.reads(r), [0]);
+
     let mut evaluator = Evaluator::new(&spec);
     for x in [3_i64, 5] {
         let state = State::new(vec![crate::value::Value::Int(x)]);
@@ -131,6 +138,7 @@ fn too_large_sets_and_functions_are_not_built_completely() {
         let wanted = format!("{what} would have more than 1000000 elements, which is the limit");
         assert_eq!(message, wanted, "{expr}");
     }
+
     assert_eq!(
         super::value_with("", "Cardinality({i : i \\in 1..1000000})")
             .unwrap()

@@ -6,8 +6,17 @@ use crate::{Evaluator, Spec, State};
 
 const COUNTER: (&str, &str) = (
     "Counter.tla",
-    "---- MODULE Counter ----\nEXTENDS Naturals\nCONSTANT Top\nVARIABLE c\n\
-     LOCAL Step == 1\nInit == c = 0\nUp == c < Top /\\ c' = c + Step\nNext == Up\nSmall == c <= Top\nPlus(n) == c + n\n====\n",
+    "---- MODULE Counter ----\n\
+     EXTENDS Naturals\n\
+     CONSTANT Top\n\
+     VARIABLE c\n\
+     LOCAL Step == 1\n\
+     Init == c = 0\n\
+     Up == c < Top /\\ c' = c + Step\n\
+     Next == Up\n\
+     Small == c <= Top\n\
+     Plus(n) == c + n\n\
+     ====\n",
 );
 
 fn value(spec: &mut Spec, name: &str, state: &[i64]) -> String {
@@ -37,6 +46,7 @@ fn extended_modules_share_their_declarations() {
             "---- MODULE C ----\nEXTENDS A\nRight == Base * 3\n====\n",
         ),
     ];
+
     let mut spec = spec_of("EXTENDS B, C\nR == Left + Right", "", &diamond);
     assert_eq!(spec.variables().len(), 1);
     assert_eq!(value(&mut spec, "R", &[1]), "10");
@@ -44,20 +54,19 @@ fn extended_modules_share_their_declarations() {
 
 #[test]
 fn a_named_instance_substitutes() {
-    let body = "EXTENDS Naturals\nVARIABLES a, b\nC1 == INSTANCE Counter WITH c <- a, Top <- 2\n\
-        C2 == INSTANCE Counter WITH c <- b, Top <- 3 + 4\nInit == C1!Init /\\ C2!Init\n\
-        Next == (C1!Next /\\ UNCHANGED b) \\/ (C2!Up /\\ UNCHANGED a)\nR == C1!Plus(1) + C2!Plus(10)\nS == C1!Small /\\ C2!Small";
+    let body = "EXTENDS Naturals\n\
+        VARIABLES a, b\n\
+        C1 == INSTANCE Counter WITH c <- a, Top <- 2\n\
+        C2 == INSTANCE Counter WITH c <- b, Top <- 3 + 4\n\
+        Init == C1!Init /\\ C2!Init\n\
+        Next == (C1!Next /\\ UNCHANGED b) \\/ (C2!Up /\\ UNCHANGED a)\n\
+        R == C1!Plus(1) + C2!Plus(10)\n\
+        S == C1!Small /\\ C2!Small";
     let mut spec = spec_of(body, "INIT Init\nNEXT Next\nINVARIANT S", &[COUNTER]);
     assert_eq!(super::initial(&spec).len(), 1);
+
     let at = |a, b| State::new(vec![Value::Int(a), Value::Int(b)]);
-    assert_eq!(
-        successors(&spec, &at(0, 0)),
-        ["Next [1, 0]", "Next [0, 1]"]
-            .map(str::to_owned)
-            .into_iter()
-            .rev()
-            .collect::<Vec<_>>()
-    );
+    assert_eq!(successors(&spec, &at(0, 0)), ["Next [0, 1]", "Next [1, 0]"]);
     assert_eq!(successors(&spec, &at(2, 7)).len(), 0);
     assert_eq!(value(&mut spec, "R", &[1, 2]), "14");
 }
@@ -69,6 +78,7 @@ fn a_parameterised_instance() {
     let mut spec = spec_of(body, "", &[COUNTER]);
     let state = State::new(vec![Value::seq(vec![Value::Int(1), Value::Int(9)])]);
     let (r, q) = (spec.expression("R").unwrap(), spec.expression("Q").unwrap());
+
     let mut evaluator = Evaluator::new(&spec);
     assert_eq!(
         evaluator.eval(&spec, r, &state).unwrap().to_string(),
@@ -85,6 +95,7 @@ fn implicit_substitution_and_plain_instance() {
     let body = "EXTENDS Naturals\nVARIABLE c\nTop == 3\nINSTANCE Counter\nR == Plus(Top)";
     let mut spec = spec_of(body, "", &[COUNTER]);
     assert_eq!(value(&mut spec, "R", &[4]), "7");
+
     let up = spec.action("Up").unwrap();
     let mut out = Vec::new();
     Evaluator::new(&spec)
@@ -97,26 +108,44 @@ fn implicit_substitution_and_plain_instance() {
 fn instances_of_instances() {
     let middle = (
         "Middle.tla",
-        "---- MODULE Middle ----\nEXTENDS Naturals\nVARIABLE m\nIn(k) == INSTANCE Counter WITH c <- m * k, Top <- k\nTwo == In(2)!Plus(0)\n====\n",
+        "---- MODULE Middle ----\n\
+         EXTENDS Naturals\n\
+         VARIABLE m\n\
+         In(k) == INSTANCE Counter WITH c <- m * k, Top <- k\n\
+         Two == In(2)!Plus(0)\n\
+         ====\n",
     );
-    let body = "EXTENDS Naturals\nVARIABLE v\nM1 == INSTANCE Middle WITH m <- v + 1\nR == <<M1!Two, M1!In(10)!Plus(1)>>";
+    let body = "EXTENDS Naturals\n\
+        VARIABLE v\n\
+        M1 == INSTANCE Middle WITH m <- v + 1\n\
+        R == <<M1!Two, M1!In(10)!Plus(1)>>";
     let mut spec = spec_of(body, "", &[COUNTER, middle]);
     assert_eq!(value(&mut spec, "R", &[4]), "<<10, 51>>");
 }
 
 #[test]
 fn an_inner_module_and_an_instance_in_a_let() {
-    let body = "EXTENDS Naturals\nVARIABLE v\n---- MODULE Inner ----\nCONSTANT k\nScaled == v * k\n====\n\
-        Times(n) == LET I == INSTANCE Inner WITH k <- n IN I!Scaled\nR == Times(3) + Times(v)";
+    let body = "EXTENDS Naturals\n\
+        VARIABLE v\n\
+        ---- MODULE Inner ----\n\
+        CONSTANT k\n\
+        Scaled == v * k\n\
+        ====\n\
+        Times(n) == LET I == INSTANCE Inner WITH k <- n IN I!Scaled\n\
+        R == Times(3) + Times(v)";
     let mut spec = spec_of(body, "", &[]);
     assert_eq!(value(&mut spec, "R", &[2]), "10");
 }
 
 #[test]
 fn primes_go_through_substitutions() {
-    let body = "EXTENDS Naturals\nVARIABLES a, b\nI == INSTANCE Counter WITH c <- a + b, Top <- 10\n\
-        Init == a = 0 /\\ b = 0\nNext == a' = a + 1 /\\ b' = b /\\ I!Up";
+    let body = "EXTENDS Naturals\n\
+        VARIABLES a, b\n\
+        I == INSTANCE Counter WITH c <- a + b, Top <- 10\n\
+        Init == a = 0 /\\ b = 0\n\
+        Next == a' = a + 1 /\\ b' = b /\\ I!Up";
     let spec = spec_of(body, "INIT Init\nNEXT Next", &[COUNTER]);
+
     let at = |a, b| State::new(vec![Value::Int(a), Value::Int(b)]);
     assert_eq!(
         successors(&spec, &at(3, 3)),
@@ -133,7 +162,8 @@ fn local_definitions_stay_inside() {
     assert!(error.diagnostics[0].message.contains("`Step`"));
 }
 
-/// Like SANY, the parser accepts a variable for a constant only if the module contains nothing but constant operators.
+/// Like SANY, the parser accepts a variable for a constant only if the module contains nothing but
+/// constant operators.
 #[test]
 fn substitutions_must_have_the_right_level() {
     let plain = (
@@ -145,6 +175,7 @@ fn substitutions_must_have_the_right_level() {
         "---- MODULE Boxes ----\nCONSTANT k\nAlways == [](k = 1)\n====\n",
     );
     let files = [COUNTER, plain, boxes];
+
     for (body, place, why) in [
         (
             "I == INSTANCE Counter WITH c <- v, Top <- v",
@@ -181,6 +212,7 @@ fn substitutions_must_have_the_right_level() {
         let error = Spec::load(&sources, "M.tla", "M.cfg")
             .err()
             .unwrap_or_else(|| panic!("{body} is taken"));
+
         let message = error.render();
         assert!(
             message.contains(place) && message.contains(&format!("the substitution for {why}")),
@@ -188,16 +220,25 @@ fn substitutions_must_have_the_right_level() {
         );
         assert_eq!(error.diagnostics.len(), 1, "{message}");
     }
-    let body = "VARIABLE v\nI == INSTANCE Plain WITH k <- v\nJ(p) == INSTANCE Counter WITH c <- p, Top <- 3\n\
+
+    let body = "VARIABLE v\n\
+        I == INSTANCE Plain WITH k <- v\n\
+        J(p) == INSTANCE Counter WITH c <- p, Top <- 3\n\
         R == I!Twice + J(v)!Plus(1)";
     let mut spec = spec_of(&format!("EXTENDS Naturals\n{body}"), "", &files);
     assert_eq!(value(&mut spec, "R", &[4]), "13");
 }
 
-/// A replaced definition is also replaced where an instance of its module uses it, but not where the instance names it.
+/// A replaced definition is also replaced where an instance of its module uses it, but not where
+/// the instance names it.
 #[test]
 fn replacements_hold_inside_of_instances() {
-    let base = "---- MODULE Base ----\nEXTENDS Naturals\nCONSTANT k\nStart == k\nTwice == Start + Start\n====\n";
+    let base = "---- MODULE Base ----\n\
+        EXTENDS Naturals\n\
+        CONSTANT k\n\
+        Start == k\n\
+        Twice == Start + Start\n\
+        ====\n";
     let body = "EXTENDS Naturals, Base\nB == INSTANCE Base\nOther == 10 + B!Start\n";
     let body = format!("{body}Named == B!Start\nInside == B!Twice");
     let spec = super::spec_of(
@@ -205,22 +246,29 @@ fn replacements_hold_inside_of_instances() {
         "CONSTANT k = 1\nCONSTANT Start <- Other",
         &[("Base.tla", base)],
     );
+
     let values = ["Start", "Twice", "Named", "Inside"]
         .map(|name| spec.constant(name).map(|value| value.to_string()));
-    assert_eq!(
-        values.map(Option::unwrap_or_default),
-        ["11", "22", "1", "22"]
-    );
+    assert_eq!(values.map(Option::unwrap), ["11", "22", "1", "22"]);
 }
 
-/// In `ENABLED A`, the primed variables of an instance are variables of their own, whatever is substituted for them.
+/// In `ENABLED A`, the primed variables of an instance are variables of their own, whatever is
+/// substituted for them.
 #[test]
 fn enabled_in_an_instance_is_about_its_own_variables() {
-    let inner = "---- MODULE In ----\nEXTENDS Naturals\nVARIABLES x, y\nvars == <<x, y>>\n\
-        Step == x' = x + 1 /\\ UNCHANGED y\nF == ENABLED (x' = 0 /\\ y' = 1)\nG == ENABLED (x # y /\\ Step)\n\
-        H == ENABLED <<Step>>_vars\nK == ENABLED (UNCHANGED vars /\\ x' = 7)\n====\n";
+    let inner = "---- MODULE In ----\n\
+        EXTENDS Naturals\n\
+        VARIABLES x, y\n\
+        vars == <<x, y>>\n\
+        Step == x' = x + 1 /\\ UNCHANGED y\n\
+        F == ENABLED (x' = 0 /\\ y' = 1)\n\
+        G == ENABLED (x # y /\\ Step)\n\
+        H == ENABLED <<Step>>_vars\n\
+        K == ENABLED (UNCHANGED vars /\\ x' = 7)\n\
+        ====\n";
     let body = "EXTENDS Naturals\nVARIABLE z\nI == INSTANCE In WITH x <- z * 2, y <- z\n\
         J == INSTANCE In WITH x <- z, y <- z\nR == <<I!F, I!G, I!H, I!K, J!F, J!G, J!H>>";
+
     let mut spec = spec_of(body, "", &[("In.tla", inner)]);
     assert_eq!(
         value(&mut spec, "R", &[3]),

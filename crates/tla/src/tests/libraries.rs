@@ -7,7 +7,7 @@ use crate::value::Value;
 use crate::{EvalError, Evaluator, State};
 
 /// Evaluates an expression in a spec that extends `modules` and can load the modules in `others`.
-fn value_in(
+pub(super) fn value_in(
     modules: &str,
     definitions: &str,
     expr: &str,
@@ -22,7 +22,7 @@ fn value_in(
 }
 
 #[track_caller]
-fn check(modules: &str, cases: &[(&str, &str)]) {
+pub(super) fn check(modules: &str, cases: &[(&str, &str)]) {
     for (expr, expected) in cases {
         match value_in(modules, "", expr, &[]) {
             Ok(value) => assert_eq!(value.to_string(), *expected, "{expr}"),
@@ -84,11 +84,13 @@ fn finite_sets() {
             ("Quantify(1..9, LAMBDA n : n % 2 = 0)", "4"),
             ("kSubset(2, 1..3)", "{{1, 2}, {1, 3}, {2, 3}}"),
             ("<<kSubset(0, {1}), kSubset(2, {1})>>", "<<{{}}, {}>>"),
+            ("kSubset(2^62, {1})", "{}"),
             ("<<Max({3, 9, -1}), Min({3, 9, -1})>>", "<<9, -1>>"),
             ("Choices({{1, 2}, {2, 3}})", "{{2}, {1, 2}, {1, 3}, {2, 3}}"),
             ("ChooseUnique({2, 3, 4, 5}, LAMBDA x : x % 3 = 1)", "4"),
         ],
     );
+
     assert!(
         value_in("FiniteSetsExt", "", "Max({})", &[])
             .unwrap_err()
@@ -134,7 +136,8 @@ fn sequences() {
                 "<<<<1, 2>>, 3>>",
             ),
             (
-                "<<IsPrefix(<<1>>, <<1, 2>>), IsSuffix(<<1>>, <<1, 2>>), IsStrictPrefix(<<1>>, <<1>>)>>",
+                "<<IsPrefix(<<1>>, <<1, 2>>), IsSuffix(<<1>>, <<1, 2>>), IsStrictPrefix(<<1>>, \
+                 <<1>>)>>",
                 "<<TRUE, FALSE, FALSE>>",
             ),
             (
@@ -207,7 +210,8 @@ fn bags_bits_and_numbers() {
             ),
             ("Add(Half(One), Half(Half(One)))", "[den |-> 4, num |-> 3]"),
             (
-                "<<PrettyPrint(Zero), PrettyPrint(Half(One)), IsDyadicRational([den |-> 6, num |-> 1])>>",
+                "<<PrettyPrint(Zero), PrettyPrint(Half(One)), IsDyadicRational([den |-> 6, num \
+                 |-> 1])>>",
                 "<<\"0\", \"1/2\", FALSE>>",
             ),
         ],
@@ -218,6 +222,7 @@ fn bags_bits_and_numbers() {
 fn graphs_and_relations() {
     let graph = "[node |-> 1..4, edge |-> {<<1, 2>>, <<2, 3>>, <<3, 1>>, <<4, 1>>}]";
     let definitions = format!("G == {graph}");
+
     for (expr, expected) in [
         (
             "<<IsDirectedGraph(G), HasCycle(G), IsStronglyConnected(G)>>",
@@ -266,6 +271,7 @@ fn graphs_and_relations() {
             .unwrap_or_else(|error| panic!("{expr}: {error}"));
         assert_eq!(value.to_string(), expected, "{expr}");
     }
+
     let undirected = "[node |-> 1..4, edge |-> {{1, 2}, {2, 3}}]";
     check(
         "UndirectedGraphs, Integers",
@@ -297,6 +303,7 @@ fn logs_and_texts() {
         line("1", "<<2, 0>>"),
         line("2", "<<2, 1>>"),
     );
+
     let order = "CausalOrder(log, LAMBDA l : l.vc, LAMBDA l : l.node, LAMBDA c : DOMAIN c)";
     let definitions = format!("log == <<{third}, {second}, {first}>>");
     let sorted = value_in("VectorClocks", &definitions, order, &[]).unwrap();
@@ -311,6 +318,7 @@ fn logs_and_texts() {
         .unwrap()
         .to_string()
     );
+
     check(
         "Json, IOUtils, TLCExt, Integers",
         &[
@@ -327,6 +335,7 @@ fn logs_and_texts() {
             ),
         ],
     );
+
     let error = value_in("Json", "", "JsonDeserialize(\"f\")", &[]).unwrap_err();
     assert!(
         error
@@ -334,6 +343,7 @@ fn logs_and_texts() {
             .contains("this command does not allow a spec to read files"),
         "{error}"
     );
+
     for refused in ["IOEnv", "IOExec(<<\"ls\">>)", "ndJsonSerialize(\"f\", 1)"] {
         let error = value_in("Json, IOUtils", "", refused, &[]).unwrap_err();
         assert!(
@@ -391,6 +401,7 @@ fn natives_agree_with_their_definitions() {
         ("Bitwise", "Not", &["0", "10"]),
         ("Combinatorics", "choose", &["6, 2", "3, 0"]),
     ];
+
     for (module, operator, arguments) in pairs {
         let text = text(module).unwrap().replacen(module, "Copy", 1);
         let copy = [("Copy.tla", text.as_str())];
@@ -399,6 +410,7 @@ fn natives_agree_with_their_definitions() {
                 "&" | "^^" => arguments.replace(", ", &format!(" {operator} ")),
                 _ => format!("{operator}({arguments})"),
             };
+
             let native = value_in(&format!("{module}, Integers"), "", &call, &[]).unwrap();
             let defined = value_in("Copy, Integers", "", &call, &copy).unwrap();
             assert_eq!(native, defined, "{module}: {call}");
@@ -428,6 +440,7 @@ fn operators_of_indirectly_extended_modules_can_be_redefined() {
             .to_string(),
         "3"
     );
+
     let own = "Max(S) == 77\nRange(a, b) == a..b\n";
     assert_eq!(
         value_in(
@@ -440,6 +453,7 @@ fn operators_of_indirectly_extended_modules_can_be_redefined() {
         .to_string(),
         "<<77, {1, 2}, 5>>"
     );
+
     // A module cannot redefine an operator of the module that it extends directly.
     assert!(
         try_spec("EXTENDS SequencesExt\nLast(s) == 1", "")

@@ -1,6 +1,7 @@
 //! Tests that load whole specs and evaluate them.
 
 mod actions;
+mod apalache;
 mod configuration;
 mod depth;
 mod errors;
@@ -9,7 +10,8 @@ mod functions;
 mod instances;
 mod libraries;
 mod mutations;
-mod operators;
+mod replacements;
+mod traces;
 mod traces;
 mod workers;
 
@@ -58,7 +60,7 @@ fn load_errors(body: &str, config: &str) -> String {
 }
 
 /// The beginning of a module with two variables and their initial values.
-const HEADLESS: &str =
+const TWO_VARIABLES: &str =
     "EXTENDS Naturals, Sequences, TLC\nVARIABLES x, y\nInit == x = 0 /\\ y = 0\n";
 
 const STANDARD: &str = "EXTENDS Integers, Sequences, FiniteSets, TLC, Bags\n";

@@ -59,6 +59,7 @@ fn pieces(text: &str) -> Vec<&str> {
             c.is_alphanumeric() == first.is_alphanumeric()
                 && c.is_whitespace() == first.is_whitespace()
         };
+
         let end = rest.find(|c| !same(c)).unwrap_or(rest.len());
         let (piece, after) = rest.split_at(end);
         pieces.push(piece);
@@ -70,7 +71,8 @@ fn pieces(text: &str) -> Vec<&str> {
 fn mutated(text: &str, random: &mut Random) -> String {
     let mut pieces = pieces(text);
     for _ in 0..=random.below(3) {
-        let (at, other) = (random.below(pieces.len()), random.below(pieces.len()));
+        let at = random.below(pieces.len());
+        let other = random.below(pieces.len());
         match random.below(4) {
             0 => drop(pieces.remove(at)),
             1 => pieces.swap(at, other),
@@ -85,6 +87,7 @@ fn run(body: &str, config: &str) -> bool {
     let Ok(spec) = Spec::load(&files(body, config, &[]), "M.tla", "M.cfg") else {
         return false;
     };
+
     let evaluation = Limits {
         steps: 100_000,
         ..Limits::default()
@@ -100,6 +103,7 @@ fn run(body: &str, config: &str) -> bool {
 #[test]
 fn nothing_panics() {
     assert!(run(BODY, CONFIG), "the spec without faults runs");
+
     let mut random = Random(20_261_130);
     let mut ran = 0;
     for round in 0..1_500 {
@@ -109,5 +113,6 @@ fn nothing_panics() {
         };
         ran += usize::from(run(&body, &config));
     }
+
     assert!(ran > 50, "only {ran} mutated specs ran");
 }

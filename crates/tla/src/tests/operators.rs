@@ -32,6 +32,7 @@ fn arithmetic_is_checked() {
         ("3..1", "{}"),
         ("-1", "-1"),
     ]);
+
     assert!(error("9223372036854775807 + 1").contains("does not fit into 64 bits"));
     assert!(error("1 \\div 0").contains("not defined"));
     assert!(error("1 + \"a\"").contains("a string \"a\""));
@@ -55,7 +56,8 @@ fn sets_and_quantifiers() {
         ("<<5, 4>> \\in [1..2 -> {n \\in Nat : n > 3}]", "TRUE"),
         ("<<5, 3>> \\in [1..2 -> {n \\in Nat : n > 3}]", "FALSE"),
         (
-            "[a |-> {4}, b |-> <<5>>] \\in [a : SUBSET {n \\in Nat : n > 3}, b : Seq({n \\in Nat : n > 4})]",
+            "[a |-> {4}, b |-> <<5>>] \\in [a : SUBSET {n \\in Nat : n > 3}, b : Seq({n \\in \
+             Nat : n > 4})]",
             "TRUE",
         ),
         ("<<1, 5>> \\in Nat \\X {n \\in Nat : n > 5}", "FALSE"),
@@ -71,6 +73,7 @@ fn sets_and_quantifiers() {
         ("BOOLEAN", "{FALSE, TRUE}"),
         ("\"a\" \\in STRING", "TRUE"),
     ]);
+
     assert!(error("\\E x \\in Nat : x > 3").contains("infinite"));
     assert!(error("CHOOSE x \\in 1..3 : x > 5").contains("no element"));
     assert!(error("CHOOSE x : x > 5").contains("a name without a set"));
@@ -113,6 +116,7 @@ fn functions_records_and_sequences() {
         ("ToString(<<1, \"a\">>)", "\"<<1, \\\"a\\\">>\""),
         ("[1..2 -> {7}] = {<<7, 7>>}", "TRUE"),
     ]);
+
     assert!(error("<<1>>[2]").contains("not an index"));
     assert!(error("[a |-> 1].b").contains("its fields are a"));
     assert!(error("Head(<<>>)").contains("empty"));
@@ -139,9 +143,12 @@ fn let_is_evaluated_only_if_used() {
 
 #[test]
 fn names_are_not_captured() {
-    let definitions = "F(x) == LET y == 10 IN x + y\nG(y) == F(y + 1)\nTwice(Op(_), x) == Op(Op(x))\n\
-                       Shift(n, S) == {x + n : x \\in S}";
+    let definitions = "F(x) == LET y == 10 IN x + y\n\
+        G(y) == F(y + 1)\n\
+        Twice(Op(_), x) == Op(Op(x))\n\
+        Shift(n, S) == {x + n : x \\in S}";
     let get = |expr: &str| value_with(definitions, expr).unwrap().to_string();
+
     assert_eq!(get("G(1)"), "12");
     assert_eq!(get("LET k == 5 IN Twice(LAMBDA a : a + k, 1)"), "11");
     assert_eq!(get("Twice(G, 1)"), "23");
@@ -174,6 +181,7 @@ fn unused_arguments_are_not_evaluated() {
 fn random_values_are_elements_of_their_set() {
     let definitions = "R == INSTANCE Randomization\nD == RandomElement(1..1000)\n";
     let get = |expr: &str| value_with(definitions, expr).unwrap().to_string();
+
     assert_eq!(
         get("RandomElement(1..6) \\in 1..6 /\\ RandomElement({7}) = 7"),
         "TRUE"
@@ -210,6 +218,7 @@ fn random_values_are_elements_of_their_set() {
 fn the_same_state_gives_the_same_random_values() {
     let body = "EXTENDS Naturals, TLC\nVARIABLE x\nInit == x = RandomElement(1..100000)\n\
         Next == x' = RandomElement(1..100000)";
+
     let walk = || {
         let spec = spec(body, "INIT Init\nNEXT Next");
         let mut evaluator = Evaluator::new(&spec);
@@ -224,6 +233,7 @@ fn the_same_state_gives_the_same_random_values() {
         }
         path
     };
+
     let path = walk();
     assert_eq!(path, walk());
     let different: crate::hash::Set<&State> = path.iter().collect();

@@ -1,4 +1,5 @@
-//! Trace specs: specs that read a log and search for a behaviour that explains it. The numbers of states are those of TLC.
+//! Trace specs: specs that read a log and search for a behaviour that explains it. The numbers of
+//! states are those of TLC.
 
 use super::*;
 use crate::checker::{LineCounter, TraceResult, TraceVerdict, check_trace};
@@ -28,22 +29,21 @@ const COUNTER: LineCounter = LineCounter {
     lines: 3,
 };
 
-fn check_log(test: &str, config: &str, log: &str) -> TraceResult {
-    check_counted(test, config, log, Some(COUNTER))
+fn check_log(config: &str, log: &str) -> TraceResult {
+    check_counted(config, log, Some(COUNTER))
 }
 
-fn check_counted(test: &str, config: &str, log: &str, counter: Option<LineCounter>) -> TraceResult {
-    let folder = std::env::temp_dir().join(format!("modelfuzz-tla-{test}-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).unwrap();
-    let path = folder.join("log.ndjson");
+fn check_counted(config: &str, log: &str, counter: Option<LineCounter>) -> TraceResult {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("log.ndjson");
     std::fs::write(&path, log).unwrap();
-    let inputs = Inputs::new(vec![folder.clone()]).with_variable("JSON", path.to_str().unwrap());
+
+    let inputs = Inputs::new(vec![path.clone()]).with_variable("JSON", path.to_str().unwrap());
     let loader = files(TRACE, &format!("SPECIFICATION Spec\n{config}"), &[]);
     let spec = Spec::load_with_inputs(&loader, "M.tla", "M.cfg", inputs)
         .unwrap_or_else(|error| panic!("{error}"));
-    let result = check_trace(&spec, counter, &|_| {});
-    std::fs::remove_dir_all(folder).unwrap();
-    result
+
+    check_trace(&spec, counter, &|_| {})
 }
 
 #[test]
@@ -54,7 +54,7 @@ fn one_behaviour_that_explains_the_log_is_enough() {
         "PROPERTY Queue",
         "POSTCONDITION Deep",
     ] {
-        let result = check_log("good", goal, GOOD);
+        let result = check_log(goal, GOOD);
         assert!(
             matches!(result.verdict, TraceVerdict::Accepted),
             "{goal}: {result:?}"
@@ -64,7 +64,8 @@ fn one_behaviour_that_explains_the_log_is_enough() {
             (18, 12, 6),
             "{goal}"
         );
-        let result = check_log("bad", goal, BAD);
+
+        let result = check_log(goal, BAD);
         let TraceVerdict::Incomplete { furthest, .. } = &result.verdict else {
             panic!("{goal}: {result:?}")
         };
@@ -83,7 +84,7 @@ fn one_behaviour_that_explains_the_log_is_enough() {
 
 #[test]
 fn a_spec_can_end_the_search() {
-    let result = check_log("exit", "CONSTRAINT Exit\nPROPERTY Reached", GOOD);
+    let result = check_log("CONSTRAINT Exit\nPROPERTY Reached", GOOD);
     assert!(
         matches!(result.verdict, TraceVerdict::Accepted),
         "{result:?}"
@@ -94,22 +95,22 @@ fn a_spec_can_end_the_search() {
 #[test]
 fn a_trace_spec_needs_a_goal_or_a_counter() {
     assert!(matches!(
-        check_counted("goal", "", GOOD, None).verdict,
+        check_counted("", GOOD, None).verdict,
         TraceVerdict::NoGoal
     ));
     assert!(matches!(
-        check_log("counted", "", GOOD).verdict,
+        check_log("", GOOD).verdict,
         TraceVerdict::Accepted
     ));
     assert!(matches!(
-        check_log("counted-bad", "", BAD).verdict,
+        check_log("", BAD).verdict,
         TraceVerdict::Incomplete { .. }
     ));
 }
 
 #[test]
 fn errors_in_a_log_name_its_line() {
-    let result = check_log("error", "PROPERTY Reached", "{\"sum\": 2}\n{\"sum\"\n");
+    let result = check_log("PROPERTY Reached", "{\"sum\": 2}\n{\"sum\"\n");
     let TraceVerdict::Stopped(crate::checker::Verdict::Error { error, .. }) = result.verdict else {
         panic!()
     };
@@ -125,7 +126,12 @@ fn errors_in_a_log_name_its_line() {
 /// A condition that does not depend on a bound name must not hide a step, whatever its place.
 #[test]
 fn early_conditions_change_no_result() {
-    let head = "EXTENDS Naturals\nVARIABLES x, y\nInit == x = 0 /\\ y = 0\nReady(n) == y < 1\nBig(a, b) == a > b\n";
+    let head = "EXTENDS Naturals\n\
+        VARIABLES x, y\n\
+        Init == x = 0 /\\ y = 0\n\
+        Ready(n) == y < 1\n\
+        Big(a, b) == a > b\n";
+
     for (body, steps) in [
         (
             "\\E n \\in 1..3 : n > 1 /\\ Ready(n) /\\ x' = n /\\ y' = y + 1",
@@ -151,6 +157,7 @@ fn early_conditions_change_no_result() {
         let spec = spec(&format!("{head}Next == {body}"), "INIT Init\nNEXT Next");
         let mut evaluator = Evaluator::new(&spec);
         let initial = evaluator.initial_states(&spec).unwrap();
+
         let mut found = 0;
         evaluator
             .successors(&spec, &initial[0], &mut |_, _| found += 1)
@@ -159,13 +166,16 @@ fn early_conditions_change_no_result() {
     }
 }
 
-/// The disjunct that was true for the last step is tried first. Its error must not hide that another one is true.
+/// The disjunct that was true for the last step is tried first. Its error must not hide that
+/// another one is true.
 #[test]
 fn an_error_in_a_disjunct_hides_no_other() {
     let body = "EXTENDS Naturals, Sequences\nVARIABLE x\nInit == x = <<1>>\nNext == x' = Tail(x)\n\
                 Step == x' = <<>> \\/ Head(x) = 1 \\/ x = <<2>>\nHolds == [][Step]_x";
     let spec = spec(body, "INIT Init\nNEXT Next\nPROPERTY Holds");
-    let (mut evaluator, property) = (Evaluator::new(&spec), spec.properties().steps[0].1);
+    let mut evaluator = Evaluator::new(&spec);
+    let property = spec.properties().steps[0].1;
+
     let state = |items: &[i64]| {
         State::new(vec![Value::seq(
             items.iter().map(|item| Value::Int(*item)).collect(),
@@ -176,6 +186,7 @@ fn an_error_in_a_disjunct_hides_no_other() {
             .eval_step(&spec, property, &state(before), &state(after))
             .map_err(|error| error.message)
     };
+
     assert_eq!(holds(&[1], &[3]), Ok(true));
     assert_eq!(holds(&[], &[]), Ok(true));
     assert!(holds(&[], &[3]).is_err());

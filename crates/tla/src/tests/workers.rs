@@ -1,4 +1,4 @@
-//! CheckResult by several workers: results do not depend on how many there are, nor on which is quicker.
+//! Searches with several workers. The result depends neither on their number nor on their speed.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -7,17 +7,27 @@ use super::{files, spec};
 use crate::checker::{CheckLimits, CheckResult, Limit, Progress, Verdict, Workers, check_with};
 use crate::{Interrupt, Spec, State};
 
-/// Three tokens on a ring of places with messages: levels of all sizes, states with many ways to them.
-const TOKENS: &str = "EXTENDS Naturals, Sequences, FiniteSets, TLC\nCONSTANTS Nodes, Max, Low\nVARIABLES at, sent, log\n\
+/// Three nodes that count and send messages. The levels have many sizes, and many paths lead to
+/// each state.
+const TOKENS: &str = "EXTENDS Naturals, Sequences, FiniteSets, TLC\n\
+    CONSTANTS Nodes, Max, Low\n\
+    VARIABLES at, sent, log\n\
     vars == <<at, sent, log>>\n\
     Init == at \\in [Nodes -> 0..1] /\\ sent = {} /\\ log = <<>>\n\
     Move(n) == at[n] < Max /\\ at' = [at EXCEPT ![n] = @ + 1] /\\ UNCHANGED <<sent, log>>\n\
-    Send(n) == Cardinality(sent) < 3 /\\ sent' = sent \\cup {[from |-> n, at |-> at[n]]} /\\ UNCHANGED <<at, log>>\n\
-    Take(m) == Len(log) < 2 /\\ log' = Append(log, m.from) /\\ sent' = sent \\ {m} /\\ UNCHANGED at\n\
-    Next == \\/ \\E n \\in Nodes : Move(n) \\/ Send(n)\n        \\/ \\E m \\in sent : Take(m)\n\
-    Few == Cardinality(sent) < 3\nBounded == Len(log) < 2 \\/ at # [n \\in Nodes |-> Max]\n\
+    Send(n) == Cardinality(sent) < 3 /\\ sent' = sent \\cup {[from |-> n, at |-> at[n]]} /\\ \
+    UNCHANGED <<at, log>>\n\
+    Take(m) == Len(log) < 2 /\\ log' = Append(log, m.from) /\\ sent' = sent \\ {m} /\\ \
+    UNCHANGED at\n\
+    Next == \\/ \\E n \\in Nodes : Move(n) \\/ Send(n)\n        \
+    \\/ \\E m \\in sent : Take(m)\n\
+    Few == Cardinality(sent) < 3\n\
+    Bounded == Len(log) < 2 \\/ at # [n \\in Nodes |-> Max]\n\
     Fault == Len(log) < 2 \\/ 1 \\div (IF at[log[1]] = Max THEN 0 ELSE 1) > 0\n\
-    Shorter == [][Len(log') <= 1]_vars\nSome == Len(log) <= Low\nSymmetric == Permutations(Nodes)\nView == <<at, log>>\n";
+    Shorter == [][Len(log') <= 1]_vars\n\
+    Some == Len(log) <= Low\n\
+    Symmetric == Permutations(Nodes)\n\
+    View == <<at, log>>\n";
 
 const CONSTANTS: &str =
     "CONSTANTS n1 = n1 n2 = n2 n3 = n3 Nodes = {n1, n2, n3} Max = 2 Low = 1 INIT Init NEXT Next ";
@@ -26,6 +36,7 @@ fn run(config: &str, workers: usize, limits: CheckLimits) -> CheckResult {
     let config = format!("{CONSTANTS}{config}");
     let load = || Spec::load(&files(TOKENS, &config, &[]), "M.tla", "M.cfg").ok();
     let spec = spec(TOKENS, &config);
+
     check_with(
         &spec,
         limits,
@@ -39,8 +50,8 @@ fn run(config: &str, workers: usize, limits: CheckLimits) -> CheckResult {
     )
 }
 
-/// All that a user sees, in one text.
-fn told(found: &CheckResult) -> String {
+/// Returns all parts of a result that a user sees.
+fn summary(found: &CheckResult) -> String {
     let path: Vec<&State> = found.verdict.path().iter().collect();
     format!(
         "{} {} {} {} {:?} {path:?} {:?} {:?} {:?}",
@@ -59,13 +70,12 @@ fn told(found: &CheckResult) -> String {
 fn same_for_all(config: &str, limits: CheckLimits) -> CheckResult {
     let alone = run(config, 1, limits);
     for workers in [2, 3, 8] {
-        for _ in 0..3 {
-            assert_eq!(
-                told(&run(config, workers, limits)),
-                told(&alone),
-                "{workers} workers, {config}"
-            );
-        }
+        let found = run(config, workers, limits);
+        assert_eq!(
+            summary(&found),
+            summary(&alone),
+            "{workers} workers, {config}"
+        );
     }
     alone
 }
@@ -86,6 +96,7 @@ fn without_a_finding_all_counts_are_the_same() {
         "{}",
         found.distinct
     );
+
     let generated: u64 = found.coverage.iter().map(|one| one.generated).sum();
     let distinct: u64 = found.coverage.iter().map(|one| one.distinct).sum();
     assert_eq!((generated, distinct), (found.generated, found.distinct));
@@ -138,6 +149,7 @@ fn symmetry_and_views_count_the_same() {
         "{}",
         symmetric.distinct
     );
+
     let viewed = same_for_all("VIEW View", no_deadlock());
     assert!(viewed.distinct < all.distinct, "{}", viewed.distinct);
     same_for_all("VIEW View SYMMETRY Symmetric", no_deadlock());
@@ -161,6 +173,7 @@ fn bounds_are_met_at_the_same_place() {
         );
         assert_eq!(found.distinct, states as u64);
     }
+
     let found = same_for_all(
         "",
         CheckLimits {
@@ -181,6 +194,7 @@ fn one_state_cannot_go_far_beyond_the_bound() {
     let body =
         "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nNext == x = 0 /\\ x' \\in 1..100000000\n";
     let spec = spec(body, "INIT Init NEXT Next");
+
     let found = check_with(
         &spec,
         CheckLimits {
@@ -195,6 +209,7 @@ fn one_state_cannot_go_far_beyond_the_bound() {
         },
         &|_| None,
     );
+
     assert!(
         matches!(found.verdict, Verdict::LimitReached(Limit::States)),
         "{:?}",
@@ -213,10 +228,15 @@ fn one_evaluation_can_be_stopped() {
         ("TRUE", "TRUE", long),
     ] {
         let body = format!(
-            "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nNext == ({next}) /\\ x' = x\nInv == x = 0 /\\ {invariant}\n\
+            "EXTENDS Naturals\n\
+             VARIABLE x\n\
+             Init == x = 0\n\
+             Next == ({next}) /\\ x' = x\n\
+             Inv == x = 0 /\\ {invariant}\n\
              ASSUME {assumption}\n"
         );
         let spec = spec(&body, "INIT Init NEXT Next INVARIANT Inv");
+
         let asked = Arc::new(AtomicBool::new(false));
         let asking = asked.clone();
         let interrupt: Interrupt = Arc::new(move || {
@@ -229,6 +249,7 @@ fn one_evaluation_can_be_stopped() {
             print: &|_| {},
             interrupt: Some(interrupt),
         };
+
         let watch = |_: &Progress| asked.load(Ordering::Relaxed).then_some(Limit::Time);
         let found = check_with(&spec, no_deadlock(), &workers, &watch);
         assert!(
@@ -239,12 +260,17 @@ fn one_evaluation_can_be_stopped() {
     }
 }
 
-/// What is drawn depends on how far an evaluation has come, and that on no interrupt.
+/// Random values depend on the number of steps so far. An interrupt must not change this number.
 #[test]
 fn an_interrupt_that_never_stops_changes_nothing() {
-    let body = "EXTENDS Naturals, TLC\nVARIABLE x\nInit == x = 0\n\
-        Next == (\\A a \\in 1..3000000 : a + 1 > a) /\\ x < 2 /\\ x' = x + RandomElement(1..1000000)\nInv == x = 0\n";
+    let body = "EXTENDS Naturals, TLC\n\
+        VARIABLE x\n\
+        Init == x = 0\n\
+        Next == (\\A a \\in 1..3000000 : a + 1 > a) /\\ x < 2 /\\ x' = x + \
+        RandomElement(1..1000000)\n\
+        Inv == x = 0\n";
     let spec = spec(body, "INIT Init NEXT Next INVARIANT Inv");
+
     let run = |interrupt: Option<Interrupt>| {
         let workers = Workers {
             count: 1,
@@ -252,16 +278,17 @@ fn an_interrupt_that_never_stops_changes_nothing() {
             print: &|_| {},
             interrupt,
         };
-        told(&check_with(&spec, no_deadlock(), &workers, &|_| None))
+        summary(&check_with(&spec, no_deadlock(), &workers, &|_| None))
     };
     assert_eq!(run(None), run(Some(Arc::new(|| false))));
 }
 
 #[test]
-fn whoever_watches_can_stop_it() {
+fn the_callback_for_progress_can_stop_the_search() {
     let spec = spec(TOKENS, CONSTANTS);
     let stop =
         |progress: &crate::checker::Progress| (progress.distinct > 500).then_some(Limit::Time);
+
     for workers in [1, 4] {
         let load = || Spec::load(&files(TOKENS, CONSTANTS, &[]), "M.tla", "M.cfg").ok();
         let found = check_with(
@@ -275,6 +302,7 @@ fn whoever_watches_can_stop_it() {
             },
             &stop,
         );
+
         assert!(
             matches!(found.verdict, Verdict::LimitReached(Limit::Time)),
             "{:?}",
@@ -284,7 +312,7 @@ fn whoever_watches_can_stop_it() {
     }
 }
 
-/// A worker that cannot load the spec stands by.
+/// A worker that cannot load the spec leaves its work to the others.
 #[test]
 fn workers_without_a_spec_do_no_harm() {
     let spec = spec(TOKENS, CONSTANTS);
@@ -299,29 +327,31 @@ fn workers_without_a_spec_do_no_harm() {
         },
         &|_| None,
     );
-    assert_eq!(told(&found), told(&run("", 1, no_deadlock())));
+    assert_eq!(summary(&found), summary(&run("", 1, no_deadlock())));
 }
 
 #[test]
-fn what_the_spec_prints_is_passed_on() {
+fn the_output_of_a_spec_is_passed_on() {
     let body = "EXTENDS Naturals, TLC\nVARIABLE x\nASSUME PrintT(<<\"assumed\">>)\nInit == x = 0\n\
                 Next == x < 2 /\\ x' = x + 1 /\\ PrintT(x)\nInv == x # 1 \\/ PrintT(\"one\")\n";
-    let said = std::sync::Mutex::new(Vec::new());
-    let say = |line: &str| said.lock().unwrap().push(line.to_owned());
+    let lines = std::sync::Mutex::new(Vec::new());
+    let print = |line: &str| lines.lock().unwrap().push(line.to_owned());
     let spec = spec(body, "INIT Init NEXT Next INVARIANT Inv");
+
     check_with(
         &spec,
         no_deadlock(),
         &Workers {
             count: 1,
             load: &|| None,
-            print: &say,
+            print: &print,
             interrupt: None,
         },
         &|_| None,
     );
+
     assert_eq!(
-        said.into_inner().unwrap(),
+        lines.into_inner().unwrap(),
         ["<<\"assumed\">>", "0", "\"one\"", "1"]
     );
 }

@@ -1,0 +1,65 @@
+//! Ends the process if it goes far beyond `--seconds` or `--memory`.
+//!
+//! The search checks both limits itself and then prints its result. But it cannot check them while
+//! the spec is loaded, or inside of one built-in operator.
+
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
+use std::time::{Duration, Instant};
+
+use modelfuzz_cli::{Exit, print_message};
+
+use super::monitor::resident;
+
+/// The time between two checks.
+const INTERVAL: Duration = Duration::from_millis(20);
+
+/// The least time that a search gets after its limit, to stop and to print its result.
+const MIN_EXTRA_TIME: Duration = Duration::from_secs(5);
+
+/// The least memory that a search gets above its limit, in bytes.
+const MIN_EXTRA_MEMORY: u64 = 128 << 20;
+
+/// A thread that enforces the limits until this value is dropped.
+pub(super) struct Watchdog {
+    _stop: Sender<()>,
+}
+
+impl Watchdog {
+    /// Starts the thread if there is a limit. The process may use twice as much as each limit.
+    #[expect(clippy::disallowed_methods, reason = "a time limit needs a clock")]
+    pub(super) fn start(time: Option<Duration>, memory: Option<u64>) -> Option<Watchdog> {
+        if time.is_none() && memory.is_none() {
+            return None;
+        }
+
+        let start = Instant::now();
+        let max_time = time.map(|time| time.saturating_add(time.max(MIN_EXTRA_TIME)));
+        let max_memory = memory.map(|bytes| bytes.saturating_add(bytes.max(MIN_EXTRA_MEMORY)));
+
+        let (stop, stopped) = mpsc::channel();
+        std::thread::spawn(move || {
+            while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                if max_time.is_some_and(|max| start.elapsed() > max) {
+                    end_process("--seconds");
+                }
+                if let Some(max) = max_memory
+                    && resident().is_some_and(|used| used > max)
+                {
+                    end_process("--memory");
+                }
+            }
+        });
+
+        Some(Watchdog { _stop: stop })
+    }
+}
+
+fn end_process(option: &str) -> ! {
+    print_message(format_args!(
+        "error: the check went far beyond '{option}' and was ended without a result\n\
+         help: raise the limit, or use smaller constants\n"
+    ));
+
+    // The search may have found a violation that is not printed yet, so this is no success.
+    std::process::exit(Exit::Internal as i32)
+}
