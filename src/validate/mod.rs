@@ -263,7 +263,7 @@ fn log_format(args: &ValidateArgs) -> Result<LogFormat, CommandError> {
             let error = |error: String| CommandError::usage(format!("{}: {error}", path.display()));
             let text = std::fs::read_to_string(path)
                 .map_err(|problem| error(format!("could not read the file: {problem}")))?;
-            LogFormat::parse(&text).map_err(error)?
+            LogFormat::parse(&text).map_err(|problem| error(problem.to_string()))?
         }
     };
     args.ignore.iter().for_each(|event| format.ignore(event));

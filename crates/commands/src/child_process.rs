@@ -19,7 +19,7 @@ use modelfuzz_adapter::oracle::Kind;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_cli::{CommandError, Console, Exit, Outcome, VerdictArgs};
 use modelfuzz_engine::execution::Observer;
-use modelfuzz_engine::minimise::FailedRun;
+use modelfuzz_engine::minimize::FailedRun;
 use modelfuzz_engine::oracle::{CHECK, CRASH, Class, INVARIANT, SPEC};
 
 /// The name of the hidden command.

@@ -15,7 +15,7 @@ use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_cli::{
     CommandError, Console, Exit, MinimizeArgs, Outcome, SearchLimits, TriageArgs, is_descriptor,
 };
-use modelfuzz_engine::minimise::{self, FailedRun, Minimised, minimise};
+use modelfuzz_engine::minimize::{self, FailedRun, Minimized};
 use modelfuzz_engine::oracle::Class;
 
 /// Runs the command `minimize`.
@@ -104,7 +104,7 @@ fn minimise_within(
     limits: SearchLimits,
     run: impl FnMut(&Schedule) -> Result<Option<FailedRun>, CommandError>,
     schedule: &Schedule,
-) -> Result<Option<(Minimised, Duration)>, CommandError> {
+) -> Result<Option<(Minimized, Duration)>, CommandError> {
     #[expect(
         clippy::disallowed_methods,
         reason = "the user sets a limit in seconds"
@@ -115,7 +115,7 @@ fn minimise_within(
         start,
         limit: Duration::from_secs(limits.seconds),
     };
-    let minimised = minimise(&mut runner, schedule, limits.executions)?;
+    let minimised = minimize::minimize(&mut runner, schedule, limits.executions)?;
     Ok(minimised.map(|minimised| (minimised, start.elapsed())))
 }
 
@@ -126,7 +126,7 @@ struct LimitedRunner<F> {
     limit: Duration,
 }
 
-impl<F: FnMut(&Schedule) -> Result<Option<FailedRun>, CommandError>> minimise::Runner
+impl<F: FnMut(&Schedule) -> Result<Option<FailedRun>, CommandError>> minimize::Runner
     for LimitedRunner<F>
 {
     type Error = CommandError;

@@ -235,7 +235,8 @@ fn write_seeds(
         count,
         options.choices,
     );
-    let corpus::Written { new, present } = written.map_err(CommandError::Usage)?;
+    let corpus::Written { new, present } =
+        written.map_err(|error| CommandError::usage(error.to_string()))?;
     writeln!(
         console.out,
         "wrote {new} schedules of {} choices to {folder}; {present} existed",

@@ -13,7 +13,7 @@ use modelfuzz_adapter::trace::Event;
 use modelfuzz_adapter::{Options, Target};
 use modelfuzz_cli::CommandError;
 use modelfuzz_engine::execution::{Execution, NoveltyFilter, Observer, Visit};
-use modelfuzz_engine::minimise::FailedRun;
+use modelfuzz_engine::minimize::FailedRun;
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::oracle::{Failure, panicked};
 use modelfuzz_tla::Spec;

@@ -69,13 +69,13 @@ impl Settings {
         }
         if let Some(source) = &args.coverage {
             settings.coverage = source
-                .parse()
-                .map_err(|why: String| invalid("coverage", source, &why))?;
+                .parse::<CoverageSource>()
+                .map_err(|why| invalid("coverage", source, &why.to_string()))?;
         }
         if let Some(mode) = &args.check {
             settings.check = mode
-                .parse()
-                .map_err(|why: String| invalid("check", mode, &why))?;
+                .parse::<CheckMode>()
+                .map_err(|why| invalid("check", mode, &why.to_string()))?;
         }
         let capacities = &mut settings.capacities;
         for (name, given, domain, capacity) in [

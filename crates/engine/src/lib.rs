@@ -1,12 +1,58 @@
-//! The engine of modelfuzz: runs schedules on a target and checks every event against its TLA+ spec.
+//! The engine of modelfuzz: runs schedules on a target and checks every event against its TLA+
+//! spec.
 //!
-//! [`execution::Execution`] runs one schedule.
+//! This example checks two events of a counter. The spec forbids the second event:
+//!
+//! ```
+//! use modelfuzz_adapter::trace::{Event, Value};
+//! use modelfuzz_adapter::{Options, SpecFiles};
+//! use modelfuzz_engine::model::Model;
+//!
+//! let module = r"---- MODULE Counter ----
+//! EXTENDS Naturals
+//! VARIABLE count
+//! Init == count = 0
+//! Add(value) == value = count + 1 /\ count' = value
+//! Next == Add(count + 1)
+//! ====";
+//! let spec = SpecFiles {
+//!     files: vec![
+//!         ("Counter.tla".into(), module.into()),
+//!         ("Counter.cfg".into(), "INIT Init NEXT Next".into()),
+//!     ],
+//!     root: "Counter.tla".into(),
+//!     config: "Counter.cfg".into(),
+//! };
+//! let mut model = Model::load(&spec, &[], &Options::default())?;
+//!
+//! let add = |value| Event::new("Add").with("value", Value::Int(value));
+//! assert!(model.begin(&mut ()).is_ok());
+//! assert!(model.step(add(1), &mut ()).is_ok());
+//!
+//! let failure = model.step(add(3), &mut ()).unwrap_err();
+//! assert_eq!(failure.class.to_string(), "conformance: Add needs value = count + 1");
+//! # Ok::<(), modelfuzz_tla::LoadError>(())
+//! ```
+//!
+//! In a fuzz run, the events come from a real system:
+//!
+//! 1. A [`scheduler`] draws a schedule, or [`mutate`] changes a schedule of the corpus.
+//! 2. An [`execution`] applies each choice to the system and collects the events.
+//! 3. The [`model`] checks the events against the spec. An [`oracle`] can add checks without a spec.
+//! 4. An [`observer`] sees each choice, event and state. [`coverage`] reports the states to libFuzzer.
+//! 5. After a failure, [`minimize`] searches for a smaller schedule with the same cause.
+//!
+//! The engine reads no clock and starts no thread, so a schedule always gives the same result.
 
 pub mod coverage;
 pub mod event_patterns;
 pub mod execution;
-pub mod minimise;
+pub mod minimize;
 pub mod model;
 pub mod mutate;
+pub mod observer;
 pub mod oracle;
 pub mod scheduler;
+mod unknown_name;
+
+pub use unknown_name::UnknownName;

@@ -180,7 +180,10 @@ fn schedules(args: &SuggestMapping) -> Result<Vec<Schedule>, String> {
             false => files.push(path.clone()),
         }
     }
-    files.iter().map(|file| corpus::read(file)).collect()
+    files
+        .iter()
+        .map(|file| corpus::read(file).map_err(|error| error.to_string()))
+        .collect()
 }
 
 fn files_in(folder: &Path) -> Result<Vec<PathBuf>, String> {

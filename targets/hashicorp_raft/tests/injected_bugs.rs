@@ -13,7 +13,7 @@ use hashicorp_raft_target::{HashicorpRaft, IS_BUILT};
 use modelfuzz_adapter::cluster::Applied;
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_engine::execution::{Execution, Observer};
-use modelfuzz_engine::minimise::{FailedRun, Runner, minimise};
+use modelfuzz_engine::minimize::{FailedRun, Runner, minimize};
 use modelfuzz_engine::scheduler::{Random, Scheduler};
 use modelfuzz_testkit::{is_built, options};
 
@@ -190,7 +190,7 @@ fn injected_bugs_are_found() {
                 continue;
             }
             failures += 1;
-            let Ok(minimised) = minimise(&mut runs, &schedule(seed), 20_000);
+            let Ok(minimised) = minimize(&mut runs, &schedule(seed), 20_000);
             let minimised = minimised.unwrap();
             let choices = minimised.schedule.0.len();
             println!(

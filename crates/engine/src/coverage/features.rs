@@ -58,6 +58,7 @@ impl Partition {
         } else {
             limit
         };
+
         let range = domain.range();
         Partition {
             start: range.start,
@@ -86,10 +87,9 @@ impl Partition {
     /// Returns the counter of a feature and the value for it.
     #[inline]
     pub const fn counter(self, feature: usize) -> (usize, u8) {
-        (
-            self.start + feature % self.len,
-            BUCKETS[feature / self.len % BUCKETS.len()],
-        )
+let index = self.start + feature % self.len;
+let value = BUCKETS[feature / self.len % BUCKETS.len()];
+(index, value)
     }
 }
 
@@ -113,23 +113,6 @@ impl Default for Capacities {
             states: 1024,
             transitions: 512,
             coverage_keys: 1024,
-        }
-    }
-}
-
-impl Capacities {
-    /// Parses a capacity: a power of two that is not too large for the domain.
-    ///
-    /// # Errors
-    ///
-    /// Describes the valid values if `text` is not one of them.
-    pub fn parse(domain: Domain, text: &str) -> Result<usize, String> {
-        match text.parse::<usize>() {
-            Ok(number) if number.is_power_of_two() && number <= domain.limit() => Ok(number),
-            _ => Err(format!(
-                "`{text}` is not a power of two from 1 to {}",
-                domain.limit()
-            )),
         }
     }
 }
@@ -175,16 +158,18 @@ mod tests {
             let partition = Partition::new(domain, capacity);
             partition.counter(partition.feature(hash))
         };
+
         let hash = 0x0123_4567_89ab_cdef;
         assert_eq!(placed(Domain::States, 4096, hash), (0xdef, 1));
         assert_eq!(placed(Domain::States, 32 * 1024, hash), (0x4def, 1));
         assert_eq!(placed(Domain::States, 64 * 1024, hash), (0x4def, 2));
-        assert_eq!(placed(Domain::States, 256 * 1024, hash), (0x4def, 128)); // feature 0x3cdef = 7 * 0x8000 + 0x4def
-        assert_eq!(placed(Domain::Transitions, 4096, hash), (0x8000 + 0xdef, 1));
-        assert_eq!(
-            placed(Domain::Transitions, 128 * 1024, hash),
-            (0x8000 + 0xdef, 128)
-        ); // 0x1cdef = 7 * 0x4000 + 0xdef
+// The feature is 0x3cdef = 7 * 0x8000 + 0x4def.
+assert_eq!(placed(Domain::States, 256 * 1024, hash), (0x4def, 128));
+
+assert_eq!(placed(Domain::Transitions, 4096, hash), (0x8000 + 0xdef, 1));
+// The feature is 0x1cdef = 7 * 0x4000 + 0xdef.
+assert_eq!(placed(Domain::Transitions, 128 * 1024, hash), (0x8000 + 0xdef, 128));
+
         assert_eq!(placed(Domain::CoverageKeys, 1, hash), (0xc000, 1));
     }
 
@@ -206,33 +191,11 @@ mod tests {
 
     #[test]
     fn a_lower_capacity_only_joins_features() {
-        let (low, high) = (
-            Partition::new(Domain::States, 64),
-            Partition::new(Domain::States, 4096),
-        );
+let low = Partition::new(Domain::States, 64);
+let high = Partition::new(Domain::States, 4096);
+
         for hash in (0..1000_u64).map(|n| modelfuzz_tla::hash::stable64(&n.to_le_bytes())) {
             assert_eq!(low.feature(hash), high.feature(hash) % 64);
-        }
-    }
-
-    #[test]
-    fn only_powers_of_two_that_fit_are_taken() {
-        assert_eq!(Capacities::parse(Domain::States, "4096"), Ok(4096));
-        assert_eq!(Capacities::parse(Domain::States, "262144"), Ok(262_144));
-        for text in [
-            "",
-            "0",
-            "-1",
-            "5000",
-            "524288",
-            "4k",
-            "99999999999999999999999",
-        ] {
-            let message = Capacities::parse(Domain::States, text).unwrap_err();
-            assert_eq!(
-                message,
-                format!("`{text}` is not a power of two from 1 to 262144")
-            );
         }
     }
 

@@ -8,7 +8,7 @@
 //!
 //! Corpora move between machines, so the feature of a state must be the same in every process and build:
 //!
-//! - The hash of a state is the fingerprint of its view ([`crate::execution::Visit::to`],
+//! - The hash of a state is the fingerprint of its view ([`crate::observer::Visit::to`],
 //!   [`FINGERPRINT_VERSION`](modelfuzz_tla::value::FINGERPRINT_VERSION)).
 //! - The hash of a transition is [`stable64`](modelfuzz_tla::hash::stable64) of the hash before (8 bytes, little
 //!   endian), the hash after (8 bytes, little endian) and the name of the action (UTF-8). Initial states have no

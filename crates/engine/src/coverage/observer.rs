@@ -1,12 +1,13 @@
 //! Turns the states and steps of the model into features for libFuzzer.
 
-use std::fmt;
+use std::fmt::{self, Write};
 use std::str::FromStr;
 
 use super::counters::Counters;
 use super::distinct_counter::{Distinct, DistinctCounter, MinHash};
 use super::features::{Capacities, Domain, Partition};
-use crate::execution::{Observer, Visit};
+use crate::UnknownName;
+use crate::observer::{Observer, Visit};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_tla::hash::stable64;
@@ -69,16 +70,12 @@ impl fmt::Display for CoverageSource {
 }
 
 impl FromStr for CoverageSource {
-    type Err = String;
+    type Err = UnknownName;
 
-    fn from_str(text: &str) -> Result<CoverageSource, String> {
-        CoverageSource::ALL
-            .into_iter()
-            .find(|source| source.name() == text)
-            .ok_or_else(|| {
-                let names = CoverageSource::ALL.map(CoverageSource::name).join(", ");
-                format!("expected one of {names}")
-            })
+    fn from_str(text: &str) -> Result<CoverageSource, UnknownName> {
+        let all = CoverageSource::ALL;
+        let found = all.into_iter().find(|source| source.name() == text);
+        found.ok_or_else(|| UnknownName { expected: all.map(CoverageSource::name).to_vec() })
     }
 }
 
@@ -112,6 +109,7 @@ impl fmt::Display for Statistics {
             transitions,
             coverage_keys,
         } = self;
+
         write!(
             f,
             "{} model states, {} transitions, ",
@@ -123,10 +121,11 @@ impl fmt::Display for Statistics {
             "transitions {}/{}",
             transitions.features, transitions.capacity
         )?;
-        match coverage_keys.features {
-            0 => Ok(()),
-            features => write!(f, ", coverage_keys {features}/{}", coverage_keys.capacity),
-        }
+
+if coverage_keys.features > 0 {
+    write!(f, ", coverage_keys {}/{}", coverage_keys.features, coverage_keys.capacity)?;
+}
+Ok(())
     }
 }
 
@@ -144,6 +143,7 @@ pub struct CoverageObserver<'a> {
     event_hash: EventHash,
     /// The names of all actions so far, in the order of their first use.
     actions: Vec<String>,
+    /// A buffer for [`transition_hash`].
     bytes: Vec<u8>,
 }
 
@@ -193,36 +193,43 @@ impl<'a> CoverageObserver<'a> {
 
     /// Returns the number of features so far.
     pub fn features(&self) -> usize {
-        match self.source {
-            CoverageSource::Events => self.traces.counter.features(),
-            _ => [&self.states, &self.transitions, &self.coverage_keys]
-                .map(|tracked| tracked.counter.features())
-                .iter()
-                .sum(),
-        }
+if self.source == CoverageSource::Events {
+    return self.traces.counter.features();
+}
+
+self.states.counter.features() + self.transitions.counter.features() + self.coverage_keys.counter.features()
+}
+
+/// Returns the counters if the coverage of the model guides libFuzzer.
+#[inline]
+fn model_counters(&self) -> Option<&'a Counters> {
+    self.source.has_model().then_some(self.counters)
     }
 
     /// Records a step by the hashes of the states before and after.
     #[inline]
     fn step(&mut self, action: &str, from: u64, to: u64) {
-        let counters = self.source.has_model().then_some(self.counters);
+let counters = self.model_counters();
         self.states.hit(counters, to);
-        if !action.is_empty() {
-            let hash = transition(&mut self.bytes, action, from, to);
-            let rare = self.transitions.hit(counters, hash);
-            // The first step of an action is always a new transition.
-            if rare && !self.actions.iter().any(|taken| taken == action) {
-                self.actions.push(action.to_owned());
-            }
-        }
+
+// An initial state has no transition.
+if action.is_empty() {
+    return;
+}
+let hash = transition_hash(&mut self.bytes, action, from, to);
+let may_be_new = self.transitions.hit(counters, hash);
+
+// The first step of an action is always a new transition.
+if may_be_new && !self.actions.iter().any(|taken| taken == action) {
+    self.actions.push(action.to_owned());
+}
     }
 
     #[inline]
     fn coverage_keys(&mut self, coverage_keys: &[u64]) {
-        let has_model = self.source.has_model();
-        for coverage_key in coverage_keys {
-            self.coverage_keys
-                .hit(has_model.then_some(self.counters), *coverage_key);
+let counters = self.model_counters();
+for key in coverage_keys {
+    self.coverage_keys.hit(counters, *key);
         }
     }
 
@@ -260,12 +267,12 @@ impl Observer for CoverageObserver<'_> {
 }
 
 /// Returns the hash of a transition, as specified in [`crate::coverage`].
-fn transition(bytes: &mut Vec<u8>, action: &str, from: u64, to: u64) -> u64 {
+fn transition_hash(bytes: &mut Vec<u8>, action: &str, from: u64, to: u64) -> u64 {
     bytes.clear();
     bytes.extend_from_slice(&from.to_le_bytes());
     bytes.extend_from_slice(&to.to_le_bytes());
     bytes.extend_from_slice(action.as_bytes());
-    modelfuzz_tla::hash::stable64(bytes)
+stable64(bytes)
 }
 
 impl Tracked {
@@ -277,7 +284,8 @@ impl Tracked {
         }
     }
 
-    #[inline]
+/// Counts a hash and sets its counter. Returns false if the hash is certainly not new.
+#[inline]
     fn hit(&mut self, counters: Option<&Counters>, hash: u64) -> bool {
         let feature = self.partition.feature(hash);
         if let Some(counters) = counters {
@@ -288,10 +296,7 @@ impl Tracked {
     }
 
     fn fill(&self) -> Fill {
-        let (distinct, features) = (self.counter.distinct(), self.counter.features());
-        Fill {
-            distinct,
-            features,
+Fill { distinct: self.counter.distinct(), features: self.counter.features(),
             capacity: self.partition.capacity(),
         }
     }
@@ -314,17 +319,14 @@ impl EventHash {
 
     /// Adds an event to the hash of its node.
     pub fn add(&mut self, event: &Event) {
-        use std::fmt::Write;
-        let place = node(event).map_or(0, |node| node.index() + 1);
-        if self.nodes.len() <= place {
-            self.nodes.resize(place + 1, 0);
-        }
-        let Some(hash) = self.nodes.get_mut(place) else {
-            return;
-        };
-        self.text.clear();
-        // Writing to a string cannot fail.
-        let _ = write!(self.text, "{hash:x} {event}");
+let index = node(event).map_or(0, |node| node.index() + 1);
+if self.nodes.len() <= index {
+    self.nodes.resize(index + 1, 0);
+}
+
+let hash = &mut self.nodes[index];
+self.text.clear();
+write!(self.text, "{hash:x} {event}").expect("writing to a string cannot fail");
         *hash = stable64(self.text.as_bytes());
     }
 
@@ -360,7 +362,8 @@ mod tests {
         for source in CoverageSource::ALL {
             assert_eq!(source.to_string().parse(), Ok(source));
         }
-        let message = "modle".parse::<CoverageSource>().unwrap_err();
+
+let message = "modle".parse::<CoverageSource>().unwrap_err().to_string();
         assert_eq!(
             message,
             "expected one of model, events, code, model+code, none"
@@ -384,6 +387,7 @@ mod tests {
             features: 0,
             capacity: 1024,
         };
+
         let text =
             "812 model states, ~70123 transitions, map states 780/8192, transitions 4096/4096";
         assert_eq!(
@@ -395,6 +399,7 @@ mod tests {
             .to_string(),
             text
         );
+
         let coverage_keys = Fill {
             features: 9,
             ..coverage_keys
@@ -428,8 +433,10 @@ mod tests {
                 ..Capacities::default()
             },
         );
+
         observer.step("", 0, 7);
         assert_eq!(set(&counters), [(7, 1)]);
+
         observer.step("Timeout", 7, 8);
         // These values are part of version 3 of the map.
         assert_eq!(set(&counters), [(7, 1), (8, 1), (TIMEOUT_FROM_7_TO_8, 1)]);
@@ -439,9 +446,10 @@ mod tests {
     const TIMEOUT_FROM_7_TO_8: usize = 0x8000 + 0x1a9;
 
     #[test]
-    fn a_transition_is_told_by_both_ends_and_by_its_action() {
+fn a_transition_consists_of_both_states_and_the_action() {
         let counters = Counters::new();
         let mut observer = CoverageObserver::new(&counters, Capacities::default());
+
         for (action, from, to) in [
             ("A", 1, 2),
             ("A", 2, 1),
@@ -451,6 +459,7 @@ mod tests {
         ] {
             observer.step(action, from, to);
         }
+
         let Statistics {
             states,
             transitions,
@@ -465,7 +474,7 @@ mod tests {
     }
 
     #[test]
-    fn what_guides_sets_counters_and_all_is_measured() {
+fn only_the_selected_source_sets_counters() {
         for (source, sets) in [
             (CoverageSource::Model, 5),
             (CoverageSource::ModelAndCode, 5),
@@ -476,11 +485,13 @@ mod tests {
             let counters = Counters::new();
             let mut observer =
                 CoverageObserver::with_source(source, &counters, Capacities::default());
+
             observer.begin();
             observer.step("", 0, 7);
             observer.step("Timeout", 7, 8);
             observer.coverage_keys(&[5, 6]);
             observer.end();
+
             assert_eq!(set(&counters).len(), sets, "{source}");
             assert_eq!(
                 observer.statistics().states.distinct,
@@ -501,9 +512,11 @@ mod tests {
                 ..Capacities::default()
             },
         );
+
         for to in 0..1000 {
             observer.step("A", to, to);
         }
+
         let Statistics {
             states,
             transitions,

@@ -1,13 +1,13 @@
 //! Executions: a system runs a schedule, and the model and the oracles check every event.
 
 mod novelty_filter;
-mod observer;
+
 mod progress;
 
 use std::fmt;
 
 pub use novelty_filter::{CheckMode, NoveltyFilter};
-pub use observer::{ModelState, Observer, Visit};
+pub use crate::observer::{ModelState, Observer, Visit};
 
 use crate::model::{Model, SYMMETRIC_NODES_MAX};
 use crate::oracle::{Failure, Oracles, wrong};

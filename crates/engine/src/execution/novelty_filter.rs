@@ -1,19 +1,20 @@
 //! Decides which executions the model checks.
 //!
-//! An execution with the model takes about twenty times as long as without. So a fuzz run executes each schedule
-//! without the model first. If all [event patterns](EventPatterns) are known, the spec has most likely checked the same
-//! situations before, and other schedules are a better use of the time.
+//! An execution with the model is slower than without. So a fuzz run executes each schedule without
+//! the model first. If all [event patterns](EventPatterns) are known, the spec has most likely
+//! checked the same situations before, and other schedules are a better use of the time.
 
 use std::fmt;
 use std::str::FromStr;
 
-use super::observer::Observer;
+use crate::UnknownName;
+use crate::observer::Observer;
 use crate::event_patterns::EventPatterns;
 use modelfuzz_adapter::trace::Event;
 
 /// The model also checks one of this many executions without new event patterns, because some bugs have no pattern of
 /// their own. Compared with the best setting for each kind of bug, 4 needs at most twice the time.
-const EVERY: u32 = 4;
+const CHECK_INTERVAL: u32 = 4;
 
 /// Selects the executions that the model checks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -46,11 +47,11 @@ impl fmt::Display for CheckMode {
 }
 
 impl FromStr for CheckMode {
-    type Err = String;
+    type Err = UnknownName;
 
-    fn from_str(text: &str) -> Result<CheckMode, String> {
+    fn from_str(text: &str) -> Result<CheckMode, UnknownName> {
         let found = CheckMode::ALL.into_iter().find(|mode| mode.name() == text);
-        found.ok_or_else(|| "expected `auto`, `new` or `all`".to_owned())
+        found.ok_or_else(|| UnknownName { expected: CheckMode::ALL.map(CheckMode::name).to_vec() })
     }
 }
 
@@ -58,8 +59,10 @@ impl FromStr for CheckMode {
 #[derive(Clone, Debug, Default)]
 pub struct NoveltyFilter {
     patterns: EventPatterns,
+    /// Whether the current execution has a new pattern.
     is_new: bool,
-    passed: u32,
+    /// The number of executions without a new pattern, modulo [`CHECK_INTERVAL`].
+    repeats: u32,
 }
 
 impl NoveltyFilter {
@@ -75,8 +78,9 @@ impl NoveltyFilter {
         if failed || self.is_new {
             return true;
         }
-        self.passed = (self.passed + 1) % EVERY;
-        self.passed == 0
+
+        self.repeats = (self.repeats + 1) % CHECK_INTERVAL;
+        self.repeats == 0
     }
 }
 
@@ -98,6 +102,7 @@ mod tests {
             filter.event(&Event::new(name));
             filter.admits(failed)
         };
+
         assert!(admitted("A", false) && admitted("B", false));
         assert_eq!((0..64).filter(|_| admitted("A", false)).count(), 16);
         assert!(admitted("A", true), "it failed");
@@ -108,6 +113,8 @@ mod tests {
         for mode in CheckMode::ALL {
             assert_eq!(mode.to_string().parse(), Ok(mode));
         }
-        assert!("some".parse::<CheckMode>().unwrap_err().contains("`new`"));
+
+let error = "some".parse::<CheckMode>().unwrap_err();
+assert_eq!(error.expected, ["auto", "new", "all"]);
     }
 }

@@ -6,7 +6,7 @@
 
 use super::Model;
 use super::invariant_checker::Aspect;
-use crate::execution::{ModelState, Observer, Visit};
+use crate::observer::{ModelState, Observer, Visit};
 use crate::oracle::{self, Failure};
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};

@@ -8,7 +8,7 @@ use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::value::{Symbol, Value as Tla};
 use modelfuzz_tla::{ActionId, Spec};
-
+use super::MappingError;
 /// An action that matches the events with its name.
 #[derive(Clone, Debug)]
 pub struct Action {
@@ -179,7 +179,7 @@ impl Converter {
         value: &Value,
         spec: &Spec,
         evaluator: &mut FastEvaluator,
-    ) -> Result<Word, String> {
+    ) -> Result<Word, MappingError> {
         let word = match value {
             Value::Bool(bool) => Some(Word::bool(*bool)),
             Value::Int(number) => Word::int(*number),
@@ -214,7 +214,7 @@ impl Converter {
         fields: &[(Text, Value)],
         spec: &Spec,
         evaluator: &mut FastEvaluator,
-    ) -> Result<Option<Word>, String> {
+    ) -> Result<Option<Word>, MappingError> {
         let at = match self.shapes.iter().position(|known| known.is_of(fields)) {
             Some(at) => at,
             None => match self.add_shape(fields, spec, evaluator) {
@@ -287,7 +287,7 @@ impl Converter {
         index: usize,
         spec: &Spec,
         evaluator: &mut FastEvaluator,
-    ) -> Result<Word, String> {
+    ) -> Result<Word, MappingError> {
         if let Some(Some(word)) = self.nodes.get(index) {
             return Ok(*word);
         }
@@ -305,7 +305,7 @@ impl Converter {
         name: &Text,
         spec: &Spec,
         evaluator: &mut FastEvaluator,
-    ) -> Result<Word, String> {
+    ) -> Result<Word, MappingError> {
         if let Some(word) = self.constants.get(name) {
             return Ok(*word);
         }
@@ -324,12 +324,12 @@ impl Converter {
 /// # Errors
 ///
 /// Fails if the configuration does not define a node or a constant that the value uses.
-pub fn convert(value: &Value, spec: &Spec) -> Result<Tla, String> {
+pub fn convert(value: &Value, spec: &Spec) -> Result<Tla, MappingError> {
     let all = |items: &[Value]| {
         items
             .iter()
             .map(|item| convert(item, spec))
-            .collect::<Result<Vec<Tla>, String>>()
+            .collect::<Result<Vec<Tla>, MappingError>>()
     };
     Ok(match value {
         Value::Bool(bool) => Tla::Bool(*bool),
@@ -342,13 +342,13 @@ pub fn convert(value: &Value, spec: &Spec) -> Result<Tla, String> {
         Value::Record(fields) => {
             let field =
                 |(name, value): &(Text, Value)| Ok((spec.symbol(name), convert(value, spec)?));
-            Tla::record(fields.iter().map(field).collect::<Result<_, String>>()?)
+            Tla::record(fields.iter().map(field).collect::<Result<_, MappingError>>()?)
         }
     })
 }
 
-fn lookup(name: &str, spec: &Spec) -> Result<Tla, String> {
+fn lookup(name: &str, spec: &Spec) -> Result<Tla, MappingError> {
     spec.constant(name).ok_or_else(|| {
-        format!("the event uses the constant {name}, but the configuration does not define it (CONSTANT {name} = ...)")
+MappingError::UnknownConstant(name.to_owned())
     })
 }

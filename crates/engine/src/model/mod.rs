@@ -15,10 +15,10 @@ mod mapping;
 #[cfg(test)]
 mod tests;
 mod view;
-
+mod error;
 use std::collections::BTreeSet;
 
-use crate::execution::{ModelState, Observer, Visit};
+use crate::observer::{ModelState, Observer, Visit};
 use crate::oracle::{self, Failure};
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_adapter::{Options, SpecFiles};
@@ -36,7 +36,7 @@ pub use frontier::ACTION as INTERNAL_ACTION;
 pub use mapping::convert;
 pub use view::COVERAGE_KEYS;
 pub use view::NODES_MAX as SYMMETRIC_NODES_MAX;
-
+pub use error::MappingError;
 /// The treatment of states that violate an invariant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Violations {
@@ -284,7 +284,7 @@ impl Model {
         self.skipped = None;
         self.add_internal_steps(observer)?;
         self.read_arguments(event, action)
-            .map_err(|hint| oracle::unmapped(event, &hint))?;
+            .map_err(|error| oracle::unmapped(event, &error.to_string()))?;
         let id = self.mapping.action(action).id;
         self.next.clear();
         for position in 0..self.frontier.states().len() {
@@ -372,7 +372,7 @@ impl Model {
     }
 
     /// Converts the fields of an event to the arguments of its action.
-    fn read_arguments(&mut self, event: &Event, action: usize) -> Result<(), String> {
+    fn read_arguments(&mut self, event: &Event, action: usize) -> Result<(), MappingError> {
         self.args.clear();
         for param in &self.mapping.action(action).params {
             let value = event.field(param).ok_or_else(|| missing(event, param))?;
@@ -490,13 +490,13 @@ impl Model {
     }
 }
 
-fn missing(event: &Event, param: &str) -> String {
-    let fields: Vec<&str> = event.fields.iter().map(|(name, _)| name.as_ref()).collect();
-    format!(
-        "the action {} has a parameter {param}, but the event's fields are {}",
-        event.name,
-        fields.join(", ")
-    )
+fn missing(event: &Event, param: &str) -> MappingError {
+    let fields = event.fields.iter().map(|(name, _)| name.to_string());
+    MappingError::MissingField {
+        action: event.name.to_string(),
+        parameter: param.to_owned(),
+        fields: fields.collect(),
+    }
 }
 
 impl Model {
@@ -506,11 +506,11 @@ impl Model {
     ///
     /// Fails if the event can never be a step: no action has its name, a parameter has no field, or a constant has no
     /// value.
-    pub fn takes(&mut self, event: &Event) -> Result<bool, String> {
+    pub fn takes(&mut self, event: &Event) -> Result<bool, MappingError> {
         match self.mapping.find(event) {
             Mapped::Ignored => Ok(false),
             Mapped::Unmapped(hint) => {
-                Err(format!("no action of the spec matches this event: {hint}"))
+Err(MappingError::NoAction { hint })
             }
             Mapped::Action(action) => self.read_arguments(event, action).map(|()| true),
         }

@@ -1,12 +1,51 @@
 //! Seed corpora: folders with random schedules.
 
-use std::fs::{self, File, OpenOptions};
+use std::fmt;
+use std::fs::{self, File};
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::Scheduler;
 use modelfuzz_adapter::schedule::{Rng, Schedule};
 use modelfuzz_tla::hash::stable128;
+
+/// An error in the files of a corpus.
+#[derive(Debug)]
+pub enum CorpusError {
+    /// The folder cannot be created.
+    CreateFolder(PathBuf, io::Error),
+    /// A file cannot be read.
+    Read(PathBuf, io::Error),
+    /// A file cannot be written.
+    Write(PathBuf, io::Error),
+    /// A file has the name of a schedule, but other content.
+    WrongContent {
+        /// The file.
+        path: PathBuf,
+        /// The length of the file in bytes.
+        found: usize,
+        /// The length of the schedule in bytes.
+        expected: usize,
+    },
+}
+
+impl fmt::Display for CorpusError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            CorpusError::CreateFolder(path, error) => write!(f, "could not create the folder {}: {error}", path.display()),
+            CorpusError::Read(path, error) => write!(f, "could not read {}: {error}", path.display()),
+            CorpusError::Write(path, error) => write!(f, "could not write {}: {error}", path.display()),
+            CorpusError::WrongContent { path, found, expected } => write!(
+                f,
+                "{} exists, but does not contain the schedule for its name ({found} instead of \
+                 {expected} bytes): remove it or use another folder",
+                path.display()
+            ),
+        }
+    }
+}
+
+impl std::error::Error for CorpusError {}
 
 /// The number of files that [`write()`] created or found.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,17 +67,16 @@ pub fn file_name(bytes: &[u8]) -> String {
 ///
 /// # Errors
 ///
-/// Returns a message for the user if the folder or a file cannot be written, or if a file exists with different
-/// content.
+/// Fails if the folder or a file cannot be written, or if a file exists with different content.
 pub fn write(
     folder: &Path,
     scheduler: &mut dyn Scheduler,
     seed: u64,
     count: usize,
     choices: usize,
-) -> Result<Written, String> {
-    fs::create_dir_all(folder)
-        .map_err(|error| format!("could not create the folder {}: {error}", folder.display()))?;
+) -> Result<Written, CorpusError> {
+    fs::create_dir_all(folder).map_err(|error| CorpusError::CreateFolder(folder.into(), error))?;
+
     let mut rng = Rng::new(seed);
     let mut written = Written::default();
     for _ in 0..count {
@@ -54,44 +92,39 @@ pub fn write(
 }
 
 /// Writes a file unless it exists with the same content. Returns whether it wrote.
-fn write_new(path: &Path, bytes: &[u8]) -> Result<bool, String> {
-    let failed = |error: io::Error| format!("could not write {}: {error}", path.display());
-    match OpenOptions::new().write(true).create_new(true).open(path) {
-        Ok(file) => fill(file, path, bytes).map(|()| true).map_err(failed),
+fn write_new(path: &Path, bytes: &[u8]) -> Result<bool, CorpusError> {
+    let mut file = match File::create_new(path) {
+        Ok(file) => file,
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-            check_present(path, bytes).map(|()| false)
+            check_content(path, bytes)?;
+            return Ok(false);
         }
-        Err(error) => Err(failed(error)),
-    }
-}
+        Err(error) => return Err(CorpusError::Write(path.into(), error)),
+    };
 
-/// Writes the content of a new file. Removes the file if that fails, so that no incomplete schedule is left.
-fn fill(mut file: File, path: &Path, bytes: &[u8]) -> io::Result<()> {
-    file.write_all(bytes).inspect_err(|_| {
+    if let Err(error) = file.write_all(bytes) {
+        // Leave no incomplete schedule. If the removal fails too, the first error explains more.
         let _ = fs::remove_file(path);
-    })
+        return Err(CorpusError::Write(path.into(), error));
+    }
+    Ok(true)
 }
 
-fn check_present(path: &Path, bytes: &[u8]) -> Result<(), String> {
-    let shown = path.display();
-    let held = fs::read(path).map_err(|error| format!("could not read {shown}: {error}"))?;
-    if held == bytes {
-        return Ok(());
+fn check_content(path: &Path, expected: &[u8]) -> Result<(), CorpusError> {
+    let found = fs::read(path).map_err(|error| CorpusError::Read(path.into(), error))?;
+    if found != expected {
+        return Err(CorpusError::WrongContent { path: path.into(), found: found.len(), expected: expected.len() });
     }
-    let (held, wanted) = (held.len(), bytes.len());
-    Err(format!(
-        "{shown} exists, but does not contain the schedule for its name ({held} instead of {wanted} bytes): remove it or use another folder"
-    ))
+    Ok(())
 }
 
 /// Reads a schedule from a file. Every content is valid.
 ///
 /// # Errors
 ///
-/// Returns a message for the user if the file cannot be read.
-pub fn read(path: &Path) -> Result<Schedule, String> {
-    let bytes =
-        fs::read(path).map_err(|error| format!("could not read {}: {error}", path.display()))?;
+/// Fails if the file cannot be read.
+pub fn read(path: &Path) -> Result<Schedule, CorpusError> {
+    let bytes = fs::read(path).map_err(|error| CorpusError::Read(path.into(), error))?;
     Ok(Schedule::from_bytes(&bytes, usize::MAX))
 }
 
@@ -99,127 +132,74 @@ pub fn read(path: &Path) -> Result<Schedule, String> {
 mod tests {
     use super::*;
     use crate::scheduler::Random;
-    use std::path::PathBuf;
+use std::collections::BTreeMap;
+use tempfile::tempdir;
 
-    /// A folder for one test. It is removed at the end.
-    struct Folder(PathBuf);
+/// The name of a schedule for the seed 1.
+const NAME: &str = "033b7120fd0e38b9e1c3baecf4218f91";
 
-    impl Folder {
-        fn new(name: &str) -> Folder {
-            let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
-                .join("target/test-corpora")
-                .join(name);
-            let _ = fs::remove_dir_all(&folder);
-            Folder(folder)
-        }
-
-        fn files(&self) -> Vec<(String, Vec<u8>)> {
-            let entries = fs::read_dir(&self.0)
-                .unwrap()
-                .map(|entry| entry.unwrap().path());
-            let file = |path: PathBuf| {
-                (
-                    path.file_name().unwrap().to_str().unwrap().to_owned(),
-                    fs::read(path).unwrap(),
-                )
-            };
-            let mut files: Vec<_> = entries.map(file).collect();
-            files.sort();
-            files
-        }
+fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
+    let mut files = BTreeMap::new();
+    for entry in fs::read_dir(folder).unwrap() {
+        let entry = entry.unwrap();
+        let name = entry.file_name().into_string().unwrap();
+        files.insert(name, fs::read(entry.path()).unwrap());
     }
+    files
+}
 
-    impl Drop for Folder {
-        fn drop(&mut self) {
-            let _ = fs::remove_dir_all(&self.0);
-        }
+fn write_ten(folder: &Path, seed: u64) -> Result<Written, CorpusError> {
+    write(folder, &mut Random::choices(), seed, 10, 60)
+}
+
+#[test]
+fn a_seed_gives_the_same_files() {
+    let first = tempdir().unwrap();
+    let second = tempdir().unwrap();
+    assert_eq!(write_ten(first.path(), 1).unwrap().new, 10);
+    assert_eq!(write_ten(second.path(), 1).unwrap().new, 10);
+
+    assert_eq!(files(first.path()), files(second.path()));
+    assert_eq!(read(&first.path().join(NAME)).unwrap().0.len(), 60);
+    for (name, bytes) in files(first.path()) {
+        assert_eq!(name, file_name(&bytes));
     }
+}
 
-    fn write_ten(folder: &Folder, seed: u64) -> Result<Written, String> {
-        write(&folder.0, &mut Random::choices(), seed, 10, 60)
-    }
+#[test]
+fn existing_files_stay() {
+    let folder = tempdir().unwrap();
+    write_ten(folder.path(), 1).unwrap();
+    fs::write(folder.path().join("mine"), b"mine").unwrap();
+    let before = files(folder.path());
 
-    #[test]
-    fn a_seed_gives_the_same_files() {
-        let (one, other) = (Folder::new("one"), Folder::new("other"));
-        assert_eq!(
-            write_ten(&one, 1),
-            Ok(Written {
-                new: 10,
-                present: 0
-            })
-        );
-        assert_eq!(
-            write_ten(&other, 1),
-            Ok(Written {
-                new: 10,
-                present: 0
-            })
-        );
-        assert_eq!(one.files(), other.files());
-        assert_eq!(one.files()[0].0, FIRST_NAME);
-        assert!(
-            one.files()
-                .iter()
-                .all(|(name, bytes)| bytes.len() == 120 && *name == file_name(bytes))
-        );
-        let path = one.0.join(&one.files()[0].0);
-        assert_eq!(read(&path).unwrap().0.len(), 60);
-    }
+    let written = write_ten(folder.path(), 1).unwrap();
+    assert_eq!((written.new, written.present), (0, 10));
+    assert_eq!(files(folder.path()), before);
 
-    const FIRST_NAME: &str = "033b7120fd0e38b9e1c3baecf4218f91";
+    let written = write_ten(folder.path(), 2).unwrap();
+    assert_eq!((written.new, written.present), (10, 0));
+}
 
-    #[test]
-    fn files_that_are_there_stay() {
-        let folder = Folder::new("stay");
-        write_ten(&folder, 1).unwrap();
-        fs::write(folder.0.join("mine"), b"mine").unwrap();
-        let before = folder.files();
-        assert_eq!(
-            write_ten(&folder, 1),
-            Ok(Written {
-                new: 0,
-                present: 10
-            })
-        );
-        assert_eq!(folder.files(), before);
-        assert_eq!(
-            write_ten(&folder, 2),
-            Ok(Written {
-                new: 10,
-                present: 0
-            })
-        );
-    }
+#[test]
+fn a_file_with_other_content_is_not_overwritten() {
+    let folder = tempdir().unwrap();
+    let path = folder.path().join(NAME);
+    fs::write(&path, b"mine").unwrap();
 
-    #[test]
-    fn a_file_that_holds_something_else_is_refused_by_name() {
-        let folder = Folder::new("refused");
-        write_ten(&folder, 1).unwrap();
-        let (name, _) = folder.files().swap_remove(3);
-        fs::write(folder.0.join(&name), b"mine").unwrap();
-        let message = write_ten(&folder, 1).unwrap_err();
-        assert!(
-            message.contains(&name) && message.contains("4 instead of 120 bytes"),
-            "{message}"
-        );
-        assert_eq!(fs::read(folder.0.join(&name)).unwrap(), b"mine");
-    }
+    let message = write_ten(folder.path(), 1).unwrap_err().to_string();
+    assert!(message.contains(NAME), "{message}");
+    assert!(message.contains("4 instead of 120 bytes"), "{message}");
+    assert_eq!(fs::read(path).unwrap(), b"mine");
+}
 
-    #[test]
-    fn what_cannot_be_reached_is_named() {
-        let folder = Folder::new("unreachable");
-        assert!(
-            read(&folder.0.join("none"))
-                .unwrap_err()
-                .contains("could not read")
-        );
-        fs::create_dir_all(&folder.0).unwrap();
-        fs::write(folder.0.join("file"), b"").unwrap();
-        let message = write(&folder.0.join("file"), &mut Random::choices(), 1, 1, 1).unwrap_err();
-        assert!(
-            message.starts_with("could not create the folder"),
-            "{message}"
-        );
-    }
+#[test]
+fn wrong_paths_are_errors() {
+    let folder = tempdir().unwrap();
+    let path = folder.path().join("file");
+    assert!(matches!(read(&path), Err(CorpusError::Read(..))));
+
+    fs::write(&path, b"").unwrap();
+    assert!(matches!(write_ten(&path, 1), Err(CorpusError::CreateFolder(..))));
+}
 }

@@ -26,7 +26,7 @@ pub struct FailedRun {
     pub done: Vec<Choice>,
 }
 
-/// Runs schedules for [`minimise`].
+/// Runs schedules for [`minimize`].
 pub trait Runner {
     /// An error that stops the minimiser.
     type Error;
@@ -44,9 +44,9 @@ pub trait Runner {
     }
 }
 
-/// The result of [`minimise`].
+/// The result of [`minimize`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Minimised {
+pub struct Minimized {
     /// The class of the failure.
     pub class: Class,
     /// The smallest schedule that shows the failure.
@@ -62,18 +62,18 @@ pub struct Minimised {
 /// # Errors
 ///
 /// Fails if the runner fails.
-pub fn minimise<R: Runner>(
+pub fn minimize<R: Runner>(
     runner: &mut R,
     schedule: &Schedule,
     executions: u64,
-) -> Result<Option<Minimised>, R::Error> {
+) -> Result<Option<Minimized>, R::Error> {
     let Some(failed) = runner.run(schedule)? else {
         return Ok(None);
     };
     // The first candidate is `done`: the choices that had an effect. A system that is not deterministic may need the
     // others.
     let (given, class) = (schedule.0.clone(), failed.class.clone());
-    let mut minimiser = Minimiser {
+    let mut minimizer = Minimizer {
         runner,
         class,
         best: given,
@@ -81,18 +81,18 @@ pub fn minimise<R: Runner>(
         executions: 1,
         most: executions,
     };
-    let complete = match minimiser.all(failed.done) {
+    let complete = match minimizer.all(failed.done) {
         Ok(()) => true,
         Err(Stop::Bound) => false,
         Err(Stop::Error(error)) => return Err(error),
     };
-    let Minimiser {
+    let Minimizer {
         class,
         best,
         executions,
         ..
-    } = minimiser;
-    Ok(Some(Minimised {
+    } = minimizer;
+    Ok(Some(Minimized {
         class,
         schedule: Schedule(best),
         executions,
@@ -109,7 +109,7 @@ enum Stop<E> {
 /// Whether a candidate became the best schedule.
 type Attempt<E> = Result<bool, Stop<E>>;
 
-struct Minimiser<'a, R: Runner> {
+struct Minimizer<'a, R: Runner> {
     runner: &'a mut R,
     class: Class,
     best: Vec<Choice>,
@@ -119,7 +119,7 @@ struct Minimiser<'a, R: Runner> {
     most: u64,
 }
 
-impl<R: Runner> Minimiser<'_, R> {
+impl<R: Runner> Minimizer<'_, R> {
     fn all(&mut self, done: Vec<Choice>) -> Result<(), Stop<R::Error>> {
         self.attempt(done)?;
         self.drop_unrelated()?;
@@ -203,7 +203,7 @@ fn weight(choice: Choice) -> u8 {
 /// The maximum number of choices for steps that try all pairs.
 const PAIRS_UP_TO: usize = 60;
 
-impl<R: Runner> Minimiser<'_, R> {
+impl<R: Runner> Minimizer<'_, R> {
     /// Deletes runs of choices, starting with half of the schedule and ending with single choices. Later choices go
     /// first, because fewer others depend on them.
     fn remove_runs(&mut self) -> Result<(), Stop<R::Error>> {
@@ -256,7 +256,7 @@ fn without(choices: &[Choice], out: impl Fn(usize) -> bool) -> Vec<Choice> {
         .collect()
 }
 
-impl<R: Runner> Minimiser<'_, R> {
+impl<R: Runner> Minimizer<'_, R> {
     /// Merges deliveries and writes: one choice with a higher count replaces two. Then tries whether a choice with the
     /// maximum count can replace any other choice.
     fn merge_deliveries(&mut self) -> Result<(), Stop<R::Error>> {
@@ -322,7 +322,7 @@ fn alike(one: Choice, other: Choice) -> bool {
     with_count(one, 1) == with_count(other, 1)
 }
 
-impl<R: Runner> Minimiser<'_, R> {
+impl<R: Runner> Minimizer<'_, R> {
     /// Replaces each choice by the simplest one that still shows the failure. Then renames nodes, so that low numbers
     /// are used first.
     fn simplify(&mut self) -> Result<(), Stop<R::Error>> {
@@ -511,8 +511,8 @@ mod tests {
         .unwrap()
     }
 
-    fn minimised(executions: u64, stops_after: u64) -> Option<Minimised> {
-        minimise(
+    fn minimized(executions: u64, stops_after: u64) -> Option<Minimized> {
+        minimize(
             &mut Sum {
                 runs: 0,
                 stops_after,
@@ -525,41 +525,41 @@ mod tests {
 
     #[test]
     fn what_is_needed_remains_and_is_as_simple_as_can_be() {
-        let minimised = minimised(u64::MAX, u64::MAX).unwrap();
-        assert_eq!(minimised.schedule.to_string(), "timeout n2\nwrite n2 3");
+        let minimized = minimized(u64::MAX, u64::MAX).unwrap();
+        assert_eq!(minimized.schedule.to_string(), "timeout n2\nwrite n2 3");
         assert!(
-            minimised.complete && minimised.executions < 200,
+            minimized.complete && minimized.executions < 200,
             "{} executions",
-            minimised.executions
+            minimized.executions
         );
-        assert_eq!(minimised.class.to_string(), "toy: too much");
+        assert_eq!(minimized.class.to_string(), "toy: too much");
     }
 
     #[test]
     fn it_stops_at_the_bound_with_the_best_so_far() {
-        for minimised in [minimised(10, u64::MAX), minimised(u64::MAX, 10)] {
-            let minimised = minimised.unwrap();
-            assert!(!minimised.complete && minimised.executions <= 10);
+        for minimized in [minimized(10, u64::MAX), minimized(u64::MAX, 10)] {
+            let minimized = minimized.unwrap();
+            assert!(!minimized.complete && minimized.executions <= 10);
             let again = Sum {
                 runs: 0,
                 stops_after: 1,
             }
-            .run(&minimised.schedule)
+            .run(&minimized.schedule)
             .unwrap();
-            assert!(again.is_some() && minimised.schedule.0.len() < schedule().0.len());
+            assert!(again.is_some() && minimized.schedule.0.len() < schedule().0.len());
         }
     }
 
     #[test]
     fn the_same_schedule_shrinks_to_the_same() {
-        assert_eq!(minimised(300, u64::MAX), minimised(300, u64::MAX));
+        assert_eq!(minimized(300, u64::MAX), minimized(300, u64::MAX));
     }
 
     #[test]
     fn nothing_to_find_is_nothing_to_shrink() {
         let none: Schedule = "timeout n2\nwrite n2 2".parse().unwrap();
         assert_eq!(
-            minimise(
+            minimize(
                 &mut Sum {
                     runs: 0,
                     stops_after: 9

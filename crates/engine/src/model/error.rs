@@ -1,0 +1,44 @@
+//! Errors for events that do not fit the spec in any state.
+
+use std::fmt;
+
+/// The reason why an event can never be a step of the spec.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MappingError {
+    /// No action has the name of the event.
+    NoAction {
+        /// The names of the actions, or the reason why an operator is not an action.
+        hint: String,
+    },
+    /// The event has no field for a parameter of its action.
+    MissingField {
+        /// The name of the action.
+        action: String,
+        /// The name of the parameter.
+        parameter: String,
+        /// The names of the fields of the event.
+        fields: Vec<String>,
+    },
+    /// The configuration does not define the node or constant with this name.
+    UnknownConstant(String),
+}
+
+impl fmt::Display for MappingError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            MappingError::NoAction { hint } => write!(f, "no action of the spec matches this event: {hint}"),
+            MappingError::MissingField { action, parameter, fields } => write!(
+                f,
+                "the action {action} has a parameter {parameter}, but the event's fields are {}",
+                fields.join(", ")
+            ),
+            MappingError::UnknownConstant(name) => write!(
+                f,
+                "the event uses the constant {name}, but the configuration does not define it \
+                 (CONSTANT {name} = ...)"
+            ),
+        }
+    }
+}
+
+impl std::error::Error for MappingError {}
