@@ -86,7 +86,8 @@ def test_holm():
 
 
 def test_intervals():
-    # Conover, Practical Nonparametric Statistics: ranks 6 and 15 of 20, 10 and 21 of 30, 1 and 6 of 6.
+    # Conover, Practical Nonparametric Statistics:
+    # ranks 6 and 15 of 20, 10 and 21 of 30, 1 and 6 of 6.
     for size, low, high in ((20, 6, 15), (30, 10, 21), (6, 1, 6), (3, 1, 3)):
         assert values(stats.median(list(range(1, size + 1)))) == ((size + 1) / 2, low, high)
     assert values(stats.time_per_bug(1000, 0)) == pytest.approx((math.inf, 271.0851, math.inf))

@@ -53,7 +53,7 @@ class Cluster:
         """Starts a process. A Redis server becomes a replica of `master`."""
         port = str(self.ports[node])
         if node in SENTINELS:
-            # All sentinels append to one file, so the order of its lines is the order of the events.
+            # All sentinels append to one file, so its lines have the order of the events.
             with open(self.folder / "output", "a") as output:
                 command = ["redis-sentinel", str(self.folder / node / "sentinel.conf")]
                 process = subprocess.Popen(command, stdout=output)
