@@ -2,6 +2,8 @@
 
 use std::rc::Rc;
 
+use modelfuzz_adapter::CheckError;
+use modelfuzz_adapter::Owner;
 use modelfuzz_adapter::cluster::{Boot, Context, Durable, Node};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Unsynced;
@@ -143,6 +145,8 @@ impl Node for GoNode {
     type Durable = Disk;
     type Options = Rc<Machines>;
 
+    const OWNER: Owner = Owner::Modelfuzz;
+
     const HAS_TICKS: bool = true;
     const ORDERED_LINKS: bool = true;
 
@@ -240,8 +244,11 @@ impl Node for GoNode {
         }
     }
 
-    fn check(&mut self) -> Result<(), String> {
-        self.ended.clone().map_or(Ok(()), Err)
+    fn check(&mut self) -> Result<(), CheckError> {
+        match self.ended.clone() {
+            Some(message) => Err(message.into()),
+            None => Ok(()),
+        }
     }
 
     fn describe(message: &Message) -> Value {
