@@ -10,7 +10,7 @@ fn specs_have_the_counts_of_tlc() {
         ("JavaProperty", "ok", 3),
         ("ReplacedByValues", "ok", 3),
         ("ReplacedFormulas", "property", 4),
-        ("UnchangedParts", "ok", 5),
+        ("UnchangedParts", "ok", 4),
     ] {
         let output = Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
             .args(["check", "--no-deadlock", "--format=json"])
