@@ -62,9 +62,7 @@ mod tests {
     #[test]
     fn stable_hashes_never_change() {
         // Corpora and coverage files contain these hashes. If the hashes change, STABLE_VERSION must change, too.
-        assert_eq!(stable64(b"modelfuzz"), STABLE64_OF_NAME);
+        assert_eq!(stable64(b"modelfuzz"), 1_147_505_073_107_247_134);
         assert_eq!(stable128(b"") as u64, 0x6001_c324_468d_497f);
     }
-
-    const STABLE64_OF_NAME: u64 = 1_147_505_073_107_247_134;
 }

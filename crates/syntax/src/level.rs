@@ -34,7 +34,7 @@ impl std::fmt::Display for Level {
 }
 
 /// The levels of all definitions.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Levels {
     defs: Vec<Level>,
     locals: Map<LocalId, Level>,
@@ -51,24 +51,20 @@ impl Levels {
             tree,
             levels: Levels::default(),
             errors: Vec::new(),
+            has_recursion: tree.defs.iter().any(|def| def.recursive),
         };
         checker.levels.defs = vec![Level::Constant; tree.defs.len()];
-        // Recursive operators are used before they are defined, so their levels need a second pass.
-        let repeat = tree.defs.iter().any(|def| def.recursive);
-        if repeat {
-            checker.all();
-            checker.errors.clear();
-        }
-        checker.all();
-        tree.assumptions.iter().for_each(|assumption| {
-            checker.level(assumption);
-        });
+
+        checker.definitions();
+        checker.highest(&tree.assumptions);
         checker.instances();
-        // The operands of a substitution are checked at each use.
-        let mut met = Set::default();
+
+        // The operands of a substitution are checked at each use, so their errors repeat.
+        let mut seen = Set::default();
         checker
             .errors
-            .retain(|error| met.insert((error.span, error.message.clone())));
+            .retain(|error| seen.insert((error.span, error.message.clone())));
+
         if checker.errors.is_empty() {
             Ok(checker.levels)
         } else {
@@ -78,7 +74,7 @@ impl Levels {
 
     /// Returns the level of a definition applied to constants.
     pub fn of(&self, def: DefId) -> Level {
-        self.defs.get(def.0 as usize).copied().unwrap_or_default()
+        self.defs[def.0 as usize]
     }
 }
 
@@ -86,17 +82,25 @@ struct Checker<'t> {
     tree: &'t Resolved,
     levels: Levels,
     errors: Vec<Diagnostic>,
+    /// Whether a module or a `LET` has a `RECURSIVE` declaration.
+    has_recursion: bool,
 }
 
 impl<'t> Checker<'t> {
-    fn all(&mut self) {
-        for (at, def) in self.tree.defs.iter().enumerate() {
-            let level = match &def.body {
-                Body::Expr(body) | Body::Function(_, body) => self.level(body),
-                Body::Native | Body::Missing => Level::Constant,
-            };
-            if let Some(place) = self.levels.defs.get_mut(at) {
-                *place = level;
+    fn definitions(&mut self) {
+        // Recursive operators are used before they are defined, so they need several passes. The loop ends because levels only rise.
+        loop {
+            let before = self.levels.clone();
+            self.errors.clear();
+
+            for (index, def) in self.tree.defs.iter().enumerate() {
+                if let Body::Expr(body) | Body::Function(_, body) = &def.body {
+                    self.levels.defs[index] = self.level(body);
+                }
+            }
+
+            if !self.has_recursion || self.levels == before {
+                return;
             }
         }
     }
@@ -105,19 +109,18 @@ impl<'t> Checker<'t> {
     /// state function. Modules without variables accept any level.
     fn instances(&mut self) {
         let tree = self.tree;
-        let mut about_states = vec![false; tree.modules.len()];
+        let mut is_constant = vec![true; tree.modules.len()];
         for (def, level) in tree.defs.iter().zip(&self.levels.defs) {
-            if let Some(module) = about_states.get_mut(def.module.0 as usize) {
-                *module |= *level > Level::Constant;
+            if *level > Level::Constant {
+                is_constant[def.module.0 as usize] = false;
             }
         }
+
         for instance in &tree.instances {
-            let about = about_states
-                .get(instance.module.0 as usize)
-                .is_some_and(|about| *about);
-            if !about && !self.has_variables(instance) {
+            if is_constant[instance.module.0 as usize] && !self.has_variables(instance) {
                 continue;
             }
+
             for (decl, arg) in &instance.with {
                 let level = self.arg(arg);
                 self.substitution(*decl, level, arg.span());
@@ -125,70 +128,63 @@ impl<'t> Checker<'t> {
         }
     }
 
+    /// Reports a substitution whose level is higher than the level of `decl`.
     fn substitution(&mut self, decl: DeclId, level: Level, span: Span) {
-        let most = self.decl(decl);
-        let Some(decl) = self
-            .tree
-            .decls
-            .get(decl.0 as usize)
-            .filter(|_| level > most)
-        else {
+        let max = self.decl(decl);
+        if level <= max {
             return;
-        };
-        let what = if decl.variable {
-            "variable"
-        } else {
-            "constant"
-        };
+        }
+
+        let decl = self.tree.decl(decl);
         let message = format!(
-            "the substitution for the {what} `{}` must be {most}, but this is {level}",
+            "the substitution for the {} `{}` must be {max}, but this is {level}",
+            decl.kind(),
             decl.name
         );
-        let error = Diagnostic::new(span, message).label(decl.span, "declared here");
-        self.errors.push(
-            error.note(
-                "only a module without variables accepts other expressions for its constants",
-            ),
-        );
+        let error = Diagnostic::new(span, message)
+            .label(decl.span, "declared here")
+            .note("only a module without variables accepts other expressions for its constants");
+        self.errors.push(error);
     }
 
-    fn levels(&mut self, parts: impl IntoIterator<Item = &'t Expr>) -> Level {
-        parts
-            .into_iter()
-            .map(|part| self.level(part))
-            .max()
-            .unwrap_or_default()
+    /// Checks expressions and returns their highest level.
+    fn highest(&mut self, parts: impl IntoIterator<Item = &'t Expr>) -> Level {
+        let mut level = Level::Constant;
+        for part in parts {
+            level = level.max(self.level(part));
+        }
+        level
     }
 
     fn level(&mut self, expr: &'t Expr) -> Level {
         match &*expr.kind {
             ExprKind::Decl(decl) => self.decl(*decl),
-            ExprKind::Local(local) => self.levels.locals.get(local).copied().unwrap_or_default(),
+            ExprKind::Local(local) => self.local(*local),
             ExprKind::Builtin(builtin, args) => self.builtin(*builtin, args, expr.span),
             ExprKind::Call(callee, args) => {
-                let of = self.callee(callee);
-                let args = args
-                    .iter()
-                    .map(|arg| self.arg(arg))
-                    .max()
-                    .unwrap_or_default();
-                of.max(args)
+                let mut level = self.callee(callee);
+                for arg in args {
+                    level = level.max(self.arg(arg));
+                }
+                level
             }
             ExprKind::Part(part) => {
                 let mut args = Vec::new();
                 expr.children(&mut |arg| args.push(arg));
-                let of = match part.target(self.tree) {
+                let level = match part.target(self.tree) {
                     Some(target) => self.level(target.expr()),
                     None => self.callee(&part.callee),
                 };
-                of.max(self.levels(args))
+                level.max(self.highest(args))
             }
             ExprKind::Quantifier(Quantifier::TemporalAll | Quantifier::TemporalExists, _, body) => {
                 self.level(body);
                 Level::Temporal
             }
             ExprKind::Let(defs, body) => {
-                defs.iter().for_each(|def| self.let_def(def));
+                for def in defs {
+                    self.let_def(def);
+                }
                 self.level(body)
             }
             ExprKind::Square(action, subscript) | ExprKind::Angle(action, subscript) => {
@@ -204,18 +200,19 @@ impl<'t> Checker<'t> {
             _ => {
                 let mut parts = Vec::new();
                 expr.children(&mut |part| parts.push(part));
-                self.levels(parts)
+                self.highest(parts)
             }
         }
     }
 
+    fn local(&self, local: LocalId) -> Level {
+        // Parameters and quantified names have no entry, and count as constants.
+        let level = self.levels.locals.get(&local);
+        level.copied().unwrap_or(Level::Constant)
+    }
+
     fn decl(&self, decl: DeclId) -> Level {
-        let variable = self
-            .tree
-            .decls
-            .get(decl.0 as usize)
-            .is_some_and(|decl| decl.variable);
-        if variable {
+        if self.tree.decl(decl).variable {
             Level::State
         } else {
             Level::Constant
@@ -223,22 +220,20 @@ impl<'t> Checker<'t> {
     }
 
     fn callee(&mut self, callee: &'t Callee) -> Level {
-        let (of, path) = match callee {
+        let (mut level, path) = match callee {
             Callee::Def(def, path) => (self.levels.of(*def), path),
             Callee::Decl(decl, path) => (self.decl(*decl), path),
-            Callee::Local(local) => {
-                return self.levels.locals.get(local).copied().unwrap_or_default();
-            }
+            Callee::Local(local) => return self.local(*local),
             Callee::Builtin(_) => return Level::Constant,
         };
-        let mut level = of;
+
+        // The instances on the path can replace constants by state functions.
         for step in path.iter() {
             for arg in step.args.iter() {
                 level = level.max(self.arg(arg));
             }
-            let Some(instance) = self.tree.instances.get(step.instance.0 as usize) else {
-                continue;
-            };
+
+            let instance = self.tree.instance(step.instance);
             self.parameters(instance, &step.args);
             for (_, arg) in &instance.with {
                 level = level.max(self.arg(arg).min(Level::State));
@@ -249,21 +244,25 @@ impl<'t> Checker<'t> {
 
     /// Checks the arguments of a parametrised instance, `I(p) == INSTANCE M WITH c <- p`, like its substitutions.
     fn parameters(&mut self, instance: &'t Instance, args: &'t [Arg]) {
-        let Some(highest) = args
-            .iter()
-            .max_by_key(|arg| self.arg(arg))
-            .filter(|_| self.has_variables(instance))
-        else {
+        // An error points at the argument with the highest level.
+        let Some(highest) = args.iter().max_by_key(|arg| self.arg(arg)) else {
             return;
         };
+        if !self.has_variables(instance) {
+            return;
+        }
+
         for (param, arg) in instance.params.iter().zip(args) {
             let level = self.arg(arg);
             self.levels.locals.insert(param.local, level);
         }
+
         for (decl, arg) in &instance.with {
             let level = self.arg(arg);
             self.substitution(*decl, level, highest.span());
         }
+
+        // The next use of the instance has other arguments.
         for param in &instance.params {
             self.levels.locals.remove(&param.local);
         }
@@ -285,6 +284,14 @@ impl<'t> Checker<'t> {
     }
 
     fn let_def(&mut self, def: &'t LetDef) {
+        self.has_recursion |= matches!(
+            def,
+            LetDef::Operator {
+                recursive: true,
+                ..
+            }
+        );
+
         match def {
             LetDef::Operator { local, lambda, .. }
             | LetDef::Function {
@@ -317,9 +324,9 @@ impl<'t> Checker<'t> {
                 .at_most(arg, Level::Action, "the operand of ENABLED", span)
                 .min(Level::State),
             (Builtin::Compose, args) => {
-                args.iter().for_each(|arg| {
+                for arg in args {
                     self.at_most(arg, Level::Action, r"an operand of \cdot", span);
-                });
+                }
                 Level::Action
             }
             (Builtin::Always, [arg]) => {
@@ -341,21 +348,21 @@ impl<'t> Checker<'t> {
                 Level::Temporal
             }
             (Builtin::LeadsTo | Builtin::Guarantees, args) => {
-                self.levels(args);
+                self.highest(args);
                 Level::Temporal
             }
-            (_, args) => self.levels(args),
+            (_, args) => self.highest(args),
         }
     }
 
-    /// Returns the level of an expression, and reports it if it is higher than `most`.
-    fn at_most(&mut self, expr: &'t Expr, most: Level, what: &str, span: Span) -> Level {
+    /// Returns the level of an expression, and reports it if it is higher than `max`.
+    fn at_most(&mut self, expr: &'t Expr, max: Level, what: &str, span: Span) -> Level {
         let level = self.level(expr);
-        if level > most {
-            let message = format!("{what} must be {most}, but this is {level}");
+        if level > max {
+            let message = format!("{what} must be {max}, but this is {level}");
             self.errors
                 .push(Diagnostic::new(expr.span, message).label(span, "used here"));
         }
-        level.min(most)
+        level.min(max)
     }
 }

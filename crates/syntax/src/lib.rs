@@ -9,9 +9,9 @@
 //! use modelfuzz_syntax::source::FileId;
 //! use modelfuzz_syntax::{parse_expression, pretty};
 //!
-//! let expression = parse_expression(FileId(0), r"\A n \in 1..3 : (n * 2) > 1").map_err(|error| error.message)?;
+//! let expression = parse_expression(FileId(0), r"\A n \in 1..3 : (n * 2) > 1")?;
 //! assert_eq!(pretty::expression(&expression), r"\A n \in 1..3 : n * 2 > 1");
-//! # Ok::<(), String>(())
+//! # Ok::<(), modelfuzz_syntax::diagnostic::Diagnostic>(())
 //! ```
 //!
 //! # Find errors in a spec

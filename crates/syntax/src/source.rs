@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::diagnostic::floor_char_boundary;
+
 /// The index of a file in its [`SourceMap`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FileId(pub u32);
@@ -51,10 +53,11 @@ pub struct SourceMap {
 impl SourceMap {
     /// Adds a file.
     pub fn add(&mut self, path: &Path, text: String) -> FileId {
-        let newlines = text.bytes().enumerate().filter(|(_, byte)| *byte == b'\n');
-        let line_starts = std::iter::once(0)
-            .chain(newlines.map(|(at, _)| at as u32 + 1))
-            .collect();
+        let mut line_starts = vec![0];
+        for (newline, _) in text.match_indices('\n') {
+            line_starts.push(newline as u32 + 1);
+        }
+
         self.files.push(SourceFile {
             path: path.to_owned(),
             text,
@@ -79,9 +82,11 @@ impl SourceMap {
 
     /// Returns the text of a span, or an empty text if the span is not valid.
     pub fn text(&self, span: Span) -> &str {
-        let text = self.file(span.file).map_or("", |file| file.text.as_str());
-        text.get(span.start as usize..span.end as usize)
-            .unwrap_or("")
+        let Some(file) = self.file(span.file) else {
+            return "";
+        };
+        let range = span.start as usize..span.end as usize;
+        file.text.get(range).unwrap_or("")
     }
 }
 
@@ -93,30 +98,21 @@ impl SourceFile {
 
     /// Returns the line and the column of a byte, both counted from 1. Columns count characters.
     pub fn position(&self, byte: u32) -> (usize, usize) {
-        let line = self
-            .line_starts
-            .partition_point(|start| *start <= byte)
-            .max(1);
-        let start = self.line_starts.get(line - 1).copied().unwrap_or(0);
-        let before = self.text.get(start as usize..byte as usize).unwrap_or("");
+        let line = self.line_starts.partition_point(|start| *start <= byte);
+        let end = floor_char_boundary(&self.text, byte as usize);
+        let before = &self.text[self.line_start(line)..end];
         (line, before.chars().count() + 1)
     }
 
     /// Returns the offset of the first byte of a line. Lines are counted from 1.
     pub(crate) fn line_start(&self, line: usize) -> usize {
-        self.line_starts
-            .get(line.wrapping_sub(1))
-            .copied()
-            .unwrap_or(0) as usize
+        self.line_starts[line - 1] as usize
     }
 
     /// Returns the text of a line, without its newline. Lines are counted from 1.
-    pub fn line(&self, line: usize) -> &str {
-        self.text
-            .get(self.line_start(line)..)
-            .unwrap_or("")
-            .lines()
-            .next()
-            .unwrap_or("")
+    pub(crate) fn line(&self, line: usize) -> &str {
+        let rest = &self.text[self.line_start(line)..];
+        // The line after the final newline is empty.
+        rest.lines().next().unwrap_or("")
     }
 }

@@ -14,21 +14,27 @@ use crate::lexer::config_header;
 /// assert_eq!(embedded_config(text, "N"), None);
 /// ```
 pub fn embedded_config(text: &str, name: &str) -> Option<String> {
-    let start = config_header(text, name)?;
-    let mut inside = false;
-    let mut at = 0;
+    let header = config_header(text, name)?;
+
     let mut config = String::with_capacity(text.len());
+    let mut inside = false;
     for line in text.split_inclusive('\n') {
-        inside = inside && !line.starts_with("====");
-        match inside {
-            true => config.push_str(line),
-            false => config.extend(
-                line.bytes()
-                    .map(|byte| if byte == b'\n' { '\n' } else { ' ' }),
-            ),
+        let is_header = config.len() == header;
+        if line.starts_with("====") {
+            inside = false;
         }
-        inside = inside || at == start;
-        at += line.len();
+
+        if inside {
+            config.push_str(line);
+        } else {
+            for byte in line.bytes() {
+                config.push(if byte == b'\n' { '\n' } else { ' ' });
+            }
+        }
+
+        if is_header {
+            inside = true;
+        }
     }
     Some(config)
 }
@@ -47,6 +53,7 @@ mod tests {
             "Ü ---- CONFIG M ----\n------- CONFIG   M   -----\r\nINIT A\nINIT B\n======\nNEXT C\n";
         let mut sources = SourceMap::default();
         let file = sources.add(Path::new("M.tla"), text.to_owned());
+
         let error = parse_config(file, &embedded_config(text, "M").unwrap())
             .unwrap_err()
             .render(&sources);
@@ -67,6 +74,7 @@ mod tests {
         ] {
             assert_eq!(embedded_config(text, "M"), None, "{text}");
         }
+
         // A configuration may end with the file.
         assert_eq!(
             embedded_config("---- CONFIG M ----\nNEXT N", "M")

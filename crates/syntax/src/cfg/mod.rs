@@ -125,9 +125,9 @@ const KEYWORDS: &[&str] = &[
 ];
 
 /// The maximum nesting of sets.
-const SET_DEPTH: usize = 100;
+const MAX_SET_DEPTH: usize = 100;
 
-type Parse<T> = Result<T, Box<Diagnostic>>;
+type Parse<T> = Result<T, Diagnostic>;
 
 /// Parses a configuration file.
 ///
@@ -135,7 +135,8 @@ type Parse<T> = Result<T, Box<Diagnostic>>;
 /// use modelfuzz_syntax::parse_config;
 /// use modelfuzz_syntax::source::FileId;
 ///
-/// let config = parse_config(FileId(0), "CONSTANT N = 3 INIT Init NEXT Next INVARIANTS TypeOK Safe")?;
+/// let text = "CONSTANT N = 3 INIT Init NEXT Next INVARIANTS TypeOK Safe";
+/// let config = parse_config(FileId(0), text)?;
 /// assert_eq!(config.invariants.len(), 2);
 /// # Ok::<(), modelfuzz_syntax::diagnostic::Diagnostic>(())
 /// ```
@@ -147,6 +148,7 @@ pub fn parse_config(file: FileId, text: &str) -> Result<Config, Diagnostic> {
     if u32::try_from(text.len()).is_err() {
         return Err(Diagnostic::nowhere("the configuration file is too large"));
     }
+
     let Tokens { tokens, error } = text_tokens(file, text);
     let mut parser = Parser {
         file,
@@ -156,10 +158,10 @@ pub fn parse_config(file: FileId, text: &str) -> Result<Config, Diagnostic> {
         at: 0,
         config: Config::default(),
     };
-    parser
-        .statements()
-        .and_then(|()| check(&parser.config))
-        .map_err(|error| *error)?;
+    parser.statements()?;
+
+    check_behaviour(&parser.config)?;
+    check_constants(&parser.config)?;
     Ok(parser.config)
 }
 
@@ -167,34 +169,30 @@ struct Parser<'t> {
     file: FileId,
     text: &'t str,
     tokens: Vec<Token>,
+    /// The error of the lexer, if the last token is invalid.
     error: Option<Box<Diagnostic>>,
+    /// The index of the current token. The parser never moves past the last token.
     at: usize,
     config: Config,
 }
 
 impl<'t> Parser<'t> {
-    fn token(&self) -> Option<Token> {
-        self.tokens.get(self.at).copied()
-    }
-
     fn kind(&self) -> TokenKind {
-        self.token().map_or(TokenKind::End, |token| token.kind)
+        self.tokens[self.at].kind
     }
 
     fn word(&self) -> &'t str {
-        self.token().map_or("", |token| {
-            self.text
-                .get(token.start as usize..token.end as usize)
-                .unwrap_or("")
-        })
+        let token = self.tokens[self.at];
+        &self.text[token.start as usize..token.end as usize]
     }
 
     fn span(&self) -> Span {
-        self.token().map_or(Span::default(), |token| Span {
+        let token = self.tokens[self.at];
+        Span {
             file: self.file,
             start: token.start,
             end: token.end,
-        })
+        }
     }
 
     fn at_keyword(&self) -> bool {
@@ -205,27 +203,26 @@ impl<'t> Parser<'t> {
         matches!(self.kind(), TokenKind::End | TokenKind::Bad)
     }
 
+    /// Skips the current token if it has this kind, and returns whether it has.
     fn eat(&mut self, kind: TokenKind) -> bool {
         let found = self.kind() == kind;
-        self.at += usize::from(found);
+        if found {
+            self.at += 1;
+        }
         found
     }
 
-    fn unexpected(&mut self, expected: &str) -> Box<Diagnostic> {
-        if self.kind() == TokenKind::Bad
-            && let Some(error) = self.error.take()
-        {
-            return error;
+    fn unexpected(&self, expected: &str) -> Diagnostic {
+        if self.kind() == TokenKind::Bad {
+            return *self.error.clone().expect("an invalid token has an error");
         }
+
         let found = if self.at_end() {
             "the end of the file".to_owned()
         } else {
             format!("`{}`", self.word())
         };
-        Box::new(Diagnostic::new(
-            self.span(),
-            format!("expected {expected}, found {found}"),
-        ))
+        Diagnostic::new(self.span(), format!("expected {expected}, found {found}"))
     }
 
     fn statements(&mut self) -> Parse<()> {
@@ -233,6 +230,7 @@ impl<'t> Parser<'t> {
             if !self.at_keyword() {
                 return Err(self.no_keyword());
             }
+
             let keyword = self.word();
             let place = self.span();
             self.at += 1;
@@ -241,19 +239,18 @@ impl<'t> Parser<'t> {
         Ok(())
     }
 
-    fn no_keyword(&mut self) -> Box<Diagnostic> {
+    fn no_keyword(&self) -> Diagnostic {
         let word = self.word();
-        let error = self.unexpected("a keyword that begins a statement");
         if matches!(word, "_PERIODIC" | "_RL_REWARD") {
-            return Box::new(Diagnostic::new(
-                self.span(),
-                format!("the statement `{word}` is not supported"),
-            ));
+            let message = format!("the statement `{word}` is not supported");
+            return Diagnostic::new(self.span(), message);
         }
-        Box::new(match nearest(word, KEYWORDS.iter().copied()) {
+
+        let error = self.unexpected("a keyword that begins a statement");
+        match nearest(word, KEYWORDS.iter().copied()) {
             Some(keyword) => error.note(format!("did you mean `{keyword}`?")),
             None => error.note(format!("the keywords are {}", KEYWORDS.join(", "))),
-        })
+        }
     }
 
     fn statement(&mut self, keyword: &str, place: Span) -> Parse<()> {
@@ -276,7 +273,8 @@ impl<'t> Parser<'t> {
             "CONSTRAINT" | "CONSTRAINTS" => &mut self.config.constraints,
             "ACTION_CONSTRAINT" | "ACTION_CONSTRAINTS" => &mut self.config.action_constraints,
             "_POSSIBLE" => &mut self.config.possible,
-            _ => &mut self.config.postconditions,
+            "POSTCONDITION" | "POSTCONDITIONS" => &mut self.config.postconditions,
+            _ => unreachable!("{keyword} takes no list of names"),
         };
         list.append(&mut names);
         Ok(())
@@ -291,8 +289,10 @@ impl<'t> Parser<'t> {
             "SPECIFICATION" => &mut self.config.specification,
             "SYMMETRY" => &mut self.config.symmetry,
             "VIEW" => &mut self.config.view,
-            _ => &mut self.config.alias,
+            "ALIAS" => &mut self.config.alias,
+            _ => unreachable!("{keyword} does not take one name"),
         };
+
         match slot.replace(name) {
             Some(first) => Err(duplicate(keyword, place, first.span)),
             None => Ok(()),
@@ -307,6 +307,7 @@ impl<'t> Parser<'t> {
         };
         let span = self.span();
         self.at += 1;
+
         match self.config.check_deadlock.replace((value, span)) {
             Some((_, first)) => Err(duplicate("CHECK_DEADLOCK", place, first)),
             None => Ok(()),
@@ -319,9 +320,7 @@ impl<'t> Parser<'t> {
         while self.kind() != TokenKind::End && !self.at_keyword() {
             if self.kind() == TokenKind::Comma {
                 let error = self.unexpected("a name");
-                return Err(Box::new(
-                    error.note("separate names with spaces, not with commas"),
-                ));
+                return Err(error.note("separate names with spaces, not with commas"));
             }
             names.push(self.name("a name")?);
         }
@@ -333,17 +332,17 @@ impl<'t> Parser<'t> {
         if self.at_keyword() {
             return Err(self.unexpected(what));
         }
+
         let first = self.simple_name(what)?;
-        if self.kind() != TokenKind::Bang {
-            return Ok(first);
-        }
-        let (mut name, mut span) = (first.name.to_string(), first.span);
+        let mut name = first.name.to_string();
+        let mut span = first.span;
         while self.eat(TokenKind::Bang) {
             let next = self.simple_name("a name")?;
             name.push('!');
             name.push_str(&next.name);
             span = span.to(next.span);
         }
+
         Ok(Ident {
             name: Rc::from(name),
             span,
@@ -356,6 +355,7 @@ impl<'t> Parser<'t> {
             TokenKind::Operator(operator) => operator.name,
             _ => return Err(self.unexpected(what)),
         };
+
         let ident = Ident {
             name: Rc::from(name),
             span: self.span(),
@@ -383,6 +383,7 @@ impl<'t> Parser<'t> {
             });
             return Ok(());
         }
+
         let args = if self.eat(TokenKind::LeftParen) {
             self.values(TokenKind::RightParen, "`)`", 0)?
         } else {
@@ -392,6 +393,7 @@ impl<'t> Parser<'t> {
             return Err(self.no_assignment(&name));
         }
         self.at += 1;
+
         let module = self.module()?;
         let value = self.value(0)?;
         self.config.assignments.push(Assignment {
@@ -403,11 +405,13 @@ impl<'t> Parser<'t> {
         Ok(())
     }
 
-    fn no_assignment(&mut self, name: &Ident) -> Box<Diagnostic> {
+    fn no_assignment(&self, name: &Ident) -> Diagnostic {
         let error = self.unexpected("`=` and a value, or `<-` and the name of a definition");
+
+        // After a list of constants, a misspelt keyword looks like one more constant.
         match nearest(&name.name, KEYWORDS.iter().copied()) {
             Some(keyword) => {
-                Box::new(error.label(name.span, format!("did you mean the keyword `{keyword}`?")))
+                error.label(name.span, format!("did you mean the keyword `{keyword}`?"))
             }
             None => error,
         }
@@ -418,6 +422,7 @@ impl<'t> Parser<'t> {
         if !self.eat(TokenKind::LeftBracket) {
             return Ok(None);
         }
+
         let name = self.simple_name("the name of a module")?;
         if self.eat(TokenKind::RightBracket) {
             Ok(Some(name))
@@ -432,6 +437,7 @@ impl<'t> Parser<'t> {
         if self.eat(close) {
             return Ok(values);
         }
+
         loop {
             values.push(self.value(depth)?);
             if self.eat(close) {
@@ -447,10 +453,10 @@ impl<'t> Parser<'t> {
         let start = self.span();
         let word = self.word();
         let kind = match self.kind() {
-            TokenKind::Number => ConstantKind::Number(parse_number(word).unwrap_or(i64::MAX)),
+            TokenKind::Number => ConstantKind::Number(self.number()),
             TokenKind::Operator(_) if word == "-" => return self.negative(start),
             TokenKind::String => ConstantKind::String(Rc::from(unescape(word))),
-            TokenKind::LeftBrace if depth < SET_DEPTH => return self.set(start, depth),
+            TokenKind::LeftBrace if depth < MAX_SET_DEPTH => return self.set(start, depth),
             TokenKind::Name if word == "TRUE" || word == "FALSE" => {
                 ConstantKind::Bool(word == "TRUE")
             }
@@ -459,15 +465,21 @@ impl<'t> Parser<'t> {
             }
             _ => return Err(self.no_value()),
         };
+
         self.at += 1;
         Ok(Constant { kind, span: start })
     }
 
-    fn no_value(&mut self) -> Box<Diagnostic> {
-        let error = self.unexpected("a value");
-        let note = "values are numbers, strings, TRUE, FALSE, model values (names) and sets of these in braces; \
-                    for other values, write `<-` and the name of a definition";
-        Box::new(error.note(note))
+    fn no_value(&self) -> Diagnostic {
+        self.unexpected("a value").note(
+            "values are numbers, strings, TRUE, FALSE, model values (names) and sets of these in \
+             braces; for other values, write `<-` and the name of a definition",
+        )
+    }
+
+    /// Returns the value of the current token, which is a number.
+    fn number(&self) -> i64 {
+        parse_number(self.word()).expect("the lexer rejects numbers that are too large")
     }
 
     fn negative(&mut self, start: Span) -> Parse<Constant> {
@@ -475,7 +487,8 @@ impl<'t> Parser<'t> {
         if self.kind() != TokenKind::Number {
             return Err(self.unexpected("a number"));
         }
-        let number = parse_number(self.word()).unwrap_or(i64::MAX);
+
+        let number = self.number();
         let span = start.to(self.span());
         self.at += 1;
         Ok(Constant {
@@ -487,10 +500,8 @@ impl<'t> Parser<'t> {
     fn set(&mut self, start: Span, depth: usize) -> Parse<Constant> {
         self.at += 1;
         let elements = self.values(TokenKind::RightBrace, "`}`", depth + 1)?;
-        let end = self
-            .tokens
-            .get(self.at.wrapping_sub(1))
-            .map_or(start.end, |token| token.end);
+        let end = self.tokens[self.at - 1].end;
+
         Ok(Constant {
             kind: ConstantKind::Set(elements),
             span: Span { end, ..start },
@@ -498,60 +509,58 @@ impl<'t> Parser<'t> {
     }
 }
 
-fn duplicate(keyword: &str, place: Span, first: Span) -> Box<Diagnostic> {
-    Box::new(
-        Diagnostic::new(place, format!("duplicate statement {keyword}"))
-            .label(first, "first given here"),
-    )
+fn duplicate(keyword: &str, place: Span, first: Span) -> Diagnostic {
+    Diagnostic::new(place, format!("duplicate statement {keyword}"))
+        .label(first, "first given here")
 }
 
-/// Reports statements that contradict each other.
-fn check(config: &Config) -> Parse<()> {
+/// Reports a configuration that defines the behaviour in two ways.
+fn check_behaviour(config: &Config) -> Parse<()> {
     if let Some(specification) = &config.specification
         && let Some(other) = config.init.as_ref().or(config.next.as_ref())
     {
         let message = "SPECIFICATION cannot be combined with INIT or NEXT";
-        return Err(Box::new(
-            Diagnostic::new(other.span, message).label(specification.span, "the SPECIFICATION"),
-        ));
+        let error = Diagnostic::new(other.span, message);
+        return Err(error.label(specification.span, "the SPECIFICATION"));
     }
-    check_constants(config)
+    Ok(())
 }
 
 /// Reports constants with two different values. Repeating the same value is allowed.
 fn check_constants(config: &Config) -> Parse<()> {
-    let assigned = config.assignments.iter().map(|one| Given {
-        name: &one.name,
-        module: one.module.as_ref().map(|module| &*module.name),
-        args: one.args.iter().map(show).collect(),
-        value: show(&one.value),
+    let assigned = config.assignments.iter().map(|assignment| Binding {
+        name: &assignment.name,
+        module: assignment.module.as_ref(),
+        args: assignment.args.iter().map(show).collect(),
+        value: show(&assignment.value),
     });
-    let substituted = config.substitutions.iter().map(|one| Given {
-        name: &one.name,
-        module: one.module.as_ref().map(|module| &*module.name),
+    let substituted = config.substitutions.iter().map(|substitution| Binding {
+        name: &substitution.name,
+        module: substitution.module.as_ref(),
         args: Vec::new(),
-        value: format!("<- {}", one.replacement.name),
+        value: format!("<- {}", substitution.replacement.name),
     });
-    let mut seen: Map<_, (Span, String)> = Map::default();
-    for given in assigned.chain(substituted) {
-        let key = (&*given.name.name, given.module, given.args);
-        let (first, value) = seen
-            .entry(key)
-            .or_insert_with(|| (given.name.span, given.value.clone()));
-        if *value != given.value {
-            let message = format!("constant `{}` has two different values", given.name.name);
-            return Err(Box::new(
-                Diagnostic::new(given.name.span, message).label(*first, "first given here"),
-            ));
+    let bindings: Vec<Binding> = assigned.chain(substituted).collect();
+
+    let mut seen = Map::default();
+    for binding in &bindings {
+        let name = &binding.name.name;
+        let module = binding.module.map(|module| &module.name);
+        let first = seen.entry((name, module, &binding.args)).or_insert(binding);
+
+        if first.value != binding.value {
+            let message = format!("constant `{name}` has two different values");
+            let error = Diagnostic::new(binding.name.span, message);
+            return Err(error.label(first.name.span, "first given here"));
         }
     }
     Ok(())
 }
 
 /// A constant and its value as text.
-struct Given<'c> {
+struct Binding<'c> {
     name: &'c Ident,
-    module: Option<&'c str>,
+    module: Option<&'c Ident>,
     args: Vec<String>,
     value: String,
 }

@@ -45,6 +45,7 @@ fn constants(text: &str) -> Vec<String> {
     let config = parsed(text);
     let module =
         |module: &Option<Ident>| name(module).map_or(String::new(), |name| format!("[{name}]"));
+
     let assigned = config.assignments.iter().map(|one| {
         let args: Vec<_> = one.args.iter().map(value).collect();
         let args = if args.is_empty() {
@@ -59,6 +60,7 @@ fn constants(text: &str) -> Vec<String> {
             value(&one.value)
         )
     });
+
     let substituted = config.substitutions.iter();
     let substituted = substituted.map(|one| {
         format!(
@@ -74,36 +76,41 @@ fn constants(text: &str) -> Vec<String> {
 #[test]
 fn every_statement_is_understood() {
     let config = parsed(
-        "\\* a comment\nSPECIFICATION Spec (* another (* nested *) *)\nINVARIANT TypeOK Safe\nINVARIANTS Other\n\
-         PROPERTY Live PROPERTIES More\nCONSTRAINT Bound CONSTRAINTS B2\nACTION_CONSTRAINT A ACTION_CONSTRAINTS A2\n\
-         SYMMETRY Perms VIEW v ALIAS al POSTCONDITION Post _POSSIBLE P Q CHECK_DEADLOCK FALSE",
+        r"\* a comment
+        SPECIFICATION Spec (* another (* nested *) *)
+        INVARIANT TypeOK Safe
+        INVARIANTS Other
+        PROPERTY Live PROPERTIES More
+        CONSTRAINT Bound CONSTRAINTS B2
+        ACTION_CONSTRAINT A ACTION_CONSTRAINTS A2
+        SYMMETRY Perms VIEW v ALIAS al POSTCONDITION Post _POSSIBLE P Q CHECK_DEADLOCK FALSE",
     );
+
     assert_eq!(name(&config.specification), Some("Spec"));
     assert_eq!(names(&config.invariants), ["TypeOK", "Safe", "Other"]);
     assert_eq!(names(&config.properties), ["Live", "More"]);
     assert_eq!(names(&config.constraints), ["Bound", "B2"]);
     assert_eq!(names(&config.action_constraints), ["A", "A2"]);
-    assert_eq!(
-        (
-            name(&config.symmetry),
-            name(&config.view),
-            name(&config.alias)
-        ),
-        (Some("Perms"), Some("v"), Some("al"))
-    );
+    assert_eq!(name(&config.symmetry), Some("Perms"));
+    assert_eq!(name(&config.view), Some("v"));
+    assert_eq!(name(&config.alias), Some("al"));
     assert_eq!(names(&config.postconditions), ["Post"]);
     assert_eq!(names(&config.possible), ["P", "Q"]);
     assert_eq!(config.check_deadlock.map(|(value, _)| value), Some(false));
+
     let config = parsed("INIT Init\nNEXT Next");
-    assert_eq!(
-        (name(&config.init), name(&config.next)),
-        (Some("Init"), Some("Next"))
-    );
+    assert_eq!(name(&config.init), Some("Init"));
+    assert_eq!(name(&config.next), Some("Next"));
 }
 
 #[test]
 fn constants_have_values_of_every_kind() {
-    let text = "CONSTANTS\n N = 3 M = -1\n S = \"a\\\"b\" T = TRUE\n m = m\n Set = {a, {1, \"x\"}, {}}\n Op(1, a) = {2}";
+    let text = r#"CONSTANTS
+        N = 3 M = -1
+        S = "a\"b" T = TRUE
+        m = m
+        Set = {a, {1, "x"}, {}}
+        Op(1, a) = {2}"#;
     let expected = [
         "N = 3",
         "M = -1",
@@ -114,6 +121,7 @@ fn constants_have_values_of_every_kind() {
         "Op(1 'a) = {2}",
     ];
     assert_eq!(constants(text), expected);
+
     assert_eq!(
         constants("CONSTANT a1=a1 a2=a2\nCONSTANT b = \\b11"),
         ["a1 = 'a1", "a2 = 'a2", "b = 3"]
@@ -122,7 +130,9 @@ fn constants_have_values_of_every_kind() {
 
 #[test]
 fn constants_and_definitions_are_substituted() {
-    let text = "CONSTANT Seq <- MCSeq Nat <- [Peano] MCNat\n NoHash = [Nano]NoHashVal\n + <- Plus \\leq <- \\prec I!x <- y";
+    let text = r"CONSTANT Seq <- MCSeq Nat <- [Peano] MCNat
+        NoHash = [Nano]NoHashVal
+        + <- Plus \leq <- \prec I!x <- y";
     let expected = [
         "NoHash = [Nano]'NoHashVal",
         "Seq <- MCSeq",
@@ -161,6 +171,7 @@ error: expected a keyword that begins a statement, found `SPECIFICATON`
 ";
     assert_eq!(rendered("SPECIFICATON Spec"), expected);
     assert!(rendered("Spec").contains("the keywords are CONSTANT, CONSTANTS, INIT, NEXT"));
+
     let expected = "\
 error: expected `=` and a value, or `<-` and the name of a definition, found `TypeOK`
  --> M.cfg:3:11
@@ -186,6 +197,7 @@ error: duplicate statement INIT
   |      - first given here
 ";
     assert_eq!(rendered("INIT A\nNEXT N\nINIT B"), expected);
+
     assert!(
         rendered("CHECK_DEADLOCK TRUE CHECK_DEADLOCK TRUE")
             .starts_with("error: duplicate statement CHECK_DEADLOCK")
@@ -198,6 +210,7 @@ error: duplicate statement INIT
         rendered("CONSTANT N = 1 N <- M")
             .starts_with("error: constant `N` has two different values")
     );
+
     assert_eq!(
         constants("CONSTANT N = {1} N = {1}"),
         ["N = {1}", "N = {1}"]

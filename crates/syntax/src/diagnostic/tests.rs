@@ -50,6 +50,7 @@ fn labels_share_a_line_or_get_their_own() {
         .label(span(place.file, text, "= b"), "the other operator")
         .label(span(place.file, text, "A =="), "and this")
         .note("say which comes first");
+
     let expected = "\
 error: not associative
  --> specs/M.tla:3:12
@@ -132,6 +133,7 @@ fn an_empty_span_has_one_caret() {
     };
     let expected = "error: wrong\n --> specs/M.tla:1:6\n  |\n1 | A ==\n  |      ^\n";
     assert_eq!(Diagnostic::new(end, "wrong").render(&sources), expected);
+
     let past = Span {
         start: 6,
         end: 6,
@@ -146,6 +148,7 @@ fn a_long_line_is_cut_around_the_mark() {
     let text = format!("{}HERE{}", "a".repeat(1000), "b".repeat(1000));
     let (sources, place) = source(&text, "HERE");
     let rendered = Diagnostic::new(place, "wrong").render(&sources);
+
     let line = format!("1 | ...{}HERE{}...\n", "a".repeat(100), "b".repeat(96));
     assert!(rendered.contains(&line), "{rendered}");
     assert!(
@@ -175,7 +178,11 @@ fn an_error_without_a_place_has_no_source_line() {
 
 #[test]
 fn short_texts_are_not_changed() {
-    let text = format!("{}\n\n  {} ", "a b ".repeat(2_000), "c".repeat(WORD - 1));
+    let text = format!(
+        "{}\n\n  {} ",
+        "a b ".repeat(2_000),
+        "c".repeat(MAX_WORD_BYTES - 1)
+    );
     assert_eq!(shorten(&text), text);
 }
 
@@ -187,10 +194,12 @@ fn long_words_and_lines_are_cut_between_characters() {
         short.len() < 420 && short.starts_with("ä€𝄞") && short.ends_with("𝄞.end"),
         "{short}"
     );
+
     let lines = format!("{}\nlast", "word ".repeat(1_000_000));
     let short = shorten(&lines);
     assert!(
-        short.len() < LINE + 100 && short.ends_with("word ... (cut: 5000001 bytes in all)\nlast"),
+        short.len() < MAX_LINE_BYTES + 100
+            && short.ends_with("word ... (cut: 5000001 bytes in all)\nlast"),
         "{short}"
     );
 }

@@ -2,10 +2,11 @@
 
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
+use std::{fmt, fs, io};
 
 use crate::ast::{Ident, Module};
-use crate::diagnostic::{Diagnostic, nearest};
+use crate::diagnostic::Diagnostic;
 use crate::hash::Map;
 use crate::lexer::named_header;
 use crate::parser::parse_with_references;
@@ -22,8 +23,8 @@ pub trait Loader {
     ///
     /// # Errors
     ///
-    /// Fails if the file cannot be read. The message contains its path and the reason.
-    fn load(&self, file_name: &str) -> Option<Result<(PathBuf, String), String>>;
+    /// Fails if the file cannot be read.
+    fn load(&self, file_name: &str) -> Option<LoadResult>;
 
     /// Returns the places that are searched, in order, for messages.
     fn places(&self) -> Vec<String>;
@@ -31,6 +32,46 @@ pub trait Loader {
     /// Returns the names of all files, in a fixed order, for suggestions.
     fn available(&self) -> Vec<String>;
 }
+
+/// The path and the text of a file, or the reason why the file cannot be read.
+pub type LoadResult = Result<(PathBuf, String), ReadError>;
+
+/// The reason why a text file cannot be read.
+#[derive(Clone, Debug)]
+pub enum ReadError {
+    /// The operating system reported an error.
+    Io {
+        /// The path of the file.
+        path: PathBuf,
+        /// The error. A [`Snapshot`] shares it between all loads of the file.
+        error: Arc<io::Error>,
+    },
+    /// The file is not valid UTF-8.
+    InvalidUtf8 {
+        /// The path of the file.
+        path: PathBuf,
+        /// The line of the first invalid byte, counted from 1.
+        line: usize,
+        /// The offset of this byte in the file.
+        offset: usize,
+    },
+}
+
+impl fmt::Display for ReadError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ReadError::Io { path, error } => write!(f, "cannot read `{}`: {error}", path.display()),
+            ReadError::InvalidUtf8 { path, line, offset } => write!(
+                f,
+                "`{}` is not valid UTF-8: invalid byte in line {line}, at byte {offset} of the \
+                 file",
+                path.display()
+            ),
+        }
+    }
+}
+
+impl std::error::Error for ReadError {}
 
 /// The parsed modules of a spec.
 #[derive(Clone, Debug)]
@@ -52,7 +93,9 @@ pub struct LoadedModules {
 /// use modelfuzz_syntax::loader::Memory;
 ///
 /// let files = [("Base", "VARIABLE x"), ("Root", "EXTENDS Base")];
-/// let files = files.map(|(name, text)| (format!("{name}.tla"), format!("---- MODULE {name} ----\n{text}\n====")));
+/// let files = files.map(|(name, text)| {
+///     (format!("{name}.tla"), format!("---- MODULE {name} ----\n{text}\n===="))
+/// });
 /// let loaded = load_modules(&Memory::new(files.to_vec()), "Root.tla").unwrap();
 /// assert_eq!(&*loaded.modules[0].name.name, "Base");
 /// ```
@@ -68,12 +111,13 @@ pub fn load_modules(
     root_file: &str,
 ) -> Result<LoadedModules, (SourceMap, Vec<Diagnostic>)> {
     let mut loading = Loading::new(loader);
-    loading.root(root_file);
-    while loading.advance() {}
+    loading.open_root(root_file);
+    loading.follow_references();
     if !loading.errors.is_empty() {
         return Err((loading.sources, loading.errors));
     }
-    let root = loading.modules.len().saturating_sub(1);
+
+    let root = loading.modules.len() - 1;
     Ok(LoadedModules {
         sources: loading.sources,
         modules: loading.modules,
@@ -83,13 +127,21 @@ pub fn load_modules(
 }
 
 /// A module whose references are being loaded.
-struct Open {
+struct OpenModule {
     module: Module,
     references: std::vec::IntoIter<Ident>,
     /// The reference that is being loaded.
     current: Option<Span>,
 }
 
+enum Progress {
+    /// The references of the module are being loaded.
+    Open,
+    /// The module is loaded, or its error is reported.
+    Done,
+}
+
+/// A depth-first search through the references between modules. The search does not recurse, so a long chain of modules cannot overflow the stack.
 struct Loading<'l> {
     loader: &'l dyn Loader,
     sources: SourceMap,
@@ -97,11 +149,11 @@ struct Loading<'l> {
     standard: Vec<Rc<str>>,
     errors: Vec<Diagnostic>,
     /// The modules from the root to the current one.
-    open: Vec<Open>,
+    open: Vec<OpenModule>,
     /// The file of the root module, and the end of this module. More modules may follow in the same file.
     root: Option<(FileId, usize)>,
-    /// The names of modules, and whether they are loaded completely.
-    met: Map<Rc<str>, bool>,
+    /// The modules that the search has reached, by name.
+    progress: Map<Rc<str>, Progress>,
 }
 
 impl<'l> Loading<'l> {
@@ -114,39 +166,39 @@ impl<'l> Loading<'l> {
             errors: Vec::new(),
             open: Vec::new(),
             root: None,
-            met: Map::default(),
+            progress: Map::default(),
         }
     }
 
-    fn root(&mut self, root_file: &str) {
+    fn open_root(&mut self, root_file: &str) {
         let path = Path::new(root_file);
-        let name: Rc<str> = path
-            .file_stem()
-            .map_or(Rc::from(root_file), |stem| Rc::from(stem.to_string_lossy()));
+        let stem = path.file_stem().unwrap_or(path.as_os_str());
+        let name: Rc<str> = Rc::from(stem.to_string_lossy());
         let file = if path.extension().is_some() {
             root_file.to_owned()
         } else {
             format!("{root_file}.tla")
         };
-        if !self.file(&name, &file, None) {
+
+        if !self.open_file(&name, &file, None) {
             let error = Diagnostic::nowhere(format!("no such file: `{file}`"));
-            self.errors.push(self.searched(error, &file));
+            self.errors.push(self.with_search_notes(error, &file));
         }
     }
 
-    /// Loads the next module. Returns false when all modules are loaded.
-    fn advance(&mut self) -> bool {
-        let Some(top) = self.open.last_mut() else {
-            return false;
-        };
-        if let Some(reference) = top.references.next() {
-            top.current = Some(reference.span);
-            self.follow(&reference);
-        } else if let Some(done) = self.open.pop() {
-            self.met.insert(done.module.name.name.clone(), true);
-            self.modules.push(done.module);
+    /// Loads all modules that the open modules refer to.
+    fn follow_references(&mut self) {
+        while let Some(innermost) = self.open.last_mut() {
+            if let Some(reference) = innermost.references.next() {
+                innermost.current = Some(reference.span);
+                self.follow(&reference);
+            } else {
+                let module = self.open.pop().expect("a module is open").module;
+                self.progress
+                    .insert(module.name.name.clone(), Progress::Done);
+                self.modules.push(module);
+            }
         }
-        true
     }
 
     fn follow(&mut self, reference: &Ident) {
@@ -157,35 +209,39 @@ impl<'l> Loading<'l> {
             }
             return;
         }
-        match self.met.get(name) {
-            Some(true) => {}
-            Some(false) => self.cycle(reference),
+
+        match self.progress.get(name) {
+            Some(Progress::Done) => {}
+            Some(Progress::Open) => self.report_cycle(reference),
             None => {
                 let file = format!("{name}.tla");
-                if !self.file(name, &file, Some(reference.span)) {
+                if !self.open_file(name, &file, Some(reference.span)) {
                     let error =
                         Diagnostic::new(reference.span, format!("there is no module `{name}`"));
-                    self.errors.push(self.searched(error, &file));
+                    self.errors.push(self.with_search_notes(error, &file));
                 }
             }
         }
     }
 
     /// Loads and parses a file. Returns false if there is no such file.
-    fn file(&mut self, name: &Rc<str>, file: &str, reference: Option<Span>) -> bool {
-        self.met.insert(name.clone(), true);
+    fn open_file(&mut self, name: &Rc<str>, file: &str, reference: Option<Span>) -> bool {
+        // If the module is missing or invalid, only the first reference reports an error.
+        self.progress.insert(name.clone(), Progress::Done);
+
         let Some(loaded) = self.loader.load(file) else {
-            return self.module_of_root_file(name, reference) || self.library(name, reference);
+            return self.open_module_of_root_file(name, reference)
+                || self.open_library(name, reference);
         };
         match loaded {
             Ok((path, text)) => {
                 let id = self.sources.add(&path, text);
-                self.module(name, id, 0, reference, false);
+                self.open_module(name, id, 0, reference, false);
             }
-            Err(message) => {
+            Err(error) => {
                 self.errors.push(Diagnostic {
                     span: reference,
-                    ..Diagnostic::nowhere(message)
+                    ..Diagnostic::nowhere(error.to_string())
                 });
             }
         }
@@ -193,35 +249,37 @@ impl<'l> Loading<'l> {
     }
 
     /// Loads a module that follows the root module in its file. Returns false if there is no such module.
-    fn module_of_root_file(&mut self, name: &Rc<str>, reference: Option<Span>) -> bool {
+    fn open_module_of_root_file(&mut self, name: &Rc<str>, reference: Option<Span>) -> bool {
         let Some((file, end)) = self.root else {
             return false;
         };
-        let text = self
-            .sources
-            .file(file)
-            .map_or("", |file| file.text.as_str());
-        let start = named_header(text, end, name);
-        if let Some(start) = start {
-            self.module(name, file, start, reference, false);
-        }
-        start.is_some()
+        let Some(start) = named_header(self.text(file), end, name) else {
+            return false;
+        };
+
+        self.open_module(name, file, start, reference, false);
+        true
+    }
+
+    fn text(&self, file: FileId) -> &str {
+        &self.sources.file(file).expect("the file is loaded").text
     }
 
     /// Loads a standard module that is written in TLA+. Returns false if there is no such module. The root module is
     /// always a file of the user.
-    fn library(&mut self, name: &Rc<str>, reference: Option<Span>) -> bool {
+    fn open_library(&mut self, name: &Rc<str>, reference: Option<Span>) -> bool {
         let Some(text) = standard::text(name).filter(|_| reference.is_some()) else {
             return false;
         };
+
         let path = PathBuf::from(format!("{name}.tla{}", crate::source::STANDARD_MODULE));
         let id = self.sources.add(&path, text.to_owned());
-        self.module(name, id, 0, reference, true);
+        self.open_module(name, id, 0, reference, true);
         true
     }
 
     /// Parses the first module at or after the byte `from` of a file.
-    fn module(
+    fn open_module(
         &mut self,
         name: &Rc<str>,
         file: FileId,
@@ -229,11 +287,7 @@ impl<'l> Loading<'l> {
         reference: Option<Span>,
         standard: bool,
     ) {
-        let text = self
-            .sources
-            .file(file)
-            .map_or("", |file| file.text.as_str());
-        match parse_with_references(file, text, from) {
+        match parse_with_references(file, self.text(file), from) {
             Err(error) => self.errors.push(error),
             Ok((module, _)) if module.name.name != *name => {
                 self.errors.push(misnamed(name, &module, reference))
@@ -241,8 +295,8 @@ impl<'l> Loading<'l> {
             Ok((module, references)) => {
                 let module = Module { standard, ..module };
                 self.root.get_or_insert((file, module.span.end as usize));
-                self.met.insert(name.clone(), false);
-                self.open.push(Open {
+                self.progress.insert(name.clone(), Progress::Open);
+                self.open.push(OpenModule {
                     module,
                     references: references.into_iter(),
                     current: None,
@@ -251,48 +305,31 @@ impl<'l> Loading<'l> {
         }
     }
 
-    fn cycle(&mut self, reference: &Ident) {
-        let message = format!("module `{}` depends on itself", reference.name);
-        let mut error = Diagnostic::new(reference.span, message);
-        let from = self
+    fn report_cycle(&mut self, reference: &Ident) {
+        let start = self
             .open
             .iter()
             .position(|open| open.module.name.name == reference.name)
-            .unwrap_or(0);
-        for (open, next) in self
-            .open
-            .iter()
-            .skip(from)
-            .zip(self.open.iter().skip(from + 1))
-        {
-            if let Some(span) = open.current {
-                error = error.label(
-                    span,
-                    format!(
-                        "`{}` depends on `{}`",
-                        open.module.name.name, next.module.name.name
-                    ),
-                );
-            }
+            .expect("a cycle leads to an open module");
+
+        let message = format!("module `{}` depends on itself", reference.name);
+        let mut error = Diagnostic::new(reference.span, message);
+        for pair in self.open[start..].windows(2) {
+            let span = pair[0].current.expect("a reference opened the next module");
+            let from = &pair[0].module.name.name;
+            let to = &pair[1].module.name.name;
+            error = error.label(span, format!("`{from}` depends on `{to}`"));
         }
         self.errors.push(error);
     }
 
     /// Adds the places that were searched for a file, and a similar name.
-    fn searched(&self, error: Diagnostic, file: &str) -> Diagnostic {
-        let available = self.loader.available();
-        let files = available
-            .iter()
-            .map(|name| name.strip_suffix(".tla").unwrap_or(name));
-        let names: Vec<&str> = files
-            .chain(standard::names().map(|name| -> &str { name }))
-            .collect();
-        let name = file.strip_suffix(".tla").unwrap_or(file);
-        let near = nearest(name, names);
-        let error = match near {
-            Some(near) => error.note(format!("did you mean `{near}`?")),
-            None => error,
-        };
+    fn with_search_notes(&self, error: Diagnostic, file: &str) -> Diagnostic {
+        let mut available = self.loader.available();
+        available.extend(standard::names().map(str::to_owned));
+        let candidates = available.iter().map(|file| module_name(file));
+        let error = error.suggest(module_name(file), candidates);
+
         let places = self.loader.places();
         let places = if places.is_empty() {
             "no directory".to_owned()
@@ -303,11 +340,16 @@ impl<'l> Loading<'l> {
     }
 }
 
+fn module_name(file: &str) -> &str {
+    file.strip_suffix(".tla").unwrap_or(file)
+}
+
 fn misnamed(name: &str, module: &Module, reference: Option<Span>) -> Diagnostic {
     let message = format!(
         "this module is named `{}`, but its file is `{name}.tla`",
         module.name.name
     );
+
     let error = Diagnostic::new(module.name.span, message)
         .note("a module must have the same name as its file");
     match reference {
@@ -331,7 +373,7 @@ impl Memory {
 }
 
 impl Loader for Memory {
-    fn load(&self, file_name: &str) -> Option<Result<(PathBuf, String), String>> {
+    fn load(&self, file_name: &str) -> Option<LoadResult> {
         let (name, text) = self.files.iter().find(|(name, _)| name == file_name)?;
         Some(Ok((PathBuf::from(name), text.clone())))
     }
@@ -361,7 +403,7 @@ impl Directories {
 }
 
 impl Loader for Directories {
-    fn load(&self, file_name: &str) -> Option<Result<(PathBuf, String), String>> {
+    fn load(&self, file_name: &str) -> Option<LoadResult> {
         let path = self
             .directories
             .iter()
@@ -391,44 +433,45 @@ impl Loader for Directories {
 
 /// Returns the modules in a directory. An unreadable directory has none, because the names only serve suggestions.
 fn files_of(directory: &Path) -> Vec<String> {
-    let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
-    let files = entries.filter(|entry| entry.path().is_file());
-    let names = files.map(|entry| entry.file_name().to_string_lossy().into_owned());
-    names.filter(|name| name.ends_with(".tla")).collect()
+    let Ok(entries) = fs::read_dir(directory) else {
+        return Vec::new();
+    };
+
+    entries
+        .flatten()
+        .filter(|entry| entry.path().is_file())
+        .map(|entry| entry.file_name().to_string_lossy().into_owned())
+        .filter(|name| name.ends_with(".tla"))
+        .collect()
 }
 
 /// Reads a text file.
 ///
 /// # Errors
 ///
-/// Fails if the file cannot be read or is not valid UTF-8. The message contains its path.
-pub fn read(path: &Path) -> Result<String, String> {
-    let bytes = std::fs::read(path)
-        .map_err(|error| format!("cannot read `{}`: {error}", path.display()))?;
+/// Fails if the file cannot be read or is not valid UTF-8.
+pub fn read(path: &Path) -> Result<String, ReadError> {
+    let bytes = fs::read(path).map_err(|error| ReadError::Io {
+        path: path.to_owned(),
+        error: Arc::new(error),
+    })?;
+
     String::from_utf8(bytes).map_err(|error| {
-        let at = error.utf8_error().valid_up_to();
-        let line = error
-            .as_bytes()
-            .iter()
-            .take(at)
-            .filter(|byte| **byte == b'\n')
-            .count()
-            + 1;
-        format!(
-            "`{}` is not valid UTF-8: invalid byte in line {line}, at byte {at} of the file",
-            path.display()
-        )
+        let offset = error.utf8_error().valid_up_to();
+        let valid = &error.as_bytes()[..offset];
+        ReadError::InvalidUtf8 {
+            path: path.to_owned(),
+            line: valid.split(|byte| *byte == b'\n').count(),
+            offset,
+        }
     })
 }
-
-/// The result of loading a file.
-type Answer = Option<Result<(PathBuf, String), String>>;
 
 /// A loader that reads each file once and keeps its text. All loads of a spec then see the same files, also from
 /// several threads.
 pub struct Snapshot<L> {
     inner: L,
-    files: Mutex<Map<String, Answer>>,
+    files: Mutex<Map<String, Option<LoadResult>>>,
 }
 
 impl<L: Loader> Snapshot<L> {
@@ -442,8 +485,8 @@ impl<L: Loader> Snapshot<L> {
 }
 
 impl<L: Loader> Loader for Snapshot<L> {
-    fn load(&self, file_name: &str) -> Answer {
-        let mut files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
+    fn load(&self, file_name: &str) -> Option<LoadResult> {
+        let mut files = self.files.lock().expect("loaders do not panic");
         files
             .entry(file_name.to_owned())
             .or_insert_with(|| self.inner.load(file_name))

@@ -1,7 +1,7 @@
 //! Tests of the loader: the order of modules, standard modules, inner modules and errors.
 
 use super::*;
-use std::path::PathBuf;
+use tempfile::TempDir;
 
 fn module(name: &str, body: &str) -> (String, String) {
     (
@@ -59,6 +59,7 @@ fn modules_follow_their_dependencies() {
         ("C", "X == LET J == INSTANCE D IN J!x"),
         ("D", "x == 1"),
     ];
+
     let loaded = loaded(&files, "Root.tla");
     assert_eq!(order(&loaded), ["B", "A", "D", "C", "Root"]);
     assert_eq!(&*loaded.modules[loaded.root].name.name, "Root");
@@ -72,6 +73,7 @@ fn standard_modules_are_named_and_not_read() {
         ("A", "EXTENDS Sequences, Naturals"),
         ("Naturals", "unreadable"),
     ];
+
     let loaded = loaded(&files, "Root.tla");
     assert_eq!(order(&loaded), ["A", "Root"]);
     assert_eq!(
@@ -116,6 +118,7 @@ fn modules_may_follow_the_root_in_its_file() {
         name,
         format!("{root}notes\n{b}\nmore notes {a}\n{a}"),
     )]);
+
     let loaded = load_modules(&loader, "Root.tla").unwrap();
     assert_eq!(order(&loaded), ["B", "A", "Root"]);
     assert!(loaded.modules.iter().all(|module| module.span.file.0 == 0));
@@ -139,6 +142,7 @@ error: there is no module `Naturls`
   = note: did you mean `Naturals`?
   = note: searched for `Naturls.tla` in memory
 ";
+
     let loader = memory(&[
         ("Root", "EXTENDS Protocoll\nI == INSTANCE Naturls"),
         ("Protocol", ""),
@@ -184,6 +188,7 @@ error: module `A` depends on itself
 2 | EXTENDS C
   |         - `B` depends on `C`
 ";
+
     let loader = memory(&[
         ("Root", "EXTENDS A"),
         ("A", "EXTENDS B"),
@@ -191,6 +196,7 @@ error: module `A` depends on itself
         ("C", "I == INSTANCE A"),
     ]);
     assert_eq!(errors(&loader, "Root.tla"), expected);
+
     assert!(
         errors(&memory(&[("Root", "EXTENDS Root")]), "Root.tla")
             .starts_with("error: module `Root` depends on itself")
@@ -204,6 +210,7 @@ fn a_module_has_the_name_of_its_file() {
         module("Root", "EXTENDS A"),
         ("A.tla".to_owned(), text),
     ]);
+
     let expected = "\
 error: this module is named `Other`, but its file is `A.tla`
  --> A.tla:1:13
@@ -231,94 +238,53 @@ fn syntax_errors_of_several_modules_are_reported_together() {
 
 #[test]
 fn a_long_chain_of_modules_loads() {
-    let files =
-        (0..5_000).map(|index| module(&format!("M{index}"), &format!("EXTENDS M{}", index + 1)));
-    let files = files.chain([module("M5000", "")]).collect::<Vec<_>>();
-    struct Chain(Vec<(String, String)>);
-    impl super::Loader for Chain {
-        fn load(&self, file_name: &str) -> Option<Result<(PathBuf, String), String>> {
-            let index: usize = file_name
-                .strip_prefix('M')?
-                .strip_suffix(".tla")?
-                .parse()
-                .ok()?;
-            self.0
-                .get(index)
-                .map(|(name, text)| Ok((PathBuf::from(name), text.clone())))
-        }
-        fn places(&self) -> Vec<String> {
-            Vec::new()
-        }
-        fn available(&self) -> Vec<String> {
-            Vec::new()
-        }
+    let mut files = vec![module("M5000", "")];
+    for index in 0..5_000 {
+        let body = format!("EXTENDS M{}", index + 1);
+        files.push(module(&format!("M{index}"), &body));
     }
-    assert_eq!(
-        load_modules(&Chain(files), "M0").unwrap().modules.len(),
-        5_001
-    );
+
+    let loaded = load_modules(&Memory::new(files), "M0").unwrap();
+    assert_eq!(loaded.modules.len(), 5_001);
 }
 
-/// A temporary directory, which is removed at the end of the test.
-struct Directory(PathBuf);
-
-impl Directory {
-    fn new(name: &str, files: &[(&str, &[u8])]) -> Directory {
-        let path =
-            std::env::temp_dir().join(format!("modelfuzz-loader-{}-{name}", std::process::id()));
-        std::fs::create_dir_all(&path).unwrap();
-        for (file, bytes) in files {
-            std::fs::write(path.join(file), bytes).unwrap();
-        }
-        Directory(path)
+fn directory(files: &[(&str, &[u8])]) -> TempDir {
+    let directory = TempDir::new().unwrap();
+    for (file, bytes) in files {
+        fs::write(directory.path().join(file), bytes).unwrap();
     }
-}
-
-impl Drop for Directory {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
-    }
+    directory
 }
 
 #[test]
 fn directories_are_searched_in_order() {
-    let first = Directory::new(
-        "first",
-        &[("Root.tla", b"---- MODULE Root ----\nEXTENDS A\n====")],
-    );
-    let second = Directory::new(
-        "second",
-        &[
-            ("A.tla", b"---- MODULE A ----\n====\n"),
-            ("Root.tla", b"never read"),
-            ("Aa.txt", b""),
-        ],
-    );
-    let loader = Directories::new(vec![first.0.clone(), second.0.clone()]);
+    let first = directory(&[("Root.tla", b"---- MODULE Root ----\nEXTENDS A\n====")]);
+    let second = directory(&[
+        ("A.tla", b"---- MODULE A ----\n====\n"),
+        ("Root.tla", b"never read"),
+        ("Aa.txt", b""),
+    ]);
+    let (first, second) = (first.path(), second.path());
+    let loader = Directories::new(vec![first.to_owned(), second.to_owned()]);
+
     let loaded = load_modules(&loader, "Root.tla").unwrap();
     assert_eq!(order(&loaded), ["A", "Root"]);
+
     let text = errors(&loader, "Rooot.tla");
     assert!(text.contains("did you mean `Root`?"), "{text}");
-    assert!(
-        text.contains(&format!(
-            "in `{}`, `{}`",
-            first.0.display(),
-            second.0.display()
-        )),
-        "{text}"
-    );
+    let places = format!("in `{}`, `{}`", first.display(), second.display());
+    assert!(text.contains(&places), "{text}");
 }
 
 #[test]
 fn files_that_are_not_utf8_are_reported() {
-    let directory = Directory::new(
-        "bytes",
-        &[
-            ("Root.tla", b"---- MODULE Root ----\nEXTENDS A\n===="),
-            ("A.tla", b"---- MODULE A ----\n\\* caf\xe9\n====\n"),
-        ],
-    );
-    let text = errors(&Directories::new(vec![directory.0.clone()]), "Root.tla");
+    let directory = directory(&[
+        ("Root.tla", b"---- MODULE Root ----\nEXTENDS A\n===="),
+        ("A.tla", b"---- MODULE A ----\n\\* caf\xe9\n====\n"),
+    ]);
+    let loader = Directories::new(vec![directory.path().to_owned()]);
+
+    let text = errors(&loader, "Root.tla");
     assert!(text.starts_with("error: `"), "{text}");
     assert!(
         text.contains("A.tla` is not valid UTF-8: invalid byte in line 2, at byte 25 of the file"),
@@ -329,14 +295,12 @@ fn files_that_are_not_utf8_are_reported() {
 
 #[test]
 fn a_snapshot_keeps_the_text_of_files() {
-    let folder = std::env::temp_dir().join(format!("modelfuzz-snapshot-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).unwrap();
-    std::fs::write(folder.join("M.tla"), "first").unwrap();
-    let snapshot = Snapshot::new(Directories::new(vec![folder.clone()]));
+    let directory = directory(&[("M.tla", b"first")]);
+    let snapshot = Snapshot::new(Directories::new(vec![directory.path().to_owned()]));
     let text = || snapshot.load("M.tla").map(|found| found.unwrap().1);
     assert_eq!(text().as_deref(), Some("first"));
-    std::fs::write(folder.join("M.tla"), "second").unwrap();
+
+    fs::write(directory.path().join("M.tla"), "second").unwrap();
     assert_eq!(text().as_deref(), Some("first"));
     assert!(snapshot.load("N.tla").is_none());
-    std::fs::remove_dir_all(folder).unwrap();
 }

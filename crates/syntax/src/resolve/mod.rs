@@ -1,10 +1,15 @@
 //! Name resolution. Turns the syntax trees of modules into one [`tree`], in which every name is a reference.
 
+mod call;
+mod definition;
 mod expr;
+mod instance;
 mod module;
 pub mod part;
 mod scope;
-
+mod selector;
+#[cfg(test)]
+mod tests;
 pub mod tree;
 
 use std::rc::Rc;
@@ -15,7 +20,10 @@ use crate::hash::{Map, Set};
 use crate::standard::Natives;
 
 use scope::{ModuleScope, Scopes};
-use tree::{LocalId, ModuleId, Resolved};
+use tree::{ExprKind, LocalId, ModuleId, Resolved};
+
+/// The expression that replaces an invalid one, so that the resolver can go on and find more errors.
+const INVALID: ExprKind = ExprKind::Bool(false);
 
 /// Resolves the names of `modules`. Each module must follow the modules that it refers to, so the root module is the
 /// last.
@@ -31,19 +39,15 @@ pub fn resolve(modules: &[ast::Module], natives: Natives) -> Result<Resolved, Ve
     for module in modules {
         resolver.top_level(module);
     }
-    resolver.close();
-    if let Some(root) = modules
-        .last()
-        .and_then(|root| resolver.by_name.get(&root.name.name))
-        .copied()
-    {
-        resolver.publish(root);
+    if !resolver.diagnostics.is_empty() {
+        return Err(resolver.diagnostics);
     }
-    if resolver.diagnostics.is_empty() {
-        Ok(resolver.out)
-    } else {
-        Err(resolver.diagnostics)
+
+    resolver.mark_closed_defs();
+    if let Some(root) = modules.last() {
+        resolver.publish(resolver.by_name[&root.name.name]);
     }
+    Ok(resolver.out)
 }
 
 /// The state of a resolution.
@@ -65,8 +69,8 @@ struct Resolver {
     operator_locals: Map<LocalId, Vec<usize>>,
     /// The bound names of `@`, innermost last.
     at: Vec<LocalId>,
-    /// The names that a label here needs as parameters.
-    bound: part::Bound,
+    /// The names that are bound between here and the enclosing definition or label. A label needs them as parameters.
+    bound: Vec<LocalId>,
 }
 
 impl Resolver {
@@ -74,36 +78,38 @@ impl Resolver {
         self.diagnostics.push(diagnostic);
     }
 
-    fn module(&self, id: ModuleId) -> Option<&ModuleScope> {
-        self.finished.get(id.0 as usize).and_then(Option::as_ref)
+    /// Returns a module that is resolved completely.
+    fn module(&self, id: ModuleId) -> &ModuleScope {
+        self.finished[id.0 as usize]
+            .as_ref()
+            .expect("the name of a module is only known after its end")
+    }
+
+    fn current_module(&self) -> &ModuleScope {
+        self.open.last().expect("a module is being resolved")
+    }
+
+    fn current_module_mut(&mut self) -> &mut ModuleScope {
+        self.open.last_mut().expect("a module is being resolved")
     }
 
     /// Marks the definitions that are the same in all instances of their module.
-    fn close(&mut self) {
-        for def in &mut self.out.defs {
-            let module = self
-                .finished
-                .get(def.module.0 as usize)
-                .and_then(Option::as_ref);
-            def.closed = module.is_some_and(ModuleScope::is_closed);
+    fn mark_closed_defs(&mut self) {
+        for index in 0..self.out.defs.len() {
+            let module = self.out.defs[index].module;
+            self.out.defs[index].closed = self.module(module).is_closed();
         }
     }
 
     /// Records the names of the root module in the result.
     fn publish(&mut self, root: ModuleId) {
-        let Some(scope) = self
-            .finished
-            .get_mut(root.0 as usize)
-            .and_then(Option::take)
-        else {
-            return;
-        };
-        self.out.visible = scope
-            .names
-            .into_list()
-            .into_iter()
-            .map(|(name, entity, _)| (name, entity))
-            .collect();
+        let scope = self.finished[root.0 as usize]
+            .take()
+            .expect("the root module is resolved");
+
+        for member in scope.names.into_list() {
+            self.out.visible.push((member.name, member.entity));
+        }
         self.out.checked = scope.assumptions;
         self.out.root_decls = scope.decls;
     }

@@ -43,9 +43,8 @@ impl Scopes {
 
     /// Defines a name in the innermost scope.
     pub fn insert(&mut self, name: Rc<str>, entity: Entity) {
-        if let Some(frame) = self.frames.last_mut() {
-            frame.names.insert(name, entity);
-        }
+        let frame = self.frames.last_mut().expect("a scope is open");
+        frame.names.insert(name, entity);
     }
 
     /// Returns all names in scope, in no particular order.
@@ -56,43 +55,49 @@ impl Scopes {
     }
 }
 
-/// A name, its meaning, and whether it is `LOCAL`.
-pub type Named = (Rc<str>, Entity, bool);
+/// A name of a module, and its meaning.
+#[derive(Clone, Debug)]
+pub struct Member {
+    pub name: Rc<str>,
+    pub entity: Entity,
+    /// Whether the name is `LOCAL`.
+    pub local: bool,
+}
 
 /// The names of a module, in order. Lookups are fast even in modules with very many names.
 #[derive(Debug, Default)]
 pub struct Names {
-    list: Vec<Named>,
+    list: Vec<Member>,
     /// The index of the first entry for each name.
     places: Map<Rc<str>, usize>,
 }
 
 impl Names {
     /// Appends a name.
-    pub fn push(&mut self, named: Named) {
+    pub fn push(&mut self, member: Member) {
         self.places
-            .entry(named.0.clone())
+            .entry(member.name.clone())
             .or_insert(self.list.len());
-        self.list.push(named);
+        self.list.push(member);
     }
 
     /// Finds a name.
-    pub fn get(&self, name: &str) -> Option<&Named> {
-        self.list.get(*self.places.get(name)?)
+    pub fn get(&self, name: &str) -> Option<&Member> {
+        Some(&self.list[*self.places.get(name)?])
     }
 
     /// Finds a name, to change its meaning.
-    pub fn get_mut(&mut self, name: &str) -> Option<&mut Named> {
-        self.list.get_mut(*self.places.get(name)?)
+    pub fn get_mut(&mut self, name: &str) -> Option<&mut Member> {
+        Some(&mut self.list[*self.places.get(name)?])
     }
 
     /// Returns the names in order.
-    pub fn iter(&self) -> std::slice::Iter<'_, Named> {
+    pub fn iter(&self) -> std::slice::Iter<'_, Member> {
         self.list.iter()
     }
 
     /// Returns the names in order.
-    pub fn into_list(self) -> Vec<Named> {
+    pub fn into_list(self) -> Vec<Member> {
         self.list
     }
 }
@@ -136,16 +141,24 @@ impl ModuleScope {
 
     /// Returns the meaning of a name for other modules.
     pub fn exported(&self, name: &str) -> Option<&Entity> {
-        self.names
-            .get(name)
-            .filter(|(_, _, local)| !local)
-            .map(|(_, entity, _)| entity)
+        let member = self.names.get(name)?;
+        if member.local {
+            None
+        } else {
+            Some(&member.entity)
+        }
+    }
+
+    /// Returns the members that other modules see, in order.
+    pub fn exports(&self) -> Vec<Member> {
+        let public = self.names.iter().filter(|member| !member.local);
+        public.cloned().collect()
     }
 }
 
 impl Resolver {
     /// Creates a bound name without adding it to the scope.
-    pub(super) fn local(&mut self, name: &Ident, arity: usize) -> LocalId {
+    pub(super) fn new_local(&mut self, name: &Ident, arity: usize) -> LocalId {
         self.out.locals.push(Local {
             name: name.name.clone(),
             arity,
@@ -156,7 +169,7 @@ impl Resolver {
 
     /// Creates a bound name and adds it to the scope.
     pub(super) fn bind(&mut self, name: &Ident, arity: usize) -> LocalId {
-        let local = self.local(name, arity);
+        let local = self.new_local(name, arity);
         self.declare(name, Entity::Local(local));
         local
     }
@@ -187,6 +200,7 @@ impl Resolver {
                 diagnostic.note("a name in scope cannot be defined again; rename one of the two"),
             );
         }
+
         self.scopes.insert(name.name.clone(), entity);
     }
 
@@ -204,10 +218,9 @@ impl Resolver {
         if self.scopes.get(&name.name).is_some() {
             return;
         }
+
         self.define(name, entity, false);
-        if let Some(module) = self.open.last_mut() {
-            module.weak.insert(name.name.clone());
-        }
+        self.current_module_mut().weak.insert(name.name.clone());
     }
 
     pub(super) fn is_weak(&self, name: &str) -> bool {
@@ -216,14 +229,19 @@ impl Resolver {
 
     /// Records a name of the current module.
     pub(super) fn export(&mut self, name: Rc<str>, entity: Entity, local: bool) {
-        let Some(module) = self.open.last_mut() else {
-            return;
+        let module = self.current_module_mut();
+        let replaces_weak = module.weak.remove(&name);
+        let member = Member {
+            name,
+            entity,
+            local,
         };
-        let weak = module.weak.remove(&name);
-        match module.names.get_mut(&name) {
-            Some(known) if weak => *known = (name, entity, local),
-            Some(known) => known.2 &= local,
-            None => module.names.push((name, entity, local)),
+
+        match module.names.get_mut(&member.name) {
+            Some(known) if replaces_weak => *known = member,
+            // A name that is imported twice is only `LOCAL` if both imports are.
+            Some(known) => known.local &= local,
+            None => module.names.push(member),
         }
     }
 
@@ -236,59 +254,64 @@ impl Resolver {
             variable,
             span: name.span,
         });
+
         self.define(name, Entity::Decl(id), false);
-        if let Some(module) = self.open.last_mut() {
-            module.decls.push(id);
-        }
+        self.current_module_mut().decls.push(id);
     }
 
     /// Returns the place where an entity is defined.
     pub(super) fn place(&self, entity: &Entity) -> Option<Span> {
         let span = match entity {
-            Entity::Decl(id) => self.out.decls.get(id.0 as usize)?.span,
-            Entity::Def(id, _) => self.out.defs.get(id.0 as usize)?.span,
-            Entity::Local(id) => self.out.locals.get(id.0 as usize)?.span,
-            Entity::Instance(id, _) => self.out.instances.get(id.0 as usize)?.span,
+            Entity::Decl(id) => self.out.decl(*id).span,
+            Entity::Def(id, _) => self.out.def(*id).span,
+            Entity::Local(id) => self.out.local(*id).span,
+            Entity::Instance(id, _) => self.out.instance(*id).span,
             Entity::Module(_) => return None,
         };
+
+        // Native operators have no place.
         (span != Span::default()).then_some(span)
     }
 
-    /// Reports an unknown name.
-    pub(super) fn unknown(&mut self, name: &Ident, what: &str) {
-        let mut diagnostic = Diagnostic::new(
-            name.span,
-            format!("{what} `{}` is not known here", name.name),
-        );
-        if let Some(note) = crate::operators::foreign(&name.name) {
-            diagnostic = diagnostic.note(note);
-        } else if self.diagnostics.len() < GUESSES
-            && let Some(near) = nearest(&name.name, self.scopes.names())
-        {
-            diagnostic = diagnostic.note(format!("did you mean `{near}`?"));
-        } else if let Some(module) = module_of(&self.natives, &name.name) {
-            diagnostic = diagnostic.note(format!(
-                "it is defined by the standard module `{module}`: EXTENDS {module}"
-            ));
-        } else {
-            diagnostic = diagnostic.note("a name must be declared or defined above its use");
+    /// Returns the meaning of a name, or reports that the name is unknown.
+    pub(super) fn look_up(&mut self, name: &Ident, what: &str) -> Option<Entity> {
+        if let Some(entity) = self.scopes.get(&name.name) {
+            return Some(entity.clone());
         }
-        self.report(diagnostic);
+
+        let message = format!("{what} `{}` is not known here", name.name);
+        let advice = self.advice_for_unknown(&name.name);
+        self.report(Diagnostic::new(name.span, message).note(advice));
+        None
+    }
+
+    fn advice_for_unknown(&self, name: &str) -> String {
+        if let Some(note) = crate::operators::foreign(name) {
+            return note.to_string();
+        }
+        if self.diagnostics.len() < MAX_SUGGESTIONS
+            && let Some(similar) = nearest(name, self.scopes.names())
+        {
+            return format!("did you mean `{similar}`?");
+        }
+        if let Some(module) = module_of(&self.natives, name) {
+            return format!("it is defined by the standard module `{module}`: EXTENDS {module}");
+        }
+        "a name must be declared or defined above its use".to_owned()
     }
 }
 
 /// The number of errors with a suggestion. Each suggestion compares all names, which takes time.
-pub(super) const GUESSES: usize = 20;
+pub(super) const MAX_SUGGESTIONS: usize = 20;
 
 /// Returns true if two entities are the same.
 pub(super) fn same(left: &Entity, right: &Entity) -> bool {
     match (left, right) {
         (Entity::Decl(a), Entity::Decl(b)) => a == b,
-        (Entity::Def(a, p), Entity::Def(b, q)) => {
-            a == b
-                && (Rc::ptr_eq(p, q)
-                    || p.len() == q.len()
-                        && p.iter().zip(&**q).all(|(x, y)| x.instance == y.instance))
+        (Entity::Def(a, a_path), Entity::Def(b, b_path)) => {
+            let a_instances = a_path.iter().map(|step| step.instance);
+            let b_instances = b_path.iter().map(|step| step.instance);
+            a == b && a_instances.eq(b_instances)
         }
         (Entity::Local(a), Entity::Local(b)) => a == b,
         (Entity::Instance(a, _), Entity::Instance(b, _)) => a == b,

@@ -65,6 +65,17 @@ pub struct Decl {
     pub span: Span,
 }
 
+impl Decl {
+    /// Returns "constant" or "variable", for messages.
+    pub(crate) fn kind(&self) -> &'static str {
+        if self.variable {
+            "variable"
+        } else {
+            "constant"
+        }
+    }
+}
+
 /// A defined operator.
 #[derive(Debug)]
 pub struct Def {
@@ -106,6 +117,21 @@ pub struct Param {
     pub local: LocalId,
     /// The number of its arguments.
     pub arity: usize,
+}
+
+impl Param {
+    /// Creates a parameter that takes a value and not an operator.
+    pub(crate) fn value(local: LocalId) -> Param {
+        Param { local, arity: 0 }
+    }
+
+    /// Creates a parameter of an operator without a body, so no expression refers to it.
+    pub(crate) fn unnamed(arity: usize) -> Param {
+        Param {
+            local: LocalId(u32::MAX),
+            arity,
+        }
+    }
 }
 
 /// A bound name.
@@ -283,7 +309,7 @@ pub enum Builtin {
     Eventually,
     /// `~>`.
     LeadsTo,
-    /// `-+>`.
+    /// `-+->`.
     Guarantees,
 }
 
@@ -482,9 +508,42 @@ impl Resolved {
             .find(|(seen, _)| **seen == *name)
             .map(|(_, entity)| entity)
     }
+
+    /// Returns a constant or variable of this tree.
+    pub fn decl(&self, id: DeclId) -> &Decl {
+        &self.decls[id.0 as usize]
+    }
+
+    /// Returns a definition of this tree.
+    pub fn def(&self, id: DefId) -> &Def {
+        &self.defs[id.0 as usize]
+    }
+
+    pub(crate) fn def_mut(&mut self, id: DefId) -> &mut Def {
+        &mut self.defs[id.0 as usize]
+    }
+
+    /// Returns a bound name of this tree.
+    pub fn local(&self, id: LocalId) -> &Local {
+        &self.locals[id.0 as usize]
+    }
+
+    /// Returns an instance of this tree.
+    pub fn instance(&self, id: InstanceId) -> &Instance {
+        &self.instances[id.0 as usize]
+    }
 }
 
 impl Expr {
+    /// Creates an expression without a label.
+    pub(crate) fn new(kind: ExprKind, span: Span) -> Expr {
+        Expr {
+            kind: Box::new(kind),
+            span,
+            label: None,
+        }
+    }
+
     /// Calls `visit` with each direct subexpression. Definitions of a `LET` and operators passed as arguments are
     /// left out.
     pub fn children<'e>(&'e self, visit: &mut dyn FnMut(&'e Expr)) {
@@ -502,59 +561,68 @@ impl Expr {
             | ExprKind::Or(parts)
             | ExprKind::SetEnum(parts)
             | ExprKind::Tuple(parts)
-            | ExprKind::Product(parts) => parts.iter().for_each(visit),
-            ExprKind::Call(_, args) => args.iter().for_each(|arg| {
-                if let Arg::Value(expr) = arg {
-                    visit(expr);
+            | ExprKind::Product(parts) => {
+                for part in parts {
+                    visit(part);
                 }
-            }),
+            }
+            ExprKind::Call(_, args) => visit_values(args, visit),
             ExprKind::Part(part) => {
-                let args = part
-                    .args
-                    .iter()
-                    .chain(part.steps.iter().flat_map(|step| &step.args));
-                args.for_each(|arg| {
-                    if let Arg::Value(expr) = arg {
-                        visit(expr);
-                    }
-                });
+                visit_values(&part.args, visit);
+                for step in &part.steps {
+                    visit_values(&step.args, visit);
+                }
             }
             ExprKind::Quantifier(_, binders, body)
             | ExprKind::SetMap(binders, body)
             | ExprKind::Function(binders, body) => {
-                binders
-                    .iter()
-                    .filter_map(|binder| binder.set.as_ref())
-                    .for_each(&mut *visit);
+                for set in binders.iter().flat_map(|binder| &binder.set) {
+                    visit(set);
+                }
                 visit(body);
             }
             ExprKind::Choose(binder, body) | ExprKind::SetFilter(binder, body) => {
-                binder.set.iter().for_each(&mut *visit);
+                if let Some(set) = &binder.set {
+                    visit(set);
+                }
                 visit(body);
             }
             ExprKind::Record(fields) | ExprKind::RecordSet(fields) => {
-                fields.iter().for_each(|(_, value)| visit(value));
+                for (_, value) in fields {
+                    visit(value);
+                }
             }
             ExprKind::Case(arms, other) => {
-                arms.iter().for_each(|(guard, value)| {
+                for (guard, value) in arms {
                     visit(guard);
                     visit(value);
-                });
-                other.iter().for_each(visit);
+                }
+                if let Some(value) = other {
+                    visit(value);
+                }
             }
             ExprKind::Except(base, updates) => {
                 visit(base);
-                updates.iter().for_each(|update| {
-                    update.path.iter().for_each(&mut *visit);
+                for update in updates {
+                    for step in &update.path {
+                        visit(step);
+                    }
                     visit(&update.value);
-                });
+                }
             }
-            ExprKind::If(a, b, c) => [a, b, c].into_iter().for_each(visit),
+            ExprKind::If(condition, then, otherwise) => {
+                visit(condition);
+                visit(then);
+                visit(otherwise);
+            }
             ExprKind::FunctionSet(a, b)
             | ExprKind::FunctionApply(a, b)
             | ExprKind::Square(a, b)
             | ExprKind::Angle(a, b)
-            | ExprKind::Fairness(_, a, b) => [a, b].into_iter().for_each(visit),
+            | ExprKind::Fairness(_, a, b) => {
+                visit(a);
+                visit(b);
+            }
             ExprKind::Field(record, _) => visit(record),
             ExprKind::Let(_, body) => visit(body),
         }
@@ -569,6 +637,15 @@ impl Expr {
             if let Arg::Operator(Operator::Lambda(lambda)) = arg {
                 visit(&lambda.body);
             }
+        }
+    }
+}
+
+/// Calls `visit` with each argument that is not an operator.
+fn visit_values<'e>(args: &'e [Arg], visit: &mut dyn FnMut(&'e Expr)) {
+    for arg in args {
+        if let Arg::Value(expr) = arg {
+            visit(expr);
         }
     }
 }
