@@ -247,13 +247,20 @@ pub extern "C" fn rust_fuzzer_test_input(bytes: &[u8]) -> i32 {
 pub fn test(mut input: Input) -> i32 {
     let Some(driver) = DRIVER.get() else { return 0 };
     shutdown::poll();
-    #[cfg(not(feature = "libafl"))]
     crate::timeout_watchdog::install();
     let mut driver = driver.borrow_mut();
     input_recorder::begin(input.bytes());
     let mut schedule = Schedule::from_bytes(input.bytes(), usize::MAX);
     if let Err(failure) = driver.execute(&mut input, &mut schedule) {
         driver.end_log();
+        if failure.is_setup_error() {
+            print_message(format_args!("error: {}\n", failure.reason));
+            input_recorder::end();
+            input_recorder::close();
+            // The exit handler of libFuzzer would store the input as a crash.
+            signals::exit(modelfuzz_cli::Exit::Usage as i32);
+        }
+
         let log = driver.log_execution(&schedule);
         report::print(&failure, input.bytes(), &log);
         report::store_input_and_exit();

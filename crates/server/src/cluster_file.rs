@@ -158,7 +158,8 @@ impl ClusterFile {
             ));
         }
         for node in self.commands.keys() {
-            node.parse::<modelfuzz_adapter::node::NodeId>()?;
+            node.parse::<modelfuzz_adapter::node::NodeId>()
+                .map_err(|error| error.to_string())?;
         }
         self.form
             .iter()
@@ -183,7 +184,9 @@ impl ClusterFile {
             .config
             .clone()
             .unwrap_or_else(|| spec.with_extension("cfg"));
-        SpecFiles::read(&self.folder.join(spec), &self.folder.join(config)).map(Some)
+        SpecFiles::read(&self.folder.join(spec), &self.folder.join(config))
+            .map(Some)
+            .map_err(|error| error.to_string())
     }
 
     /// Reads the description of the output. Without one, each line with an event is a JSON object.
@@ -203,7 +206,9 @@ impl ClusterFile {
             .split_once(' ')
             .ok_or_else(|| format!("invalid request `{request}`: expected a node and a request"))?;
         Ok((
-            node.parse::<modelfuzz_adapter::node::NodeId>()?.index(),
+            node.parse::<modelfuzz_adapter::node::NodeId>()
+                .map_err(|error| error.to_string())?
+                .index(),
             request,
         ))
     }

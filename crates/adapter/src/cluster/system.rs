@@ -1,5 +1,6 @@
 //! The interface of a whole system that executes choices.
 
+use crate::CheckError;
 use crate::node::NodeId;
 use crate::schedule::Choice;
 use crate::trace::{Trace, Value};
@@ -85,8 +86,16 @@ pub trait System {
     /// # Errors
     ///
     /// Returns a description of the bug. Failures with the same first line count as the same bug.
-    fn check(&mut self) -> Result<(), String> {
+    fn check(&mut self) -> Result<(), CheckError> {
         Ok(())
+    }
+
+    /// Returns a message for the user if modelfuzz can no longer run the system correctly.
+    ///
+    /// For example, a server made a system call that modelfuzz does not simulate. The events then
+    /// say nothing about the system, so the command stops without a verdict.
+    fn setup_error(&self) -> Option<String> {
+        None
     }
 
     /// Returns a hash of the complete state of the system, including its disks, if the system supports it.
