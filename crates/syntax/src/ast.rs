@@ -1,8 +1,8 @@
 //! The syntax tree of TLA+ modules.
 //!
 //! - Parentheses have no node of their own.
-//! - Junction lists and chains of `/\` or `\/` are flat. `S \X T \X U` is one product of three sets, while
-//!   `(S \X T) \X U` is a product of a product and a set.
+//! - Junction lists and chains of `/\` or `\/` are flat. `S \X T \X U` is one product of three
+//!   sets, while `(S \X T) \X U` is a product of a product and a set.
 //! - Built-in operators and defined operators are both applied by name.
 
 use std::rc::Rc;
@@ -12,10 +12,11 @@ use super::source::Span;
 /// A name and its place.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Ident {
-    /// The canonical name. Each operator has one, whatever its spelling in the source: `\leq` becomes `<=`, `#`
-    /// becomes `/=`, `\land` becomes `/\`, `\neg` becomes `~`, `\o` becomes `\circ`, `\equiv` becomes `<=>`, `\union`
-    /// becomes `\cup`, `(+)` becomes `\oplus`. Unicode symbols become their ASCII forms. `ℕ`, `ℤ` and `ℝ` become
-    /// `Nat`, `Int` and `Real`. Unary minus is `-.`.
+    /// The canonical name. Each operator has one, whatever its spelling in the source: `\leq`
+    /// becomes `<=`, `#` becomes `/=`, `\land` becomes `/\`, `\neg` becomes `~`, `\o` becomes
+    /// `\circ`, `\equiv` becomes `<=>`, `\union` becomes `\cup`, `(+)` becomes `\oplus`. Unicode
+    /// symbols become their ASCII forms. `ℕ`, `ℤ` and `ℝ` become `Nat`, `Int` and `Real`. Unary
+    /// minus is `-.`.
     pub name: Rc<str>,
     /// Its place.
     pub span: Span,
@@ -32,7 +33,8 @@ pub struct Module {
     pub units: Vec<Unit>,
     /// From its header to its last line.
     pub span: Span,
-    /// Whether it is a standard module written in TLA+. The evaluator may have native code for its operators.
+    /// Whether it is a standard module written in TLA+. The evaluator may have native code for its
+    /// operators.
     pub standard: bool,
 }
 
@@ -132,13 +134,23 @@ pub struct Expr {
     pub span: Span,
 }
 
+impl Expr {
+    pub(crate) fn new(kind: ExprKind, span: Span) -> Expr {
+        Expr {
+            kind: Box::new(kind),
+            span,
+        }
+    }
+}
+
 /// A possibly qualified name: `Op`, `I!Op`, `I(x)!J!Op`.
 #[derive(Clone, Debug)]
 pub struct OpName {
     /// The instances that qualify the name, outermost first, each with its arguments.
     pub path: Vec<(Ident, Vec<Expr>)>,
-    /// The last name. In a subexpression name such as `Inv!1` or `Op!:`, this is the selector: a number, `<<`, `>>`,
-    /// `:`, `@`, or `()` for the arguments alone, as in `Op!(x)`. Names of proof steps only occur in proofs.
+    /// The last name. In a subexpression name such as `Inv!1` or `Op!:`, this is the selector: a
+    /// number, `<<`, `>>`, `:`, `@`, or `()` for the arguments alone, as in `Op!(x)`. Names of
+    /// proof steps only occur in proofs.
     pub name: Ident,
 }
 
@@ -159,8 +171,8 @@ pub enum ExprKind {
     StringSet,
     /// `@` in an `EXCEPT`.
     At,
-    /// A name, or an operator with its arguments: `x`, `Op(a)`, `a + b`, `-a`, `a'`, `UNCHANGED v`, `[]P`, `a \in S`.
-    /// If an argument is a name without arguments, it may refer to an operator.
+    /// A name, or an operator with its arguments: `x`, `Op(a)`, `a + b`, `-a`, `a'`, `UNCHANGED v`,
+    /// `[]P`, `a \in S`. If an argument is a name without arguments, it may refer to an operator.
     Apply {
         /// The operator.
         op: OpName,
@@ -308,6 +320,17 @@ pub enum ExprKind {
         /// The labelled expression.
         body: Expr,
     },
+}
+
+impl ExprKind {
+    /// Applies an operator whose name has no qualifiers.
+    pub(crate) fn apply(name: Ident, args: Vec<Expr>) -> ExprKind {
+        let op = OpName {
+            path: Vec::new(),
+            name,
+        };
+        ExprKind::Apply { op, args }
+    }
 }
 
 /// The kind of a quantifier.

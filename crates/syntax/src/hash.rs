@@ -1,13 +1,14 @@
 //! Hash functions and hash maps without random seeds.
 //!
-//! [`Map`] and [`Set`] iterate in the same order in every run of the same build. The order may differ between builds
-//! and machines, so results must not depend on it.
+//! [`Map`] and [`Set`] iterate in the same order in every run of the same build. The order may
+//! differ between builds and machines, so results must not depend on it.
 //!
-//! [`stable64`] and [`stable128`] return the same hash in every build and on every machine. Use them for hashes that
-//! are stored in files or compared between machines, and store [`STABLE_VERSION`] with the hashes.
+//! [`stable64`] and [`stable128`] return the same hash in every build and on every machine. Use
+//! them for hashes that are stored in files or compared between machines, and store
+//! [`STABLE_VERSION`] with the hashes.
 //!
-//! Release builds do not optimise this crate. The functions of this module are inline, so they are optimised where the
-//! evaluator uses them.
+//! Release builds do not optimise this crate. The functions of this module are inline, so they are
+//! optimised where the evaluator uses them.
 
 use std::hash::BuildHasher;
 
@@ -61,7 +62,8 @@ mod tests {
 
     #[test]
     fn stable_hashes_never_change() {
-        // Corpora and coverage files contain these hashes. If the hashes change, STABLE_VERSION must change, too.
+        // Corpora and coverage files contain these hashes. If the hashes change, STABLE_VERSION
+        // must change, too.
         assert_eq!(stable64(b"modelfuzz"), 1_147_505_073_107_247_134);
         assert_eq!(stable128(b"") as u64, 0x6001_c324_468d_497f);
     }

@@ -88,7 +88,8 @@ struct Checker<'t> {
 
 impl<'t> Checker<'t> {
     fn definitions(&mut self) {
-        // Recursive operators are used before they are defined, so they need several passes. The loop ends because levels only rise.
+        // Recursive operators are used before they are defined, so they need several passes. The
+        // loop ends because levels only rise.
         loop {
             let before = self.levels.clone();
             self.errors.clear();
@@ -105,8 +106,8 @@ impl<'t> Checker<'t> {
         }
     }
 
-    /// Checks the substitutions of all instances. A constant must be replaced by a constant, and a variable by a
-    /// state function. Modules without variables accept any level.
+    /// Checks the substitutions of all instances. A constant must be replaced by a constant, and a
+    /// variable by a state function. Modules without variables accept any level.
     fn instances(&mut self) {
         let tree = self.tree;
         let mut is_constant = vec![true; tree.modules.len()];
@@ -242,7 +243,8 @@ impl<'t> Checker<'t> {
         level
     }
 
-    /// Checks the arguments of a parametrised instance, `I(p) == INSTANCE M WITH c <- p`, like its substitutions.
+    /// Checks the arguments of a parametrised instance, `I(p) == INSTANCE M WITH c <- p`, like its
+    /// substitutions.
     fn parameters(&mut self, instance: &'t Instance, args: &'t [Arg]) {
         // An error points at the argument with the highest level.
         let Some(highest) = args.iter().max_by_key(|arg| self.arg(arg)) else {

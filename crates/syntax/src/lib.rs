@@ -1,9 +1,10 @@
-//! A parser for TLA+ specifications, with name resolution and level checking. The crate accepts the same modules as
-//! SANY, the parser of TLC. The crate `modelfuzz-tla` evaluates the specifications.
+//! A parser for TLA+ specifications, with name resolution and level checking. The crate accepts the
+//! same modules as SANY, the parser of TLC. The crate `modelfuzz-tla` evaluates the specifications.
 //!
 //! # Parse a module or an expression
 //!
-//! [`parse_module`] and [`parse_expression`] return syntax trees ([`ast`]), and [`pretty`] prints them:
+//! [`parse_module`] and [`parse_expression`] return syntax trees ([`ast`]), and [`pretty`] prints
+//! them:
 //!
 //! ```
 //! use modelfuzz_syntax::source::FileId;
@@ -16,8 +17,9 @@
 //!
 //! # Find errors in a spec
 //!
-//! [`load_modules`] reads a module and all modules that it needs. [`resolve::resolve`] finds the definition of each name,
-//! and [`level::Levels::check`] finds errors such as two primes on one expression:
+//! [`load_modules`] reads a module and all modules that it needs. [`resolve::resolve`] finds the
+//! definition of each name, and [`level::Levels::check`] finds errors such as two primes on one
+//! expression:
 //!
 //! ```
 //! use modelfuzz_syntax::load_modules;
@@ -36,8 +38,8 @@
 //! assert_eq!(errors[0].notes, ["did you mean `hour`?"]);
 //! ```
 //!
-//! This spec uses no standard module. Operators such as `+` have no definition in TLA+, so a program that evaluates them
-//! passes their [signatures](standard::Signature) to the resolver.
+//! This spec uses no standard module. Operators such as `+` have no definition in TLA+, so a
+//! program that evaluates them passes their [signatures](standard::Signature) to the resolver.
 
 pub mod ast;
 pub mod cfg;

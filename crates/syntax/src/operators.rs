@@ -1,8 +1,9 @@
 //! The operator symbols of TLA+ with their spellings, positions and precedence.
 //!
-//! Precedence ranges and associativity are those of "Summary of TLA+" (Lamport). `SUBSET`, `UNION` and `DOMAIN` have
-//! 10-13, as in the reference parser SANY. If the ranges of two neighbouring operators overlap, they need parentheses
-//! between them. An operator that associates to the left needs none next to itself.
+//! Precedence ranges and associativity are those of "Summary of TLA+" (Lamport). `SUBSET`, `UNION`
+//! and `DOMAIN` have 10-13, as in the reference parser SANY. If the ranges of two neighbouring
+//! operators overlap, they need parentheses between them. An operator that associates to the left
+//! needs none next to itself.
 
 /// The position of an operator relative to its operands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +30,7 @@ pub(crate) struct Operator {
     /// The high end of its precedence range.
     pub high: u8,
     /// Whether it associates to the left. If not, `a op b op c` is an error.
-    pub left: bool,
+    pub left_associative: bool,
 }
 
 impl PartialEq for &'static Operator {
@@ -41,7 +42,7 @@ impl PartialEq for &'static Operator {
 impl Operator {
     /// Returns true if `self` binds the operand between `self` and `right`, which follows it.
     pub fn takes_before(&'static self, right: &'static Operator) -> bool {
-        self.low > right.high || (self.left && self == right)
+        self.low > right.high || (self.left_associative && self == right)
     }
 
     /// Returns true if `right` binds the operand between `self` and `right`.
@@ -53,6 +54,11 @@ impl Operator {
     pub fn is_word(&self) -> bool {
         self.name
             .starts_with(|first: char| first.is_ascii_alphabetic())
+    }
+
+    /// Returns the spelling of the operator next to its operands.
+    pub fn symbol(&'static self) -> &'static str {
+        if self == NEGATION { "-" } else { self.name }
     }
 
     /// Returns all its spellings.
@@ -68,7 +74,8 @@ pub(crate) fn find(name: &str, fixity: Fixity) -> Option<&'static Operator> {
         .find(|operator| operator.name == name && operator.fixity == fixity)
 }
 
-/// Unary minus. It is written `-` in expressions, and `-.` where it is defined or passed as an argument.
+/// Unary minus. It is written `-` in expressions, and `-.` where it is defined or passed as an
+/// argument.
 pub(crate) static NEGATION: &Operator = &OPERATORS[0];
 
 const fn prefix(
@@ -83,7 +90,7 @@ const fn prefix(
         fixity: Fixity::Prefix,
         low,
         high,
-        left: false,
+        left_associative: false,
     }
 }
 
@@ -94,11 +101,11 @@ const fn postfix(name: &'static str, synonyms: &'static [&'static str]) -> Opera
         fixity: Fixity::Postfix,
         low: 15,
         high: 15,
-        left: false,
+        left_associative: false,
     }
 }
 
-/// An infix operator that is not associative.
+/// Creates an infix operator that is not associative.
 const fn infix(
     name: &'static str,
     synonyms: &'static [&'static str],
@@ -111,11 +118,11 @@ const fn infix(
         fixity: Fixity::Infix,
         low,
         high,
-        left: false,
+        left_associative: false,
     }
 }
 
-/// An infix operator that associates to the left.
+/// Creates an infix operator that associates to the left.
 const fn left(
     name: &'static str,
     synonyms: &'static [&'static str],
@@ -128,7 +135,7 @@ const fn left(
         fixity: Fixity::Infix,
         low,
         high,
-        left: true,
+        left_associative: true,
     }
 }
 
@@ -270,6 +277,7 @@ mod tests {
                 .iter()
                 .find(|one| one.spellings().any(|other| other == spelling))
         };
+
         for (spelling, name) in [
             ("#", "/="),
             (r"\leq", "<="),

@@ -20,7 +20,8 @@ pub struct Span {
 }
 
 impl Span {
-    /// Returns the span from the start of `self` to the end of `other`, which must be in the same file.
+    /// Returns the span from the start of `self` to the end of `other`, which must be in the same
+    /// file.
     #[must_use]
     pub fn to(self, other: Span) -> Span {
         Span {

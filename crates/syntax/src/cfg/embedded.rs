@@ -4,7 +4,8 @@ use crate::lexer::config_header;
 
 /// Returns the configuration `name` in the text of a `.tla` file, or `None` if there is none.
 ///
-/// All other text is replaced by spaces, so that places in the configuration are places in the file.
+/// All other text is replaced by spaces, so that places in the configuration are places in the
+/// file.
 ///
 /// ```
 /// use modelfuzz_syntax::cfg::embedded_config;

@@ -1,7 +1,7 @@
 //! TLC configuration files: values of constants, and the names of the definitions to check.
 //!
-//! Operators have their canonical names, as in [`ast`](super::ast). A file need not define a behaviour, because some
-//! commands do not need one.
+//! Operators have their canonical names, as in [`ast`](super::ast). A file need not define a
+//! behaviour, because some commands do not need one.
 
 use std::rc::Rc;
 
@@ -143,7 +143,8 @@ type Parse<T> = Result<T, Diagnostic>;
 ///
 /// # Errors
 ///
-/// Returns the first error: invalid syntax, a duplicate statement, or statements that contradict each other.
+/// Returns the first error: invalid syntax, a duplicate statement, or statements that contradict
+/// each other.
 pub fn parse_config(file: FileId, text: &str) -> Result<Config, Diagnostic> {
     if u32::try_from(text.len()).is_err() {
         return Err(Diagnostic::nowhere("the configuration file is too large"));

@@ -1,4 +1,5 @@
-//! Error messages that show the source line and point at the error, and their hints for misspelt names.
+//! Error messages that show the source line and point at the error, and their hints for misspelt
+//! names.
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
@@ -72,7 +73,8 @@ impl Diagnostic {
         }
     }
 
-    /// Prints the message with its source lines in the style of rustc. The text ends with a newline. Only the first line of a span is shown.
+    /// Prints the message with its source lines in the style of rustc. The text ends with a
+    /// newline. Only the first line of a span is shown.
     pub fn render(&self, sources: &SourceMap) -> String {
         let places = self.marked_lines(sources);
         let last_line = places.iter().map(|place| place.snippet.line).max();
@@ -250,8 +252,8 @@ impl Snippet {
     }
 }
 
-/// Returns the characters near the mark, and the column after the last one. In very long lines the columns are only
-/// approximate.
+/// Returns the characters near the mark, and the column after the last one. In very long lines the
+/// columns are only approximate.
 fn cells(text: &str, marked: &Range<usize>) -> (Vec<Cell>, usize) {
     let from = floor_char_boundary(text, marked.start.saturating_sub(CONTEXT_BYTES));
     let to = floor_char_boundary(text, marked.start.saturating_add(CONTEXT_BYTES));
@@ -280,14 +282,16 @@ fn cells(text: &str, marked: &Range<usize>) -> (Vec<Cell>, usize) {
 
 /// The longest word that is printed in full, in bytes.
 const MAX_WORD_BYTES: usize = 500;
-/// How much is printed of the start and of the end of a longer word, in bytes. The end of a path matters most.
+/// How much is printed of the start and of the end of a longer word, in bytes. The end of a path
+/// matters most.
 const HEAD_BYTES: usize = 300;
 const TAIL_BYTES: usize = 100;
 
 /// The longest line that is printed in full, in bytes.
 const MAX_LINE_BYTES: usize = 10_000;
 
-/// Shortens a text for a message. Cuts the middle out of very long words, and the end off very long lines.
+/// Shortens a text for a message. Cuts the middle out of very long words, and the end off very long
+/// lines.
 pub fn shorten(text: &str) -> Cow<'_, str> {
     if text.len() <= MAX_WORD_BYTES {
         return Cow::Borrowed(text);

@@ -6,11 +6,13 @@ use crate::source::FileId;
 
 /// Returns the texts of the tokens, without the end token.
 fn texts(text: &str) -> Vec<&str> {
-    let tokens = text_tokens(FileId(0), text).tokens;
+    let Tokens { mut tokens, error } = text_tokens(FileId(0), text);
+    assert_eq!(error, None);
+
+    tokens.pop();
     tokens
         .iter()
         .map(|token| &text[token.start as usize..token.end as usize])
-        .filter(|text| !text.is_empty())
         .collect()
 }
 
@@ -97,6 +99,7 @@ fn steps_of_proofs() {
 fn the_module_ends_with_its_last_line() {
     let text = "x ---- MODULE A ---- ---- MODULE B ---- ==== y ==== \"";
     let tokens = module_tokens(FileId(0), text, 0);
+
     assert_eq!(
         tokens.tokens.last().map(|token| token.kind),
         Some(TokenKind::End)
@@ -118,14 +121,9 @@ fn the_lexer_stops_at_an_invalid_token() {
     let tokens = text_tokens(FileId(0), "a ; b");
     assert_eq!(tokens.tokens.len(), 2);
     assert_eq!(tokens.tokens[1].kind, TokenKind::Bad);
-    assert_eq!(
-        tokens
-            .error
-            .unwrap()
-            .span
-            .map(|span| (span.start, span.end)),
-        Some((2, 3))
-    );
+
+    let span = tokens.error.unwrap().span.unwrap();
+    assert_eq!(span.start..span.end, 2..3);
 }
 
 #[test]
@@ -157,6 +155,7 @@ fn strings_end_at_the_first_bare_quote() {
 fn tabs_go_to_multiples_of_eight() {
     let text = "a\tb\n∀c\n\t\td";
     let mut columns = Columns::new(text);
+
     assert_eq!(columns.of(0), 1);
     assert_eq!(columns.of(2), 9);
     assert_eq!(columns.of(text.find('c').unwrap()), 2);

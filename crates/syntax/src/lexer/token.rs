@@ -86,7 +86,8 @@ pub(crate) enum TokenKind {
     End,
     /// An invalid token. The lexer stopped here.
     Bad,
-    /// Returned by the parser for tokens that are too far left to belong to the current item of a junction list.
+    /// Returned by the parser for tokens that are too far left to belong to the current item of a
+    /// junction list.
     Outdented,
 }
 

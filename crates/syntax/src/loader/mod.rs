@@ -18,8 +18,8 @@ mod tests;
 
 /// A source of modules and configuration files.
 pub trait Loader {
-    /// Loads a file such as `Protocol.tla`. Returns its path for messages and its text, or `None` if there is no such
-    /// file.
+    /// Loads a file such as `Protocol.tla`. Returns its path for messages and its text, or `None`
+    /// if there is no such file.
     ///
     /// # Errors
     ///
@@ -86,7 +86,8 @@ pub struct LoadedModules {
     pub standard: Vec<Rc<str>>,
 }
 
-/// Loads the root module, and all modules that it extends or instantiates, directly or through others.
+/// Loads the root module, and all modules that it extends or instantiates, directly or through
+/// others.
 ///
 /// ```
 /// use modelfuzz_syntax::load_modules;
@@ -100,12 +101,13 @@ pub struct LoadedModules {
 /// assert_eq!(&*loaded.modules[0].name.name, "Base");
 /// ```
 ///
-/// An inner module hides the file of the same name. So does a standard module, unless it is written in TLA+;
-/// then the file hides the standard module.
+/// An inner module hides the file of the same name. So does a standard module, unless it is written
+/// in TLA+; then the file hides the standard module.
 ///
 /// # Errors
 ///
-/// Reports missing and unreadable files, syntax errors, modules whose names differ from their file names, and cycles.
+/// Reports missing and unreadable files, syntax errors, modules whose names differ from their file
+/// names, and cycles.
 pub fn load_modules(
     loader: &dyn Loader,
     root_file: &str,
@@ -141,7 +143,8 @@ enum Progress {
     Done,
 }
 
-/// A depth-first search through the references between modules. The search does not recurse, so a long chain of modules cannot overflow the stack.
+/// A depth-first search through the references between modules. The search does not recurse, so a
+/// long chain of modules cannot overflow the stack.
 struct Loading<'l> {
     loader: &'l dyn Loader,
     sources: SourceMap,
@@ -150,7 +153,8 @@ struct Loading<'l> {
     errors: Vec<Diagnostic>,
     /// The modules from the root to the current one.
     open: Vec<OpenModule>,
-    /// The file of the root module, and the end of this module. More modules may follow in the same file.
+    /// The file of the root module, and the end of this module. More modules may follow in the same
+    /// file.
     root: Option<(FileId, usize)>,
     /// The modules that the search has reached, by name.
     progress: Map<Rc<str>, Progress>,
@@ -248,7 +252,8 @@ impl<'l> Loading<'l> {
         true
     }
 
-    /// Loads a module that follows the root module in its file. Returns false if there is no such module.
+    /// Loads a module that follows the root module in its file. Returns false if there is no such
+    /// module.
     fn open_module_of_root_file(&mut self, name: &Rc<str>, reference: Option<Span>) -> bool {
         let Some((file, end)) = self.root else {
             return false;
@@ -265,8 +270,8 @@ impl<'l> Loading<'l> {
         &self.sources.file(file).expect("the file is loaded").text
     }
 
-    /// Loads a standard module that is written in TLA+. Returns false if there is no such module. The root module is
-    /// always a file of the user.
+    /// Loads a standard module that is written in TLA+. Returns false if there is no such module.
+    /// The root module is always a file of the user.
     fn open_library(&mut self, name: &Rc<str>, reference: Option<Span>) -> bool {
         let Some(text) = standard::text(name).filter(|_| reference.is_some()) else {
             return false;
@@ -365,8 +370,8 @@ pub struct Memory {
 }
 
 impl Memory {
-    /// Creates a loader from the names of files, such as `Protocol.tla`, and their texts. If a name occurs twice, the
-    /// first file counts.
+    /// Creates a loader from the names of files, such as `Protocol.tla`, and their texts. If a name
+    /// occurs twice, the first file counts.
     pub fn new(files: Vec<(String, String)>) -> Memory {
         Memory { files }
     }
@@ -431,7 +436,8 @@ impl Loader for Directories {
     }
 }
 
-/// Returns the modules in a directory. An unreadable directory has none, because the names only serve suggestions.
+/// Returns the modules in a directory. An unreadable directory has none, because the names only
+/// serve suggestions.
 fn files_of(directory: &Path) -> Vec<String> {
     let Ok(entries) = fs::read_dir(directory) else {
         return Vec::new();
@@ -467,8 +473,8 @@ pub fn read(path: &Path) -> Result<String, ReadError> {
     })
 }
 
-/// A loader that reads each file once and keeps its text. All loads of a spec then see the same files, also from
-/// several threads.
+/// A loader that reads each file once and keeps its text. All loads of a spec then see the same
+/// files, also from several threads.
 pub struct Snapshot<L> {
     inner: L,
     files: Mutex<Map<String, Option<LoadResult>>>,

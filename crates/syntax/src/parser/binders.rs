@@ -2,49 +2,35 @@
 //!
 //! These expressions extend as far to the right as possible.
 
-use super::expression::expr;
 use super::{Parse, Parser};
 use crate::ast::{Bound, Expr, ExprKind, Ident, Pattern, Quantifier, Unit};
 use crate::lexer::token::{Keyword, TokenKind};
 
 impl Parser<'_> {
+    /// Parses `\A x \in S : p` and the other quantifiers.
     pub(super) fn quantified(&mut self, quantifier: Quantifier) -> Parse<Expr> {
         let start = self.here();
         self.bump();
-        let temporal = matches!(
-            quantifier,
-            Quantifier::TemporalAll | Quantifier::TemporalExists
-        );
-        let bounds = if temporal {
-            vec![self.free_bound()?]
-        } else {
-            self.quantifier_bounds()?
-        };
-        self.expect(
-            TokenKind::Colon,
-            if temporal {
-                "`,` or `:`"
-            } else {
-                "an operator, `,` or `:`"
-            },
-        )?;
-        let body = self.expression()?;
-        let span = start.to(body.span);
-        Ok(expr(
-            ExprKind::Quantifier {
-                quantifier,
-                bounds,
-                body,
-            },
-            span,
-        ))
-    }
 
-    fn free_bound(&mut self) -> Parse<Bound> {
-        Ok(Bound {
-            pattern: Pattern::Names(self.names_pattern()?),
-            set: None,
-        })
+        let (bounds, expected) = match quantifier {
+            Quantifier::All | Quantifier::Exists => {
+                (self.quantifier_bounds()?, "an operator, `,` or `:`")
+            }
+            // Temporal quantifiers have no sets.
+            Quantifier::TemporalAll | Quantifier::TemporalExists => {
+                let pattern = Pattern::Names(self.names_pattern()?);
+                (vec![Bound { pattern, set: None }], "`,` or `:`")
+            }
+        };
+        self.expect(TokenKind::Colon, expected)?;
+
+        let body = self.expression()?;
+        let kind = ExprKind::Quantifier {
+            quantifier,
+            bounds,
+            body,
+        };
+        Ok(self.expr_from(start, kind))
     }
 
     /// Parses names with their sets, or names without a set.
@@ -53,6 +39,7 @@ impl Parser<'_> {
         if matches!(pattern, Pattern::Names(_)) && self.peek() == TokenKind::Colon {
             return Ok(vec![Bound { pattern, set: None }]);
         }
+
         let mut bounds = vec![self.set_bound(pattern)?];
         if self.eat(TokenKind::Comma) {
             bounds.extend(self.bounds()?);
@@ -60,53 +47,50 @@ impl Parser<'_> {
         Ok(bounds)
     }
 
+    /// Parses `CHOOSE x \in S : p` or `CHOOSE x : p`.
     pub(super) fn choose(&mut self) -> Parse<Expr> {
         let start = self.here();
         self.bump();
+
         let pattern = match self.peek() {
             TokenKind::LeftAngle => self.tuple_pattern()?,
             _ => Pattern::Names(vec![self.expect_name("the name of a bound variable")?]),
         };
-        let bound = if self.is_in(0) {
-            self.set_bound(pattern)?
+        let (bound, expected) = if self.is_in(0) {
+            (self.set_bound(pattern)?, "an operator or `:`")
         } else {
-            Bound { pattern, set: None }
+            (Bound { pattern, set: None }, r"`\in` or `:`")
         };
-        self.expect(
-            TokenKind::Colon,
-            if bound.set.is_some() {
-                "an operator or `:`"
-            } else {
-                r"`\in` or `:`"
-            },
-        )?;
+        self.expect(TokenKind::Colon, expected)?;
+
         let body = self.expression()?;
-        let span = start.to(body.span);
-        Ok(expr(ExprKind::Choose { bound, body }, span))
+        Ok(self.expr_from(start, ExprKind::Choose { bound, body }))
     }
 
+    /// Parses `IF p THEN a ELSE b`.
     pub(super) fn conditional(&mut self) -> Parse<Expr> {
         let start = self.here();
         self.bump();
+
         let condition = self.expression()?;
         self.expect_keyword(Keyword::Then, "an operator or `THEN`")?;
         let then = self.expression()?;
         self.expect_keyword(Keyword::Else, "an operator or `ELSE`")?;
         let otherwise = self.expression()?;
-        let span = start.to(otherwise.span);
-        Ok(expr(
-            ExprKind::If {
-                condition,
-                then,
-                otherwise,
-            },
-            span,
-        ))
+
+        let kind = ExprKind::If {
+            condition,
+            then,
+            otherwise,
+        };
+        Ok(self.expr_from(start, kind))
     }
 
+    /// Parses `CASE p -> a [] q -> b [] OTHER -> c`.
     pub(super) fn case(&mut self) -> Parse<Expr> {
         let start = self.here();
         self.bump();
+
         let mut arms = vec![self.arm()?];
         let mut other = None;
         while other.is_none() && self.at_box() {
@@ -118,7 +102,8 @@ impl Parser<'_> {
                 arms.push(self.arm()?);
             }
         }
-        Ok(self.finished(start, ExprKind::Case { arms, other }))
+
+        Ok(self.expr_from(start, ExprKind::Case { arms, other }))
     }
 
     fn arm(&mut self) -> Parse<(Expr, Expr)> {
@@ -129,12 +114,14 @@ impl Parser<'_> {
 
     /// Returns true if the next token is `[]`.
     pub(super) fn at_box(&self) -> bool {
-        matches!(self.peek(), TokenKind::Operator(operator) if operator.name == "[]")
+        self.is_operator(0, "[]")
     }
 
+    /// Parses `LET definitions IN body`.
     pub(super) fn let_in(&mut self) -> Parse<Expr> {
         let start = self.here();
         self.bump();
+
         let mut definitions = Vec::new();
         while !self.at_keyword(Keyword::In) {
             definitions.push(self.let_unit(definitions.is_empty())?);
@@ -142,10 +129,10 @@ impl Parser<'_> {
         if definitions.is_empty() {
             return Err(self.unexpected("a definition"));
         }
+
         self.bump();
         let body = self.expression()?;
-        let span = start.to(body.span);
-        Ok(expr(ExprKind::Let { definitions, body }, span))
+        Ok(self.expr_from(start, ExprKind::Let { definitions, body }))
     }
 
     fn let_unit(&mut self, first: bool) -> Parse<Unit> {
@@ -155,6 +142,7 @@ impl Parser<'_> {
         if self.at_definition() && !self.at_keyword(Keyword::Local) {
             return self.definition();
         }
+
         let expected = if first {
             "a definition"
         } else {
@@ -181,6 +169,7 @@ impl Parser<'_> {
             };
             return Err(self.unexpected(more));
         }
+
         self.bump();
         Ok(Bound {
             pattern,
@@ -214,19 +203,16 @@ impl Parser<'_> {
 
     /// Returns true if the token at distance `ahead` is `\in`.
     pub(super) fn is_in(&self, ahead: usize) -> bool {
-        matches!(self.ahead(ahead), TokenKind::Operator(operator) if operator.name == r"\in")
+        self.is_operator(ahead, r"\in")
     }
 
     /// Returns true before `x \in` and `<<x, y>> \in`. With `several`, also before `x, y \in`.
     pub(super) fn at_bound(&self, several: bool) -> bool {
         match self.peek() {
-            TokenKind::Name => self.is_in(if several { self.names_length(0) } else { 1 }),
+            TokenKind::Name if several => self.is_in(self.names_length(0)),
+            TokenKind::Name => self.is_in(1),
             TokenKind::LeftAngle => {
-                let close = if self.ahead(1) == TokenKind::RightAngle {
-                    1
-                } else {
-                    1 + self.names_length(1)
-                };
+                let close = 1 + self.names_length(1);
                 self.ahead(close) == TokenKind::RightAngle && self.is_in(close + 1)
             }
             _ => false,
@@ -235,6 +221,10 @@ impl Parser<'_> {
 
     /// Counts the tokens of a list of names that starts at distance `ahead`.
     fn names_length(&self, ahead: usize) -> usize {
+        if self.ahead(ahead) != TokenKind::Name {
+            return 0;
+        }
+
         let mut length = 1;
         while self.ahead(ahead + length) == TokenKind::Comma
             && self.ahead(ahead + length + 1) == TokenKind::Name

@@ -1,5 +1,6 @@
 //! Expressions in brackets: `[...]`, `<<...>>` and `{...}`, and the subscripts of actions.
 
+use super::precedence::Item;
 use super::{Parse, Parser};
 use crate::ast::{Bound, Expr, ExprKind, Ident, Step, Update};
 use crate::lexer::token::{Keyword, TokenKind};
@@ -9,6 +10,7 @@ impl Parser<'_> {
     pub(super) fn brackets(&mut self) -> Parse<Expr> {
         let start = self.here();
         self.bump();
+
         let kind = if self.at_bound(true) {
             self.bound_first()?
         } else if self.is_any_name(0) && self.ahead(1) == TokenKind::MapsTo {
@@ -19,7 +21,7 @@ impl Parser<'_> {
             let first = self.expression()?;
             self.after_bracket(first)?
         };
-        Ok(self.finished(start, kind))
+        Ok(self.expr_from(start, kind))
     }
 
     /// Parses a function `[x \in S |-> e]`, or another form whose first expression is `x \in S`.
@@ -27,21 +29,30 @@ impl Parser<'_> {
         if !self.at_bound(false) {
             return self.function();
         }
+
+        // Only the token after `x \in S` shows whether this is a bound.
         let begin = self.at;
-        let mut items = self.items()?;
+        let items = self.items()?;
         if !matches!(self.peek(), TokenKind::Comma | TokenKind::MapsTo) {
-            let first = self.resolved(items)?;
+            let first = self.group(items)?;
             return self.after_bracket(first);
         }
-        let set = items.split_off(2);
-        let mut bounds = vec![Bound {
-            pattern: self.pattern_at(begin)?,
-            set: Some(self.resolved(set)?),
-        }];
+
+        let mut bounds = vec![self.bound_from_items(begin, items)?];
         if self.eat(TokenKind::Comma) {
             bounds.extend(self.bounds()?);
         }
         self.function_body(bounds)
+    }
+
+    /// Turns the items of the expression `x \in S`, whose first token is `begin`, into a bound.
+    fn bound_from_items(&mut self, begin: usize, mut items: Vec<Item>) -> Parse<Bound> {
+        // The first two items are the pattern and `\in`.
+        let set = items.split_off(2);
+        Ok(Bound {
+            pattern: self.pattern_at(begin)?,
+            set: Some(self.group(set)?),
+        })
     }
 
     fn function(&mut self) -> Parse<ExprKind> {
@@ -56,6 +67,7 @@ impl Parser<'_> {
         Ok(ExprKind::Function { bounds, body })
     }
 
+    /// Parses the fields of a record or of a set of records, and the closing bracket.
     fn fields(&mut self, between: TokenKind, what: &str) -> Parse<Vec<(Ident, Expr)>> {
         let fields = self.list(|parser| {
             let name = parser.expect_any_name("the name of a field")?;
@@ -67,8 +79,8 @@ impl Parser<'_> {
     }
 
     fn close(&mut self) -> Parse<()> {
-        self.expect(TokenKind::RightBracket, "an operator or `]`")
-            .map(drop)
+        self.expect(TokenKind::RightBracket, "an operator or `]`")?;
+        Ok(())
     }
 
     /// Parses the rest of a form that begins with an expression.
@@ -106,6 +118,7 @@ impl Parser<'_> {
     /// Parses `![a].b = e`.
     fn update(&mut self) -> Parse<Update> {
         let start = self.expect(TokenKind::Bang, "`!`")?;
+
         let mut path = Vec::new();
         loop {
             match self.peek() {
@@ -119,6 +132,7 @@ impl Parser<'_> {
                 _ => return Err(self.unexpected("`[`, `.` or `=`")),
             }
         }
+
         self.bump();
         let value = self.expression()?;
         let span = self.span(start).to(value.span);
@@ -129,6 +143,7 @@ impl Parser<'_> {
     pub(super) fn angles(&mut self) -> Parse<Expr> {
         let start = self.here();
         self.bump();
+
         let empty = self.peek() == TokenKind::RightAngle;
         let mut parts = if empty {
             Vec::new()
@@ -136,17 +151,15 @@ impl Parser<'_> {
             self.list(Self::expression)?
         };
         if self.eat(TokenKind::RightAngle) {
-            return Ok(self.finished(start, ExprKind::Tuple(parts)));
+            return Ok(self.expr_from(start, ExprKind::Tuple(parts)));
         }
-        if parts.len() != 1 || self.peek() != TokenKind::RightAngleSub {
+
+        if parts.len() != 1 || !self.eat(TokenKind::RightAngleSub) {
             return Err(self.unexpected("an operator, `,` or `>>`"));
         }
-        self.bump();
+        let action = parts.remove(0);
         let subscript = self.subscript()?;
-        let Some(action) = parts.pop() else {
-            return Err(self.unexpected("an action"));
-        };
-        Ok(self.finished(start, ExprKind::Angle { action, subscript }))
+        Ok(self.expr_from(start, ExprKind::Angle { action, subscript }))
     }
 }
 
@@ -158,25 +171,24 @@ enum First {
 }
 
 impl Parser<'_> {
+    /// Parses `{a, b}`, `{x \in S : p}` or `{e : x \in S}`.
     pub(super) fn braces(&mut self) -> Parse<Expr> {
         let start = self.here();
         self.bump();
+
         let kind = if self.peek() == TokenKind::RightBrace {
             ExprKind::SetEnum(Vec::new())
         } else {
             self.set()?
         };
-        self.expect(TokenKind::RightBrace, self.after_set(&kind))?;
-        Ok(self.finished(start, kind))
-    }
 
-    /// Returns the tokens that may follow the last part of a set, for error messages.
-    fn after_set(&self, kind: &ExprKind) -> &'static str {
-        match kind {
+        let expected = match &kind {
             ExprKind::SetFilter { .. } => "an operator or `}`",
             ExprKind::SetEnum(elements) if elements.len() == 1 => "an operator, `,`, `:` or `}`",
             _ => "an operator, `,` or `}`",
-        }
+        };
+        self.expect(TokenKind::RightBrace, expected)?;
+        Ok(self.expr_from(start, kind))
     }
 
     fn set(&mut self) -> Parse<ExprKind> {
@@ -204,28 +216,26 @@ impl Parser<'_> {
 
     /// Parses the first part of an expression in braces.
     ///
-    /// `x \in S` is a bound if `:` follows, and an expression if not. The operands are therefore read before they are
-    /// grouped.
+    /// `x \in S` is a bound if `:` follows, and an expression if not. The operands are therefore
+    /// read before they are grouped.
     fn first(&mut self) -> Parse<First> {
         if !self.at_bound(false) {
             return Ok(First::Value(self.expression()?));
         }
+
         let begin = self.at;
-        let mut items = self.items()?;
-        if self.peek() != TokenKind::Colon {
-            return Ok(First::Value(self.resolved(items)?));
+        let items = self.items()?;
+        if self.peek() == TokenKind::Colon {
+            Ok(First::Bound(self.bound_from_items(begin, items)?))
+        } else {
+            Ok(First::Value(self.group(items)?))
         }
-        let set = items.split_off(2);
-        Ok(First::Bound(Bound {
-            pattern: self.pattern_at(begin)?,
-            set: Some(self.resolved(set)?),
-        }))
     }
 
-    /// Parses the subscript after `]_`, `>>_`, `WF_` and `SF_`: a name with arguments and qualifiers, or an
-    /// expression in brackets.
+    /// Parses the subscript after `]_`, `>>_`, `WF_` and `SF_`: a name with arguments and
+    /// qualifiers, or an expression in brackets.
     pub(super) fn subscript(&mut self) -> Parse<Expr> {
-        let (expr, inner) = self.deeper(|parser| match parser.peek() {
+        let (expr, inner) = self.nested(|parser| match parser.peek() {
             TokenKind::Name => parser.named(),
             TokenKind::LeftParen => parser.parenthesised(),
             TokenKind::LeftBrace => parser.braces(),
@@ -233,13 +243,16 @@ impl Parser<'_> {
             TokenKind::LeftAngle => parser.angles(),
             _ => Err(parser.unexpected("a subscript: a name, or an expression in brackets")),
         })?;
+
         self.count_height(inner.saturating_add(1));
         Ok(expr)
     }
 
+    /// Parses `WF_v(A)` or `SF_v(A)`.
     pub(super) fn fairness(&mut self, strong: bool) -> Parse<Expr> {
         let start = self.here();
         self.bump();
+
         let named = self.peek() == TokenKind::Name;
         let subscript = self.subscript()?;
         let (subscript, action) = match self.peek() {
@@ -248,16 +261,16 @@ impl Parser<'_> {
             _ if named => self.split_action(subscript)?,
             _ => return Err(self.unexpected("`(` and an action")),
         };
-        Ok(self.finished(
-            start,
-            ExprKind::Fairness {
-                strong,
-                subscript,
-                action,
-            },
-        ))
+
+        let kind = ExprKind::Fairness {
+            strong,
+            subscript,
+            action,
+        };
+        Ok(self.expr_from(start, kind))
     }
 
+    /// Splits the call `v(A)` into the subscript `v` and the action `A`.
     fn split_action(&mut self, mut subscript: Expr) -> Parse<(Expr, Expr)> {
         if let ExprKind::Apply { op, args } = &mut *subscript.kind
             && args.len() == 1

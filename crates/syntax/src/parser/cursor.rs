@@ -6,29 +6,19 @@ use crate::diagnostic::Diagnostic;
 use crate::lexer::token::{Keyword, Token, TokenKind};
 use crate::source::Span;
 
-/// Replaces a missing token. This never happens, because the parser never moves past the last token.
-const NO_TOKEN: Token = Token {
-    kind: TokenKind::End,
-    start: 0,
-    end: 0,
-    column: 1,
-};
-
 impl Parser<'_> {
     /// Returns the token at distance `ahead`, whatever its column.
-    pub(super) fn raw(&self, ahead: usize) -> Token {
-        self.tokens
-            .get(self.at.saturating_add(ahead))
-            .or(self.tokens.last())
-            .copied()
-            .unwrap_or(NO_TOKEN)
+    pub(super) fn token(&self, ahead: usize) -> Token {
+        // The last token marks the end, and stands for everything after the end.
+        let last = self.tokens.len() - 1;
+        self.tokens[last.min(self.at + ahead)]
     }
 
-    /// Returns the kind of the token at distance `ahead`. Tokens outside the current item of a junction list have the
-    /// kind `Outdented`.
+    /// Returns the kind of the token at distance `ahead`. Tokens outside the current item of a
+    /// junction list have the kind `Outdented`.
     pub(super) fn ahead(&self, ahead: usize) -> TokenKind {
-        let token = self.raw(ahead);
-        match self.fence {
+        let token = self.token(ahead);
+        match self.bullet {
             Some(bullet) if token.column <= bullet.column => TokenKind::Outdented,
             _ => token.kind,
         }
@@ -41,7 +31,7 @@ impl Parser<'_> {
 
     /// Moves to the next token, unless it is the last, and returns the current one.
     pub(super) fn bump(&mut self) -> Token {
-        let token = self.raw(0);
+        let token = self.token(0);
         if self.at + 1 < self.tokens.len() {
             self.at += 1;
         }
@@ -50,10 +40,12 @@ impl Parser<'_> {
 
     /// Returns the token before the current one.
     pub(super) fn previous(&self) -> Token {
-        self.tokens
-            .get(self.at.wrapping_sub(1))
-            .copied()
-            .unwrap_or(NO_TOKEN)
+        self.tokens[self.at - 1]
+    }
+
+    /// Returns true if the token at distance `ahead` is the operator with this canonical name.
+    pub(super) fn is_operator(&self, ahead: usize, name: &str) -> bool {
+        matches!(self.ahead(ahead), TokenKind::Operator(operator) if operator.name == name)
     }
 
     pub(super) fn at_keyword(&self, keyword: Keyword) -> bool {
@@ -110,22 +102,22 @@ impl Parser<'_> {
     }
 
     /// Reports that the next token is not the expected one.
-    pub(super) fn unexpected(&mut self, expected: &str) -> Box<Diagnostic> {
-        let token = self.raw(0);
-        if token.kind == TokenKind::Bad
-            && let Some(error) = self.lexical_error.take()
-        {
-            return error;
+    pub(super) fn unexpected(&self, expected: &str) -> Box<Diagnostic> {
+        let token = self.token(0);
+        if token.kind == TokenKind::Bad {
+            return self
+                .lexical_error
+                .clone()
+                .expect("an invalid token has an error");
         }
-        let found = self.describe(token);
-        let error = Diagnostic::new(
-            self.place(token),
-            format!("expected {expected}, found {found}"),
-        );
+
+        let message = format!("expected {expected}, found {}", self.describe(token));
+        let error = Diagnostic::new(self.place(token), message);
         Box::new(self.explain(token, error))
     }
 
-    /// Returns the place to mark for a token. The end of the text is marked right after the last token.
+    /// Returns the place to mark for a token. The end of the text is marked right after the last
+    /// token.
     fn place(&self, token: Token) -> Span {
         let span = self.span(token);
         match token.kind {
@@ -140,10 +132,10 @@ impl Parser<'_> {
 
     fn describe(&self, token: Token) -> String {
         match token.kind {
-            TokenKind::End | TokenKind::Bad if self.closes_module() => {
+            TokenKind::End if self.behind(1) == Some(TokenKind::EndModule) => {
                 "the end of the module".to_owned()
             }
-            TokenKind::End | TokenKind::Bad => "the end of the file".to_owned(),
+            TokenKind::End => "the end of the file".to_owned(),
             TokenKind::String => format!("the string {}", self.text(token)),
             TokenKind::Number | TokenKind::Decimal => format!("the number {}", self.text(token)),
             TokenKind::Dashes => "a line of dashes".to_owned(),
@@ -152,17 +144,15 @@ impl Parser<'_> {
         }
     }
 
-    fn closes_module(&self) -> bool {
-        self.tokens
-            .iter()
-            .rev()
-            .nth(1)
-            .is_some_and(|token| token.kind == TokenKind::EndModule)
+    /// Returns the kind of an earlier token, or `None` before the start of the text.
+    fn behind(&self, distance: usize) -> Option<TokenKind> {
+        let index = self.at.checked_sub(distance)?;
+        Some(self.tokens[index].kind)
     }
 
     /// Adds a hint for a common cause of the error.
     fn explain(&self, token: Token, error: Diagnostic) -> Diagnostic {
-        if let Some(bullet) = self.fence
+        if let Some(bullet) = self.bullet
             && token.column <= bullet.column
             && !matches!(token.kind, TokenKind::End | TokenKind::EndModule)
         {
@@ -173,42 +163,38 @@ impl Parser<'_> {
             );
             return error.label(self.span(bullet), text);
         }
-        match (self.previous().kind, token.kind) {
-            (_, TokenKind::Bang) => error
-                .note("`!` qualifies names; negation is written `~`, and inequality `#` or `/=`"),
-            (TokenKind::Operator(operator), _)
-                if operator.name == "=" && self.before_previous() == TokenKind::Bang =>
-            {
-                error.note("inequality is written `#` or `/=`")
-            }
-            (TokenKind::Operator(_), TokenKind::Operator(quote)) if quote.name == "'" => {
-                error.note("strings are written in double quotes: \"text\"")
-            }
-            (_, TokenKind::Define) => {
-                error.note("`==` begins a definition; equality is written `=`")
-            }
-            (TokenKind::Operator(_), _) => self.explain_circled(error),
-            _ => error,
-        }
-    }
 
-    fn before_previous(&self) -> TokenKind {
-        self.tokens
-            .get(self.at.wrapping_sub(2))
-            .map_or(TokenKind::End, |token| token.kind)
+        let operator_before = match self.behind(1) {
+            Some(TokenKind::Operator(operator)) => Some(operator.name),
+            _ => None,
+        };
+        let note = match (operator_before, token.kind) {
+            (_, TokenKind::Bang) => {
+                "`!` qualifies names; negation is written `~`, and inequality `#` or `/=`"
+            }
+            (Some("="), _) if self.behind(2) == Some(TokenKind::Bang) => {
+                "inequality is written `#` or `/=`"
+            }
+            (Some(_), TokenKind::Operator(quote)) if quote.name == "'" => {
+                "strings are written in double quotes: \"text\""
+            }
+            (_, TokenKind::Define) => "`==` begins a definition; equality is written `=`",
+            (Some(_), _) => return self.explain_circled(error),
+            (None, _) => return error,
+        };
+        error.note(note)
     }
 
     /// Explains that `(+)` is a single operator, so that `Op(+)` lacks an operand.
     fn explain_circled(&self, error: Diagnostic) -> Diagnostic {
         let text = self.text(self.previous());
-        match text
-            .strip_prefix('(')
-            .and_then(|rest| rest.strip_suffix(')'))
-        {
-            Some(inner) => error.note(format!(
-                "`{text}` is one operator; to pass the operator `{inner}`, write `( {inner} )`"
-            )),
-            None => error,
+        if !text.starts_with('(') {
+            return error;
         }
+
+        let inner = text.trim_matches(['(', ')']);
+        error.note(format!(
+            "`{text}` is one operator; to pass the operator `{inner}`, write `( {inner} )`"
+        ))
     }
 }

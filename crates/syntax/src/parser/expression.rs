@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use super::precedence::{Item, Operand, conflict, resolve};
-use super::{Parse, Parser, above};
+use super::precedence::{Item, Operand, Placed, conflict, resolve};
+use super::{Parse, Parser};
 use crate::ast::{Expr, ExprKind, Ident, OpName};
 use crate::diagnostic::Diagnostic;
 use crate::lexer::token::{Keyword, Token, TokenKind};
@@ -15,11 +15,11 @@ impl Parser<'_> {
     /// Parses the longest expression that starts here.
     pub(super) fn expression(&mut self) -> Parse<Expr> {
         let items = self.items()?;
-        self.resolved(items)
+        self.group(items)
     }
 
     /// Groups operands and operators into an expression.
-    pub(super) fn resolved(&mut self, items: Vec<Item>) -> Parse<Expr> {
+    pub(super) fn group(&mut self, items: Vec<Item>) -> Parse<Expr> {
         let operand = resolve(items)?;
         self.count_height(operand.height);
         Ok(operand.expr)
@@ -32,8 +32,10 @@ impl Parser<'_> {
             while let Some(operator) = self.prefix_operator() {
                 items.push(Item::Prefix(operator, self.operator_name(operator)));
             }
+
             let operand = self.operand(&items)?;
             items.push(Item::Operand(operand));
+
             let TokenKind::Operator(operator) = self.peek() else {
                 return Ok(items);
             };
@@ -57,6 +59,7 @@ impl Parser<'_> {
     fn prefix_operator(&self) -> Option<&'static Operator> {
         match self.peek() {
             TokenKind::Operator(operator) if operator.name == "-" => Some(NEGATION),
+            // The spelling `-.` only names the operator, as in `Op(-.)`.
             TokenKind::Operator(operator) if operator == NEGATION => None,
             TokenKind::Operator(operator) if operator.fixity == Fixity::Prefix => Some(operator),
             _ => None,
@@ -65,12 +68,9 @@ impl Parser<'_> {
 
     /// Parses a primary expression with its suffixes: `'`, `[i]`, `.field` and `::`.
     fn operand(&mut self, before: &[Item]) -> Parse<Operand> {
-        let (expr, inner) = self.deeper(Self::primary)?;
-        let mut operand = Operand {
-            height: above(inner, expr.span)?,
-            expr,
-            chain: None,
-        };
+        let (expr, inner) = self.nested(Self::primary)?;
+        let mut operand = Operand::new(expr, inner)?;
+
         loop {
             operand = match self.peek() {
                 TokenKind::Operator(operator) if operator.fixity == Fixity::Postfix => {
@@ -96,42 +96,38 @@ impl Parser<'_> {
         if let Some(Item::Prefix(left, name)) = before.last()
             && !left.yields_to(operator)
         {
-            return Err(conflict((left, name.span), (operator, place)));
+            return Err(conflict(
+                Placed::new(left, name.span),
+                Placed::new(operator, place),
+            ));
         }
-        let op = OpName {
-            path: Vec::new(),
-            name: self.ident(token),
-        };
+
         let span = operand.expr.span.to(place);
-        let kind = ExprKind::Apply {
-            op,
-            args: vec![operand.expr],
-        };
-        operand_of(kind, span, operand.height)
+        let kind = ExprKind::apply(self.ident(token), vec![operand.expr]);
+        Operand::new(Expr::new(kind, span), operand.height)
     }
 
     fn field(&mut self, operand: Operand) -> Parse<Operand> {
         self.bump();
         let field = self.expect_any_name("the name of a field")?;
+
         let span = operand.expr.span.to(field.span);
-        operand_of(
-            ExprKind::Field {
-                record: operand.expr,
-                field,
-            },
-            span,
-            operand.height,
-        )
+        let kind = ExprKind::Field {
+            record: operand.expr,
+            field,
+        };
+        Operand::new(Expr::new(kind, span), operand.height)
     }
 
     fn application(&mut self, operand: Operand) -> Parse<Operand> {
-        let (args, inner) = self.deeper(Self::indices)?;
+        let (args, inner) = self.nested(Self::indices)?;
+
         let span = operand.expr.span.to(self.span(self.previous()));
         let kind = ExprKind::FunctionApply {
             function: operand.expr,
             args,
         };
-        operand_of(kind, span, operand.height.max(inner))
+        Operand::new(Expr::new(kind, span), operand.height.max(inner))
     }
 
     /// Parses `[a, b]`.
@@ -151,66 +147,60 @@ impl Parser<'_> {
         Ok(items)
     }
 
-    /// Parses `label :: body`. The body extends as far as possible. It must have the same meaning without the label.
+    /// Parses `label :: body`. The body extends as far as possible. It must have the same meaning
+    /// without the label.
     fn labelled(&mut self, label: Operand, before: &[Item]) -> Parse<Operand> {
         let colons = self.bump();
         let Some((name, params)) = label_name(&label.expr) else {
             let message = "`::` follows a label: a name, or a name with parameters";
             return Err(Box::new(Diagnostic::new(self.span(colons), message)));
         };
-        let ((items, body), inner) = self.deeper(|parser| {
+
+        let ((operators, body), inner) = self.nested(|parser| {
             let items = parser.items()?;
             let operators: Vec<_> = items.iter().filter_map(Item::infix).collect();
-            Ok((operators, parser.resolved(items)?))
+            Ok((operators, parser.group(items)?))
         })?;
-        if let Some(left) = before.last().and_then(Item::operator)
-            && let Some(right) = items.iter().find(|right| !left.0.yields_to(right.0))
-        {
-            let error = conflict(left, *right);
-            return Err(Box::new(error.note(
-                "this label changes the meaning of the expression; add parentheses",
-            )));
-        }
-        let span = label.expr.span.to(body.span);
-        operand_of(ExprKind::Label { name, params, body }, span, inner)
-    }
-}
 
-fn operand_of(kind: ExprKind, span: Span, below: u32) -> Parse<Operand> {
-    let expr = Expr {
-        kind: Box::new(kind),
-        span,
-    };
-    Ok(Operand {
-        expr,
-        height: above(below, span)?,
-        chain: None,
-    })
+        // In `a * lab :: b + c`, the label would group `b + c`, although `*` binds more tightly.
+        if let Some(left) = before.last().and_then(Item::operator)
+            && let Some(right) = operators
+                .iter()
+                .find(|right| !left.operator.yields_to(right.operator))
+        {
+            let note = "this label changes the meaning of the expression; add parentheses";
+            return Err(Box::new(conflict(left, *right).note(note)));
+        }
+
+        let span = label.expr.span.to(body.span);
+        let kind = ExprKind::Label { name, params, body };
+        Operand::new(Expr::new(kind, span), inner)
+    }
 }
 
 /// Returns the name and the parameters of a label, `lab` or `lab(x, y)`.
 fn label_name(expr: &Expr) -> Option<(Ident, Vec<Ident>)> {
-    let (name, args) = plain(expr)?;
-    let params = args
-        .iter()
-        .map(|arg| Some(plain(arg).filter(|(_, args)| args.is_empty())?.0.clone()));
-    Some((name.clone(), params.collect::<Option<_>>()?))
+    let (name, args) = unqualified_name(expr)?;
+
+    let mut params = Vec::new();
+    for arg in args {
+        let (param, []) = unqualified_name(arg)? else {
+            return None;
+        };
+        params.push(param.clone());
+    }
+    Some((name.clone(), params))
 }
 
 /// Returns a name without qualifiers, and its arguments.
-fn plain(expr: &Expr) -> Option<(&Ident, &[Expr])> {
+fn unqualified_name(expr: &Expr) -> Option<(&Ident, &[Expr])> {
     let ExprKind::Apply { op, args } = &*expr.kind else {
         return None;
     };
-    is_name(op).then_some((&op.name, args))
-}
 
-fn is_name(op: &OpName) -> bool {
-    op.path.is_empty()
-        && op
-            .name
-            .name
-            .starts_with(|first: char| first.is_ascii_alphanumeric() || first == '_')
+    let name = &op.name.name;
+    let is_word = name.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '_');
+    (is_word && op.path.is_empty()).then_some((&op.name, args))
 }
 
 impl Parser<'_> {
@@ -227,24 +217,22 @@ impl Parser<'_> {
             TokenKind::LeftAngle => self.angles(),
             TokenKind::Fairness { strong } => self.fairness(strong),
             TokenKind::Quantifier(quantifier) => self.quantified(quantifier),
-            TokenKind::Keyword(keyword) => self.construct(keyword),
+            TokenKind::Keyword(keyword) => self.keyword_expression(keyword),
             TokenKind::Operator(operator) => self.operator_first(operator),
             TokenKind::Step if self.in_proof => self.named(),
             _ => Err(self.unexpected("an expression")),
         }
     }
 
-    fn construct(&mut self, keyword: Keyword) -> Parse<Expr> {
+    fn keyword_expression(&mut self, keyword: Keyword) -> Parse<Expr> {
         match keyword {
             Keyword::If => self.conditional(),
             Keyword::Case => self.case(),
             Keyword::Let => self.let_in(),
             Keyword::Choose => self.choose(),
             Keyword::Lambda => {
-                let error = self.unexpected("an expression");
-                Err(Box::new(error.note(
-                    "a LAMBDA is only allowed as an argument or after `<-`",
-                )))
+                let note = "a LAMBDA is only allowed as an argument or after `<-`";
+                Err(Box::new(self.unexpected("an expression").note(note)))
             }
             _ => Err(self.unexpected("an expression")),
         }
@@ -252,9 +240,11 @@ impl Parser<'_> {
 
     /// Parses a junction list, or an operator that is applied like a function: `+(a, b)`.
     fn operator_first(&mut self, operator: &'static Operator) -> Parse<Expr> {
-        if self.is_bullet(self.raw(0)) {
+        if self.is_bullet(self.token(0)) {
             return self.junction(operator);
         }
+
+        // `\X` takes any number of operands, so it cannot be used as a name.
         if matches!(self.ahead(1), TokenKind::LeftParen | TokenKind::Bang) && operator.name != r"\X"
         {
             return self.named();
@@ -266,12 +256,15 @@ impl Parser<'_> {
         let token = self.bump();
         let text = self.text(token);
         let kind = match token.kind {
-            TokenKind::Number => ExprKind::Number(parse_number(text).unwrap_or(i64::MAX)),
+            TokenKind::Number => {
+                ExprKind::Number(parse_number(text).expect("the lexer has checked the number"))
+            }
             TokenKind::Decimal => ExprKind::Decimal(Rc::from(text)),
             TokenKind::String => ExprKind::String(Rc::from(unescape(text))),
-            _ => ExprKind::At,
+            TokenKind::At => ExprKind::At,
+            _ => unreachable!("`{text}` is not a literal"),
         };
-        Ok(expr(kind, self.span(token)))
+        Ok(Expr::new(kind, self.span(token)))
     }
 
     /// Parses `(e)`. The place of `e` includes the parentheses.
@@ -284,48 +277,42 @@ impl Parser<'_> {
     }
 
     /// Creates an expression that extends from `start` to the previous token.
-    pub(super) fn finished(&self, start: Span, kind: ExprKind) -> Expr {
-        expr(kind, start.to(self.span(self.previous())))
+    pub(super) fn expr_from(&self, start: Span, kind: ExprKind) -> Expr {
+        Expr::new(kind, start.to(self.span(self.previous())))
     }
 
     /// Returns the place of the next token.
     pub(super) fn here(&self) -> Span {
-        self.span(self.raw(0))
+        self.span(self.token(0))
     }
 
     /// Returns true if a token may begin an item of a junction list. `\land` may not.
     fn is_bullet(&self, token: Token) -> bool {
-        let TokenKind::Operator(operator) = token.kind else {
-            return false;
-        };
-        matches!(operator.name, r"/\" | r"\/")
-            && !self
-                .text(token)
-                .ends_with(|last: char| last.is_ascii_alphabetic())
+        matches!(self.text(token), r"/\" | r"\/" | "∧" | "∨")
     }
 
     /// Parses a junction list from its first bullet.
     pub(super) fn junction(&mut self, operator: &'static Operator) -> Parse<Expr> {
-        let first = self.raw(0);
-        let outer = self.fence.replace(first);
+        let first = self.token(0);
+        let outer = self.bullet.replace(first);
         let mut items = Vec::new();
         while self.continues(first) {
             self.bump();
             items.push(self.expression()?);
         }
-        self.fence = outer;
-        let start = self.span(first);
-        let span = items.last().map_or(start, |item| start.to(item.span));
+        self.bullet = outer;
+
         let kind = if operator.name == r"/\" {
             ExprKind::And(items)
         } else {
             ExprKind::Or(items)
         };
-        Ok(expr(kind, span))
+        Ok(self.expr_from(self.span(first), kind))
     }
 
+    /// Returns true if the next token is another bullet of the list that begins with `first`.
     fn continues(&self, first: Token) -> bool {
-        let next = self.raw(0);
+        let next = self.token(0);
         next.kind == first.kind && next.column == first.column && self.is_bullet(next)
     }
 
@@ -338,24 +325,22 @@ impl Parser<'_> {
             && self.peek() != TokenKind::Bang
             && let Some(kind) = constant(&name)
         {
-            return Ok(expr(kind, name.span));
+            return Ok(Expr::new(kind, name.span));
         }
+
+        // Each `!` turns the name before it into a qualifier.
         let mut path = Vec::new();
         while self.eat(TokenKind::Bang) {
             path.push((name, args));
             (name, args) = self.selector()?;
         }
-        let span = self.span(first).to(self.span(self.previous()));
-        Ok(expr(
-            ExprKind::Apply {
-                op: OpName { path, name },
-                args,
-            },
-            span,
-        ))
+
+        let op = OpName { path, name };
+        Ok(self.expr_from(self.span(first), ExprKind::Apply { op, args }))
     }
 
-    /// Parses the part after `!`: a name or symbol with its arguments, or a selector of a subexpression.
+    /// Parses the part after `!`: a name or symbol with its arguments, or a selector of a
+    /// subexpression.
     ///
     /// The name of a selector is its number, `<<`, `>>`, `:`, `@`, or `()` for the arguments alone.
     fn selector(&mut self) -> Parse<(Ident, Vec<Expr>)> {
@@ -368,43 +353,32 @@ impl Parser<'_> {
             }
             TokenKind::LeftParen => {
                 let args = self.arguments()?;
-                Ok((Ident { name: Rc::from("()"), span: here.to(self.span(self.previous())) }, args))
+                let name = Ident {
+                    name: Rc::from("()"),
+                    span: here.to(self.span(self.previous())),
+                };
+                Ok((name, args))
             }
-            TokenKind::Number | TokenKind::LeftAngle | TokenKind::RightAngle | TokenKind::Colon | TokenKind::At => {
+            TokenKind::Number
+            | TokenKind::LeftAngle
+            | TokenKind::RightAngle
+            | TokenKind::Colon
+            | TokenKind::At => {
                 let token = self.bump();
                 Ok((self.ident(token), Vec::new()))
             }
-            _ => Err(self
-                .unexpected("a name, an operator, or the selection of a part (a number, `<<`, `>>`, `:`, `@`, `(`)")),
+            _ => Err(self.unexpected(
+                "a name, an operator, or the selection of a part (a number, `<<`, `>>`, `:`, `@`, \
+                 `(`)",
+            )),
         }
     }
 
     /// Parses a name or an operator symbol without arguments.
-    fn bare(&mut self) -> Expr {
+    fn bare_name(&mut self) -> Expr {
         let token = self.bump();
         let name = self.ident(token);
-        let span = name.span;
-        expr(
-            ExprKind::Apply {
-                op: OpName {
-                    path: Vec::new(),
-                    name,
-                },
-                args: Vec::new(),
-            },
-            span,
-        )
-    }
-
-    /// Parses an operator symbol that is used as a name. A prefix minus becomes `-.`.
-    pub(super) fn symbol(&mut self, what: &str) -> Parse<Ident> {
-        match self.peek() {
-            TokenKind::Operator(_) => {
-                let token = self.bump();
-                Ok(self.ident(token))
-            }
-            _ => Err(self.unexpected(what)),
-        }
+        Expr::new(ExprKind::apply(name, Vec::new()), self.span(token))
     }
 }
 
@@ -425,6 +399,7 @@ impl Parser<'_> {
         if !self.eat(TokenKind::LeftParen) {
             return Ok(Vec::new());
         }
+
         let args = self.list(Self::argument)?;
         self.expect(TokenKind::RightParen, "an operator, `,` or `)`")?;
         Ok(args)
@@ -439,7 +414,7 @@ impl Parser<'_> {
             {
                 // An operator symbol has the same height as a name.
                 self.count_height(1);
-                Ok(self.bare())
+                Ok(self.bare_name())
             }
             _ => self.expression(),
         }
@@ -451,38 +426,30 @@ impl Parser<'_> {
             TokenKind::Comma | TokenKind::RightParen => true,
             TokenKind::LeftParen | TokenKind::Bang => false,
             // A substitution may end the unit. A minus sign or a bullet begins an expression.
-            _ if fixity != Fixity::Prefix && !self.is_bullet(self.raw(0)) && !self.is_sign() => {
-                true
+            next => {
+                let begins_expression = fixity == Fixity::Prefix
+                    || self.is_bullet(self.token(0))
+                    || self.is_operator(0, "-");
+                !begins_expression || self.begins_unit(next)
             }
-            next => self.begins_unit(next),
         }
     }
 
-    fn is_sign(&self) -> bool {
-        matches!(self.peek(), TokenKind::Operator(operator) if operator.name == "-")
-    }
-
+    /// Returns true if `next`, the token at distance 1, cannot belong to the current unit.
     fn begins_unit(&self, next: TokenKind) -> bool {
-        let word = |keyword| {
-            use Keyword::{
-                Assume, Assumption, Constant, In, Instance, Local, Recursive, Theorem, Variable,
-            };
-            matches!(
-                keyword,
-                Assume
-                    | Assumption
-                    | Constant
-                    | In
-                    | Instance
-                    | Local
-                    | Recursive
-                    | Theorem
-                    | Variable
-            )
-        };
         match next {
             TokenKind::Dashes | TokenKind::EndModule | TokenKind::End => true,
-            TokenKind::Keyword(keyword) => word(keyword),
+            TokenKind::Keyword(
+                Keyword::Assume
+                | Keyword::Assumption
+                | Keyword::Constant
+                | Keyword::In
+                | Keyword::Instance
+                | Keyword::Local
+                | Keyword::Recursive
+                | Keyword::Theorem
+                | Keyword::Variable,
+            ) => true,
             TokenKind::Name => self.defines(1),
             _ => false,
         }
@@ -493,16 +460,9 @@ impl Parser<'_> {
         self.bump();
         let params = self.list(|parser| parser.expect_name("the name of a parameter"))?;
         self.expect(TokenKind::Colon, "`,` or `:`")?;
-        let (body, inner) = self.deeper(Self::expression)?;
-        self.count_height(inner.saturating_add(1));
-        let span = start.to(body.span);
-        Ok(expr(ExprKind::Lambda { params, body }, span))
-    }
-}
 
-pub(super) fn expr(kind: ExprKind, span: Span) -> Expr {
-    Expr {
-        kind: Box::new(kind),
-        span,
+        let (body, inner) = self.nested(Self::expression)?;
+        self.count_height(inner.saturating_add(1));
+        Ok(self.expr_from(start, ExprKind::Lambda { params, body }))
     }
 }

@@ -1,11 +1,11 @@
 //! A recursive-descent parser for TLA+ modules and expressions.
 //!
-//! - Operators: [`expression`] reads operands and operators. [`precedence`] then groups them by their precedence
-//!   ranges, and reports groupings that are ambiguous.
-//! - Junction lists: inside an item, every token at or left of the column of the bullets has the kind
-//!   [`TokenKind::Outdented`]. No rule accepts this kind, so the item ends there.
-//! - Depth: the nesting of the text and the height of the tree are bounded. Neither the parser nor the functions that
-//!   traverse the tree can overflow the stack.
+//! - Operators: [`expression`] reads operands and operators. [`precedence`] then groups them by
+//!   their precedence ranges, and reports groupings that are ambiguous.
+//! - Junction lists: inside an item, every token at or left of the column of the bullets has the
+//!   kind [`TokenKind::Outdented`]. No rule accepts this kind, so the item ends there.
+//! - Depth: the nesting of the text and the height of the tree are bounded. Neither the parser nor
+//!   the functions that traverse the tree can overflow the stack.
 
 use std::rc::Rc;
 
@@ -23,6 +23,16 @@ mod expression;
 mod module;
 mod precedence;
 mod proof;
+#[cfg(test)]
+pub(super) mod tests;
+
+/// The maximum nesting of the text. Unoptimised builds need at most 6.4 kB of stack per level, so
+/// the parser fits into a thread with 2 MiB.
+pub(crate) const MAX_NESTING: u32 = 250;
+
+/// The maximum height of an expression. Each operator of a chain adds one to the height, but
+/// nothing to the nesting.
+pub const DEPTH_LIMIT: u32 = 500;
 
 /// The result of a parsing function. The error is boxed because it is large and rare.
 type Parse<T> = Result<T, Box<Diagnostic>>;
@@ -47,17 +57,18 @@ pub fn parse_module(file: FileId, text: &str) -> Result<Module, Diagnostic> {
     parse_with_references(file, text, 0).map(|(module, _)| module)
 }
 
-/// Parses the first module that starts at or after the byte `from`. Also returns the modules that it extends or
-/// instantiates.
+/// Parses the first module that starts at or after the byte `from`. Also returns the modules that
+/// it extends or instantiates.
 ///
-/// Each of these modules is returned once, in the order of the first reference. Inner modules, and modules that only
-/// proofs refer to, are left out.
+/// Each of these modules is returned once, in the order of the first reference. Inner modules, and
+/// modules that only proofs refer to, are left out.
 pub(crate) fn parse_with_references(
     file: FileId,
     text: &str,
     from: usize,
 ) -> Result<(Module, Vec<Ident>), Diagnostic> {
     check_size(text)?;
+
     let mut parser = Parser::new(file, text, module_tokens(file, text, from));
     let module = parser.root_module().map_err(|error| *error)?;
     Ok((module, parser.references))
@@ -79,13 +90,13 @@ pub(crate) fn parse_with_references(
 /// Returns the first syntax error.
 pub fn parse_expression(file: FileId, text: &str) -> Result<Expr, Diagnostic> {
     check_size(text)?;
+
     let mut parser = Parser::new(file, text, text_tokens(file, text));
-    let parsed = parser.expression().and_then(|expr| {
-        parser
-            .expect(TokenKind::End, "the end of the text")
-            .map(|_| expr)
-    });
-    parsed.map_err(|error| *error)
+    let expr = parser.expression().map_err(|error| *error)?;
+    parser
+        .expect(TokenKind::End, "the end of the text")
+        .map_err(|error| *error)?;
+    Ok(expr)
 }
 
 /// Reports texts that are too long for the 32 bits of a [`Span`].
@@ -109,7 +120,7 @@ struct Parser<'t> {
     /// The index of the next token.
     at: usize,
     /// The first bullet of the innermost junction list.
-    fence: Option<Token>,
+    bullet: Option<Token>,
     /// The current nesting depth of the text.
     depth: u32,
     /// The height of the tallest expression since this field was last reset.
@@ -132,7 +143,7 @@ impl<'t> Parser<'t> {
             tokens: tokens.tokens,
             lexical_error: tokens.error,
             at: 0,
-            fence: None,
+            bullet: None,
             depth: 0,
             height: 0,
             in_proof: false,
@@ -151,9 +162,7 @@ impl<'t> Parser<'t> {
     }
 
     fn text(&self, token: Token) -> &'t str {
-        self.text
-            .get(token.start as usize..token.end as usize)
-            .unwrap_or("")
+        &self.text[token.start as usize..token.end as usize]
     }
 
     fn intern(&mut self, name: &'t str) -> Rc<str> {
@@ -183,47 +192,38 @@ impl<'t> Parser<'t> {
             (_, "ℝ") => "Real",
             _ => text,
         };
+
         Ident {
             name: self.intern(name),
             span: self.span(token),
         }
     }
-}
 
-#[cfg(test)]
-pub(super) mod tests;
-
-/// The maximum nesting of the text. Unoptimised builds need at most 6.4 kB of stack per level, so the parser fits
-/// into a thread with 2 MiB.
-pub(crate) const NESTING: u32 = 250;
-
-/// The maximum height of an expression. Each operator of a chain adds one to the height, but nothing to the nesting.
-pub const DEPTH_LIMIT: u32 = 500;
-
-impl Parser<'_> {
-    /// Runs a parsing function one level deeper. Also returns the height of the tallest expression that it parsed.
-    pub(super) fn deeper<T>(
+    /// Runs a parsing function one level deeper. Also returns the height of the tallest expression
+    /// that it parsed.
+    pub(super) fn nested<T>(
         &mut self,
         production: impl FnOnce(&mut Self) -> Parse<T>,
     ) -> Parse<(T, u32)> {
         self.check_depth()?;
+
         self.depth += 1;
         let outer = std::mem::take(&mut self.height);
         let result = production(self);
         let inner = std::mem::replace(&mut self.height, outer);
         self.depth -= 1;
+
         result.map(|value| (value, inner))
     }
 
     fn check_depth(&self) -> Parse<()> {
-        if self.depth < NESTING {
+        if self.depth < MAX_NESTING {
             return Ok(());
         }
-        let message = format!("this is nested too deeply; the limit is {NESTING} levels");
-        let error = Diagnostic::new(self.span(self.raw(0)), message);
-        Err(Box::new(
-            error.note("move an inner part to a definition of its own"),
-        ))
+
+        let message = format!("this is nested too deeply; the limit is {MAX_NESTING} levels");
+        let note = "move an inner part to a definition of its own";
+        Err(Box::new(Diagnostic::new(self.here(), message).note(note)))
     }
 
     /// Records the height of a subexpression.
@@ -232,13 +232,14 @@ impl Parser<'_> {
     }
 }
 
-/// Returns the height of a node above subexpressions of this height, or an error if it is too large.
-pub(super) fn above(height: u32, span: Span) -> Parse<u32> {
+/// Returns the height of a node above subexpressions of this height, or an error if it is too
+/// large.
+pub(super) fn parent_height(height: u32, span: Span) -> Parse<u32> {
     if height < DEPTH_LIMIT {
         return Ok(height + 1);
     }
+
     let message = format!("this chain of operators is too long; the limit is {DEPTH_LIMIT}");
-    Err(Box::new(
-        Diagnostic::new(span, message).note("move a part of it to a definition of its own"),
-    ))
+    let note = "move a part of it to a definition of its own";
+    Err(Box::new(Diagnostic::new(span, message).note(note)))
 }

@@ -26,6 +26,7 @@ impl Parser<'_> {
         self.expect_keyword(Keyword::Module, "`MODULE`")?;
         let name = self.expect_any_name("the name of the module")?;
         self.expect(TokenKind::Dashes, "`----`")?;
+
         let visible = self.inner_modules.len();
         let extends = self.extends()?;
         let mut units = Vec::new();
@@ -35,6 +36,8 @@ impl Parser<'_> {
             }
         }
         let end = self.bump();
+
+        // The inner modules of this module are not visible after its end.
         self.inner_modules.truncate(visible);
         Ok(Module {
             name,
@@ -59,7 +62,8 @@ impl Parser<'_> {
         Ok(name)
     }
 
-    /// Parses the next unit. Returns `None` for lines of dashes and for units that only matter to proofs.
+    /// Parses the next unit. Returns `None` for lines of dashes and for units that only matter to
+    /// proofs.
     fn unit(&mut self, first: bool) -> Parse<Option<Unit>> {
         let keyword = match self.peek() {
             TokenKind::Dashes => return self.separator(),
@@ -67,6 +71,7 @@ impl Parser<'_> {
             _ if self.at_definition() => return self.definition().map(Some),
             _ => return Err(self.no_unit(first)),
         };
+
         match keyword {
             Keyword::Constant => self.constants().map(Some),
             Keyword::Variable => self.variables().map(Some),
@@ -89,7 +94,8 @@ impl Parser<'_> {
             self.bump();
             return Ok(None);
         }
-        let (module, _) = self.deeper(Self::module)?;
+
+        let (module, _) = self.nested(Self::module)?;
         self.inner_modules.push(module.name.name.clone());
         Ok(Some(Unit::Module(module)))
     }
@@ -100,44 +106,40 @@ impl Parser<'_> {
             self.bump();
             return self.unexpected("a definition or `INSTANCE`");
         }
-        let equals = matches!(self.ahead(1), TokenKind::Operator(operator) if operator.name == "=");
-        let name = self.text(self.raw(0));
+
         let expected = if first {
             UNIT.to_owned()
         } else {
             format!("an operator, {UNIT}")
         };
         let error = self.unexpected(&expected);
-        match self.peek() {
-            TokenKind::Name if equals => {
-                Box::new(error.note(format!("a definition is written `{name} == ...`")))
-            }
-            _ => error,
+
+        if self.peek() == TokenKind::Name && self.is_operator(1, "=") {
+            let name = self.text(self.token(0));
+            return Box::new(error.note(format!("a definition is written `{name} == ...`")));
         }
+        error
     }
 
     /// Parses `CONSTANTS a, Op(_)`.
     fn constants(&mut self) -> Parse<Unit> {
         self.bump();
-        Ok(Unit::Constants(self.list(|parser| {
-            parser.declaration("the name of a constant")
-        })?))
+        let decls = self.list(|parser| parser.declaration("the name of a constant"))?;
+        Ok(Unit::Constants(decls))
     }
 
     /// Parses `VARIABLES x, y`.
     fn variables(&mut self) -> Parse<Unit> {
         self.bump();
-        Ok(Unit::Variables(self.list(|parser| {
-            parser.expect_name("the name of a variable")
-        })?))
+        let names = self.list(|parser| parser.expect_name("the name of a variable"))?;
+        Ok(Unit::Variables(names))
     }
 
     /// Parses `RECURSIVE F(_)`.
     pub(super) fn recursive(&mut self) -> Parse<Unit> {
         self.bump();
-        Ok(Unit::Recursive(self.list(|parser| {
-            parser.declaration("the name of an operator")
-        })?))
+        let decls = self.list(|parser| parser.declaration("the name of an operator"))?;
+        Ok(Unit::Recursive(decls))
     }
 
     /// Parses a declared name with its arity: `a`, `Op(_, _)`, `_ + _`, `-. _` or `_ ^+`.
@@ -168,6 +170,7 @@ impl Parser<'_> {
         let TokenKind::Operator(operator) = self.peek() else {
             return Err(self.unexpected("an infix or postfix operator"));
         };
+
         let token = self.bump();
         let arity = match operator.fixity {
             Fixity::Prefix => return Err(self.misplaced(token)),
@@ -177,6 +180,7 @@ impl Parser<'_> {
                 2
             }
         };
+
         Ok(OpDecl {
             name: self.ident(token),
             arity,
@@ -184,11 +188,8 @@ impl Parser<'_> {
     }
 
     fn misplaced(&self, token: Token) -> Box<Diagnostic> {
-        let message = format!(
-            "`{}` is a prefix operator: write `{} _`",
-            self.text(token),
-            self.text(token)
-        );
+        let symbol = self.text(token);
+        let message = format!("`{symbol}` is a prefix operator: write `{symbol} _`");
         Box::new(Diagnostic::new(self.span(token), message))
     }
 
@@ -197,6 +198,7 @@ impl Parser<'_> {
         if self.peek() != TokenKind::LeftParen || self.ahead(1) != TokenKind::Underscore {
             return Ok(0);
         }
+
         self.bump();
         let places = self.list(|parser| parser.expect(TokenKind::Underscore, "`_`"))?;
         self.expect(TokenKind::RightParen, "`,` or `)`")?;
@@ -217,17 +219,16 @@ impl Parser<'_> {
         match self.ahead(first) {
             TokenKind::Name => self.defines(first),
             TokenKind::Operator(operator) => {
-                let body = self.ahead(first + 2) == TokenKind::Define;
                 operator.fixity == Fixity::Prefix
                     && self.ahead(first + 1) == TokenKind::Name
-                    && body
+                    && self.ahead(first + 2) == TokenKind::Define
             }
             _ => false,
         }
     }
 
-    /// Returns true if the name at distance `ahead` begins a definition: `f ==`, `f(...) ==`, `f[...] ==`, `a + b ==`
-    /// or `a ^+ ==`.
+    /// Returns true if the name at distance `ahead` begins a definition: `f ==`, `f(...) ==`,
+    /// `f[...] ==`, `a + b ==` or `a ^+ ==`.
     pub(super) fn defines(&self, ahead: usize) -> bool {
         let define = |ahead| self.ahead(ahead) == TokenKind::Define;
         match self.ahead(ahead + 1) {
@@ -244,18 +245,20 @@ impl Parser<'_> {
         }
     }
 
-    /// Returns the distance of the token after the closing bracket, or `None` if a `==` comes first.
+    /// Returns the distance of the token after the closing bracket, or `None` if a `==` comes
+    /// first.
     fn after_group(&self, mut ahead: usize) -> Option<usize> {
         let mut open = 0_usize;
         loop {
-            match self.raw(ahead).kind {
+            match self.token(ahead).kind {
                 TokenKind::LeftParen | TokenKind::LeftBracket => open += 1,
-                TokenKind::RightParen | TokenKind::RightBracket => open = open.saturating_sub(1),
+                TokenKind::RightParen | TokenKind::RightBracket => open -= 1,
                 TokenKind::End | TokenKind::Bad | TokenKind::EndModule | TokenKind::Define => {
                     return None;
                 }
                 _ => {}
             }
+
             ahead += 1;
             if open == 0 {
                 return Some(ahead);
@@ -269,12 +272,15 @@ impl Parser<'_> {
             start: self.here(),
             local: self.eat_keyword(Keyword::Local),
         };
+
+        // A prefix operator comes before its parameter, as in `-. a == e`.
         if let TokenKind::Operator(_) = self.peek() {
             let token = self.bump();
             let name = self.ident(token);
             let param = self.parameter_name()?;
             return self.operator(head, name, vec![param]);
         }
+
         match self.ahead(1) {
             TokenKind::LeftBracket => self.function_definition(head),
             TokenKind::Operator(operator) => self.symbol_definition(head, operator.fixity),
@@ -309,6 +315,7 @@ impl Parser<'_> {
         if !self.eat(TokenKind::LeftParen) {
             return Ok(Vec::new());
         }
+
         let params = self.list(|parser| parser.declaration("the name of a parameter"))?;
         self.expect(TokenKind::RightParen, "`,` or `)`")?;
         Ok(params)
@@ -323,6 +330,7 @@ impl Parser<'_> {
         if self.ahead(1) != TokenKind::Keyword(Keyword::Instance) {
             return self.operator(head, name, params);
         }
+
         self.expect(TokenKind::Define, "`==`")?;
         self.instance_of(head, Some((name, params)))
     }
@@ -330,6 +338,7 @@ impl Parser<'_> {
     fn operator(&mut self, head: Head, name: Ident, params: Vec<OpDecl>) -> Parse<Unit> {
         self.expect(TokenKind::Define, "`==`")?;
         let body = self.expression()?;
+
         let span = head.start.to(body.span);
         Ok(Unit::Operator(OpDef {
             local: head.local,
@@ -346,8 +355,10 @@ impl Parser<'_> {
         self.bump();
         let bounds = self.bounds()?;
         self.expect(TokenKind::RightBracket, "an operator, `,` or `]`")?;
+
         self.expect(TokenKind::Define, "`==`")?;
         let body = self.expression()?;
+
         let span = head.start.to(body.span);
         Ok(Unit::Function(FunctionDef {
             local: head.local,
@@ -375,6 +386,7 @@ impl Parser<'_> {
         } else {
             Vec::new()
         };
+
         let span = head.start.to(self.span(self.previous()));
         Ok(Unit::Instance(InstanceDef {
             local: head.local,
@@ -388,9 +400,13 @@ impl Parser<'_> {
     /// Parses `name <- e`.
     fn substitution(&mut self) -> Parse<(Ident, Expr)> {
         let name = match self.peek() {
-            TokenKind::Operator(_) => self.symbol("a name")?,
+            TokenKind::Operator(_) => {
+                let token = self.bump();
+                self.ident(token)
+            }
             _ => self.expect_name("the name of a constant or variable of the module")?,
         };
+
         self.expect(TokenKind::Substitute, "`<-`")?;
         Ok((name, self.argument()?))
     }

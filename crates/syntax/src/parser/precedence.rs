@@ -1,16 +1,27 @@
 //! Groups operands and operators by precedence.
 //!
-//! Each operator has a range of precedences. An operand between two operators belongs to the operator with the higher
-//! range. If the ranges overlap, the expression is ambiguous and an error. An operator that associates to the left is
-//! the exception: `a - b - c` means `(a - b) - c`.
+//! Each operator has a range of precedences. An operand between two operators belongs to the
+//! operator with the higher range. If the ranges overlap, the expression is ambiguous and an error.
+//! An operator that associates to the left is the exception: `a - b - c` means `(a - b) - c`.
 
-use super::{Parse, above};
-use crate::ast::{Expr, ExprKind, Ident, OpName};
+use super::{Parse, parent_height};
+use crate::ast::{Expr, ExprKind, Ident};
 use crate::diagnostic::Diagnostic;
 use crate::operators::{NEGATION, Operator, foreign};
 use crate::source::Span;
 
-type Placed = (&'static Operator, Span);
+/// An operator and its place.
+#[derive(Clone, Copy)]
+pub(super) struct Placed {
+    pub operator: &'static Operator,
+    span: Span,
+}
+
+impl Placed {
+    pub fn new(operator: &'static Operator, span: Span) -> Placed {
+        Placed { operator, span }
+    }
+}
 
 pub(super) struct Operand {
     pub expr: Expr,
@@ -18,6 +29,17 @@ pub(super) struct Operand {
     pub height: u32,
     /// The operator of a flat chain such as `a /\ b`, if the operand is one without parentheses.
     pub chain: Option<&'static Operator>,
+}
+
+impl Operand {
+    /// Creates an operand whose tallest subexpression has the height `below`.
+    pub fn new(expr: Expr, below: u32) -> Parse<Operand> {
+        Ok(Operand {
+            height: parent_height(below, expr.span)?,
+            expr,
+            chain: None,
+        })
+    }
 }
 
 /// An operand or an operator, as read.
@@ -34,14 +56,14 @@ impl Item {
         match self {
             Item::Operand(_) => None,
             Item::Prefix(operator, name) | Item::Infix(operator, name) => {
-                Some((operator, name.span))
+                Some(Placed::new(operator, name.span))
             }
         }
     }
 
     pub fn infix(&self) -> Option<Placed> {
         if let Item::Infix(operator, name) = self {
-            Some((operator, name.span))
+            Some(Placed::new(operator, name.span))
         } else {
             None
         }
@@ -52,22 +74,24 @@ impl Item {
 struct Waiting {
     operator: &'static Operator,
     name: Ident,
+    /// The left operand, or `None` for a prefix operator.
     left: Option<Operand>,
 }
 
 impl Waiting {
     fn placed(&self) -> Placed {
-        (self.operator, self.name.span)
+        Placed::new(self.operator, self.name.span)
     }
 }
 
-/// Groups `items` into one expression. They must begin with an operand or a prefix operator, and end with an operand.
+/// Groups `items` into one expression. They must begin with an operand or a prefix operator, and
+/// end with an operand.
 pub(super) fn resolve(items: Vec<Item>) -> Parse<Operand> {
-    let foreign = items.iter().find_map(|item| {
-        item.operator()
-            .and_then(|(operator, _)| foreign(operator.name))
-    });
-    resolve_items(items).map_err(|error| match foreign {
+    // An operator of another language, such as `&&`, is the likely cause of a conflict.
+    let mut operators = items.iter().filter_map(Item::operator);
+    let hint = operators.find_map(|placed| foreign(placed.operator.name));
+
+    resolve_items(items).map_err(|error| match hint {
         Some(note) => Box::new(error.note(note)),
         None => error,
     })
@@ -76,11 +100,12 @@ pub(super) fn resolve(items: Vec<Item>) -> Parse<Operand> {
 fn resolve_items(items: Vec<Item>) -> Parse<Operand> {
     let mut waiting: Vec<Waiting> = Vec::new();
     let mut current: Option<Operand> = None;
+
     for item in items {
         match item {
             Item::Operand(operand) => current = Some(operand),
             Item::Prefix(operator, name) => {
-                check_sign(waiting.last(), (operator, name.span))?;
+                check_sign(waiting.last(), Placed::new(operator, name.span))?;
                 waiting.push(Waiting {
                     operator,
                     name,
@@ -88,57 +113,55 @@ fn resolve_items(items: Vec<Item>) -> Parse<Operand> {
                 });
             }
             Item::Infix(operator, name) => {
-                let left = reduce(&mut waiting, current.take(), Some((operator, name.span)))?;
+                let operand = current
+                    .take()
+                    .expect("an infix operator follows an operand");
+                let left = reduce(&mut waiting, operand, Placed::new(operator, name.span))?;
                 waiting.push(Waiting {
                     operator,
                     name,
-                    left,
+                    left: Some(left),
                 });
             }
         }
     }
-    let whole = reduce(&mut waiting, current, None)?;
-    whole.ok_or_else(|| Box::new(Diagnostic::nowhere("an expression without operands")))
+
+    let mut whole = current.expect("the last item is an operand");
+    while let Some(operator) = waiting.pop() {
+        whole = apply(operator, whole)?;
+    }
+    Ok(whole)
 }
 
-/// Reports `a * -b`, which needs parentheses because `-` binds less tightly than `*`. Other prefix operators need
-/// none.
-fn check_sign(left: Option<&Waiting>, sign: Placed) -> Parse<()> {
-    match left {
-        Some(left)
-            if left.left.is_some() && sign.0 == NEGATION && left.operator.low > sign.0.high =>
-        {
-            Err(conflict(left.placed(), sign))
-        }
-        _ => Ok(()),
+/// Reports `a * -b`, which needs parentheses because `-` binds less tightly than `*`. Other prefix
+/// operators need none.
+fn check_sign(before: Option<&Waiting>, prefix: Placed) -> Parse<()> {
+    if prefix.operator == NEGATION
+        && let Some(before) = before
+        && before.left.is_some()
+        && before.operator.low > NEGATION.high
+    {
+        return Err(conflict(before.placed(), prefix));
     }
+    Ok(())
 }
 
 /// Applies the operators on the left that bind `current` more tightly than `right`.
-fn reduce(
-    waiting: &mut Vec<Waiting>,
-    mut current: Option<Operand>,
-    right: Option<Placed>,
-) -> Parse<Option<Operand>> {
-    while let Some(top) = waiting.last() {
-        if let Some(right) = right
-            && !top.operator.takes_before(right.0)
-        {
-            if top.operator.yields_to(right.0) {
-                break;
-            }
-            return Err(conflict(top.placed(), right));
-        }
-        let (Some(top), Some(operand)) = (waiting.pop(), current.take()) else {
-            return Ok(None);
-        };
-        current = Some(applied(top, operand)?);
+fn reduce(waiting: &mut Vec<Waiting>, mut current: Operand, right: Placed) -> Parse<Operand> {
+    while let Some(left) = waiting.pop_if(|left| left.operator.takes_before(right.operator)) {
+        current = apply(left, current)?;
+    }
+
+    if let Some(left) = waiting.last()
+        && !left.operator.yields_to(right.operator)
+    {
+        return Err(conflict(left.placed(), right));
     }
     Ok(current)
 }
 
 /// Applies an operator to its operands.
-fn applied(waiting: Waiting, right: Operand) -> Parse<Operand> {
+fn apply(waiting: Waiting, right: Operand) -> Parse<Operand> {
     let Waiting {
         operator,
         name,
@@ -146,11 +169,13 @@ fn applied(waiting: Waiting, right: Operand) -> Parse<Operand> {
     } = waiting;
     let Some(left) = left else {
         let span = name.span.to(right.expr.span);
-        return operand(apply(name, vec![right.expr]), span, right.height, None);
+        let kind = ExprKind::apply(name, vec![right.expr]);
+        return Operand::new(Expr::new(kind, span), right.height);
     };
     if left.chain == Some(operator) {
-        return extended(left, right);
+        return extend_chain(left, right);
     }
+
     let span = left.expr.span.to(right.expr.span);
     let height = left.height.max(right.height);
     let parts = vec![left.expr, right.expr];
@@ -158,64 +183,38 @@ fn applied(waiting: Waiting, right: Operand) -> Parse<Operand> {
         r"/\" => (ExprKind::And(parts), Some(operator)),
         r"\/" => (ExprKind::Or(parts), Some(operator)),
         r"\X" => (ExprKind::Product(parts), Some(operator)),
-        _ => (apply(name, parts), None),
+        _ => (ExprKind::apply(name, parts), None),
     };
-    operand(kind, span, height, chain)
+
+    let operand = Operand::new(Expr::new(kind, span), height)?;
+    Ok(Operand { chain, ..operand })
 }
 
 /// Adds an operand to a flat chain.
-fn extended(mut chain: Operand, part: Operand) -> Parse<Operand> {
+fn extend_chain(mut chain: Operand, part: Operand) -> Parse<Operand> {
     chain.expr.span = chain.expr.span.to(part.expr.span);
-    chain.height = chain.height.max(above(part.height, part.expr.span)?);
-    if let ExprKind::And(parts) | ExprKind::Or(parts) | ExprKind::Product(parts) =
-        &mut *chain.expr.kind
-    {
-        parts.push(part.expr);
+    chain.height = chain
+        .height
+        .max(parent_height(part.height, part.expr.span)?);
+
+    match &mut *chain.expr.kind {
+        ExprKind::And(parts) | ExprKind::Or(parts) | ExprKind::Product(parts) => {
+            parts.push(part.expr)
+        }
+        _ => unreachable!("only these operators form flat chains"),
     }
     Ok(chain)
 }
 
-fn operand(
-    kind: ExprKind,
-    span: Span,
-    below: u32,
-    chain: Option<&'static Operator>,
-) -> Parse<Operand> {
-    Ok(Operand {
-        expr: Expr {
-            kind: Box::new(kind),
-            span,
-        },
-        height: above(below, span)?,
-        chain,
-    })
-}
-
-fn apply(name: Ident, args: Vec<Expr>) -> ExprKind {
-    ExprKind::Apply {
-        op: OpName {
-            path: Vec::new(),
-            name,
-        },
-        args,
-    }
-}
-
 /// Reports missing parentheses between two operators.
 pub(super) fn conflict(left: Placed, right: Placed) -> Box<Diagnostic> {
-    let message = if left.0 == right.0 {
-        format!("`{}` is not associative; add parentheses", show(left.0))
+    let first = left.operator.symbol();
+    let second = right.operator.symbol();
+    let message = if left.operator == right.operator {
+        format!("`{first}` is not associative; add parentheses")
     } else {
-        let (left, right) = (show(left.0), show(right.0));
-        format!("`{left}` and `{right}` have overlapping precedences; add parentheses")
+        format!("`{first}` and `{second}` have overlapping precedences; add parentheses")
     };
-    Box::new(Diagnostic::new(right.1, message).label(left.1, "the other operator"))
-}
 
-fn show(operator: &'static Operator) -> &'static str {
-    if operator == NEGATION {
-        "-"
-    } else {
-        operator.name
-    }
+    Box::new(Diagnostic::new(right.span, message).label(left.span, "the other operator"))
 }

@@ -19,6 +19,7 @@ impl Parser<'_> {
         self.bump();
         let name = self.statement_name()?;
         let expr = self.statement()?;
+
         if self.begins_proof() {
             self.proof()?;
         }
@@ -30,6 +31,7 @@ impl Parser<'_> {
         if self.peek() != TokenKind::Name || self.ahead(1) != TokenKind::Define {
             return Ok(None);
         }
+
         let name = self.expect_name("a name")?;
         self.bump();
         Ok(Some(name))
@@ -38,7 +40,7 @@ impl Parser<'_> {
     /// Parses an expression, or skips `ASSUME ... PROVE ...` and returns `None`.
     pub(super) fn statement(&mut self) -> Parse<Option<Expr>> {
         if self.at_assume(0) {
-            self.deeper(Self::assume_prove)?;
+            self.nested(Self::assume_prove)?;
             return Ok(None);
         }
         self.expression().map(Some)
@@ -59,10 +61,12 @@ impl Parser<'_> {
     }
 
     fn assume_prove(&mut self) -> Parse<()> {
+        // A label or `[]` can come before `ASSUME`.
         while !self.eat_keyword(Keyword::Assume) {
             self.bump();
         }
         self.list(Self::assumed)?;
+
         if self.at_box() {
             self.bump();
         }
@@ -73,8 +77,9 @@ impl Parser<'_> {
     /// Skips an assumption: an expression, a new name, or a nested `ASSUME ... PROVE ...`.
     fn assumed(&mut self) -> Parse<()> {
         if self.at_assume(0) {
-            return self.deeper(Self::assume_prove).map(drop);
+            return self.nested(Self::assume_prove).map(drop);
         }
+
         let new = self.eat_keyword(Keyword::New);
         match self.peek() {
             TokenKind::Keyword(Keyword::Variable) => {
@@ -103,11 +108,20 @@ impl Parser<'_> {
 }
 
 /// A proof that is not complete yet.
-struct Open {
+struct OpenProof {
     /// The level of its steps, or `None` before its first step.
     level: Option<u64>,
     /// Whether its `QED` step was read.
     closed: bool,
+}
+
+impl OpenProof {
+    fn new(level: Option<u64>) -> OpenProof {
+        OpenProof {
+            level,
+            closed: false,
+        }
+    }
 }
 
 /// The level in the number of a proof step.
@@ -139,29 +153,29 @@ impl Parser<'_> {
     }
 
     fn steps(&mut self) -> Parse<()> {
-        let mut open: Vec<Open> = Vec::new();
+        // Proofs nest without a limit, so a stack replaces recursion.
+        let mut open: Vec<OpenProof> = Vec::new();
         loop {
             if self.leaf_or_start(&mut open)? {
                 close(&mut open);
             }
-            if !self.goes_on(&mut open) {
+            if !self.needs_step(&mut open) {
                 return Ok(());
             }
+
             let step = self.expect(TokenKind::Step, "a step of the proof, or its `QED`")?;
             self.enter(step, &mut open)?;
             if self.eat_keyword(Keyword::Qed) {
-                open.last_mut()
-                    .into_iter()
-                    .for_each(|top| top.closed = true);
+                innermost(&mut open).closed = true;
             } else {
                 self.step()?;
             }
         }
     }
 
-    /// Skips `BY`, `OBVIOUS`, `OMITTED`, or the `PROOF` before a first step. Returns true if this completes the proof
-    /// of the theorem or of a `QED` step.
-    fn leaf_or_start(&mut self, open: &mut Vec<Open>) -> Parse<bool> {
+    /// Skips `BY`, `OBVIOUS`, `OMITTED`, or the `PROOF` before a first step. Returns true if this
+    /// completes the proof of the theorem or of a `QED` step.
+    fn leaf_or_start(&mut self, open: &mut Vec<OpenProof>) -> Parse<bool> {
         let start = self.eat_keyword(Keyword::Proof);
         match self.peek() {
             TokenKind::Keyword(Keyword::By) => {
@@ -174,10 +188,7 @@ impl Parser<'_> {
             }
             _ => {
                 if start || open.is_empty() {
-                    open.push(Open {
-                        level: None,
-                        closed: false,
-                    });
+                    open.push(OpenProof::new(None));
                 }
                 return Ok(false);
             }
@@ -185,13 +196,14 @@ impl Parser<'_> {
         Ok(true)
     }
 
-    /// Returns true if another step must follow. Closes the proofs whose `QED` step has no proof of its own.
-    fn goes_on(&self, open: &mut Vec<Open>) -> bool {
+    /// Returns true if another step must follow. Closes the proofs whose `QED` step has no proof of
+    /// its own.
+    fn needs_step(&self, open: &mut Vec<OpenProof>) -> bool {
         while let Some(top) = open.last()
             && top.closed
         {
             let deeper = self.peek() == TokenKind::Step
-                && match self.level(self.raw(0)) {
+                && match self.level(self.token(0)) {
                     Level::Is(level) => top.level.is_some_and(|own| level > own),
                     Level::Same => false,
                     Level::Deeper => true,
@@ -205,39 +217,44 @@ impl Parser<'_> {
     }
 
     fn level(&self, step: Token) -> Level {
-        let inner = self.text(step).trim_start_matches('<');
-        match inner.split('>').next().unwrap_or("") {
+        let (level, _) = self.text(step)[1..]
+            .split_once('>')
+            .expect("a step starts with `<level>`");
+
+        match level {
             "+" => Level::Deeper,
             "*" => Level::Same,
+            // Parsing only fails if the number is too large.
             digits => Level::Is(digits.parse().unwrap_or(u64::MAX)),
         }
     }
 
     /// Finds the proof that a step belongs to, and opens it if it is new.
-    fn enter(&self, step: Token, open: &mut Vec<Open>) -> Parse<()> {
-        let enclosing = open.iter().rev().find_map(|one| one.level);
+    fn enter(&self, step: Token, open: &mut Vec<OpenProof>) -> Parse<()> {
+        let enclosing = open.iter().rev().find_map(|proof| proof.level);
         let next = enclosing.map_or(0, |level| level.saturating_add(1));
-        let top = open.last().and_then(|one| one.level);
-        match (self.level(step), top) {
-            (Level::Is(level), Some(own)) if level == own => return Ok(()),
-            (Level::Same, Some(_)) => return Ok(()),
-            (Level::Is(level), Some(own)) if level > own => open.push(Open {
-                level: Some(level),
-                closed: false,
-            }),
-            (Level::Deeper, Some(_)) => open.push(Open {
-                level: Some(next),
-                closed: false,
-            }),
-            (Level::Is(level), None) if level >= next => begin(open, level),
-            (Level::Same | Level::Deeper, None) => begin(open, next),
+        let current = innermost(open);
+
+        match (self.level(step), current.level) {
+            // The step continues the current proof.
+            (Level::Is(level), Some(own)) if level == own => {}
+            (Level::Same, Some(_)) => {}
+
+            // The step starts the proof of the previous step.
+            (Level::Is(level), Some(own)) if level > own => open.push(OpenProof::new(Some(level))),
+            (Level::Deeper, Some(_)) => open.push(OpenProof::new(Some(next))),
+
+            // The first step of a proof sets its level.
+            (Level::Is(level), None) if level >= next => current.level = Some(level),
+            (Level::Same | Level::Deeper, None) => current.level = Some(next),
+
             (Level::Is(_), _) => return Err(self.wrong_level(step, enclosing)),
         }
         Ok(())
     }
 
     fn wrong_level(&self, step: Token, enclosing: Option<u64>) -> Box<Diagnostic> {
-        let level = enclosing.unwrap_or(0);
+        let level = enclosing.expect("the first step can have any level");
         let message = format!(
             "this step is outside of the current proof of level {level}, which has no `QED` yet"
         );
@@ -248,6 +265,7 @@ impl Parser<'_> {
         let TokenKind::Keyword(keyword) = self.peek() else {
             return self.definitions_or_statement();
         };
+
         match keyword {
             Keyword::Use | Keyword::Hide => self.use_or_hide(),
             Keyword::Instance => self.instance().map(drop),
@@ -294,6 +312,7 @@ impl Parser<'_> {
             if !self.at_definition() || self.at_keyword(Keyword::Local) {
                 return Err(self.unexpected("a definition"));
             }
+
             self.definition()?;
             if !self.at_definition() {
                 return Ok(());
@@ -314,6 +333,7 @@ impl Parser<'_> {
     pub(super) fn use_or_hide(&mut self) -> Parse<()> {
         self.bump();
         self.eat_keyword(Keyword::Only);
+
         let outer = std::mem::replace(&mut self.in_proof, true);
         let result = self.facts();
         self.in_proof = outer;
@@ -339,14 +359,12 @@ impl Parser<'_> {
     }
 }
 
-fn begin(open: &mut [Open], level: u64) {
-    open.last_mut()
-        .into_iter()
-        .for_each(|top| top.level = Some(level));
+fn innermost(open: &mut [OpenProof]) -> &mut OpenProof {
+    open.last_mut().expect("a step belongs to a proof")
 }
 
 /// Closes the innermost proof after its `QED` step, and the proofs around it that this completes.
-fn close(open: &mut Vec<Open>) {
+fn close(open: &mut Vec<OpenProof>) {
     while open.last().is_some_and(|top| top.closed) {
         open.pop();
     }

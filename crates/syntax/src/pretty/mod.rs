@@ -1,17 +1,24 @@
 //! Prints expressions as TLA+ text on one line, with as few parentheses as possible.
 //!
-//! Parsing the text returns the same tree, with one exception: a junction list becomes a chain of operators.
+//! Parsing the text returns the same tree, with one exception: a junction list becomes a chain of
+//! operators.
 
 use crate::ast::{
     Bound, Expr, ExprKind, Ident, InstanceDef, OpDecl, OpDef, OpName, Pattern, Quantifier, Step,
     Unit, Update,
 };
-use crate::operators::{Fixity, NEGATION, Operator, find};
+use crate::operators::{Fixity, find};
+use parentheses::{Text, chain, infix, postfix, prefix};
 
+mod parentheses;
 #[cfg(test)]
 mod tests;
 
 /// Prints an expression on one line.
+///
+/// # Panics
+///
+/// Panics on a tree that the parser cannot create, such as a conjunction without operands.
 pub fn expression(expr: &Expr) -> String {
     print(expr).string
 }
@@ -70,7 +77,7 @@ fn form(kind: &ExprKind) -> Text {
         | ExprKind::If { .. }
         | ExprKind::Case { .. }
         | ExprKind::Let { .. }
-        | ExprKind::Label { .. } => construct(kind),
+        | ExprKind::Label { .. } => open_ended(kind),
         _ => Text::closed(bracketed(kind)),
     }
 }
@@ -115,51 +122,51 @@ fn bracketed(kind: &ExprKind) -> String {
                 expression(action)
             )
         }
-        _ => String::new(),
+        _ => unreachable!("the expression has no brackets"),
     }
 }
 
-/// Prints an expression in a place where `x \in S` would be read as a bound. In `{... : x \in S}` this is always so,
-/// in `[...]_v` only for other parsers.
+/// Prints an expression in a place where `x \in S` would be read as a bound. In `{... : x \in S}`
+/// this is always so, in `[...]_v` only for other parsers.
 fn no_bound(expr: &Expr) -> String {
     let text = print(expr);
     let like_bound = text.left.iter().any(|operator| operator.name == r"\in");
     text.wrapped(like_bound).string
 }
 
-fn construct(kind: &ExprKind) -> Text {
+/// Prints an expression that extends as far to the right as possible.
+fn open_ended(kind: &ExprKind) -> Text {
     match kind {
         ExprKind::Lambda { params, body } => {
-            after(format!("LAMBDA {} : ", show_names(params)), body)
+            with_body(format!("LAMBDA {} : ", show_names(params)), body)
         }
         ExprKind::Quantifier {
             quantifier,
             bounds,
             body,
-        } => after(
-            format!("{} {} : ", symbol(*quantifier), show_bounds(bounds)),
-            body,
-        ),
-        ExprKind::Choose { bound, body } => after(format!("CHOOSE {} : ", show_bound(bound)), body),
+        } => {
+            let head = format!("{} {} : ", symbol(*quantifier), show_bounds(bounds));
+            with_body(head, body)
+        }
+        ExprKind::Choose { bound, body } => {
+            with_body(format!("CHOOSE {} : ", show_bound(bound)), body)
+        }
         ExprKind::If {
             condition,
             then,
             otherwise,
-        } => after(
-            format!(
-                "IF {} THEN {} ELSE ",
-                expression(condition),
-                expression(then)
-            ),
-            otherwise,
-        ),
+        } => {
+            let condition = expression(condition);
+            let then = expression(then);
+            with_body(format!("IF {condition} THEN {then} ELSE "), otherwise)
+        }
         ExprKind::Case { arms, other } => Text {
             open_case: true,
             ..Text::open(case(arms, other.as_ref()))
         },
         ExprKind::Let { definitions, body } => {
             let definitions: Vec<_> = definitions.iter().map(unit).collect();
-            after(format!("LET {} IN ", definitions.join(" ")), body)
+            with_body(format!("LET {} IN ", definitions.join(" ")), body)
         }
         ExprKind::Label { name, params, body } => {
             let params = if params.is_empty() {
@@ -169,15 +176,15 @@ fn construct(kind: &ExprKind) -> Text {
             };
             Text {
                 loose: true,
-                ..after(format!("{}{params} :: ", name.name), body)
+                ..with_body(format!("{}{params} :: ", name.name), body)
             }
         }
-        _ => Text::default(),
+        _ => unreachable!("the expression does not end with a body"),
     }
 }
 
 /// Prints an expression that ends with its body.
-fn after(mut head: String, body: &Expr) -> Text {
+fn with_body(mut head: String, body: &Expr) -> Text {
     let body = print(body);
     head.push_str(&body.string);
     Text {
@@ -189,16 +196,18 @@ fn after(mut head: String, body: &Expr) -> Text {
 fn case(arms: &[(Expr, Expr)], other: Option<&Expr>) -> String {
     let mut shown: Vec<String> = Vec::new();
     for (index, (guard, value)) in arms.iter().enumerate() {
-        let more = index + 1 < arms.len() || other.is_some();
+        // Without parentheses, the following arms would belong to a CASE at the end of this value.
+        let is_last = index + 1 == arms.len() && other.is_none();
         let value = print(value);
-        let swallows = more && value.open_case;
-        shown.push(format!(
-            "{} -> {}",
-            expression(guard),
-            value.wrapped(swallows).string
-        ));
+        let ambiguous = value.open_case && !is_last;
+        let value = value.wrapped(ambiguous).string;
+
+        shown.push(format!("{} -> {value}", expression(guard)));
     }
-    shown.extend(other.map(|value| format!("OTHER -> {}", expression(value))));
+
+    if let Some(value) = other {
+        shown.push(format!("OTHER -> {}", expression(value)));
+    }
     format!("CASE {}", shown.join(" [] "))
 }
 
@@ -242,15 +251,14 @@ fn show_fields(fields: &[(Ident, Expr)], between: &str) -> String {
 }
 
 fn update(update: &Update) -> String {
-    let path = update.path.iter().map(|step| match step {
-        Step::Index(indices) => format!("[{}]", list(indices)),
-        Step::Field(name) => format!(".{}", name.name),
-    });
-    format!(
-        "!{} = {}",
-        path.collect::<String>(),
-        expression(&update.value)
-    )
+    let mut path = String::new();
+    for step in &update.path {
+        match step {
+            Step::Index(indices) => path += &format!("[{}]", list(indices)),
+            Step::Field(name) => path += &format!(".{}", name.name),
+        }
+    }
+    format!("!{path} = {}", expression(&update.value))
 }
 
 fn show_subscript(subscript: &Expr) -> String {
@@ -259,8 +267,8 @@ fn show_subscript(subscript: &Expr) -> String {
         .string
 }
 
-/// Prints the subscript of an action. A subscript with arguments gets parentheses, because other parsers lose the
-/// arguments.
+/// Prints the subscript of an action. A subscript with arguments gets parentheses, because other
+/// parsers lose the arguments.
 fn action_subscript(subscript: &Expr) -> String {
     let applied = matches!(&*subscript.kind, ExprKind::Apply { args, .. } if !args.is_empty());
     if applied {
@@ -277,24 +285,17 @@ fn application(op: &OpName, args: &[Expr]) -> Text {
     {
         return text;
     }
+
+    let qualifiers = op.path.iter().map(|(name, args)| applied(name, args));
     let mut string = String::new();
-    for (name, args) in op
-        .path
-        .iter()
-        .map(|(name, args)| (name, args.as_slice()))
-        .chain([(&op.name, args)])
-    {
-        let part = applied(name, args);
-        // `!!` would be another token.
-        string.push_str(if string.is_empty() {
-            ""
-        } else if part.starts_with('!') {
-            "! "
-        } else {
-            "!"
-        });
-        string.push_str(&part);
+    for part in qualifiers.chain([applied(&op.name, args)]) {
+        if !string.is_empty() {
+            // `!!` would be another token.
+            string += if part.starts_with('!') { "! " } else { "!" };
+        }
+        string += &part;
     }
+
     Text {
         symbol: args.is_empty() && op.path.is_empty() && is_symbol(&op.name.name),
         ..Text::closed(string)
@@ -320,6 +321,7 @@ fn is_symbol(name: &str) -> bool {
 }
 
 fn applied(name: &Ident, args: &[Expr]) -> String {
+    // The selector in `Op!(x)` has the name `()`, which is not printed.
     let name = if &*name.name == "()" { "" } else { &name.name };
     if args.is_empty() {
         name.to_owned()
@@ -328,115 +330,19 @@ fn applied(name: &Ident, args: &[Expr]) -> String {
     }
 }
 
-/// Prints arguments in parentheses. Blanks separate operator symbols from them, because `(+)` and `(*` are other
-/// tokens.
+/// Prints arguments in parentheses. Blanks separate operator symbols from them, because `(+)` and
+/// `(*` are other tokens.
 fn arguments(args: &[Expr]) -> String {
     let args: Vec<Text> = args.iter().map(print).collect();
-    let blank = |arg: Option<&Text>| {
-        if arg.is_some_and(|arg| arg.symbol) {
-            " "
-        } else {
-            ""
-        }
-    };
-    let (first, last) = (blank(args.first()), blank(args.last()));
-    let list: Vec<String> = args.into_iter().map(|arg| arg.string).collect();
-    format!("({first}{}{last})", list.join(", "))
-}
-
-fn prefix(operator: &'static Operator, operand: Text) -> Text {
-    let clash = operand.left.iter().any(|inner| !operator.yields_to(inner));
-    let needed = clash || operand.loose;
-    let operand = operand.wrapped(needed);
-    let shown = if operator == NEGATION {
-        "-"
+    let open = if args[0].symbol { "( " } else { "(" };
+    let close = if args[args.len() - 1].symbol {
+        " )"
     } else {
-        operator.name
+        ")"
     };
-    let blank = operator.is_word() || (operator == NEGATION && operand.string.starts_with('-'));
-    let string = format!("{shown}{}{}", if blank { " " } else { "" }, operand.string);
-    let right = std::iter::once(operator).chain(operand.right).collect();
-    Text {
-        string,
-        left: Vec::new(),
-        right,
-        first: Some(operator),
-        symbol: false,
-        ..operand
-    }
-}
 
-fn postfix(operator: &'static Operator, operand: Text) -> Text {
-    let mut text = operand.suffixed(operator.name);
-    text.left.push(operator);
-    text
-}
-
-fn infix(operator: &'static Operator, left: Text, right: Text) -> Text {
-    let left = as_left(operator, left);
-    let right = as_right(operator, right);
-    joined(operator, left, right)
-}
-
-/// Adds parentheses to the left operand of an operator, if necessary.
-fn as_left(operator: &'static Operator, operand: Text) -> Text {
-    let clash = operand
-        .right
-        .iter()
-        .any(|inner| !inner.takes_before(operator));
-    let needed = operand.open || operand.loose || clash;
-    operand.wrapped(needed)
-}
-
-/// Adds parentheses to the right operand of an operator, if necessary.
-fn as_right(operator: &'static Operator, operand: Text) -> Text {
-    let clash = operand.left.iter().any(|inner| !operator.yields_to(inner));
-    let sign = operand.first == Some(NEGATION) && operator.low > NEGATION.high;
-    let needed = operand.loose || clash || sign;
-    operand.wrapped(needed)
-}
-
-fn joined(operator: &'static Operator, mut left: Text, right: Text) -> Text {
-    let tight = operator.name == ".." && !right.string.starts_with('.');
-    let blank = if tight { "" } else { " " };
-    for part in [blank, operator.name, blank, &right.string] {
-        left.string.push_str(part);
-    }
-    left.left.push(operator);
-    left.right = std::iter::once(operator).chain(right.right).collect();
-    Text {
-        open: right.open,
-        open_case: right.open_case,
-        loose: false,
-        symbol: false,
-        ..left
-    }
-}
-
-/// Prints a flat chain. Operands that are chains of the same operator keep their parentheses.
-fn chain(name: &str, parts: &[Expr]) -> Text {
-    let Some(operator) = find(name, Fixity::Infix) else {
-        return Text::default();
-    };
-    let Some((last, before)) = parts.split_last() else {
-        return Text::default();
-    };
-    let last = print(last);
-    let mut whole: Option<Text> = None;
-    for part in before {
-        let part = print(part);
-        whole = Some(match whole {
-            None => {
-                let nested = part.right.contains(&operator);
-                as_left(operator, part.wrapped(nested))
-            }
-            Some(whole) => joined(operator, whole, as_left(operator, as_right(operator, part))),
-        });
-    }
-    match whole {
-        None => last,
-        Some(whole) => joined(operator, whole, as_right(operator, last)),
-    }
+    let list: Vec<String> = args.into_iter().map(|arg| arg.string).collect();
+    format!("{open}{}{close}", list.join(", "))
 }
 
 /// Returns true if a subscript needs no parentheses.
@@ -450,74 +356,19 @@ fn is_plain_subscript(expr: &Expr) -> bool {
         ExprKind::SetEnum(_)
         | ExprKind::SetFilter { .. }
         | ExprKind::SetMap { .. }
-        | ExprKind::Tuple(_) => true,
-        ExprKind::Function { .. }
+        | ExprKind::Tuple(_)
+        | ExprKind::Function { .. }
         | ExprKind::FunctionSet { .. }
         | ExprKind::Record(_)
-        | ExprKind::RecordSet(_) => true,
-        ExprKind::Except { .. } | ExprKind::Square { .. } | ExprKind::Angle { .. } => true,
+        | ExprKind::RecordSet(_)
+        | ExprKind::Except { .. }
+        | ExprKind::Square { .. }
+        | ExprKind::Angle { .. } => true,
         _ => false,
     }
 }
 
-/// A printed expression, and the operators that decide whether it needs parentheses.
-#[derive(Clone, Debug, Default)]
-struct Text {
-    /// The printed text.
-    pub string: String,
-    /// The infix and postfix operators that compete with an operator on the left.
-    pub left: Vec<&'static Operator>,
-    /// The infix and prefix operators that compete with an operator on the right.
-    pub right: Vec<&'static Operator>,
-    /// The prefix operator at its start.
-    pub first: Option<&'static Operator>,
-    /// Whether an operator on its right would become a part of it, as in `IF a THEN b ELSE c + 1`.
-    pub open: bool,
-    /// Whether a `[]` on its right would become a part of it, as with `CASE`.
-    pub open_case: bool,
-    /// Whether it needs parentheses next to any operator, as labels do.
-    pub loose: bool,
-    /// Whether it is the name of an operator without operands.
-    pub symbol: bool,
-}
-
-impl Text {
-    /// Creates a text that never needs parentheses.
-    pub fn closed(string: impl Into<String>) -> Text {
-        Text {
-            string: string.into(),
-            ..Text::default()
-        }
-    }
-
-    /// Creates a text that extends as far to the right as possible.
-    pub fn open(string: String) -> Text {
-        Text {
-            string,
-            open: true,
-            ..Text::default()
-        }
-    }
-
-    /// Adds parentheses if `needed` is true.
-    pub fn wrapped(self, needed: bool) -> Text {
-        if needed {
-            Text::closed(format!("({})", self.string))
-        } else {
-            self
-        }
-    }
-
-    /// Adds a suffix that binds more tightly than any operator.
-    pub fn suffixed(self, suffix: &str) -> Text {
-        let needed = self.open || self.loose || !self.right.is_empty() || self.first.is_some();
-        let mut text = self.wrapped(needed);
-        text.string.push_str(suffix);
-        text
-    }
-}
-
-/// Prints a definition or declaration of a `LET`. Other units are left out.
+/// Prints a definition or declaration of a `LET`.
 fn unit(unit: &Unit) -> String {
     match unit {
         Unit::Operator(definition) => operator(definition),
@@ -531,7 +382,7 @@ fn unit(unit: &Unit) -> String {
         }
         Unit::Instance(definition) => instance(definition),
         Unit::Recursive(names) => format!("RECURSIVE {}", declarations(names)),
-        _ => String::new(),
+        _ => unreachable!("a LET only contains definitions"),
     }
 }
 
@@ -549,6 +400,7 @@ fn operator(definition: &OpDef) -> String {
         }
         params => format!("{name}{}", parameters(params)),
     };
+
     format!("{head} == {}", expression(&definition.body))
 }
 
@@ -580,19 +432,15 @@ fn declaration(declared: &OpDecl) -> String {
 }
 
 fn instance(definition: &InstanceDef) -> String {
-    let head = match &definition.name {
-        Some((name, params)) => format!("{}{} == ", name.name, parameters(params)),
-        None => String::new(),
-    };
-    let with: Vec<_> = definition
-        .with
-        .iter()
-        .map(|(name, expr)| format!("{} <- {}", name.name, expression(expr)))
-        .collect();
-    let with = if with.is_empty() {
-        String::new()
-    } else {
-        format!(" WITH {}", with.join(", "))
-    };
-    format!("{head}INSTANCE {}{with}", definition.module.name)
+    let mut text = String::new();
+    if let Some((name, params)) = &definition.name {
+        text += &format!("{}{} == ", name.name, parameters(params));
+    }
+    text += &format!("INSTANCE {}", definition.module.name);
+
+    for (index, (name, value)) in definition.with.iter().enumerate() {
+        text += if index == 0 { " WITH " } else { ", " };
+        text += &format!("{} <- {}", name.name, expression(value));
+    }
+    text
 }

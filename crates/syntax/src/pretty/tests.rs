@@ -1,8 +1,9 @@
-//! Tests that expressions are printed with as few parentheses as possible, and parse to the same tree.
+//! Tests that expressions are printed with as few parentheses as possible, and parse to the same
+//! tree.
 
 use super::expression;
 use crate::ast::Expr;
-use crate::operators::{Fixity, NEGATION, OPERATORS, Operator};
+use crate::operators::{Fixity, OPERATORS, Operator};
 use crate::parser::parse_expression;
 use crate::parser::tests::shape;
 use crate::source::FileId;
@@ -79,7 +80,7 @@ const UNCHANGED: &[&str] = &[
     "LET RECURSIVE F(_) F(x) == F(x) IN F(1)",
     "LET I(p) == INSTANCE M WITH a <- p, f <- + IN I(1)!b",
     "LET a ++ b == a -. b == b c ^+ == c IN 1",
-    "Op( + , x)",
+    "Op( +, x)",
     "Op( * )",
     "Op(x, - )",
     "Op(LAMBDA x, y : x, 1)",
@@ -100,10 +101,7 @@ const UNCHANGED: &[&str] = &[
 #[test]
 fn necessary_parentheses_are_printed() {
     for text in UNCHANGED {
-        assert_eq!(
-            printed(text).replace("( + , x)", "( +, x)"),
-            text.replace("( + , x)", "( +, x)")
-        );
+        assert_eq!(printed(text), *text);
     }
 }
 
@@ -129,11 +127,7 @@ fn unnecessary_parentheses_are_left_out() {
 
 /// Applies an operator to operands, as text.
 fn with(operator: &'static Operator, left: &str, right: &str) -> String {
-    let name = if operator == NEGATION {
-        "-"
-    } else {
-        operator.name
-    };
+    let name = operator.symbol();
     match operator.fixity {
         Fixity::Prefix => format!("{name} {right}"),
         Fixity::Infix => format!("{left} {name} {right}"),
@@ -141,45 +135,47 @@ fn with(operator: &'static Operator, left: &str, right: &str) -> String {
     }
 }
 
+/// Checks that the printed text has parentheses exactly if they change the meaning.
+fn assert_minimal(text: &str) {
+    let needed = match parse_expression(FileId(0), &text.replace(['(', ')'], "")) {
+        Ok(bare) => shape(&bare) != shape(&parse(text)),
+        Err(_) => true,
+    };
+
+    let printed = printed(text);
+    assert_eq!(
+        printed.contains('('),
+        needed,
+        "{text} is printed as {printed}"
+    );
+}
+
 #[test]
 fn parentheses_between_two_operators_are_minimal() {
-    for (outer, inner) in OPERATORS
-        .iter()
-        .flat_map(|outer| OPERATORS.iter().map(move |inner| (outer, inner)))
-    {
-        let inside = format!("({})", with(inner, "a", "b"));
-        for text in [
-            with(outer, &inside, "c"),
-            with(outer, "c", &inside),
-            with(outer, &inside, &inside),
-        ] {
-            let Ok(expr) = parse_expression(FileId(0), &text) else {
-                panic!("{text}")
-            };
-            let printed = printed(&text);
-            let bare = text.replace(['(', ')'], "");
-            let same =
-                parse_expression(FileId(0), &bare).is_ok_and(|bare| shape(&bare) == shape(&expr));
-            assert_eq!(
-                printed.contains('('),
-                !same,
-                "{text} is printed as {printed}"
-            );
+    for outer in &OPERATORS {
+        for inner in &OPERATORS {
+            let inside = format!("({})", with(inner, "a", "b"));
+            assert_minimal(&with(outer, &inside, "c"));
+            assert_minimal(&with(outer, "c", &inside));
+            assert_minimal(&with(outer, &inside, &inside));
         }
     }
 }
 
 #[test]
 fn three_operators_in_any_grouping_parse_to_the_same_tree() {
-    let some: Vec<&Operator> = OPERATORS.iter().step_by(8).collect();
-    for (first, second, third) in some
-        .iter()
-        .flat_map(|a| some.iter().flat_map(|b| some.iter().map(|c| (*a, *b, *c))))
-    {
-        let inner = format!("({})", with(third, "a", "b"));
-        let middle = format!("({})", with(second, &inner, "c"));
-        printed(&with(first, &middle, &inner));
-        let middle = format!("({})", with(second, "c", &inner));
-        printed(&with(first, &inner, &middle));
+    let sample: Vec<&Operator> = OPERATORS.iter().step_by(8).collect();
+
+    for first in &sample {
+        for second in &sample {
+            for third in &sample {
+                let inner = format!("({})", with(third, "a", "b"));
+                let left = format!("({})", with(second, &inner, "c"));
+                let right = format!("({})", with(second, "c", &inner));
+
+                printed(&with(first, &left, &inner));
+                printed(&with(first, &inner, &right));
+            }
+        }
     }
 }

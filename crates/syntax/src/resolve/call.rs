@@ -200,8 +200,8 @@ impl Resolver {
         }
     }
 
-    /// Returns true if all instances of the module of this definition are the same, because the module declares
-    /// nothing.
+    /// Returns true if all instances of the module of this definition are the same, because the
+    /// module declares nothing.
     pub(super) fn is_closed(&self, id: DefId) -> bool {
         // A module that is not finished can still declare a constant or a variable.
         let module = &self.finished[self.out.def(id).module.0 as usize];

@@ -62,8 +62,8 @@ impl Resolver {
         Some(InstanceId(self.out.instances.len() as u32 - 1))
     }
 
-    /// Returns the substitution for a constant or variable: the one after `WITH`, or the entity with the same name
-    /// here.
+    /// Returns the substitution for a constant or variable: the one after `WITH`, or the entity
+    /// with the same name here.
     fn substitute(&mut self, decl: DeclId, def: &InstanceDef) -> Option<Arg> {
         let decl = self.out.decl(decl).clone();
         let name = &decl.name;

@@ -1,4 +1,5 @@
-//! Name resolution. Turns the syntax trees of modules into one [`tree`], in which every name is a reference.
+//! Name resolution. Turns the syntax trees of modules into one [`tree`], in which every name is a
+//! reference.
 
 mod call;
 mod definition;
@@ -22,11 +23,12 @@ use crate::standard::Natives;
 use scope::{ModuleScope, Scopes};
 use tree::{ExprKind, LocalId, ModuleId, Resolved};
 
-/// The expression that replaces an invalid one, so that the resolver can go on and find more errors.
+/// The expression that replaces an invalid one, so that the resolver can go on and find more
+/// errors.
 const INVALID: ExprKind = ExprKind::Bool(false);
 
-/// Resolves the names of `modules`. Each module must follow the modules that it refers to, so the root module is the
-/// last.
+/// Resolves the names of `modules`. Each module must follow the modules that it refers to, so the
+/// root module is the last.
 ///
 /// # Errors
 ///
@@ -69,7 +71,8 @@ struct Resolver {
     operator_locals: Map<LocalId, Vec<usize>>,
     /// The bound names of `@`, innermost last.
     at: Vec<LocalId>,
-    /// The names that are bound between here and the enclosing definition or label. A label needs them as parameters.
+    /// The names that are bound between here and the enclosing definition or label. A label needs
+    /// them as parameters.
     bound: Vec<LocalId>,
 }
 

@@ -69,7 +69,8 @@ impl Resolver {
         found
     }
 
-    /// Returns a standard module that consists of native operators. They are defined at the first use.
+    /// Returns a standard module that consists of native operators. They are defined at the first
+    /// use.
     fn standard(&mut self, name: &Rc<str>) -> Option<ModuleId> {
         if let Some(id) = self.by_name.get(name) {
             return Some(*id);
@@ -156,7 +157,8 @@ impl Resolver {
         scope.standard && self.out.def(def).module != module
     }
 
-    /// Returns true if an earlier module defines the same name. Then the first definition counts, as in TLC.
+    /// Returns true if an earlier module defines the same name. Then the first definition counts,
+    /// as in TLC.
     fn is_second_definition(&self, member: &Member) -> bool {
         matches!(member.entity, Entity::Def(..))
             && matches!(self.scopes.get(&member.name), Some(Entity::Def(..)))

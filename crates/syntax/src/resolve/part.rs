@@ -14,8 +14,8 @@ pub enum Piece<'e> {
     Whole(&'e Expr),
     /// An expression inside of the definition.
     Expr(&'e Expr),
-    /// The first two or more operands of a chain. `a /\ b /\ c` means `(a /\ b) /\ c`, so its first operand is
-    /// `a /\ b`.
+    /// The first two or more operands of a chain. `a /\ b /\ c` means `(a /\ b) /\ c`, so its first
+    /// operand is `a /\ b`.
     Chain(&'e Expr, &'e [Expr]),
     /// A case of a `CASE`: the expression, the guard (`None` for `OTHER`) and the value.
     Case(&'e Expr, Option<&'e Expr>, &'e Expr),
@@ -185,8 +185,8 @@ fn chained<'e>(whole: &'e Expr, parts: &'e [Expr], number: usize) -> Result<Piec
     }
 }
 
-/// Applies the selector of a number. In expressions that bind names, numbers select the sets. In others, they select
-/// the operands.
+/// Applies the selector of a number. In expressions that bind names, numbers select the sets. In
+/// others, they select the operands.
 fn numbered(expr: &Expr, number: usize) -> Result<Found<'_>, String> {
     let parts: Vec<&Expr> = match &*expr.kind {
         // A chain without bullets starts where its first operand starts.

@@ -116,7 +116,8 @@ pub struct ModuleScope {
     pub assumptions: Vec<usize>,
     /// Whether it is a standard module that is written in TLA+.
     pub standard: bool,
-    /// The names that such a module only passes on from the modules that it extends. Other definitions may hide them.
+    /// The names that such a module only passes on from the modules that it extends. Other
+    /// definitions may hide them.
     pub weak: Set<Rc<str>>,
 }
 
@@ -185,7 +186,8 @@ impl Resolver {
             .collect()
     }
 
-    /// Defines a name in the innermost scope. Reports an error if the name has another meaning already.
+    /// Defines a name in the innermost scope. Reports an error if the name has another meaning
+    /// already.
     pub(super) fn declare(&mut self, name: &Ident, entity: Entity) {
         if let Some(known) = self.scopes.get(&name.name)
             && !same(known, &entity)
@@ -212,8 +214,8 @@ impl Resolver {
 
     /// Defines a name in the current module, unless it is defined already.
     ///
-    /// Versions of the CommunityModules differ in the modules that they extend. A spec may therefore use the names
-    /// that such a module passes on, and it may also define them itself.
+    /// Versions of the CommunityModules differ in the modules that they extend. A spec may
+    /// therefore use the names that such a module passes on, and it may also define them itself.
     pub(super) fn define_weak(&mut self, name: &Ident, entity: Entity) {
         if self.scopes.get(&name.name).is_some() {
             return;

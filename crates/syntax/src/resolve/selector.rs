@@ -35,8 +35,8 @@ struct Selection<'a> {
 }
 
 impl Resolver {
-    /// Returns the index of the definition in a qualified name such as `I!Inv!2`, or `None` if the name has no
-    /// selector.
+    /// Returns the index of the definition in a qualified name such as `I!Inv!2`, or `None` if the
+    /// name has no selector.
     pub(super) fn selected_definition(&self, op: &OpName) -> Option<usize> {
         let ((first, _), rest) = op.path.split_first()?;
         let later_names = rest.iter().map(|(name, _)| name).chain([&op.name]);
@@ -55,8 +55,8 @@ impl Resolver {
         None
     }
 
-    /// Resolves a subexpression. The definition is at index `at` of the qualified name, and `last` are the arguments
-    /// of its last name.
+    /// Resolves a subexpression. The definition is at index `at` of the qualified name, and `last`
+    /// are the arguments of its last name.
     pub(super) fn part(
         &mut self,
         op: &OpName,
@@ -107,8 +107,8 @@ impl Resolver {
         }))
     }
 
-    /// Resolves a subexpression that is passed as an operator. Its parameters are those of the definition and of the
-    /// selectors.
+    /// Resolves a subexpression that is passed as an operator. Its parameters are those of the
+    /// definition and of the selectors.
     pub(super) fn part_operator(
         &mut self,
         op: &OpName,
@@ -126,8 +126,12 @@ impl Resolver {
             return error;
         };
 
-        let mut names = steps.iter().map(|step| &step.written).chain([&first]);
-        if let Some(given) = names.find(|name| !name.args.is_empty()) {
+        let names: Vec<_> = steps
+            .iter()
+            .map(|step| &step.written)
+            .chain([&first])
+            .collect();
+        if let Some(given) = names.iter().find(|name| !name.args.is_empty()) {
             let message = format!(
                 "`{}` is part of the name of an operator here and takes no arguments",
                 given.name.name
@@ -282,8 +286,8 @@ impl Resolver {
     }
 }
 
-/// Returns the kind of a selector. After a name, a name refers to a label. Otherwise it refers to an operator of a
-/// `LET`.
+/// Returns the kind of a selector. After a name, a name refers to a label. Otherwise it refers to
+/// an operator of a `LET`.
 fn selector_kind(step: &Ident, after_name: bool) -> Option<SelectorKind> {
     match &*step.name {
         ":" => None,
@@ -299,7 +303,8 @@ fn selector_kind(step: &Ident, after_name: bool) -> Option<SelectorKind> {
 }
 
 impl Resolver {
-    /// Resolves a definition or a labelled expression. Labels inside do not depend on the names bound outside.
+    /// Resolves a definition or a labelled expression. Labels inside do not depend on the names
+    /// bound outside.
     pub(super) fn in_new_label_scope<T>(&mut self, inside: impl FnOnce(&mut Resolver) -> T) -> T {
         let around = std::mem::take(&mut self.bound);
         let result = inside(self);
@@ -346,7 +351,8 @@ impl Resolver {
         });
         let mut labelled = self.in_new_label_scope(|resolver| resolver.expr(body));
         if labelled.label.is_some() {
-            // An expression has at most one label, so the outer label gets an expression of its own.
+            // An expression has at most one label, so the outer label gets an expression of its
+            // own.
             let span = labelled.span;
             labelled = Expr::new(ExprKind::Let(Vec::new(), labelled), span);
         }

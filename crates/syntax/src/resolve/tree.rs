@@ -1,8 +1,8 @@
 //! The resolved tree, in which every name is a reference to its definition.
 //!
-//! Each definition is resolved once, in its own module. The substitutions of an `INSTANCE` are not copied into the
-//! definitions. Instead, a reference has the [`Path`] of the instances that it goes through, and the compiler applies
-//! the substitutions.
+//! Each definition is resolved once, in its own module. The substitutions of an `INSTANCE` are not
+//! copied into the definitions. Instead, a reference has the [`Path`] of the instances that it goes
+//! through, and the compiler applies the substitutions.
 
 use std::rc::Rc;
 
@@ -16,8 +16,8 @@ pub struct DefId(pub u32);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DeclId(pub u32);
 
-/// The index of a bound name in [`Resolved::locals`]: a parameter, a quantified name, or an operator or instance of a
-/// `LET`.
+/// The index of a bound name in [`Resolved::locals`]: a parameter, a quantified name, or an
+/// operator or instance of a `LET`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LocalId(pub u32);
 
@@ -48,7 +48,8 @@ pub struct Resolved {
     pub root_decls: Vec<DeclId>,
     /// The assumptions of all modules.
     pub assumptions: Vec<Expr>,
-    /// The assumptions of the root module and of the modules that it extends, as indices into `assumptions`.
+    /// The assumptions of the root module and of the modules that it extends, as indices into
+    /// `assumptions`.
     pub checked: Vec<usize>,
 }
 
@@ -102,9 +103,11 @@ pub struct Def {
 pub enum Body {
     /// An ordinary definition, `Op(a) == e`.
     Expr(Expr),
-    /// `f[x \in S] == e`, where `e` uses `f`. The expression is the function, in which the `LocalId` refers to `f`.
+    /// `f[x \in S] == e`, where `e` uses `f`. The expression is the function, in which the
+    /// `LocalId` refers to `f`.
     Function(LocalId, Expr),
-    /// The evaluator implements the operator. The name of the module and the name of the operator identify it.
+    /// The evaluator implements the operator. The name of the module and the name of the operator
+    /// identify it.
     Native,
     /// An operator that was declared by `RECURSIVE` but is not defined yet.
     Missing,
@@ -203,7 +206,8 @@ pub struct Expr {
 pub struct Label {
     /// The name as written.
     pub name: Rc<str>,
-    /// Its parameters: all names that are bound between the label and the enclosing definition or label.
+    /// Its parameters: all names that are bound between the label and the enclosing definition or
+    /// label.
     pub params: Vec<LocalId>,
 }
 
@@ -409,7 +413,8 @@ pub struct Selector {
 /// The kind of a selector.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SelectorKind {
-    /// `!2`: an operand, conjunct, argument or set, counted from 1. `!<<` is the first, `!>>` the second.
+    /// `!2`: an operand, conjunct, argument or set, counted from 1. `!<<` is the first, `!>>` the
+    /// second.
     Number(usize),
     /// `!(e)`, or `!@` for an operator: the body of an expression that binds names.
     Body,
@@ -544,8 +549,8 @@ impl Expr {
         }
     }
 
-    /// Calls `visit` with each direct subexpression. Definitions of a `LET` and operators passed as arguments are
-    /// left out.
+    /// Calls `visit` with each direct subexpression. Definitions of a `LET` and operators passed as
+    /// arguments are left out.
     pub fn children<'e>(&'e self, visit: &mut dyn FnMut(&'e Expr)) {
         match &*self.kind {
             ExprKind::Int(_)

@@ -1,14 +1,16 @@
 //! Tests of the parser, and functions that print syntax trees for them.
 
 mod expressions;
+mod junction_lists;
 mod modules;
+mod precedence;
 mod random_input;
 
 use std::fmt::Write;
 use std::path::Path;
 
 use super::{parse_expression, parse_module};
-use crate::ast::{Bound, Expr, ExprKind, Module, OpDecl, OpName, Pattern, Step, Unit};
+use crate::ast::{Bound, Expr, ExprKind, Ident, Module, OpDecl, OpName, Pattern, Step, Unit};
 use crate::source::{FileId, SourceMap};
 
 /// Parses an expression and prints its tree.
@@ -68,7 +70,8 @@ fn rendered(text: &str) -> String {
     }
 }
 
-/// Prints the tree of an expression, without places. A junction list is printed like a chain of operators.
+/// Prints the tree of an expression, without places. A junction list is printed like a chain of
+/// operators.
 pub(crate) fn shape(expr: &Expr) -> String {
     match &*expr.kind {
         ExprKind::Number(number) => number.to_string(),
@@ -87,8 +90,7 @@ pub(crate) fn shape(expr: &Expr) -> String {
         ExprKind::Or(parts) => format!("({})", join(["\\/".to_owned()], parts)),
         ExprKind::Product(parts) => format!("({})", join(["\\X".to_owned()], parts)),
         ExprKind::Lambda { params, body } => {
-            let params: Vec<_> = params.iter().map(|name| name.name.to_string()).collect();
-            format!("(LAMBDA {} {})", params.join(","), shape(body))
+            format!("(LAMBDA {} {})", join_names(params, ","), shape(body))
         }
         ExprKind::Quantifier {
             quantifier,
@@ -185,9 +187,9 @@ fn case(arms: &[(Expr, Expr)], other: Option<&Expr>) -> String {
     for (guard, value) in arms {
         write!(text, " {}->{}", shape(guard), shape(value)).unwrap();
     }
-    other
-        .iter()
-        .for_each(|value| write!(text, " OTHER->{}", shape(value)).unwrap());
+    if let Some(value) = other {
+        write!(text, " OTHER->{}", shape(value)).unwrap();
+    }
     text + ")"
 }
 
@@ -199,6 +201,19 @@ fn join<const N: usize>(first: [String; N], rest: &[Expr]) -> String {
         .join(" ")
 }
 
+fn join_names(names: &[Ident], separator: &str) -> String {
+    let names: Vec<&str> = names.iter().map(|name| &*name.name).collect();
+    names.join(separator)
+}
+
+/// Prints the name of an assumption or a theorem, if it has def.
+fn statement_name(name: &Option<Ident>) -> String {
+    match name {
+        Some(name) => format!("{} ", name.name),
+        None => String::new(),
+    }
+}
+
 fn qualified(op: &OpName) -> String {
     let path: String = op
         .path
@@ -208,7 +223,7 @@ fn qualified(op: &OpName) -> String {
     path + &op.name.name
 }
 
-fn fields_shape(fields: &[(crate::ast::Ident, Expr)], between: &str) -> String {
+fn fields_shape(fields: &[(Ident, Expr)], between: &str) -> String {
     fields
         .iter()
         .map(|(name, value)| format!("{}{between}{}", name.name, shape(value)))
@@ -225,9 +240,9 @@ fn bound_shape(bound: &Bound) -> String {
         Pattern::Names(names) => (names, "", ""),
         Pattern::Tuple(names) => (names, "<<", ">>"),
     };
-    let names: Vec<_> = names.iter().map(|name| name.name.to_string()).collect();
+
     let set = bound.set.as_ref().map_or("?".to_owned(), shape);
-    format!("{open}{}{close}:{set}", names.join(","))
+    format!("{open}{}{close}:{set}", join_names(names, ","))
 }
 
 fn units_shape(units: &[Unit]) -> String {
@@ -249,66 +264,47 @@ fn unit(unit: &Unit) -> String {
     let local = |local: bool| if local { "LOCAL " } else { "" };
     match unit {
         Unit::Constants(names) => format!("(CONSTANTS {})", declared(names)),
-        Unit::Variables(names) => {
-            format!(
-                "(VARIABLES {})",
-                names
-                    .iter()
-                    .map(|name| name.name.to_string())
-                    .collect::<Vec<_>>()
-                    .join(" ")
-            )
-        }
+        Unit::Variables(names) => format!("(VARIABLES {})", join_names(names, " ")),
         Unit::Recursive(names) => format!("(RECURSIVE {})", declared(names)),
-        Unit::Operator(one) => {
+        Unit::Operator(def) => {
             format!(
                 "({}{}({}) == {})",
-                local(one.local),
-                one.name.name,
-                declared(&one.params),
-                shape(&one.body)
+                local(def.local),
+                def.name.name,
+                declared(&def.params),
+                shape(&def.body)
             )
         }
-        Unit::Function(one) => {
+        Unit::Function(def) => {
             format!(
                 "({}{}[{}] == {})",
-                local(one.local),
-                one.name.name,
-                bounds_shape(&one.bounds),
-                shape(&one.body)
+                local(def.local),
+                def.name.name,
+                bounds_shape(&def.bounds),
+                shape(&def.body)
             )
         }
-        Unit::Instance(one) => {
-            let name = one.name.as_ref().map_or(String::new(), |(name, params)| {
+        Unit::Instance(def) => {
+            let name = def.name.as_ref().map_or(String::new(), |(name, params)| {
                 format!("{}({}) == ", name.name, declared(params))
             });
-            let with: String = one
+            let with: String = def
                 .with
                 .iter()
                 .map(|(name, expr)| format!(" {}<-{}", name.name, shape(expr)))
                 .collect();
             format!(
                 "({}{name}INSTANCE {}{with})",
-                local(one.local),
-                one.module.name
+                local(def.local),
+                def.module.name
             )
         }
         Unit::Assume { name, expr } => {
-            format!(
-                "(ASSUME {}{})",
-                name.as_ref()
-                    .map_or(String::new(), |name| format!("{} ", name.name)),
-                shape(expr)
-            )
+            format!("(ASSUME {}{})", statement_name(name), shape(expr))
         }
         Unit::Theorem { name, expr } => {
-            let name = name
-                .as_ref()
-                .map_or(String::new(), |name| format!("{} ", name.name));
-            format!(
-                "(THEOREM {name}{})",
-                expr.as_ref().map_or("?".to_owned(), shape)
-            )
+            let statement = expr.as_ref().map_or("?".to_owned(), shape);
+            format!("(THEOREM {}{statement})", statement_name(name))
         }
         Unit::Module(module) => module_shape(module),
     }
@@ -316,15 +312,10 @@ fn unit(unit: &Unit) -> String {
 
 /// Prints the tree of a module, without places.
 pub(crate) fn module_shape(module: &Module) -> String {
-    let extends: Vec<_> = module
-        .extends
-        .iter()
-        .map(|name| name.name.to_string())
-        .collect();
     format!(
         "(MODULE {} [{}] {})",
         module.name.name,
-        extends.join(" "),
+        join_names(&module.extends, " "),
         units_shape(&module.units)
     )
 }

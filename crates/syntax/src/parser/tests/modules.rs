@@ -113,7 +113,8 @@ fn modules_nest() {
 
 #[test]
 fn text_around_the_module_is_ignored() {
-    let text = "Notes: it's \"all\" free ---- text ---- here (* too\n\n  ------- MODULE   M ----\nA == 1\n=======\n\"unclosed and ] junk";
+    let text = "Notes: it's \"all\" free ---- text ---- here (* too\n\n  \
+                ------- MODULE   M ----\nA == 1\n=======\n\"unclosed and ] junk";
     let module = parse_module(FileId(0), text).unwrap();
     assert_eq!(module_shape(&module), "(MODULE M [] (A() == 1))");
 }
@@ -144,6 +145,7 @@ fn spans_cover_what_they_name() {
     let crate::ast::Unit::Operator(definition) = &module.units[0] else {
         panic!("no operator")
     };
+
     assert_eq!(source(definition.span), "Op(a) == a + f[b].c");
     assert_eq!(source(definition.name.span), "Op");
     assert_eq!(source(definition.body.span), "a + f[b].c");
@@ -153,9 +155,17 @@ fn spans_cover_what_they_name() {
 #[test]
 fn references_are_those_to_other_files() {
     let text = module(
-        "---- MODULE Inner ----\nEXTENDS A\n====\nI == INSTANCE Inner\nJ == LET K == INSTANCE B IN K!x\nINSTANCE A\n\
-         THEOREM TRUE\n<1> INSTANCE OnlyInAProof\n<1> QED",
+        "---- MODULE Inner ----
+        EXTENDS A
+        ====
+        I == INSTANCE Inner
+        J == LET K == INSTANCE B IN K!x
+        INSTANCE A
+        THEOREM TRUE
+        <1> INSTANCE OnlyInAProof
+        <1> QED",
     );
+
     let (_, references) = parse_with_references(FileId(0), &text, 0).unwrap();
     let names: Vec<_> = references
         .iter()
@@ -168,13 +178,13 @@ fn references_are_those_to_other_files() {
 fn a_file_without_a_module_says_so() {
     let expected = "\
 error: there is no module in this file
- --> M.tla:1:17
+ --> M.tla:1:16
   |
 1 | just some notes
   |                ^
   = note: a module begins with `---- MODULE Name ----`
 ";
-    assert_eq!(rendered("just some notes"), expected.replace(":17", ":16"));
+    assert_eq!(rendered("just some notes"), expected);
 }
 
 #[test]
@@ -261,6 +271,7 @@ fn an_unfinished_proof_is_an_error() {
         ),
         "{text}"
     );
+
     let text = rendered("---- MODULE M ----\nTHEOREM a\n<2>1. b\n<1>1. c\n<1> QED\n====");
     assert!(
         text.starts_with("error: this step is outside of the current proof"),
@@ -473,7 +484,8 @@ fn incomplete_forms_say_what_is_missing() {
         ),
         (
             "I!",
-            "expected a name, an operator, or the selection of a part (a number, `<<`, `>>`, `:`, `@`, `(`), found the end of the file",
+            "expected a name, an operator, or the selection of a part (a number, `<<`, `>>`, `:`, \
+             `@`, `(`), found the end of the file",
         ),
     ] {
         assert_eq!(error(text), expected, "{text}");
@@ -495,7 +507,8 @@ fn local_is_only_allowed_before_definitions_and_instances() {
 #[test]
 fn the_end_of_the_file_is_pointed_at_after_the_last_token() {
     let expected = "\
-error: expected an operator, a definition, a declaration, a statement or `====`, found the end of the file
+error: expected an operator, a definition, a declaration, a statement or `====`, found the end of \
+the file
  --> M.tla:2:7
   |
 2 | A == 1

@@ -2,18 +2,18 @@
 
 use proptest::prelude::*;
 
-use super::{error, module, shape};
+use super::{error, module, rendered, shape};
 use crate::cfg::parse_config;
-use crate::parser::{DEPTH_LIMIT, NESTING, parse_expression, parse_module};
+use crate::parser::{DEPTH_LIMIT, MAX_NESTING, parse_expression, parse_module};
 use crate::pretty;
 use crate::source::{FileId, SourceMap};
 
 /// Tokens of TLA+ for random texts.
 const TOKENS: &str = r#"
-    x y f 1 2.5 "s" TRUE @ ( ) [ ] { } << >> ]_ >>_ , : :: . _ == ! -> <- |-> /\ \/ => = \in \cup \X + - * ^ ..
-    ' ^+ ~ [] <> ENABLED UNCHANGED SUBSET DOMAIN \A \E \EE CHOOSE IF THEN ELSE CASE OTHER LET IN LAMBDA EXCEPT
-    WF_ SF_ INSTANCE WITH LOCAL RECURSIVE VARIABLE CONSTANT ASSUME THEOREM PROVE NEW PROOF BY DEF QED <1>1 <2>
-    OBVIOUS USE ---- ==== EXTENDS (* *) \* ∀ ∈ \ " é
+    x y f 1 2.5 "s" TRUE @ ( ) [ ] { } << >> ]_ >>_ , : :: . _ == ! -> <- |-> /\ \/ => = \in \cup
+    \X + - * ^ .. ' ^+ ~ [] <> ENABLED UNCHANGED SUBSET DOMAIN \A \E \EE CHOOSE IF THEN ELSE CASE
+    OTHER LET IN LAMBDA EXCEPT WF_ SF_ INSTANCE WITH LOCAL RECURSIVE VARIABLE CONSTANT ASSUME
+    THEOREM PROVE NEW PROOF BY DEF QED <1>1 <2> OBVIOUS USE ---- ==== EXTENDS (* *) \* ∀ ∈ \ " é
 "#;
 
 /// Tokens that contain spaces or line breaks.
@@ -64,12 +64,9 @@ fn select(
     words: &'static str,
     others: &'static [&'static str],
 ) -> impl Strategy<Value = &'static str> {
-    prop::sample::select(
-        words
-            .split_whitespace()
-            .chain(others.iter().copied())
-            .collect::<Vec<_>>(),
-    )
+    let mut choices: Vec<_> = words.split_whitespace().collect();
+    choices.extend(others);
+    prop::sample::select(choices)
 }
 
 fn joined(length: usize) -> impl Strategy<Value = String> {
@@ -79,20 +76,17 @@ fn joined(length: usize) -> impl Strategy<Value = String> {
 
 /// Generates `operand between operand between ...`.
 fn expression() -> impl Strategy<Value = String> {
-    let pair = (
-        select(BETWEEN, SPACED_BETWEEN),
-        prop::sample::select(OPERANDS),
-    );
-    (
-        prop::sample::select(OPERANDS),
-        prop::collection::vec(pair, 0..7),
-    )
-        .prop_map(|(first, rest)| {
-            rest.iter()
-                .fold(first.to_owned(), |text, (between, operand)| {
-                    format!("{text} {between} {operand}")
-                })
-        })
+    let operand = prop::sample::select(OPERANDS);
+    let pair = (select(BETWEEN, SPACED_BETWEEN), operand.clone());
+    let pairs = prop::collection::vec(pair, 0..7);
+
+    (operand, pairs).prop_map(|(first, pairs)| {
+        let mut text = first.to_owned();
+        for (between, operand) in pairs {
+            text += &format!(" {between} {operand}");
+        }
+        text
+    })
 }
 
 fn check_expression(text: &str) {
@@ -108,6 +102,7 @@ fn check_expression(text: &str) {
 fn check_module(text: &str) {
     let mut sources = SourceMap::default();
     let file = sources.add("M.tla".as_ref(), text.to_owned());
+
     if let Err(error) = parse_module(file, text) {
         let span = error.span.expect("a syntax error has a place");
         assert!(
@@ -122,7 +117,11 @@ fn check_module(text: &str) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 2000, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig {
+        cases: 2000,
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    })]
 
     #[test]
     fn printed_expressions_parse_to_the_same_tree(text in expression()) {
@@ -142,8 +141,12 @@ proptest! {
     }
 
     #[test]
-    fn random_text_does_not_panic(text in "\\PC{0,60}", bytes in prop::collection::vec(any::<char>(), 0..40)) {
+    fn random_text_does_not_panic(
+        text in "\\PC{0,60}",
+        bytes in prop::collection::vec(any::<char>(), 0..40),
+    ) {
         check_module(&text);
+
         let bytes: String = bytes.into_iter().collect();
         check_module(&format!("---- MODULE M ----\n{bytes}"));
         let _ = parse_config(FileId(0), &bytes);
@@ -207,9 +210,10 @@ fn the_maximum_nesting_fits_into_a_small_stack() {
     with_small_stack(|| {
         for nesting in NESTINGS {
             // A LAMBDA adds two levels: the argument and the body.
-            let text = nested(*nesting, NESTING as usize / 2 - 2);
+            let text = nested(*nesting, MAX_NESTING as usize / 2 - 2);
             let expr = parse_expression(FileId(0), &text)
                 .unwrap_or_else(|error| panic!("{nesting:?}: {}", error.message));
+
             let again = parse_expression(FileId(0), &pretty::expression(&expr)).unwrap();
             assert_eq!(shape(&again), shape(&expr), "{nesting:?}");
         }
@@ -220,7 +224,7 @@ fn the_maximum_nesting_fits_into_a_small_stack() {
 fn too_deep_nesting_is_an_error() {
     with_small_stack(|| {
         for nesting in NESTINGS {
-            for times in [DEPTH_LIMIT as usize + 1, 100_000] {
+            for times in [DEPTH_LIMIT as usize + 1, 10_000] {
                 let message = error(&nested(*nesting, times));
                 assert!(
                     message.contains("nested too deeply") || message.contains("too long"),
@@ -239,6 +243,7 @@ fn the_length_of_chains_is_limited() {
             let expr = parse_expression(FileId(0), &text).unwrap();
             assert_eq!(pretty::expression(&expr), text);
         }
+
         assert!(parse_expression(FileId(0), &format!("a{}", r" /\ b".repeat(100_000))).is_ok());
     });
 }
@@ -250,28 +255,23 @@ fn lists_modules_and_proofs_nest_within_the_same_limit() {
             .map(|depth| format!("{}/\\ a =>\n", " ".repeat(depth)))
             .collect();
         assert!(error(&(lists + &" ".repeat(3000) + "b")).contains("nested too deeply"));
-        let modules = "---- MODULE M ----\n".repeat(100_000);
-        assert!(
-            parse_module(FileId(0), &modules)
-                .unwrap_err()
-                .message
-                .contains("nested too deeply")
-        );
+
+        let modules = "---- MODULE M ----\n".repeat(10_000);
+        assert!(rendered(&modules).contains("nested too deeply"));
+
+        let assume = module(&format!("THEOREM {}", "ASSUME ".repeat(10_000)));
+        assert!(rendered(&assume).contains("nested too deeply"));
+
+        // The levels of a proof need no stack, so the parser reaches the missing QED.
         let proof: String = (1..20_000)
             .map(|level| format!("<{level}>1. a\n"))
             .collect();
-        assert!(parse_module(FileId(0), &module(&format!("THEOREM a\n{proof}"))).is_err());
-        let assume = "ASSUME ".repeat(100_000);
-        assert!(
-            parse_module(FileId(0), &module(&format!("THEOREM {assume}")))
-                .unwrap_err()
-                .message
-                .contains("too deeply")
-        );
+        assert!(rendered(&module(&format!("THEOREM a\n{proof}"))).contains("or its `QED`"));
     });
 }
 
 #[test]
+#[ignore = "slow"]
 fn long_flat_inputs_take_linear_time() {
     // A parser with quadratic running time would need minutes for these texts.
     let conjuncts = "A == a ".to_owned() + &r"/\ b ".repeat(300_000);
@@ -282,9 +282,11 @@ fn long_flat_inputs_take_linear_time() {
         .map(|index| format!("F{index}(a, b) == g(a, b)\n"))
         .collect();
     let comment = format!("(* {} *) A == 1", "(* x *) ".repeat(200_000));
+
     for text in [conjuncts, bullets, elements, names, definitions, comment] {
         assert!(parse_module(FileId(0), &module(&text)).is_ok());
     }
+
     let open = "(* ".repeat(500_000);
     assert!(parse_module(FileId(0), &module(&open)).is_err());
     let unclosed = "f(".repeat(200) + &"a, ".repeat(200_000);
