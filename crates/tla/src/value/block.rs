@@ -5,10 +5,12 @@ use std::rc::Rc;
 
 use super::Value;
 
-/// Values that are nested deeper than this are compared and dropped with an explicit stack instead of recursion.
-pub(super) const DEEP: u32 = 200;
+/// Values that are nested deeper than this are compared and dropped with an explicit stack instead
+/// of recursion.
+pub(super) const MAX_RECURSION: u32 = 200;
 
-/// The data that a block stores in addition to its items: the domain of a function or the shape of a record.
+/// The data that a block stores in addition to its items: the domain of a function or the shape of
+/// a record.
 pub(super) trait Head: Clone {
     /// Moves the values that the head owns to `out`. Called when a deeply nested value is dropped.
     fn release(&mut self, out: &mut Vec<Value>);
@@ -25,7 +27,8 @@ struct Data<H: Head> {
     items: Box<[Value]>,
 }
 
-/// The reference-counted, immutable content of a compound value: a head, the items, their fingerprint and their depth.
+/// The reference-counted, immutable content of a compound value: a head, the items, their
+/// fingerprint and their depth.
 pub(super) struct Block<H: Head>(Rc<Data<H>>);
 
 impl<H: Head> Clone for Block<H> {
@@ -36,13 +39,11 @@ impl<H: Head> Clone for Block<H> {
 }
 
 impl<H: Head> Block<H> {
-    /// Creates a block. `above` is the depth of the values in the head.
-    pub(super) fn new(head: H, hash: u64, above: u32, items: Vec<Value>) -> Self {
-        let depth = items
-            .iter()
-            .map(Value::depth)
-            .fold(above, u32::max)
-            .saturating_add(1);
+    /// Creates a block. `head_depth` is the depth of the values in the head.
+    pub(super) fn new(head: H, hash: u64, head_depth: u32, items: Vec<Value>) -> Self {
+        let deepest = items.iter().map(Value::depth).fold(head_depth, u32::max);
+        let depth = deepest.saturating_add(1);
+
         Block(Rc::new(Data {
             hash,
             depth,
@@ -53,11 +54,11 @@ impl<H: Head> Block<H> {
 
     /// Returns a copy with another item at `index`.
     pub(super) fn replaced(&self, hash: u64, index: usize, value: Value) -> Self {
+        // The depth never shrinks, because the exact depth would need a pass over all items.
         let depth = self.0.depth.max(value.depth().saturating_add(1));
         let mut items = self.0.items.clone();
-        if let Some(item) = items.get_mut(index) {
-            *item = value;
-        }
+        items[index] = value;
+
         Block(Rc::new(Data {
             hash,
             depth,
@@ -71,16 +72,21 @@ impl<H: Head> Block<H> {
         &self,
         head: H,
         hash: u64,
-        above: u32,
+        head_depth: u32,
         index: usize,
         value: Value,
     ) -> Self {
-        let depth = self.0.depth.max(value.depth().max(above).saturating_add(1));
-        let (before, after) = self.0.items.split_at(index.min(self.0.items.len()));
+        let depth = self
+            .0
+            .depth
+            .max(value.depth().max(head_depth).saturating_add(1));
+
+        let (before, after) = self.0.items.split_at(index);
         let mut items = Vec::with_capacity(self.0.items.len() + 1);
         items.extend_from_slice(before);
         items.push(value);
         items.extend_from_slice(after);
+
         Block(Rc::new(Data {
             hash,
             depth,
@@ -91,16 +97,12 @@ impl<H: Head> Block<H> {
 
     /// Returns a copy without the item at `index`.
     pub(super) fn removed(&self, hash: u64, index: usize) -> Self {
-        let (before, rest) = self.0.items.split_at(index.min(self.0.items.len()));
-        let after = rest.get(1..).unwrap_or_default();
-        let mut items = Vec::with_capacity(before.len() + after.len());
-        items.extend_from_slice(before);
-        items.extend_from_slice(after);
-        let head = self.0.head.clone();
+        let items = [&self.0.items[..index], &self.0.items[index + 1..]].concat();
+
         Block(Rc::new(Data {
             hash,
             depth: self.0.depth,
-            head,
+            head: self.0.head.clone(),
             items: items.into_boxed_slice(),
         }))
     }
@@ -141,6 +143,7 @@ impl<H: Head> Block<H> {
 
 impl<H: Head> Data<H> {
     fn release(&mut self, out: &mut Vec<Value>) {
+        // With depth 0, `drop` does not release this block again.
         self.depth = 0;
         out.extend(mem::take(&mut self.items));
         self.head.release(out);
@@ -149,7 +152,7 @@ impl<H: Head> Data<H> {
 
 impl<H: Head> Drop for Data<H> {
     fn drop(&mut self) {
-        if self.depth > DEEP {
+        if self.depth > MAX_RECURSION {
             let mut rest = Vec::new();
             self.release(&mut rest);
             release_all(rest);

@@ -1,6 +1,7 @@
 //! Canonical bytes: a serialisation of values in which equal values have equal bytes.
 //!
-//! Different values have different bytes, and no value's bytes are a prefix of another's. Each value starts with a tag:
+//! Different values have different bytes, and no value's bytes are a prefix of another's. Each
+//! value starts with a tag:
 //!
 //! | tag | value | content |
 //! | --- | --- | --- |
@@ -9,12 +10,13 @@
 //! | 3, 4 | string, model value | number of bytes, UTF-8 text |
 //! | 5 | set | count, elements in ascending order |
 //! | 6 | sequence | count, elements |
-//! | 7 | record | count, names in ascending order (written like strings without their tag), values in the same order |
+//! | 7 | record | count, names in ascending order (strings without a tag), their values |
 //! | 8 | function | count, domain in ascending order, values in the same order |
-//! | 16 to 27 | lazy set that cannot be enumerated | number of names, names, number of children, children |
+//! | 16 to 27 | lazy set that cannot be enumerated | count, names, count, children |
 //!
-//! Counts use the shortest LEB128 encoding. The order of elements is that of `Ord` for [`Value`]. A lazy set that can be
-//! enumerated is written like a set that lists its elements. `lazy/kind.rs` lists the tags of the others.
+//! Counts use the shortest LEB128 encoding. The order of elements is that of `Ord` for [`Value`]. A
+//! lazy set that can be enumerated is written like a set that lists its elements. `lazy/kind.rs`
+//! lists the tags of the others.
 
 use std::rc::Rc;
 
@@ -35,6 +37,7 @@ const FUNCTION: u8 = 8;
 impl Value {
     /// Appends the canonical bytes of the value to `out`. [`read_canonical`] reads them back.
     pub fn write_canonical(&self, out: &mut Vec<u8>) {
+        // Each level of the stack has the parts of one value that are not written yet.
         let mut rest = vec![std::slice::from_ref(self).iter()];
         while let Some(mut level) = rest.pop() {
             while let Some(value) = level.next() {
@@ -64,7 +67,8 @@ fn write_atom(value: &Value, out: &mut Vec<u8>) -> bool {
     true
 }
 
-/// Writes everything before the parts of a compound value, and pushes the parts on the stack `rest`.
+/// Writes everything before the parts of a compound value, and pushes the parts on the stack
+/// `rest`.
 fn write_head<'a>(
     value: &'a Value,
     out: &mut Vec<u8>,
@@ -79,6 +83,7 @@ fn write_head<'a>(
             rest.push(record.values().iter());
         }
         Value::Function(function) => {
+            // The stack reverses the order, so the domain is written before the values.
             rest.push(function.values().iter());
             write_listed(FUNCTION, function.domain().as_slice(), out, rest);
         }
@@ -91,7 +96,9 @@ fn write_head<'a>(
                 rest.push(lazy.children().iter());
             }
         },
-        Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => {}
+        Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => {
+            unreachable!("`write_atom` writes values without parts")
+        }
     }
 }
 
@@ -131,14 +138,13 @@ fn write_count(mut count: u64, out: &mut Vec<u8>) {
     out.push(count as u8);
 }
 
-/// A table of symbols and shapes for reading values. Values with the same symbols and shapes are faster to compare.
+/// A table of symbols and shapes for reading values. Values with the same symbols and shapes are
+/// faster to compare.
 #[derive(Clone, Debug, Default)]
 pub struct Interner {
     symbols: Symbols,
     /// The shapes by the canonical bytes of their names.
     shapes: Map<Box<[u8]>, Rc<Shape>>,
-    /// The new names of model values that are renamed while they are read.
-    renamed: Map<Rc<str>, Symbol>,
 }
 
 impl Interner {
@@ -150,18 +156,6 @@ impl Interner {
         Interner {
             symbols,
             shapes: shapes.collect(),
-            renamed: Map::default(),
-        }
-    }
-
-    /// Creates an interner that renames model values.
-    pub(super) fn renaming(moves: &[(Symbol, Symbol)]) -> Interner {
-        let renamed = moves
-            .iter()
-            .map(|(from, to)| (Rc::from(from.as_str()), to.clone()));
-        Interner {
-            renamed: renamed.collect(),
-            ..Interner::default()
         }
     }
 
@@ -169,14 +163,16 @@ impl Interner {
         if let Some(known) = self.shapes.get(canonical) {
             return known.clone();
         }
+
         let shape = Shape::new(names.to_vec());
         self.shapes.insert(canonical.into(), shape.clone());
         shape
     }
 }
 
-/// Reads a value from the start of `bytes`, which [`Value::write_canonical`] has written. Returns the value and the number
-/// of bytes that it takes, or `None` if the bytes do not start with a value.
+/// Reads a value from the start of `bytes`, which [`Value::write_canonical`] has written. Returns
+/// the value and the number of bytes that it takes, or `None` if the bytes do not start with a
+/// value.
 pub fn read_canonical(bytes: &[u8], interner: &mut Interner) -> Option<(Value, usize)> {
     let mut reader = Reader {
         bytes,
@@ -195,6 +191,7 @@ struct Frame {
     /// The shape of a record.
     shape: Option<Rc<Shape>>,
     parts: Vec<Value>,
+    /// The number of parts that are not read yet.
     missing: u64,
 }
 
@@ -218,14 +215,20 @@ impl Frame {
             mut parts,
             ..
         } = self;
+
         match tag {
             SET => Some(Value::Set(Set::new(parts))),
             SEQ => Some(Value::Seq(Seq::new(parts))),
-            RECORD => Some(Value::Record(Record::with_shape(&shape?, parts))),
+            RECORD => {
+                let shape = shape.expect("the frame of a record has a shape");
+                Some(Value::Record(Record::with_shape(&shape, parts)))
+            }
             FUNCTION => {
                 let values = parts.split_off(parts.len() / 2);
-                let domain = Set::new(parts);
-                (domain.len() == values.len()).then(|| Value::function(domain, values))
+                if !parts.is_sorted_by(|a, b| a < b) {
+                    return None;
+                }
+                Some(Value::function(Set::from_sorted(parts), values))
             }
             _ => Lazy::from_parts(tag, names, parts),
         }
@@ -256,10 +259,13 @@ impl Reader<'_> {
                     continue;
                 }
             };
+
+            // The value can complete its parent, which can complete the next parent, and so on.
             loop {
                 let Some(mut frame) = stack.pop() else {
                     return Some(value);
                 };
+
                 frame.parts.push(value);
                 frame.missing -= 1;
                 if frame.missing > 0 {
@@ -280,16 +286,7 @@ impl Reader<'_> {
                 Start::Done(Value::Int((zigzag >> 1) as i64 ^ -((zigzag & 1) as i64)))
             }
             STRING => Start::Done(Value::Str(self.name()?)),
-            MODEL => {
-                let name = self.name()?;
-                Start::Done(Value::Model(
-                    self.interner
-                        .renamed
-                        .get(name.as_str())
-                        .cloned()
-                        .unwrap_or(name),
-                ))
-            }
+            MODEL => Start::Done(Value::Model(self.name()?)),
             SET | SEQ => Start::Parts(Frame::new(tag, self.size()?)),
             FUNCTION => Start::Parts(Frame::new(tag, self.size()?.saturating_mul(2))),
             RECORD => {
@@ -318,8 +315,9 @@ impl Reader<'_> {
 
     /// Reads a count of bytes or parts. The input must have at least that many bytes left.
     fn size(&mut self) -> Option<u64> {
-        self.count()
-            .filter(|size| *size <= (self.bytes.len() - self.at) as u64)
+        let size = self.count()?;
+        let remaining = (self.bytes.len() - self.at) as u64;
+        (size <= remaining).then_some(size)
     }
 
     /// Reads a count, which must fit into 64 bits.
@@ -331,6 +329,7 @@ impl Reader<'_> {
             if (bits << shift) >> shift != bits {
                 return None;
             }
+
             count |= bits << shift;
             if byte < 0x80 {
                 return Some(count);
@@ -344,7 +343,8 @@ impl Reader<'_> {
         let size = self.size()?;
         let start = self.at;
         let names = self.names(size)?;
-        let shape = self.interner.shape(self.bytes.get(start..self.at)?, &names);
+
+        let shape = self.interner.shape(&self.bytes[start..self.at], &names);
         (!shape.is_empty() && shape.len() == names.len()).then_some(shape)
     }
 
@@ -354,7 +354,8 @@ impl Reader<'_> {
 
     fn name(&mut self) -> Option<Symbol> {
         let size = self.size()? as usize;
-        let text = std::str::from_utf8(self.bytes.get(self.at..self.at + size)?).ok()?;
+        let text = std::str::from_utf8(&self.bytes[self.at..self.at + size]).ok()?;
+
         self.at += size;
         Some(self.interner.symbols.intern(text))
     }

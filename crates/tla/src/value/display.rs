@@ -43,6 +43,7 @@ macro_rules! print_as_value {
 print_as_value!(Set, Seq, Record, Function, Lazy);
 
 fn write_value(value: &Value, out: &mut dyn Write) -> fmt::Result {
+    // A stack replaces recursion, because values can be nested deeply.
     let mut rest = vec![Piece::Value(value)];
     while let Some(piece) = rest.pop() {
         match piece {
@@ -57,17 +58,15 @@ fn write_value(value: &Value, out: &mut dyn Write) -> fmt::Result {
             Piece::Value(value) => {
                 let start = rest.len();
                 compound(value, &mut rest);
-                if let Some(added) = rest.get_mut(start..) {
-                    added.reverse();
-                }
+                // The first piece must be on top of the stack.
+                rest[start..].reverse();
             }
         }
     }
     Ok(())
 }
 
-/// Writes a TLA+ string with the escapes `\"`, `\\`, `\t`, `
-/// `, `\f` and `\r`.
+/// Writes a TLA+ string with its quotes and escapes.
 fn write_string(text: &str, out: &mut dyn Write) -> fmt::Result {
     out.write_char('"')?;
     for character in text.chars() {
@@ -115,7 +114,9 @@ fn compound<'a>(value: &'a Value, out: &mut Vec<Piece<'a>>) {
             out.push(Piece::Text(")"));
         }
         Value::Lazy(lazy) => lazy.pieces(out),
-        Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => {}
+        Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => {
+            unreachable!("`write_value` prints values without parts")
+        }
     }
 }
 
@@ -129,16 +130,16 @@ pub(super) fn listed<'a>(
 ) {
     out.push(Piece::Text(open));
     for (at, item) in items.iter().enumerate() {
-        out.extend([
-            Piece::Text(if at == 0 { "" } else { between }),
-            Piece::Value(item),
-        ]);
+        if at > 0 {
+            out.push(Piece::Text(between));
+        }
+        out.push(Piece::Value(item));
     }
     out.push(Piece::Text(close));
 }
 
 /// The length of a value in an error message, in bytes.
-const BRIEF: usize = 200;
+const MAX_BYTES_IN_MESSAGE: usize = 200;
 
 /// Prints a value and cuts the text after about `limit` bytes. Created by [`Value::brief`].
 #[derive(Clone, Copy, Debug)]
@@ -148,46 +149,50 @@ pub struct Brief<'a> {
 }
 
 impl Value {
-    /// Returns an object that prints the value in TLA+ notation and cuts the text after about `limit` bytes. Printing
-    /// is fast even for huge values.
+    /// Returns an object that prints the value in TLA+ notation and cuts the text after about
+    /// `limit` bytes. Printing is fast even for huge values.
     pub fn brief(&self, limit: usize) -> Brief<'_> {
         Brief { value: self, limit }
     }
 
-    /// Returns the value in TLA+ notation, or `None` if the text would be longer than about `limit` bytes. Parts that a
-    /// value shares are printed each time, so the text of a small value can be huge.
+    /// Returns the value in TLA+ notation, or `None` if the text would be longer than about `limit`
+    /// bytes. Parts that a value shares are printed each time, so the text of a small value can be
+    /// huge.
     pub fn text_within(&self, limit: usize) -> Option<String> {
-        let mut short = Short {
+        let mut short = LimitedWriter {
             text: String::new(),
             limit,
         };
-        write_value(self, &mut short).ok().map(|()| short.text)
+        write_value(self, &mut short).ok()?;
+        Some(short.text)
     }
 
-    /// Like [`Value::brief`], with a limit for error messages.
+    /// Calls [`Value::brief`] with the limit for error messages.
     pub(super) fn short(&self) -> Brief<'_> {
-        self.brief(BRIEF)
+        self.brief(MAX_BYTES_IN_MESSAGE)
     }
 }
 
 impl fmt::Display for Brief<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut short = Short {
+        let mut short = LimitedWriter {
             text: String::new(),
             limit: self.limit,
         };
         let cut = write_value(self.value, &mut short).is_err();
+
         f.write_str(&short.text)?;
         if cut { f.write_str("...") } else { Ok(()) }
     }
 }
 
-struct Short {
+/// A writer that fails at its limit, which stops the printing.
+struct LimitedWriter {
     text: String,
     limit: usize,
 }
 
-impl Write for Short {
+impl Write for LimitedWriter {
     fn write_str(&mut self, text: &str) -> fmt::Result {
         for character in text.chars() {
             if self.text.len() >= self.limit {

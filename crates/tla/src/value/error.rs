@@ -4,6 +4,11 @@ use std::fmt;
 
 use super::Value;
 
+/// Prints a value after its kind, as in `an integer 1`.
+fn with_kind(value: &Value) -> String {
+    format!("{} {}", value.kind(), value.short())
+}
+
 /// Two values for which TLA+ does not define whether they are equal, such as 1 and "a".
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Incomparable {
@@ -13,10 +18,9 @@ pub struct Incomparable {
 
 impl Incomparable {
     pub(super) fn new(left: &Value, right: &Value) -> Incomparable {
-        let show = |value: &Value| format!("{} {}", value.kind(), value.short());
         Incomparable {
-            left: show(left),
-            right: show(right),
+            left: with_kind(left),
+            right: with_kind(right),
         }
     }
 }
@@ -28,6 +32,28 @@ impl fmt::Display for Incomparable {
 }
 
 impl std::error::Error for Incomparable {}
+
+/// A value that does not map a set of model values onto the same set.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NotAPermutation(String);
+
+impl NotAPermutation {
+    pub(super) fn new(value: &Value) -> NotAPermutation {
+        NotAPermutation(value.short().to_string())
+    }
+}
+
+impl fmt::Display for NotAPermutation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "expected a permutation of model values, found {}",
+            self.0
+        )
+    }
+}
+
+impl std::error::Error for NotAPermutation {}
 
 /// An error of an operation on sets. Messages show sets in TLA+ notation and cut long ones.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,7 +98,7 @@ pub enum SetError {
 impl SetError {
     pub(super) fn not_a_set(value: &Value) -> SetError {
         SetError::NotASet {
-            value: format!("{} {}", value.kind(), value.short()),
+            value: with_kind(value),
         }
     }
 
@@ -98,7 +124,7 @@ impl SetError {
 
     pub(super) fn wrong_kind(value: &Value, set: &Value) -> SetError {
         SetError::WrongKind {
-            value: format!("{} {}", value.kind(), value.short()),
+            value: with_kind(value),
             set: set.short().to_string(),
         }
     }
@@ -133,7 +159,8 @@ impl fmt::Display for SetError {
             SetError::TooLarge { set, size, limit } => {
                 write!(
                     f,
-                    "the set {set} has up to {size} elements, too many to enumerate; {limit} are allowed"
+                    "the set {set} has up to {size} elements, too many to enumerate; {limit} are \
+                     allowed"
                 )
             }
             SetError::WrongKind { value, set } => {

@@ -1,14 +1,16 @@
-//! Fingerprints: 64-bit hashes of values that can be updated without hashing the unchanged parts again.
+//! Fingerprints: 64-bit hashes of values that can be updated without hashing the unchanged parts
+//! again.
 //!
-//! The fingerprint of a compound value is a constant for its kind plus one term for each part, with wrapping addition.
-//! The terms are `element(e)` for sets, `entry(key, value)` for functions and records, and `at(position, value)` for
-//! sequences. To replace a part, subtract its old term and add the new one.
+//! The fingerprint of a compound value is a constant for its kind plus one term for each part, with
+//! wrapping addition. The terms are `element(e)` for sets, `entry(key, value)` for functions and
+//! records, and `at(position, value)` for sequences. To replace a part, subtract its old term and
+//! add the new one.
 //!
-//! Each term is mixed with the finaliser of SplitMix64, so that sums of similar parts do not cancel each other out.
-//! Strings are hashed with XXH3. The result is the same on every machine.
+//! Each term is mixed with the finaliser of SplitMix64, so that sums of similar parts do not cancel
+//! each other out. Strings are hashed with XXH3. The result is the same on every machine.
 
-/// The version of the fingerprint algorithm. It must change whenever [`Value::fingerprint`](super::Value::fingerprint)
-/// returns other results.
+/// The version of the fingerprint algorithm. It must change whenever
+/// [`Value::fingerprint`](super::Value::fingerprint) returns other results.
 pub const FINGERPRINT_VERSION: u32 = 1;
 
 // Distinct odd constants with mixed bits (fractional parts of square roots of primes).
@@ -56,6 +58,12 @@ pub(crate) const fn of_string(hash: u64) -> u64 {
 #[inline]
 pub(crate) const fn of_model(hash: u64) -> u64 {
     hash ^ MODEL
+}
+
+/// Returns a fingerprint in which the term `new` replaces the term `old`.
+#[inline]
+pub(super) const fn replace(sum: u64, old: u64, new: u64) -> u64 {
+    sum.wrapping_sub(old).wrapping_add(new)
 }
 
 /// Returns the term for an element of a set.

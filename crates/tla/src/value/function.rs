@@ -1,12 +1,11 @@
 //! Functions, and the operations that functions, sequences and records share.
 
 use std::cell::Cell;
-use std::cmp::Ordering;
 use std::mem;
 use std::rc::Rc;
 
 use super::block::{Block, Head};
-use super::{Record, Seq, Set, Shape, Symbol, Value, fingerprint};
+use super::{Record, Seq, Set, Shape, Value, fingerprint};
 
 impl Head for Set {
     fn release(&mut self, out: &mut Vec<Value>) {
@@ -14,21 +13,23 @@ impl Head for Set {
     }
 }
 
-/// A function whose domain is not empty, not `1..n` and not a set of strings. Other functions are a [`Seq`] or a
-/// [`Record`].
+/// A function whose domain is not empty, not `1..n` and not a set of strings. Other functions are a
+/// [`Seq`] or a [`Record`].
 #[derive(Clone)]
 pub struct Function(Block<Set>);
 
 impl Function {
     /// Builds a function. The domain must not be that of a sequence or a record.
     fn new(domain: Set, values: Vec<Value>) -> Function {
-        let terms = domain
-            .iter()
-            .zip(&values)
-            .map(|(key, value)| term(key, value));
-        let hash = terms.fold(fingerprint::FUNCTION, u64::wrapping_add);
-        let above = domain.block().depth();
-        Function(Block::new(domain, hash, above, values))
+        assert_eq!(domain.len(), values.len(), "one value for each argument");
+
+        let mut hash = fingerprint::FUNCTION;
+        for (key, value) in domain.iter().zip(&values) {
+            hash = hash.wrapping_add(term(key, value));
+        }
+
+        let head_depth = domain.block().depth();
+        Function(Block::new(domain, hash, head_depth, values))
     }
 
     /// Returns the domain.
@@ -54,7 +55,8 @@ impl Function {
         self.values().len()
     }
 
-    /// Checks whether the domain is empty. This is always false, because the empty function is a [`Seq`].
+    /// Checks whether the domain is empty. This is always false, because the empty function is a
+    /// [`Seq`].
     pub fn is_empty(&self) -> bool {
         self.values().is_empty()
     }
@@ -62,26 +64,28 @@ impl Function {
     /// Returns the value for an argument.
     #[inline]
     pub fn get(&self, key: &Value) -> Option<&Value> {
-        self.values().get(self.domain().position(key)?)
+        Some(&self.values()[self.domain().position(key)?])
     }
 
-    /// Returns the value for an argument, like [`Function::get`]. `hint` is the likely position of `key` in the domain
-    /// and is updated after each search.
+    /// Returns the value for an argument, like [`Function::get`]. `hint` is the likely position of
+    /// `key` in the domain and is updated after each search.
     #[inline]
     pub fn get_near(&self, key: &Value, hint: &Cell<usize>) -> Option<&Value> {
+        // The hint can come from a function with a larger domain.
         let near = self.domain().as_slice().get(hint.get());
         if let (Some(Value::Model(found)), Value::Model(wanted)) = (near, key)
             && found.same(wanted)
         {
-            return self.values().get(hint.get());
+            return Some(&self.values()[hint.get()]);
         }
+
         let position = self.domain().position(key)?;
         hint.set(position);
-        self.values().get(position)
+        Some(&self.values()[position])
     }
 
-    /// Checks whether both functions share their storage. This is faster than `==`, but may be false for equal
-    /// functions.
+    /// Checks whether both functions share their storage. This is faster than `==`, but may be
+    /// false for equal functions.
     #[inline]
     pub fn same(&self, other: &Function) -> bool {
         self.0.same(&other.0)
@@ -96,24 +100,23 @@ impl Function {
         }
     }
 
-    /// Replaces the value at a position of the domain. Returns the function unchanged if there is no such position.
+    /// Replaces the value at a position of the domain.
+    ///
+    /// # Panics
+    /// If there is no such position.
     #[must_use]
     pub fn with_at(&self, position: usize, value: Value) -> Function {
-        let (Some(old), Some(key)) = (
-            self.values().get(position),
-            self.domain().as_slice().get(position),
-        ) else {
-            return self.clone();
-        };
+        let old = &self.values()[position];
         if *old == value {
             return self.clone();
         }
-        let key = key.fingerprint();
-        let (out, in_) = (
+
+        let key = self.domain().as_slice()[position].fingerprint();
+        let hash = fingerprint::replace(
+            self.0.hash(),
             fingerprint::entry(key, old.fingerprint()),
             fingerprint::entry(key, value.fingerprint()),
         );
-        let hash = self.0.hash().wrapping_sub(out).wrapping_add(in_);
         Function(self.0.replaced(hash, position, value))
     }
 
@@ -123,20 +126,20 @@ impl Function {
             return Value::Function(self.clone());
         };
         let domain = self.domain().inserted(index, key.clone());
+
+        // The new argument can fill the last gap in `1..n`.
         if is_interval_from_one(&domain) {
             let mut values = self.values().to_vec();
-            values.insert(index.min(values.len()), value.clone());
+            values.insert(index, value.clone());
             return Value::Seq(Seq::new(values));
         }
+
         let hash = self.0.hash().wrapping_add(term(key, value));
-        let above = domain.block().depth();
-        Value::Function(Function(self.0.inserted(
-            domain,
-            hash,
-            above,
-            index,
-            value.clone(),
-        )))
+        let head_depth = domain.block().depth();
+        let block = self
+            .0
+            .inserted(domain, hash, head_depth, index, value.clone());
+        Value::Function(Function(block))
     }
 
     #[inline]
@@ -154,8 +157,8 @@ fn term(key: &Value, value: &Value) -> u64 {
     fingerprint::entry(key.fingerprint(), value.fingerprint())
 }
 
-/// The representation of all functions over one domain. Compute the form once to build many functions over the same
-/// domain.
+/// The representation of all functions over one domain. Compute the form once to build many
+/// functions over the same domain.
 #[derive(Clone)]
 pub enum Form {
     /// The domain is `1..n`, or empty.
@@ -172,15 +175,21 @@ impl Form {
         match (domain.as_slice().first(), domain.as_slice().last()) {
             (None, _) => Form::Seq,
             _ if is_interval_from_one(domain) => Form::Seq,
-            // Sets are sorted by kind first. If the first and the last element are strings, all elements are.
+            // Sets are sorted by kind first. If the first and the last element are strings, all
+            // elements are.
             (Some(Value::Str(_)), Some(Value::Str(_))) => {
-                Form::Record(Shape::new(domain.iter().filter_map(text).collect()))
+                let names = domain.iter().map(|key| match key {
+                    Value::Str(name) => name.clone(),
+                    _ => unreachable!("sets are sorted by kind"),
+                });
+                Form::Record(Shape::new(names.collect()))
             }
             _ => Form::Function(domain.clone()),
         }
     }
 
-    /// Builds the function with these values, one for each element of the domain, in the order of the domain.
+    /// Builds the function with these values, one for each element of the domain, in the order of
+    /// the domain.
     pub fn build(&self, values: Vec<Value>) -> Value {
         match self {
             Form::Seq => Value::Seq(Seq::new(values)),
@@ -192,41 +201,35 @@ impl Form {
 
 /// Checks whether the domain is `1..n` with `n > 0`.
 fn is_interval_from_one(domain: &Set) -> bool {
-    // Sets are sorted by kind first. If the first and the last element are integers, all elements are.
+    // Sets are sorted by kind first. If the first and the last element are integers, all elements
+    // are.
     match (domain.as_slice().first(), domain.as_slice().last()) {
         (Some(Value::Int(1)), Some(Value::Int(last))) => usize::try_from(*last) == Ok(domain.len()),
         _ => false,
     }
 }
 
-fn text(value: &Value) -> Option<Symbol> {
-    if let Value::Str(symbol) = value {
-        Some(symbol.clone())
-    } else {
-        None
-    }
-}
-
 impl Value {
-    /// Builds the function with these values, one for each element of the domain, in the order of the domain.
+    /// Builds the function with these values, one for each element of the domain, in the order of
+    /// the domain.
     ///
-    /// The result is a sequence if the domain is `1..n` or empty, a record if the domain is a set of strings, and
-    /// otherwise a [`Function`].
+    /// The result is a sequence if the domain is `1..n` or empty, a record if the domain is a set
+    /// of strings, and otherwise a [`Function`].
     pub fn function(domain: Set, values: Vec<Value>) -> Value {
         debug_assert_eq!(
             domain.len(),
             values.len(),
             "one value for each element of the domain"
         );
+
         match Form::from_domain(&domain) {
             Form::Function(domain) => Value::Function(Function::new(domain, values)),
             form => form.build(values),
         }
     }
-}
 
-impl Value {
-    /// Returns the value for an argument. Returns `None` if `key` is not in the domain or this value is not a function.
+    /// Returns the value for an argument. Returns `None` if `key` is not in the domain or this
+    /// value is not a function.
     #[inline]
     pub fn apply(&self, key: &Value) -> Option<&Value> {
         match (self, key) {
@@ -242,10 +245,14 @@ impl Value {
         matches!(self, Value::Function(_) | Value::Seq(_) | Value::Record(_))
     }
 
-    /// Returns `key \in DOMAIN self` without building the domain. Returns `None` if this value is not a function.
+    /// Returns `key \in DOMAIN self` without building the domain. Returns `None` if this value is
+    /// not a function.
     #[inline]
     pub fn in_domain(&self, key: &Value) -> Option<bool> {
-        self.is_function().then(|| self.apply(key).is_some())
+        if !self.is_function() {
+            return None;
+        }
+        Some(self.apply(key).is_some())
     }
 
     /// Returns `DOMAIN self`, or `None` if this value is not a function.
@@ -277,6 +284,7 @@ impl Value {
             (Value::Record(record), Value::Str(name)) => {
                 Some(Value::Record(record.with(name, new)))
             }
+            // In TLA+, an update outside of the domain changes nothing.
             (Value::Seq(_) | Value::Record(_), _) => Some(self.clone()),
             _ => None,
         }
@@ -287,8 +295,8 @@ impl Value {
         Value::function(Set::from_sorted(vec![key]), vec![value])
     }
 
-    /// Returns `self @@ other`, or `None` if one of the values is not a function. `self` has priority where the domains
-    /// overlap.
+    /// Returns `self @@ other`, or `None` if one of the values is not a function. `self` has
+    /// priority where the domains overlap.
     pub fn merge(&self, other: &Value) -> Option<Value> {
         let (mine, theirs) = (self.range()?, other.range()?);
         if theirs.is_empty() {
@@ -297,6 +305,7 @@ impl Value {
         if mine.is_empty() {
             return Some(other.clone());
         }
+
         let domain = other.domain()?;
         if let (Value::Function(function), [key], [value]) = (self, domain.as_slice(), theirs) {
             return Some(function.with_entry(key, value));
@@ -304,8 +313,8 @@ impl Value {
         Some(merge_all(&self.domain()?, mine, &domain, theirs))
     }
 
-    /// Returns `self @@ (key :> value)` without building the function on the right. Returns `None` if this value is not
-    /// a function.
+    /// Returns `self @@ (key :> value)` without building the function on the right. Returns `None`
+    /// if this value is not a function.
     pub fn merge_entry(&self, key: &Value, value: &Value) -> Option<Value> {
         match self {
             Value::Function(function) => Some(function.with_entry(key, value)),
@@ -315,27 +324,28 @@ impl Value {
 }
 
 /// Merges two functions. The first has priority where the domains overlap.
-fn merge_all(domain: &Set, mut mine: &[Value], other: &Set, mut theirs: &[Value]) -> Value {
-    let (mut a, mut b) = (domain.as_slice(), other.as_slice());
-    let size = a.len() + b.len();
-    let (mut keys, mut values) = (Vec::with_capacity(size), Vec::with_capacity(size));
-    while let ([key, a_rest @ ..], [value, mine_rest @ ..]) = (a, mine) {
-        if let ([other, b_rest @ ..], [its, theirs_rest @ ..]) = (b, theirs) {
-            let order = key.cmp(other);
-            if order != Ordering::Less {
-                (b, theirs) = (b_rest, theirs_rest);
-            }
-            if order == Ordering::Greater {
-                keys.push(other.clone());
-                values.push(its.clone());
-                continue;
-            }
+fn merge_all(left_keys: &Set, left: &[Value], right_keys: &Set, right: &[Value]) -> Value {
+    let right_keys = right_keys.as_slice();
+    let mut keys = Vec::with_capacity(left.len() + right.len());
+    let mut values = Vec::with_capacity(left.len() + right.len());
+
+    // Both domains are sorted. `next` is the first entry on the right that is not merged yet.
+    let mut next = 0;
+    for (key, value) in left_keys.iter().zip(left) {
+        while next < right.len() && right_keys[next] < *key {
+            keys.push(right_keys[next].clone());
+            values.push(right[next].clone());
+            next += 1;
         }
+        if right_keys.get(next) == Some(key) {
+            next += 1;
+        }
+
         keys.push(key.clone());
         values.push(value.clone());
-        (a, mine) = (a_rest, mine_rest);
     }
-    keys.extend_from_slice(b);
-    values.extend_from_slice(theirs);
+
+    keys.extend_from_slice(&right_keys[next..]);
+    values.extend_from_slice(&right[next..]);
     Value::function(Set::from_sorted(keys), values)
 }

@@ -8,12 +8,13 @@
 //! assert_eq!(log.apply(&Value::Int(2)), Some(&Value::Int(2)));
 //! ```
 //!
-//! Each mathematical value has one representation. Equality, order, fingerprints and canonical bytes therefore agree.
-//! Compound values carry the fingerprint of their contents. Sets such as `Nat` are stored as their definition (see
-//! [`Lazy`]).
+//! Each mathematical value has one representation. Equality, order, fingerprints and canonical
+//! bytes therefore agree. Compound values carry the fingerprint of their contents. Sets such as
+//! `Nat` are stored as their definition (see [`Lazy`]).
 //!
-//! Values may be nested deeply. No operation on them uses recursion beyond 200 levels, so they cannot overflow the
-//! stack. Lazy sets that would be deeper are refused with [`SetError::TooDeep`].
+//! Values may be nested deeply. No operation on them uses recursion beyond 200 levels, so they
+//! cannot overflow the stack. Lazy sets that would be deeper are refused with
+//! [`SetError::TooDeep`].
 
 mod block;
 mod canonical;
@@ -33,7 +34,7 @@ mod symbol;
 mod tests;
 
 pub use canonical::{Interner, read_canonical};
-pub use error::{Incomparable, SetError};
+pub use error::{Incomparable, NotAPermutation, SetError};
 pub use fingerprint::FINGERPRINT_VERSION;
 pub use function::{Form, Function};
 pub use lazy::{Lazy, NORMAL_LIMIT};
@@ -45,9 +46,10 @@ pub use symbol::{Symbol, Symbols};
 
 /// A TLA+ value.
 ///
-/// Each mathematical value has exactly one variant. For example, a function with the domain `1..n` is always a [`Seq`],
-/// and the empty function is the empty sequence.
-#[repr(u64)] // With a tag of 8 bytes, a copy moves whole words. A smaller tag makes copies measurably slower.
+/// Each mathematical value has exactly one variant. For example, a function with the domain `1..n`
+/// is always a [`Seq`], and the empty function is the empty sequence.
+// With a tag of 8 bytes, a copy moves whole words. A smaller tag makes copies measurably slower.
+#[repr(u64)]
 pub enum Value {
     /// `TRUE` or `FALSE`.
     Bool(bool),
@@ -70,8 +72,8 @@ pub enum Value {
 }
 
 impl Clone for Value {
-    // This is faster than the derived implementation: integers and booleans are copied without a jump table, and one
-    // piece of code increments all reference counts.
+    // This is faster than the derived implementation: integers and booleans are copied without a
+    // jump table, and one piece of code increments all reference counts.
     #[inline]
     fn clone(&self) -> Value {
         match self {
@@ -98,12 +100,14 @@ impl Value {
         }
     }
 
-    /// Creates a string without a [`Symbols`] table. Strings from the same table are faster to compare.
+    /// Creates a string without a [`Symbols`] table. Strings from the same table are faster to
+    /// compare.
     pub fn string(text: &str) -> Value {
         Value::Str(Symbol::new(text))
     }
 
-    /// Creates a model value without a [`Symbols`] table. Model values from the same table are faster to compare.
+    /// Creates a model value without a [`Symbols`] table. Model values from the same table are
+    /// faster to compare.
     pub fn model(text: &str) -> Value {
         Value::Model(Symbol::new(text))
     }
@@ -118,8 +122,8 @@ impl Value {
         Value::Seq(Seq::new(elements))
     }
 
-    /// Creates a record. If a name occurs twice, the first field counts. Without fields, the result is the empty
-    /// sequence.
+    /// Creates a record. If a name occurs twice, the first field counts. Without fields, the result
+    /// is the empty sequence.
     pub fn record(fields: Vec<(Symbol, Value)>) -> Value {
         if fields.is_empty() {
             Value::seq(Vec::new())
@@ -150,8 +154,8 @@ impl Value {
         }
     }
 
-    /// Returns the number of direct parts, or the length of a string in bytes. The cost of copying the value grows with
-    /// this number.
+    /// Returns the number of direct parts, or the length of a string in bytes. The cost of copying
+    /// the value grows with this number.
     #[inline]
     pub fn parts_count(&self) -> usize {
         match self {
@@ -164,8 +168,8 @@ impl Value {
         }
     }
 
-    /// Returns the nesting depth. Values without parts have depth 0. After an update, the depth may be larger than
-    /// necessary.
+    /// Returns the nesting depth. Values without parts have depth 0. After an update, the depth may
+    /// be larger than necessary.
     pub fn depth(&self) -> u32 {
         match self {
             Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => 0,
@@ -177,9 +181,9 @@ impl Value {
         }
     }
 
-    /// Returns a 64-bit hash that is the same in every process and on every machine (see [`FINGERPRINT_VERSION`]).
-    /// Compound values store their fingerprint, so this takes constant time. A lazy set with at most [`NORMAL_LIMIT`]
-    /// elements is enumerated once.
+    /// Returns a 64-bit hash that is the same in every process and on every machine (see
+    /// [`FINGERPRINT_VERSION`]). Compound values store their fingerprint, so this takes constant
+    /// time. A lazy set with at most [`NORMAL_LIMIT`] elements is enumerated once.
     #[inline]
     pub fn fingerprint(&self) -> u64 {
         match self {

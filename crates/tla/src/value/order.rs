@@ -1,22 +1,25 @@
 //! Equality, order and hash of values.
 //!
-//! Values are ordered as in TLC. Model values come first, ordered by name. `FALSE` is less than `TRUE`. Integers are
-//! ordered by value and strings by their bytes. Sets are ordered by size, then by their elements. Functions, records
-//! and sequences are ordered by size, then by their pairs of argument and value. TLC does not compare values of
-//! different kinds. Here their order is: booleans, integers, strings, sets, functions.
+//! Values are ordered as in TLC. Model values come first, ordered by name. `FALSE` is less than
+//! `TRUE`. Integers are ordered by value and strings by their bytes. Sets are ordered by size, then
+//! by their elements. Functions, records and sequences are ordered by size, then by their pairs of
+//! argument and value. TLC does not compare values of different kinds. Here their order is:
+//! booleans, integers, strings, sets, functions.
 //!
-//! A lazy set with at most [`NORMAL_LIMIT`](super::NORMAL_LIMIT) elements is compared by its elements. Larger and
-//! infinite sets come after all other sets, and are equal only if they have the same definition.
+//! A lazy set with at most [`NORMAL_LIMIT`](super::NORMAL_LIMIT) elements is compared by its
+//! elements. Larger and infinite sets come after all other sets, and are equal only if they have
+//! the same definition.
 
 use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
-use super::block::{Block, DEEP, Head};
+use super::block::{Block, Head, MAX_RECURSION};
+use super::lazy::Size;
 use super::{Incomparable, Lazy, Set, Symbol, Value};
 
-/// The kinds of values. TLC compares only values of the same kind, except that model values can be compared with all
-/// others.
+/// The kinds of values. TLC compares only values of the same kind, except that model values can be
+/// compared with all others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Class {
     Model,
@@ -49,15 +52,15 @@ impl Value {
         }
     }
 
-    /// Returns the form in which a set is compared, or `None` if this value is not a set.
-    pub(super) fn normal(&self) -> Option<Normal<'_>> {
+    /// Returns the form in which this value, which must be a set, is compared.
+    fn normal(&self) -> Normal<'_> {
         match self {
-            Value::Set(set) => Some(Normal::Elements(set)),
-            Value::Lazy(lazy) => Some(
-                lazy.elements()
-                    .map_or(Normal::Opaque(lazy), Normal::Elements),
-            ),
-            _ => None,
+            Value::Set(set) => Normal::Elements(set),
+            Value::Lazy(lazy) => match lazy.elements() {
+                Some(set) => Normal::Elements(set),
+                None => Normal::Opaque(lazy),
+            },
+            _ => unreachable!("{} is not a set", self.kind()),
         }
     }
 }
@@ -101,12 +104,15 @@ fn equal<H: Head>(a: &Block<H>, b: &Block<H>, heads: impl Fn(&H, &H) -> bool) ->
 
 /// Compares the parts of two values with the same fingerprint. The values are almost always equal.
 fn equal_parts<H: Head>(a: &Block<H>, b: &Block<H>, heads: impl Fn(&H, &H) -> bool) -> bool {
-    if a.depth().min(b.depth()) <= DEEP {
-        return heads(a.head(), b.head()) && a.items() == b.items();
+    if !heads(a.head(), b.head()) {
+        return false;
     }
-    heads(a.head(), b.head())
-        && a.items().len() == b.items().len()
-        && equal_deep(a.items(), b.items())
+
+    if a.depth().min(b.depth()) <= MAX_RECURSION {
+        a.items() == b.items()
+    } else {
+        a.items().len() == b.items().len() && equal_deep(a.items(), b.items())
+    }
 }
 
 /// Compares deeply nested values with an explicit stack instead of recursion.
@@ -114,16 +120,19 @@ fn equal_parts<H: Head>(a: &Block<H>, b: &Block<H>, heads: impl Fn(&H, &H) -> bo
 fn equal_deep(a: &[Value], b: &[Value]) -> bool {
     let mut rest: Vec<(&Value, &Value)> = a.iter().zip(b).collect();
     while let Some((a, b)) = rest.pop() {
-        if a.depth().min(b.depth()) <= DEEP {
+        if a.depth().min(b.depth()) <= MAX_RECURSION {
             if a != b {
                 return false;
             }
             continue;
         }
+
         if a.fingerprint() != b.fingerprint() || a.class() != b.class() {
             return false;
         }
-        let ((a_keys, a_parts), (b_keys, b_parts)) = (a.parts(), b.parts());
+
+        let (a_keys, a_parts) = a.parts();
+        let (b_keys, b_parts) = b.parts();
         if a_keys.len() != b_keys.len() || a_parts.len() != b_parts.len() {
             return false;
         }
@@ -134,13 +143,17 @@ fn equal_deep(a: &[Value], b: &[Value]) -> bool {
 }
 
 fn equal_sets(a: &Value, b: &Value) -> bool {
-    match (a, b) {
-        (Value::Lazy(a), Value::Lazy(b)) if a.same(b) => true,
-        _ => match (a.normal(), b.normal()) {
-            (Some(Normal::Elements(a)), Some(Normal::Elements(b))) => a == b,
-            (Some(Normal::Opaque(a)), Some(Normal::Opaque(b))) => a.compare(b) == Ordering::Equal,
-            _ => false,
-        },
+    // This case needs no enumeration.
+    if let (Value::Lazy(a), Value::Lazy(b)) = (a, b)
+        && a.same(b)
+    {
+        return true;
+    }
+
+    match (a.normal(), b.normal()) {
+        (Normal::Elements(a), Normal::Elements(b)) => a == b,
+        (Normal::Opaque(a), Normal::Opaque(b)) => a.compare(b).is_eq(),
+        _ => false,
     }
 }
 
@@ -195,55 +208,50 @@ fn compare<'a>(mut a: &'a Value, mut b: &'a Value) -> Ordering {
     }
 }
 
-pub(super) fn difference<'a>(a: &'a Value, b: &'a Value) -> Difference<'a> {
-    Difference::Decided(match (a, b) {
-        (Value::Bool(a), Value::Bool(b)) => a.cmp(b),
-        (Value::Int(a), Value::Int(b)) => a.cmp(b),
-        (Value::Str(a), Value::Str(b)) | (Value::Model(a), Value::Model(b)) => a.cmp(b),
-        (Value::Set(a), Value::Set(b)) => return first_difference(a.as_slice(), b.as_slice()),
-        (Value::Seq(a), Value::Seq(b)) => return first_difference(a.as_slice(), b.as_slice()),
-        (Value::Record(x), Value::Record(y)) if Rc::ptr_eq(x.shape(), y.shape()) => {
-            return first_difference(x.values(), y.values());
-        }
-        (Value::Function(x), Value::Function(y)) if x.domain().same(y.domain()) => {
-            return first_difference(x.values(), y.values());
-        }
-        _ => match (a.class(), b.class()) {
-            (Class::Set, Class::Set) => return set_difference(a, b),
-            (Class::Function, Class::Function) => {
-                return first_differing_pair(a.parts(), b.parts());
-            }
-            (first, second) => first.cmp(&second),
-        },
-    })
-}
+fn difference<'a>(a: &'a Value, b: &'a Value) -> Difference<'a> {
+    use Difference::Decided;
 
-fn order_or<'a>(order: Ordering, then: impl FnOnce() -> Difference<'a>) -> Difference<'a> {
-    if order == Ordering::Equal {
-        then()
-    } else {
-        Difference::Decided(order)
+    match (a, b) {
+        (Value::Bool(a), Value::Bool(b)) => Decided(a.cmp(b)),
+        (Value::Int(a), Value::Int(b)) => Decided(a.cmp(b)),
+        (Value::Str(a), Value::Str(b)) | (Value::Model(a), Value::Model(b)) => Decided(a.cmp(b)),
+        (Value::Set(a), Value::Set(b)) => first_difference(a.as_slice(), b.as_slice()),
+        (Value::Seq(a), Value::Seq(b)) => first_difference(a.as_slice(), b.as_slice()),
+
+        // If the domain is shared, only the values can differ.
+        (Value::Record(a), Value::Record(b)) if Rc::ptr_eq(a.shape(), b.shape()) => {
+            first_difference(a.values(), b.values())
+        }
+        (Value::Function(a), Value::Function(b)) if a.domain().same(b.domain()) => {
+            first_difference(a.values(), b.values())
+        }
+
+        _ => match (a.class(), b.class()) {
+            (Class::Set, Class::Set) => set_difference(a, b),
+            (Class::Function, Class::Function) => first_differing_pair(a.parts(), b.parts()),
+            (first, second) => Decided(first.cmp(&second)),
+        },
     }
 }
 
 /// Compares two lists of parts by length, then by the first parts that differ.
 fn first_difference<'a>(a: &'a [Value], b: &'a [Value]) -> Difference<'a> {
-    order_or(a.len().cmp(&b.len()), || {
-        let differing = a.iter().zip(b).find(|(a, b)| a != b);
-        differing.map_or(Difference::Decided(Ordering::Equal), |(a, b)| {
-            Difference::At(a, b)
-        })
-    })
+    if a.len() != b.len() {
+        return Difference::Decided(a.len().cmp(&b.len()));
+    }
+
+    match a.iter().zip(b).find(|(a, b)| a != b) {
+        Some((a, b)) => Difference::At(a, b),
+        None => Difference::Decided(Ordering::Equal),
+    }
 }
 
 fn set_difference<'a>(a: &'a Value, b: &'a Value) -> Difference<'a> {
     match (a.normal(), b.normal()) {
-        (Some(Normal::Elements(a)), Some(Normal::Elements(b))) => {
-            first_difference(a.as_slice(), b.as_slice())
-        }
-        (Some(Normal::Opaque(a)), Some(Normal::Opaque(b))) => Difference::Decided(a.compare(b)),
-        (Some(Normal::Opaque(_)), _) => Difference::Decided(Ordering::Greater),
-        _ => Difference::Decided(Ordering::Less),
+        (Normal::Elements(a), Normal::Elements(b)) => first_difference(a.as_slice(), b.as_slice()),
+        (Normal::Opaque(a), Normal::Opaque(b)) => Difference::Decided(a.compare(b)),
+        (Normal::Opaque(_), Normal::Elements(_)) => Difference::Decided(Ordering::Greater),
+        (Normal::Elements(_), Normal::Opaque(_)) => Difference::Decided(Ordering::Less),
     }
 }
 
@@ -255,14 +263,17 @@ fn first_differing_pair<'a>((a_keys, a): Parts<'a>, (b_keys, b): Parts<'a>) -> D
     if a.len() != b.len() {
         return Difference::Decided(a.len().cmp(&b.len()));
     }
+
     for (at, (first, second)) in a.iter().zip(b).enumerate() {
-        let index = || Value::Int(i64::try_from(at).unwrap_or(i64::MAX).saturating_add(1));
+        // A sequence stores no keys. Its key is the index.
+        let index = || Value::Int(at as i64 + 1);
         let order = match (a_keys.get(at), b_keys.get(at)) {
             (Some(a), Some(b)) if a != b => return Difference::At(a, b),
             (Some(a), None) => a.cmp(&index()),
             (None, Some(b)) => index().cmp(b),
             _ => Ordering::Equal,
         };
+
         if order != Ordering::Equal {
             return Difference::Decided(order);
         }
@@ -274,7 +285,8 @@ fn first_differing_pair<'a>((a_keys, a): Parts<'a>, (b_keys, b): Parts<'a>) -> D
 }
 
 impl Value {
-    /// Returns the domain and the values of a function, or nothing and the elements of a set or sequence.
+    /// Returns the domain and the values of a function, or nothing and the elements of a set or
+    /// sequence.
     pub(super) fn parts(&self) -> (&[Value], &[Value]) {
         match self {
             Value::Set(set) => (&[], set.as_slice()),
@@ -303,13 +315,14 @@ impl Hash for Set {
 impl Value {
     /// Returns whether `self = other`, or an error where TLA+ does not define the answer.
     ///
-    /// Sequences, records and functions can be compared with each other. A model value can be compared with every
-    /// value. A typed model value such as `S_1` can be compared only with model values of the same type and with
-    /// untyped ones. The first parts that differ decide whether two compound values can be compared.
+    /// Sequences, records and functions can be compared with each other. A model value can be
+    /// compared with every value. A typed model value such as `S_1` can be compared only with model
+    /// values of the same type and with untyped ones. The first parts that differ decide whether
+    /// two compound values can be compared.
     ///
     /// # Errors
-    /// If the values, or the parts that decide, are of different kinds. Also if both values are sets that are too large
-    /// to enumerate and have different definitions, unless their sizes show that they differ.
+    /// If the values, or the parts that decide, are of different kinds. Also if one of two sets
+    /// cannot be enumerated, unless their definitions or sizes show the answer.
     #[inline]
     pub fn try_eq(&self, other: &Value) -> Result<bool, Incomparable> {
         match (self, other) {
@@ -343,7 +356,7 @@ fn differ<'a>(mut a: &'a Value, mut b: &'a Value) -> Result<bool, Incomparable> 
     }
 }
 
-/// Like [`differ`], for two values of which at least one is a model value.
+/// Returns the result of [`differ`] if at least one of the values is a model value.
 fn differing_models(a: &Value, b: &Value) -> Result<bool, Incomparable> {
     let comparable = match (a, b) {
         (Value::Model(a), Value::Model(b)) => match (type_of(a), type_of(b)) {
@@ -351,8 +364,9 @@ fn differing_models(a: &Value, b: &Value) -> Result<bool, Incomparable> {
             _ => true,
         },
         (Value::Model(model), _) | (_, Value::Model(model)) => type_of(model).is_none(),
-        _ => true,
+        _ => unreachable!("one of the values is a model value"),
     };
+
     if comparable {
         Ok(false)
     } else {
@@ -360,8 +374,8 @@ fn differing_models(a: &Value, b: &Value) -> Result<bool, Incomparable> {
     }
 }
 
-/// Returns the type of a model value, which is the first letter of a name such as `S_1`. Other model values have no
-/// type.
+/// Returns the type of a model value, which is the first letter of a name such as `S_1`. Other
+/// model values have no type.
 fn type_of(model: &Symbol) -> Option<u8> {
     match model.as_str().as_bytes() {
         [letter, b'_', _, ..] => Some(*letter),
@@ -372,8 +386,13 @@ fn type_of(model: &Symbol) -> Option<u8> {
 /// Checks whether two sets with different definitions may still be equal.
 fn undecided(a: &Value, b: &Value) -> bool {
     match (a.normal(), b.normal()) {
-        (Some(Normal::Opaque(a)), Some(Normal::Opaque(b))) => a.may_equal(b),
-        _ => false,
+        (Normal::Elements(_), Normal::Elements(_)) => false,
+        (Normal::Opaque(a), Normal::Opaque(b)) => a.may_equal(b),
+        // A set that cannot be enumerated can still be small, as `Nat \ Nat` is.
+        (Normal::Opaque(lazy), Normal::Elements(set))
+        | (Normal::Elements(set), Normal::Opaque(lazy)) => {
+            lazy.size().may_equal(Size::Exactly(set.len() as u128))
+        }
     }
 }
 
@@ -388,6 +407,7 @@ mod tests {
             Value::function(keys(domain), vec![Value::Bool(true), Value::Bool(false)])
         };
         let numbers = Value::seq(vec![Value::Int(1), Value::Int(2)]);
+
         assert_eq!(flags([1, 3]).try_eq(&numbers), Ok(false));
         assert!(flags([1, 2]).try_eq(&numbers).is_err());
     }
@@ -399,6 +419,7 @@ mod tests {
         assert_eq!(model("C_1").try_eq(&model("C_1")), Ok(true));
         assert_eq!(model("C_1").try_eq(&model("none")), Ok(false));
         assert_eq!(model("none").try_eq(&Value::Int(1)), Ok(false));
+
         let error = model("C_1").try_eq(&model("S_1")).unwrap_err().to_string();
         assert_eq!(
             error,

@@ -1,9 +1,10 @@
 //! Permutations of model values, for symmetry reduction.
 
-use super::block::DEEP;
-use super::{Interner, Record, Set, Symbol, Value, read_canonical};
+use super::block::MAX_RECURSION;
+use super::{NotAPermutation, Record, Set, Symbol, Value};
 
-/// A permutation of model values, as `TLC!Permutations` returns them. Stores only the model values that change.
+/// A permutation of model values, as `TLC!Permutations` returns them. Stores only the model values
+/// that change.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Permutation {
     moves: Vec<(Symbol, Symbol)>,
@@ -15,27 +16,21 @@ impl Permutation {
     /// # Errors
     ///
     /// If the function does not map a set of model values onto the same set.
-    pub fn of(function: &Value) -> Result<Permutation, String> {
-        let wrong = || format!("expected a permutation of model values, found {function}");
-        let Value::Function(entries) = function else {
-            // The empty function is the permutation of the empty set.
-            return if *function == Value::seq(Vec::new()) {
-                Ok(Permutation { moves: Vec::new() })
-            } else {
-                Err(wrong())
-            };
+    pub fn of(function: &Value) -> Result<Permutation, NotAPermutation> {
+        let (Some(domain), Some(images)) = (function.domain(), function.range()) else {
+            return Err(NotAPermutation::new(function));
         };
-        if Set::new(entries.values().to_vec()) != *entries.domain() {
-            return Err(wrong());
+        if Set::new(images.to_vec()) != domain {
+            return Err(NotAPermutation::new(function));
         }
+
         let mut moves = Vec::new();
-        for entry in entries.entries() {
-            match entry {
-                (Value::Model(from), Value::Model(to)) if from != to => {
-                    moves.push((from.clone(), to.clone()))
-                }
-                (Value::Model(_), Value::Model(_)) => {}
-                _ => return Err(wrong()),
+        for entry in domain.iter().zip(images) {
+            let (Value::Model(from), Value::Model(to)) = entry else {
+                return Err(NotAPermutation::new(function));
+            };
+            if from != to {
+                moves.push((from.clone(), to.clone()));
             }
         }
         Ok(Permutation { moves })
@@ -48,72 +43,110 @@ impl Permutation {
 
     /// Returns the image of a model value.
     fn image<'p>(&'p self, symbol: &'p Symbol) -> &'p Symbol {
-        self.moves
-            .iter()
-            .find(|(from, _)| from == symbol)
-            .map_or(symbol, |(_, to)| to)
+        match self.moves.iter().find(|(from, _)| from == symbol) {
+            Some((_, to)) => to,
+            None => symbol,
+        }
     }
 
     /// Returns the permutation that applies `self` first and then `other`.
     pub fn then(&self, other: &Permutation) -> Permutation {
-        let mut all: Vec<&Symbol> = self
-            .moves
-            .iter()
-            .chain(&other.moves)
-            .map(|(from, _)| from)
-            .collect();
-        all.sort_unstable();
-        all.dedup();
-        let moves = all
-            .into_iter()
-            .map(|from| (from.clone(), other.image(self.image(from)).clone()));
-        Permutation {
-            moves: moves.filter(|(from, to)| from != to).collect(),
+        // The moves are sorted, so that equal permutations have equal lists.
+        let both = self.moves.iter().chain(&other.moves);
+        let mut moved: Vec<&Symbol> = both.map(|(from, _)| from).collect();
+        moved.sort_unstable();
+        moved.dedup();
+
+        let mut moves = Vec::new();
+        for from in moved {
+            let to = other.image(self.image(from));
+            if from != to {
+                moves.push((from.clone(), to.clone()));
+            }
         }
+        Permutation { moves }
     }
 
-    /// Replaces every model value in `value` by its image. Sets that cannot be enumerated stay the same.
+    /// Replaces every model value in `value` by its image. Sets that cannot be enumerated stay the
+    /// same.
     pub fn apply(&self, value: &Value) -> Value {
-        if value.depth() > DEEP {
+        if value.depth() > MAX_RECURSION {
             return self.apply_deep(value);
         }
-        let all = |values: &[Value]| {
-            values
-                .iter()
-                .map(|value| self.apply(value))
-                .collect::<Vec<Value>>()
-        };
+
         match value {
             Value::Bool(_) | Value::Int(_) | Value::Str(_) => value.clone(),
             Value::Model(symbol) => Value::Model(self.image(symbol).clone()),
-            Value::Set(set) => Value::set(all(set.as_slice())),
-            Value::Seq(seq) => Value::seq(all(seq.as_slice())),
+            Value::Set(set) => Value::set(self.apply_all(set.as_slice())),
+            Value::Seq(seq) => Value::seq(self.apply_all(seq.as_slice())),
             Value::Record(record) => {
-                Value::Record(Record::with_shape(record.shape(), all(record.values())))
+                let values = self.apply_all(record.values());
+                Value::Record(Record::with_shape(record.shape(), values))
             }
             Value::Function(function) => {
-                let mut entries: Vec<(Value, Value)> = function
+                let entries = function
                     .entries()
-                    .map(|(key, value)| (self.apply(key), self.apply(value)))
-                    .collect();
-                entries.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
-                let (keys, values) = entries.into_iter().unzip();
-                Value::function(Set::from_sorted(keys), values)
+                    .map(|(key, value)| (self.apply(key), self.apply(value)));
+                function_from(entries.collect())
             }
-            Value::Lazy(_) => value
-                .as_set()
-                .map_or_else(|_| value.clone(), |set| Value::set(all(set.as_slice()))),
+            Value::Lazy(lazy) => match lazy.elements() {
+                Some(set) => Value::set(self.apply_all(set.as_slice())),
+                None => value.clone(),
+            },
         }
     }
 
-    /// Serialises the value and reads it back with the new names, because the value is too deep for recursion.
+    fn apply_all(&self, values: &[Value]) -> Vec<Value> {
+        values.iter().map(|value| self.apply(value)).collect()
+    }
+
+    /// Permutes a value that is too deep for recursion.
     #[cold]
     fn apply_deep(&self, value: &Value) -> Value {
-        let mut bytes = Vec::new();
-        value.write_canonical(&mut bytes);
-        let mut interner = Interner::renaming(&self.moves);
-        read_canonical(&bytes, &mut interner).map_or_else(|| value.clone(), |(renamed, _)| renamed)
+        enum Task<'v> {
+            /// Pushes the image of the value.
+            Permute(&'v Value),
+            /// Replaces the images of the value's parts by the image of the value.
+            Build(&'v Value),
+        }
+
+        let mut tasks = vec![Task::Permute(value)];
+        let mut images = Vec::new();
+        while let Some(task) = tasks.pop() {
+            match task {
+                Task::Permute(value) if value.depth() <= MAX_RECURSION => {
+                    images.push(self.apply(value))
+                }
+                Task::Permute(value) => {
+                    let (keys, items) = value.parts();
+                    tasks.push(Task::Build(value));
+                    tasks.extend(keys.iter().chain(items).rev().map(Task::Permute));
+                }
+                Task::Build(value) => {
+                    let (keys, items) = value.parts();
+                    let items = images.split_off(images.len() - items.len());
+                    let keys = images.split_off(images.len() - keys.len());
+
+                    images.push(match value {
+                        Value::Set(_) => Value::set(items),
+                        Value::Seq(_) => Value::seq(items),
+                        Value::Record(_) | Value::Function(_) => {
+                            function_from(keys.into_iter().zip(items).collect())
+                        }
+                        _ => unreachable!("no other value is so deep"),
+                    });
+                }
+            }
+        }
+        images.pop().expect("the last task builds the whole value")
     }
+}
+
+/// Builds a function from pairs of argument and value in any order.
+fn function_from(mut entries: Vec<(Value, Value)>) -> Value {
+    entries.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
+    let (keys, values) = entries.into_iter().unzip();
+    Value::function(Set::from_sorted(keys), values)
 }
 
 #[cfg(test)]
@@ -133,20 +166,22 @@ mod tests {
     fn model_values_are_replaced_at_every_depth() {
         let value = |a: &str, b: &str| {
             let (a, b) = (Value::model(a), Value::model(b));
-            let keys = Set::new(vec![a.clone(), Value::model("c")]);
-            let at_a = usize::from(keys.as_slice()[0] != a);
-            let mut values = vec![Value::Int(2), Value::Int(2)];
-            values[at_a] = Value::Int(1);
+            let entries = vec![
+                (a.clone(), Value::Int(1)),
+                (Value::model("c"), Value::Int(2)),
+            ];
+
             Value::seq(vec![
                 Value::record(vec![
                     ("x".into(), b.clone()),
                     ("y".into(), Value::string("a")),
                 ]),
-                Value::function(keys, values),
+                function_from(entries),
                 Value::set(vec![a, Value::model("d")]),
                 b,
             ])
         };
+
         assert_eq!(swap().apply(&value("a", "b")), value("b", "a"));
         assert!(swap().then(&swap()).is_identity());
     }
@@ -156,6 +191,7 @@ mod tests {
         let nested =
             |name: &str| (0..5_000).fold(Value::model(name), |inner, _| Value::seq(vec![inner]));
         assert_eq!(swap().apply(&nested("a")), nested("b"));
+
         let mixed = |name: &str| {
             (0..500).fold(Value::model(name), |inner, _| {
                 Value::set(vec![inner, Value::model("c")])
@@ -165,14 +201,28 @@ mod tests {
     }
 
     #[test]
+    fn deep_functions_keep_each_value_with_its_argument() {
+        let nested = |first: &str, second: &str| {
+            let mut value = Value::Int(0);
+            for _ in 0..500 {
+                value = function_from(vec![
+                    (Value::model(first), value),
+                    (Value::model(second), Value::Int(1)),
+                ]);
+            }
+            value
+        };
+
+        assert_eq!(swap().apply(&nested("a", "b")), nested("b", "a"));
+    }
+
+    #[test]
     fn other_functions_are_refused() {
         let set = Set::new(vec![Value::model("a"), Value::model("b")]);
         let onto_one = Value::function(set, vec![Value::model("a"), Value::model("a")]);
-        assert!(
-            Permutation::of(&onto_one)
-                .unwrap_err()
-                .contains("expected a permutation of model values")
-        );
+        let error = Permutation::of(&onto_one).unwrap_err().to_string();
+        assert!(error.contains("expected a permutation of model values"));
+
         assert!(Permutation::of(&Value::Int(1)).is_err());
         assert!(Permutation::of(&Value::seq(vec![Value::Int(1)])).is_err());
     }

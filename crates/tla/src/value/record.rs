@@ -15,27 +15,26 @@ impl Head for Rc<Shape> {
 pub struct Record(Block<Rc<Shape>>);
 
 impl Record {
-    /// Builds a record from at least one field. If a name occurs twice, the first field counts. [`Value::record`] also
-    /// accepts an empty list.
-    pub fn new(fields: Vec<(Symbol, Value)>) -> Record {
-        let shape = Shape::new(fields.iter().map(|(name, _)| name.clone()).collect());
-        let values = shape.names().iter().filter_map(|name| {
-            let (_, value) = fields.iter().find(|(field, _)| field == name)?;
-            Some(value.clone())
-        });
-        Record::with_shape(&shape, values.collect())
+    /// Builds a record from at least one field. If a name occurs twice, the first field counts.
+    /// [`Value::record`] also accepts an empty list.
+    pub fn new(mut fields: Vec<(Symbol, Value)>) -> Record {
+        // The sort is stable, so the first field of each name remains.
+        fields.sort_by(|(a, _), (b, _)| a.cmp(b));
+        fields.dedup_by(|(a, _), (b, _)| a == b);
+
+        let (names, values) = fields.into_iter().unzip();
+        Record::with_shape(&Shape::new(names), values)
     }
 
     /// Builds a record with one value for each name of the shape, in the order of [`Shape::names`].
     #[inline]
     pub fn with_shape(shape: &Rc<Shape>, values: Vec<Value>) -> Record {
-        debug_assert_eq!(shape.len(), values.len(), "one value for each field");
-        let terms = shape
-            .hashes()
-            .iter()
-            .zip(&values)
-            .map(|(key, value)| fingerprint::entry(*key, value.fingerprint()));
-        let hash = terms.fold(fingerprint::RECORD, u64::wrapping_add);
+        assert_eq!(shape.len(), values.len(), "one value for each field");
+
+        let mut hash = fingerprint::RECORD;
+        for (key, value) in shape.hashes().iter().zip(&values) {
+            hash = hash.wrapping_add(fingerprint::entry(*key, value.fingerprint()));
+        }
         Record(Block::new(Rc::clone(shape), hash, 0, values))
     }
 
@@ -62,7 +61,8 @@ impl Record {
         self.values().len()
     }
 
-    /// Checks whether the record has no fields. This is always false, because the empty record is the empty sequence.
+    /// Checks whether the record has no fields. This is always false, because the empty record is
+    /// the empty sequence.
     pub fn is_empty(&self) -> bool {
         self.values().is_empty()
     }
@@ -70,16 +70,18 @@ impl Record {
     /// Returns the value of a field.
     #[inline]
     pub fn get(&self, name: &Symbol) -> Option<&Value> {
-        self.values().get(self.position(name)?)
+        Some(&self.values()[self.position(name)?])
     }
 
-    /// Returns the index of a field in [`Record::values`]. The index is the same for all records of this shape.
+    /// Returns the index of a field in [`Record::values`]. The index is the same for all records of
+    /// this shape.
     #[inline]
     pub fn position(&self, name: &Symbol) -> Option<usize> {
         self.shape().position(name)
     }
 
-    /// Checks whether both records share their storage. This is faster than `==`, but may be false for equal records.
+    /// Checks whether both records share their storage. This is faster than `==`, but may be false
+    /// for equal records.
     #[inline]
     pub fn same(&self, other: &Record) -> bool {
         self.0.same(&other.0)
@@ -94,23 +96,23 @@ impl Record {
         }
     }
 
-    /// Replaces the value at a position. Returns the record unchanged if there is no such position.
+    /// Replaces the value at a position.
+    ///
+    /// # Panics
+    /// If there is no such position.
     #[must_use]
     pub fn with_at(&self, position: usize, value: Value) -> Record {
-        let (Some(old), Some(key)) = (
-            self.values().get(position),
-            self.shape().hashes().get(position),
-        ) else {
-            return self.clone();
-        };
+        let old = &self.values()[position];
         if *old == value {
             return self.clone();
         }
-        let (out, in_) = (
-            fingerprint::entry(*key, old.fingerprint()),
-            fingerprint::entry(*key, value.fingerprint()),
+
+        let key = self.shape().hashes()[position];
+        let hash = fingerprint::replace(
+            self.0.hash(),
+            fingerprint::entry(key, old.fingerprint()),
+            fingerprint::entry(key, value.fingerprint()),
         );
-        let hash = self.0.hash().wrapping_sub(out).wrapping_add(in_);
         Record(self.0.replaced(hash, position, value))
     }
 
@@ -125,10 +127,10 @@ impl Record {
 }
 
 /// Up to this many fields, a linear search is faster than a binary search.
-const LINEAR: usize = 16;
+const MAX_LINEAR_SEARCH: usize = 16;
 
-/// The field names of a record, in ascending order. Records that one expression creates share their shape, which makes
-/// comparisons and field access fast.
+/// The field names of a record, in ascending order. Records that one expression creates share their
+/// shape, which makes comparisons and field access fast.
 #[derive(Debug)]
 pub struct Shape {
     names: Box<[Symbol]>,
@@ -142,6 +144,7 @@ impl Shape {
     pub fn new(mut names: Vec<Symbol>) -> Rc<Shape> {
         names.sort_unstable();
         names.dedup();
+
         let hashes = names
             .iter()
             .map(|name| fingerprint::of_string(name.hash()))
@@ -149,6 +152,7 @@ impl Shape {
         let domain = Set::from_sorted(names.iter().cloned().map(Value::Str).collect());
         let mut canonical = Vec::new();
         write_names(&names, &mut canonical);
+
         Rc::new(Shape {
             names: names.into_boxed_slice(),
             domain,
@@ -180,9 +184,11 @@ impl Shape {
     /// Returns the index of a name in [`Shape::names`].
     #[inline]
     pub fn position(&self, name: &Symbol) -> Option<usize> {
-        if self.names.len() > LINEAR {
+        if self.names.len() > MAX_LINEAR_SEARCH {
             return self.names.binary_search(name).ok();
         }
+
+        // Most names come from the same table, so a comparison of addresses finds them.
         let same = self.names.iter().position(|other| other.same(name));
         same.or_else(|| self.names.iter().position(|other| other == name))
     }

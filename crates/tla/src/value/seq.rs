@@ -10,7 +10,7 @@ pub struct Seq(Block<()>);
 impl Seq {
     /// Builds a sequence.
     pub fn new(elements: Vec<Value>) -> Seq {
-        let hash = sum(fingerprint::SEQ, 1, &elements);
+        let hash = add_terms(fingerprint::SEQ, 1, &elements);
         Seq(Block::new((), hash, 0, elements))
     }
 
@@ -37,8 +37,8 @@ impl Seq {
         self.as_slice().iter()
     }
 
-    /// Checks whether both sequences share their storage. This is faster than `==`, but may be false for equal
-    /// sequences.
+    /// Checks whether both sequences share their storage. This is faster than `==`, but may be
+    /// false for equal sequences.
     #[inline]
     pub fn same(&self, other: &Seq) -> bool {
         self.0.same(&other.0)
@@ -67,19 +67,22 @@ impl Seq {
         if self.is_empty() {
             return other.clone();
         }
+
         let mut items = Vec::with_capacity(self.len() + other.len());
         items.extend_from_slice(self.as_slice());
         items.extend_from_slice(other.as_slice());
-        let hash = sum(self.0.hash(), self.len() as u64 + 1, other.as_slice());
+
+        let hash = add_terms(self.0.hash(), self.len() as u64 + 1, other.as_slice());
         Seq(Block::new((), hash, 0, items))
     }
 
-    /// Returns `SubSeq(self, from, to)`, or `None` if `from..to` is not empty and contains a number that is not an
-    /// index.
+    /// Returns `SubSeq(self, from, to)`, or `None` if `from..to` is not empty and contains a number
+    /// that is not an index.
     pub fn sub_seq(&self, from: i64, to: i64) -> Option<Seq> {
         if from > to {
             return Some(Seq::new(Vec::new()));
         }
+
         let (first, last) = (offset(from)?, offset(to)?);
         if first == 0 && last + 1 == self.len() {
             return Some(self.clone());
@@ -94,7 +97,8 @@ impl Seq {
 
     /// Returns `Tail(self)`, or `None` if the sequence is empty.
     pub fn tail(&self) -> Option<Seq> {
-        Some(Seq::new(self.as_slice().split_first()?.1.to_vec()))
+        let (_, rest) = self.as_slice().split_first()?;
+        Some(Seq::new(rest.to_vec()))
     }
 
     /// Returns the domain `1..n`.
@@ -102,21 +106,19 @@ impl Seq {
         Set::interval(1, self.len() as i64)
     }
 
-    /// Replaces the element at an index, counted from 1. Returns the sequence unchanged if there is no such index.
+    /// Replaces the element at an index, counted from 1. Returns the sequence unchanged if there is
+    /// no such index.
     #[must_use]
     pub fn with(&self, index: i64, value: Value) -> Seq {
-        let Some((offset, old)) = offset(index).and_then(|at| Some((at, self.as_slice().get(at)?)))
-        else {
+        let Some(old) = self.get(index) else {
             return self.clone();
         };
         if *old == value {
             return self.clone();
         }
-        let hash = self
-            .0
-            .hash()
-            .wrapping_sub(term(offset, old))
-            .wrapping_add(term(offset, &value));
+
+        let offset = index as usize - 1;
+        let hash = fingerprint::replace(self.0.hash(), term(offset, old), term(offset, &value));
         Seq(self.0.replaced(hash, offset, value))
     }
 
@@ -143,8 +145,9 @@ fn term(offset: usize, value: &Value) -> u64 {
 }
 
 /// Adds elements to a fingerprint. The first element is at `position`.
-fn sum(start: u64, position: u64, items: &[Value]) -> u64 {
-    (position..).zip(items).fold(start, |sum, (at, item)| {
-        sum.wrapping_add(fingerprint::at(at, item.fingerprint()))
-    })
+fn add_terms(mut hash: u64, position: u64, items: &[Value]) -> u64 {
+    for (at, item) in (position..).zip(items) {
+        hash = hash.wrapping_add(fingerprint::at(at, item.fingerprint()));
+    }
+    hash
 }

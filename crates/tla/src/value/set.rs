@@ -8,7 +8,7 @@ use super::order::Class;
 use super::{Incomparable, SetError, Value, fingerprint};
 
 /// Up to this many elements, a linear search by fingerprint is faster than a binary search.
-const LINEAR: usize = 48;
+const MAX_LINEAR_SEARCH: usize = 48;
 
 /// A set that stores its elements in ascending order, without duplicates.
 #[derive(Clone)]
@@ -30,9 +30,8 @@ impl Set {
             elements.is_sorted_by(|a, b| a < b),
             "elements in strictly ascending order"
         );
-        let hash = elements
-            .iter()
-            .fold(fingerprint::SET, |sum, item| sum.wrapping_add(term(item)));
+
+        let hash = add_terms(fingerprint::SET, &elements);
         Set(Block::new((), hash, 0, elements))
     }
 
@@ -46,16 +45,14 @@ impl Set {
         Ok(set)
     }
 
-    /// Checks in constant time that all elements are of the same kind, apart from model values.
+    /// Checks that all elements are of the same kind, apart from model values.
     ///
     /// # Errors
     /// If there are two kinds. The error names one element of each.
     pub fn check_uniform(&self) -> Result<(), Incomparable> {
-        let items = self.as_slice();
-        match (
-            items.iter().find(|item| !matches!(item, Value::Model(_))),
-            items.last(),
-        ) {
+        // Sets are sorted by kind, with model values first. So two elements show the answer.
+        let first = self.iter().find(|item| !matches!(item, Value::Model(_)));
+        match (first, self.as_slice().last()) {
             (Some(first), Some(last)) if first.class() != last.class() => {
                 Err(Incomparable::new(first, last))
             }
@@ -96,7 +93,8 @@ impl Set {
         self.as_slice().iter()
     }
 
-    /// Checks whether both sets share their storage. This is faster than `==`, but may be false for equal sets.
+    /// Checks whether both sets share their storage. This is faster than `==`, but may be false for
+    /// equal sets.
     #[inline]
     pub fn same(&self, other: &Set) -> bool {
         self.0.same(&other.0)
@@ -112,16 +110,19 @@ impl Set {
     #[inline]
     pub fn position(&self, value: &Value) -> Option<usize> {
         let items = self.as_slice();
-        match value {
-            _ if items.len() > LINEAR => items.binary_search(value).ok(),
-            Value::Model(symbol) => {
-                let same = items
-                    .iter()
-                    .position(|item| matches!(item, Value::Model(other) if other.same(symbol)));
-                same.or_else(|| items.iter().position(|item| item == value))
-            }
-            _ => items.iter().position(|item| item == value),
+        if items.len() > MAX_LINEAR_SEARCH {
+            return items.binary_search(value).ok();
         }
+
+        // Most model values come from the same table, so a comparison of addresses finds them.
+        if let Value::Model(symbol) = value {
+            let is_same = |item: &Value| matches!(item, Value::Model(other) if other.same(symbol));
+            if let Some(index) = items.iter().position(is_same) {
+                return Some(index);
+            }
+        }
+
+        items.iter().position(|item| item == value)
     }
 
     /// Returns the index of an element, or else the index at which to insert it.
@@ -150,9 +151,9 @@ impl Set {
         let Some(index) = self.position(value) else {
             return self.clone();
         };
-        Set(self
-            .0
-            .removed(self.0.hash().wrapping_sub(term(value)), index))
+
+        let hash = self.0.hash().wrapping_sub(term(value));
+        Set(self.0.removed(hash, index))
     }
 
     /// Returns `self \cup other`.
@@ -164,12 +165,17 @@ impl Set {
             (_, [one]) => self.insert(one.clone()),
             ([one], _) => other.insert(one.clone()),
             _ if self.same(other) => self.clone(),
-            (a, b) => self.merged(a, b),
+            _ => self.merged(other),
         }
     }
 
-    fn merged(&self, mut a: &[Value], mut b: &[Value]) -> Set {
+    /// Builds the union in one pass over both sets.
+    fn merged(&self, other: &Set) -> Set {
+        let mut a = self.as_slice();
+        let mut b = other.as_slice();
         let mut items = Vec::with_capacity(a.len() + b.len());
+
+        // Only the new elements change the fingerprint.
         let mut hash = self.0.hash();
         while let ([first, a_rest @ ..], [second, b_rest @ ..]) = (a, b) {
             match first.cmp(second) {
@@ -185,11 +191,12 @@ impl Set {
                 }
             }
         }
+
         items.extend_from_slice(a);
-        hash = b
-            .iter()
-            .fold(hash, |sum, item| sum.wrapping_add(term(item)));
         items.extend_from_slice(b);
+        hash = add_terms(hash, b);
+
+        // Sets that share their storage are faster to compare.
         if items.len() == self.len() {
             self.clone()
         } else {
@@ -242,6 +249,11 @@ fn term(item: &Value) -> u64 {
     fingerprint::element(item.fingerprint())
 }
 
+/// Adds elements to the fingerprint of a set.
+fn add_terms(hash: u64, items: &[Value]) -> u64 {
+    items.iter().map(term).fold(hash, u64::wrapping_add)
+}
+
 impl<'a> IntoIterator for &'a Set {
     type Item = &'a Value;
     type IntoIter = std::slice::Iter<'a, Value>;
@@ -258,8 +270,8 @@ impl FromIterator<Value> for Set {
 }
 
 impl Value {
-    /// Returns `value \in self`. A set that lists its elements checks only the kind of `value`, not the kinds of its
-    /// parts: `<<"a">> \in {<<1>>}` is `FALSE`.
+    /// Returns `value \in self`. A set that lists its elements checks only the kind of `value`, not
+    /// the kinds of its parts: `<<"a">> \in {<<1>>}` is `FALSE`.
     ///
     /// # Errors
     /// If this value is not a set, or if `value` is of another kind than the elements.
@@ -267,7 +279,10 @@ impl Value {
     pub fn contains(&self, value: &Value) -> Result<bool, SetError> {
         match self {
             Value::Set(set) if set.contains(value) => Ok(true),
-            Value::Set(set) => Ok(mismatch(set, value).map_or(Ok(false), Err)?),
+            Value::Set(set) => {
+                check_kind(set, value)?;
+                Ok(false)
+            }
             Value::Lazy(lazy) => lazy.contains(value),
             _ => Err(SetError::not_a_set(self)),
         }
@@ -282,10 +297,10 @@ impl Value {
             Value::Set(set) => Ok(set),
             Value::Lazy(lazy) => match lazy.elements() {
                 Some(set) => Ok(set),
+                // The cache does not keep the error, so the enumeration runs again.
                 None => Err(lazy
                     .enumerate(NORMAL_LIMIT)
-                    .err()
-                    .unwrap_or_else(|| SetError::undecided(self))),
+                    .expect_err("the same enumeration has failed before")),
             },
             _ => Err(SetError::not_a_set(self)),
         }
@@ -303,12 +318,14 @@ impl Value {
         }
     }
 
-    /// Returns `Cardinality(self)`. Some lazy sets, such as unions, are enumerated to count their elements.
+    /// Returns `Cardinality(self)`. Some lazy sets, such as unions, are enumerated to count their
+    /// elements.
     ///
     /// # Errors
     /// If this value is not a set, or is infinite, or has more than `i64::MAX` elements.
     pub fn cardinality(&self) -> Result<i64, SetError> {
         self.require_set()?;
+
         let size = match self.estimated_size() {
             Size::Exactly(size) => size,
             Size::AtMost(_) => self.as_set()?.len() as u128,
@@ -334,9 +351,11 @@ impl Value {
     /// Returns `self \subseteq other`.
     ///
     /// # Errors
-    /// If a value is not a set, if `self` cannot be enumerated, or if an element cannot be looked up in `other`.
+    /// If a value is not a set, if `self` cannot be enumerated, or if an element cannot be looked
+    /// up in `other`.
     pub fn is_subset_of(&self, other: &Value) -> Result<bool, SetError> {
         other.require_set()?;
+
         if let (Value::Set(mine), Value::Set(theirs)) = (self, other) {
             return Ok(mine.is_subset_of(theirs));
         }
@@ -345,6 +364,7 @@ impl Value {
         {
             return Ok(answer);
         }
+
         for value in self.as_set()? {
             if !other.contains(value)? {
                 return Ok(false);
@@ -367,17 +387,23 @@ impl Value {
     /// Returns `UNION self`.
     ///
     /// # Errors
-    /// If this value or an element is not a set, if this set cannot be enumerated, or if sets are nested too deeply.
+    /// If this value or an element is not a set, if this set cannot be enumerated, or if sets are
+    /// nested too deeply.
     pub fn big_union(&self) -> Result<Value, SetError> {
         Value::union_all(self.as_set()?.as_slice().to_vec())
     }
 }
 
-/// Returns an error if `value` is of another kind than the elements. The last element is enough to know, because sets
-/// are sorted by kind.
-fn mismatch(set: &Set, value: &Value) -> Option<SetError> {
-    let last = set.as_slice().last()?;
-    let (mine, theirs) = (value.class(), last.class());
-    let comparable = mine == theirs || mine == Class::Model || theirs == Class::Model;
-    (!comparable).then(|| SetError::Incomparable(Incomparable::new(value, last)))
+/// Returns an error if `value` is of another kind than the elements. The last element is enough to
+/// know, because sets are sorted by kind.
+fn check_kind(set: &Set, value: &Value) -> Result<(), Incomparable> {
+    let Some(last) = set.as_slice().last() else {
+        return Ok(());
+    };
+
+    match (value.class(), last.class()) {
+        (Class::Model, _) | (_, Class::Model) => Ok(()),
+        (found, expected) if found == expected => Ok(()),
+        _ => Err(Incomparable::new(value, last)),
+    }
 }

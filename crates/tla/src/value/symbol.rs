@@ -11,7 +11,8 @@ struct Data {
     text: Box<str>,
 }
 
-/// A string with its hash. Symbols from the same [`Symbols`] table are compared by address, others by hash and text.
+/// A string with its hash. Symbols from the same [`Symbols`] table are compared by address, others
+/// by hash and text.
 #[derive(Clone)]
 pub struct Symbol(Rc<Data>);
 
@@ -35,7 +36,8 @@ impl Symbol {
         self.0.hash
     }
 
-    /// Checks whether both symbols share their storage. This is faster than `==`, but may be false for equal texts.
+    /// Checks whether both symbols share their storage. This is faster than `==`, but may be false
+    /// for equal texts.
     #[inline]
     pub fn same(&self, other: &Symbol) -> bool {
         Rc::ptr_eq(&self.0, &other.0)
@@ -106,6 +108,7 @@ impl Symbols {
         if let Some(symbol) = self.0.get(text) {
             return symbol.clone();
         }
+
         let symbol = Symbol::new(text);
         self.0.insert(text.into(), symbol.clone());
         symbol

@@ -5,71 +5,85 @@ use super::{Set, Size, Value};
 use crate::value::Record;
 
 impl Value {
-    /// Returns the number of elements of a set if its definition shows the number, and if [`Value::element`] can return
-    /// each of them.
+    /// Returns the number of elements of a set if its definition shows the number, and if
+    /// [`Value::element`] can return each of them.
     pub(crate) fn element_count(&self) -> Option<u128> {
-        let Value::Lazy(lazy) = self else {
-            return Some(self.as_set().ok()?.len() as u128);
-        };
-        match (&lazy.0.kind, lazy.size()) {
-            // The size does not fit into the number.
-            (_, Size::Exactly(u128::MAX)) => None,
-            (Kind::Interval { .. }, Size::Exactly(size)) => Some(size),
-            (
-                Kind::Powerset(_) | Kind::Functions(_) | Kind::Records { .. } | Kind::Product(_),
-                Size::Exactly(size),
-            ) => lazy
-                .children()
-                .iter()
-                .all(|part| part.element_count().is_some())
-                .then_some(size),
-            _ => Some(self.as_set().ok()?.len() as u128),
+        if let Value::Lazy(lazy) = self
+            && let Size::Exactly(size) = lazy.size()
+        {
+            // The real size does not fit into the number.
+            if size == u128::MAX {
+                return None;
+            }
+
+            match lazy.0.kind {
+                Kind::Interval { .. } => return Some(size),
+                Kind::Powerset(_)
+                | Kind::Functions(_)
+                | Kind::Records { .. }
+                | Kind::Product(_) => {
+                    for part in lazy.children() {
+                        part.element_count()?;
+                    }
+                    return Some(size);
+                }
+                _ => {}
+            }
         }
+
+        Some(self.as_set().ok()?.len() as u128)
     }
 
-    /// Returns the element with this index, which must be less than [`Value::element_count`]. The order of the elements
-    /// is not the order of values.
+    /// Returns the element with this index, which must be less than [`Value::element_count`]. The
+    /// order of the elements is not the order of values.
     pub(crate) fn element(&self, index: u128) -> Option<Value> {
         let Value::Lazy(lazy) = self else {
-            return self.as_set().ok()?.as_slice().get(index as usize).cloned();
+            return self.listed_element(index);
         };
-        let mut rest = index;
-        let mut digit = |set: &Value| {
-            let count = set.element_count().filter(|count| *count > 0)?;
-            let element = set.element(rest % count);
-            rest /= count;
-            element
-        };
+
         match &lazy.0.kind {
             Kind::Interval { lo, .. } => {
-                Some(Value::Int(lo.checked_add(i64::try_from(index).ok()?)?))
+                let offset = u64::try_from(index).ok()?;
+                lo.checked_add_unsigned(offset).map(Value::Int)
             }
             Kind::Powerset([base]) => {
-                let chosen = base
-                    .as_set()
-                    .ok()?
-                    .iter()
-                    .enumerate()
-                    .filter(|(at, _)| (index >> at) & 1 == 1);
-                Some(Value::Set(Set::new(
-                    chosen.map(|(_, element)| element.clone()).collect(),
-                )))
+                // Each bit of the index selects one element.
+                let mut subset = Vec::new();
+                for (bit, element) in base.as_set().ok()?.iter().enumerate() {
+                    if (index >> bit) & 1 == 1 {
+                        subset.push(element.clone());
+                    }
+                }
+                Some(Value::Set(Set::from_sorted(subset)))
             }
             Kind::Functions([domain, range]) => {
                 let domain = domain.as_set().ok()?;
-                let values: Option<Vec<Value>> = domain.iter().map(|_| digit(range)).collect();
-                Some(Value::function(domain.clone(), values?))
+                let values = combination(std::iter::repeat_n(range, domain.len()), index)?;
+                Some(Value::function(domain.clone(), values))
             }
             Kind::Records { shape, sets } => {
-                let values: Option<Vec<Value>> = sets.iter().map(digit).collect();
-                Some(Value::Record(Record::with_shape(shape, values?)))
+                let values = combination(sets.iter(), index)?;
+                Some(Value::Record(Record::with_shape(shape, values)))
             }
-            Kind::Product(sets) => sets
-                .iter()
-                .map(digit)
-                .collect::<Option<Vec<Value>>>()
-                .map(Value::seq),
-            _ => self.as_set().ok()?.as_slice().get(index as usize).cloned(),
+            Kind::Product(sets) => combination(sets.iter(), index).map(Value::seq),
+            _ => self.listed_element(index),
         }
     }
+
+    fn listed_element(&self, index: u128) -> Option<Value> {
+        let set = self.as_set().ok()?;
+        set.as_slice().get(index as usize).cloned()
+    }
+}
+
+/// Chooses one element from each set. `index` has one digit for each set, whose base is the size of
+/// this set.
+fn combination<'v>(sets: impl Iterator<Item = &'v Value>, mut index: u128) -> Option<Vec<Value>> {
+    let mut chosen = Vec::new();
+    for set in sets {
+        let count = set.element_count()?;
+        chosen.push(set.element(index.checked_rem(count)?)?);
+        index /= count;
+    }
+    Some(chosen)
 }

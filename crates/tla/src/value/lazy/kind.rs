@@ -1,10 +1,10 @@
-//! The kinds of lazy sets: membership, size and enumeration of `Nat`, `SUBSET S`, `[S -> T]` and the others.
+//! The kinds of lazy sets: membership, size and enumeration of `Nat`, `SUBSET S`, `[S -> T]` and
+//! the others.
 
 use std::rc::Rc;
 
 use super::Size;
 use crate::value::display::{Piece, listed};
-use crate::value::order::Class;
 use crate::value::{Form, Record, Set, SetError, Shape, Symbol, Value};
 
 /// The definition of a lazy set.
@@ -80,56 +80,58 @@ impl Kind {
         }
     }
 
-    /// Checks whether the set contains `value`. Returns `None` if `value` is of another kind than all elements.
+    /// Checks whether the set contains `value`. Returns `None` if `value` is of another kind than
+    /// all elements.
     pub(super) fn contains(&self, value: &Value) -> Result<Option<bool>, SetError> {
-        Ok(match (self, value) {
-            (Kind::Naturals, Value::Int(number)) => Some(*number >= 0),
-            (Kind::Integers, Value::Int(_)) | (Kind::Strings, Value::Str(_)) => Some(true),
-            (Kind::Interval { lo, hi, .. }, Value::Int(number)) => {
-                Some((lo..=hi).contains(&number))
+        let contained = match (self, value) {
+            (Kind::Naturals, Value::Int(number)) => *number >= 0,
+            (Kind::Integers, Value::Int(_)) | (Kind::Strings, Value::Str(_)) => true,
+            (Kind::Interval { lo, hi, .. }, Value::Int(number)) => (lo..=hi).contains(&number),
+            (Kind::Powerset([base]), Value::Set(_) | Value::Lazy(_)) => value.is_subset_of(base)?,
+
+            (Kind::Functions([domain, range]), _) => {
+                let Some(values) = value.range() else {
+                    return Ok(None);
+                };
+                has_domain(value, values.len(), domain)?
+                    && all_contained(values.iter().map(|value| (value, range)))?
             }
-            (Kind::Naturals | Kind::Integers | Kind::Strings | Kind::Interval { .. }, _) => None,
-            (Kind::Powerset([base]), _) if value.class() == Class::Set => {
-                Some(value.is_subset_of(base)?)
-            }
-            (Kind::Powerset(_), _) => None,
-            (Kind::Functions([domain, range]), _) => match value.range() {
-                Some(values) => Some(
-                    has_domain(value, values.len(), domain)?
-                        && all_contained(values.iter().map(|value| (value, range)))?,
-                ),
-                None => None,
-            },
             (Kind::Sequences([base]), Value::Seq(seq)) => {
-                Some(all_contained(seq.iter().map(|value| (value, base)))?)
+                all_contained(seq.iter().map(|value| (value, base)))?
             }
             (Kind::Records { shape, sets }, Value::Record(record)) => {
                 let same_shape = Rc::ptr_eq(record.shape(), shape) || **record.shape() == **shape;
-                Some(same_shape && all_contained(record.values().iter().zip(sets))?)
+                same_shape && all_contained(record.values().iter().zip(sets))?
             }
             (Kind::Product(sets), Value::Seq(seq)) => {
-                Some(seq.len() == sets.len() && all_contained(seq.iter().zip(sets))?)
+                seq.len() == sets.len() && all_contained(seq.iter().zip(sets))?
             }
-            (Kind::Sequences(_) | Kind::Records { .. } | Kind::Product(_), _) => {
-                value.is_function().then_some(false)
+            // Any other function has the right kind, but the wrong domain.
+            (Kind::Sequences(_) | Kind::Records { .. } | Kind::Product(_), _)
+                if value.is_function() =>
+            {
+                false
             }
-            (Kind::Union(sets), _) => Some(any_contains(sets, value)?),
+
+            (Kind::Union(sets), _) => any_contains(sets, value)?,
             (Kind::Intersection([left, right]), _) => {
-                Some(left.contains(value)? && right.contains(value)?)
+                left.contains(value)? && right.contains(value)?
             }
             (Kind::Difference([left, right]), _) => {
-                Some(left.contains(value)? && !right.contains(value)?)
+                left.contains(value)? && !right.contains(value)?
             }
-        })
+
+            _ => return Ok(None),
+        };
+        Ok(Some(contained))
     }
 
     /// Returns the number of elements, as far as it is known without enumerating the set.
     pub(super) fn size(&self) -> Size {
         match self {
             Kind::Naturals | Kind::Integers | Kind::Strings => Size::Infinite,
-            Kind::Interval { lo, hi, .. } => {
-                Size::Exactly(u128::try_from(i128::from(*hi) - i128::from(*lo) + 1).unwrap_or(0))
-            }
+            // An empty interval is never lazy.
+            Kind::Interval { lo, hi, .. } => Size::Exactly(u128::from(hi.abs_diff(*lo)) + 1),
             Kind::Powerset([base]) => base.estimated_size().subsets(),
             Kind::Functions([domain, range]) => {
                 domain.estimated_size().functions_to(range.estimated_size())
@@ -147,11 +149,13 @@ impl Kind {
                 .iter()
                 .map(Value::estimated_size)
                 .fold(Size::Exactly(0), Size::plus),
-            Kind::Intersection(sets) => smaller_first(sets)
-                .0
-                .estimated_size()
-                .upper_bound()
-                .map_or(Size::Unknown, Size::AtMost),
+            Kind::Intersection(sets) => {
+                let (smaller, _) = smaller_first(sets);
+                match smaller.estimated_size().upper_bound() {
+                    Some(bound) => Size::AtMost(bound),
+                    None => Size::Unknown,
+                }
+            }
             Kind::Difference([left, right]) => {
                 match (left.estimated_size(), right.estimated_size()) {
                     (Size::Infinite, Size::Exactly(_) | Size::AtMost(_)) => Size::Infinite,
@@ -162,8 +166,9 @@ impl Kind {
         }
     }
 
-    /// Enumerates the set. The caller has checked that [`Kind::size`] allows at most `limit` elements. If the set has
-    /// more elements all the same, the result has more than `limit` elements, but not necessarily all.
+    /// Enumerates the set. The caller has checked that [`Kind::size`] allows at most `limit`
+    /// elements. If the set has more elements all the same, the result has more than `limit`
+    /// elements, but not necessarily all.
     pub(super) fn enumerate(&self, limit: usize) -> Result<Set, SetError> {
         match self {
             Kind::Naturals => Err(SetError::infinite(&Value::naturals())),
@@ -172,6 +177,8 @@ impl Kind {
             Kind::Interval { lo, hi, .. } => Ok(Set::interval(*lo, *hi)),
             Kind::Powerset([base]) => {
                 let base = base.enumerate(limit)?;
+
+                // Sets are ordered by size first.
                 let mut out = Vec::new();
                 for size in 0..=base.len() {
                     push_subsets(base.as_slice(), size, limit, &mut out);
@@ -180,18 +187,20 @@ impl Kind {
             }
             Kind::Functions([domain, range]) => {
                 let domain = domain.enumerate(limit)?;
+                // `[{} -> T]` has one element, even if `T` is infinite.
                 let range = if domain.is_empty() {
                     Set::empty()
                 } else {
                     range.enumerate(limit)?
                 };
+
                 let form = Form::from_domain(&domain);
-                Ok(cartesian(&vec![range; domain.len()], limit, |values| {
-                    form.build(values)
-                }))
+                let ranges = vec![range; domain.len()];
+                Ok(cartesian(&ranges, limit, |values| form.build(values)))
             }
             // `Seq(S)` is finite only if `S` is empty.
             Kind::Sequences(_) => Ok(Set::from_sorted(vec![Value::seq(Vec::new())])),
+            // If one set is empty, the others may be infinite.
             Kind::Records { .. } | Kind::Product(_) if self.size() == Size::Exactly(0) => {
                 Ok(Set::empty())
             }
@@ -261,8 +270,8 @@ fn all_contained<'a>(
     Ok(true)
 }
 
-/// Checks whether one of the sets contains `value`. An error counts only if no set contains `value`: `{"none"} \cup Nat`
-/// contains "none", although `Nat` cannot be asked for a string.
+/// Checks whether one of the sets contains `value`. An error counts only if no set contains
+/// `value`: `{"none"} \cup Nat` contains "none", although `Nat` cannot be asked for a string.
 fn any_contains(sets: &[Value], value: &Value) -> Result<bool, SetError> {
     let mut first_error = None;
     for set in sets {
@@ -272,7 +281,11 @@ fn any_contains(sets: &[Value], value: &Value) -> Result<bool, SetError> {
             Err(error) => first_error = first_error.or(Some(error)),
         }
     }
-    first_error.map_or(Ok(false), Err)
+
+    match first_error {
+        Some(error) => Err(error),
+        None => Ok(false),
+    }
 }
 
 /// Checks whether `function`, which has `size` arguments, has this domain.
@@ -286,7 +299,7 @@ fn has_domain(function: &Value, size: usize, domain: &Value) -> Result<bool, Set
             Ok(lazy.interval() == Some((1, size as i64)))
         }
         _ => {
-            let own = Value::Set(function.domain().unwrap_or_else(Set::empty));
+            let own = Value::Set(function.domain().expect("the value is a function"));
             Ok(own.try_eq(domain)?)
         }
     }
@@ -335,21 +348,23 @@ fn enumerate_all(sets: &[Value], limit: usize) -> Result<Vec<Set>, SetError> {
     sets.iter().map(|set| set.enumerate(limit)).collect()
 }
 
-/// Chooses one element from each set in every possible way and builds a value from each choice. The choices come in
-/// lexicographic order, which `build` must preserve. Stops after `limit + 1` choices.
+/// Chooses one element from each set in every possible way and builds a value from each choice. The
+/// choices come in lexicographic order, which `build` must preserve. Stops after `limit + 1`
+/// choices.
 fn cartesian(sets: &[Set], limit: usize, mut build: impl FnMut(Vec<Value>) -> Value) -> Set {
+    if sets.iter().any(Set::is_empty) {
+        return Set::empty();
+    }
+
     let mut out = Vec::new();
     let mut indices = vec![0; sets.len()];
     while out.len() <= limit {
         let chosen = sets
             .iter()
             .zip(&indices)
-            .filter_map(|(set, index)| set.as_slice().get(*index));
-        let chosen: Vec<Value> = chosen.cloned().collect();
-        if chosen.len() < sets.len() {
-            break;
-        }
-        out.push(build(chosen));
+            .map(|(set, index)| set.as_slice()[*index].clone());
+        out.push(build(chosen.collect()));
+
         if !advance(&mut indices, sets) {
             break;
         }
@@ -369,22 +384,22 @@ fn advance(indices: &mut [usize], sets: &[Set]) -> bool {
     false
 }
 
-/// Appends the subsets with `size` elements in lexicographic order, until `out` has more than `limit` elements.
+/// Appends the subsets with `size` elements in lexicographic order, until `out` has more than
+/// `limit` elements.
 fn push_subsets(base: &[Value], size: usize, limit: usize, out: &mut Vec<Value>) {
     let mut indices: Vec<usize> = (0..size).collect();
     while out.len() <= limit {
-        let subset = indices
-            .iter()
-            .filter_map(|index| base.get(*index))
-            .cloned()
-            .collect();
+        let subset = indices.iter().map(|index| base[*index].clone()).collect();
         out.push(Value::Set(Set::from_sorted(subset)));
+
         // Increase the last index that can still grow, and put the later ones right behind it.
-        let growing = |(place, index): &(usize, usize)| index + size < base.len() + place;
-        let Some((place, index)) = indices.iter().copied().enumerate().rfind(growing) else {
+        let can_grow = |place: &usize| indices[*place] < base.len() - size + place;
+        let Some(place) = (0..size).rfind(can_grow) else {
             break;
         };
-        indices.truncate(place);
-        indices.extend(index + 1..index + 1 + size - place);
+        indices[place] += 1;
+        for later in place + 1..size {
+            indices[later] = indices[later - 1] + 1;
+        }
     }
 }

@@ -33,6 +33,7 @@ fn expected(value: &Value) -> Vec<u8> {
     let text = |text: &str| [count(text.len() as u64), text.as_bytes().to_vec()].concat();
     let all = |values: &[Value]| values.iter().flat_map(expected).collect::<Vec<u8>>();
     let sized = |tag: u8, size: usize| [vec![tag], count(size as u64)].concat();
+
     match value {
         Value::Bool(value) => vec![u8::from(*value)],
         Value::Int(value) => {
@@ -68,9 +69,13 @@ fn expected(value: &Value) -> Vec<u8> {
 
 proptest! {
     #[test]
-    fn round_trip(value in prop_oneof![value(), function(), lazy()], after in prop::collection::vec(any::<u8>(), 0..4)) {
+    fn round_trip(
+        value in prop_oneof![value(), function(), lazy()],
+        after in prop::collection::vec(any::<u8>(), 0..4),
+    ) {
         let mut out = bytes(&value);
         prop_assert_eq!(&out, &expected(&value));
+
         let length = out.len();
         out.extend(after);
         let (again, read) = read(&out).unwrap();
@@ -80,12 +85,15 @@ proptest! {
     }
 
     #[test]
-    fn interned_values_are_the_same_and_share_their_shapes(value in prop_oneof![value(), function()]) {
+    fn interned_values_are_the_same_and_share_their_shapes(
+        value in prop_oneof![value(), function()],
+    ) {
         let mut interner = Interner::default();
         let out = bytes(&value);
         let (again, read) = read_canonical(&out, &mut interner).unwrap();
         prop_assert_eq!((&again, read), (&value, out.len()));
         prop_assert_eq!(again.fingerprint(), value.fingerprint());
+
         let (third, _) = read_canonical(&out, &mut interner).unwrap();
         if let (Value::Record(a), Value::Record(b)) = (&again, &third) {
             prop_assert!(std::rc::Rc::ptr_eq(a.shape(), b.shape()));
@@ -108,27 +116,38 @@ proptest! {
     }
 
     #[test]
-    fn other_bytes_are_refused_or_have_a_value(bytes in prop::collection::vec(prop_oneof![0..32_u8, any::<u8>()], 0..40)) {
+    fn other_bytes_are_refused_or_have_a_value(
+        bytes in prop::collection::vec(prop_oneof![0..32_u8, any::<u8>()], 0..40),
+    ) {
         prop_assert!(read(&bytes).is_none_or(|(_, read)| read <= bytes.len()));
     }
 }
 
 #[test]
 fn invalid_bytes_are_refused() {
-    let cases: [&[u8]; 10] = [
-        &[],
-        &[7, 0],                            // a record without fields
-        &[7, 2, 1, b'a', 1, b'a', 0, 0],    // a record with a duplicate field
-        &[8, 2, 2, 2, 2, 2, 0, 0],          // a function with a duplicate argument
-        &[3, 1, 0xff],                      // a text that is not valid UTF-8
-        &[6, 0xff, 0xff, 0xff, 0xff, 0x7f], // a count that is larger than the remaining bytes
-        &[2, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 2], // a number that does not fit into 64 bits
-        &[9, 0, 0],                                                    // an unknown tag
-        &[20, 0, 1, 0],                                                // SUBSET FALSE
-        &[20, 0, 2, 16, 0, 0, 16, 0, 0],                               // SUBSET with two operands
+    let cases: &[(&str, &[u8])] = &[
+        ("no bytes", &[]),
+        ("a record without fields", &[7, 0]),
+        ("a duplicate field", &[7, 2, 1, b'a', 1, b'a', 0, 0]),
+        (
+            "a duplicate field in a set of records",
+            &[23, 2, 1, b'a', 1, b'a', 2, 5, 0, 5, 0],
+        ),
+        ("a duplicate argument", &[8, 2, 2, 2, 2, 2, 0, 0]),
+        ("arguments in the wrong order", &[8, 2, 1, 0, 0, 1]),
+        ("invalid UTF-8", &[3, 1, 0xff]),
+        ("too large a count", &[6, 0xff, 0xff, 0xff, 0xff, 0x7f]),
+        (
+            "a number with 65 bits",
+            &[2, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 2],
+        ),
+        ("an unknown tag", &[9, 0, 0]),
+        ("SUBSET FALSE", &[20, 0, 1, 0]),
+        ("SUBSET with two operands", &[20, 0, 2, 16, 0, 0, 16, 0, 0]),
     ];
-    for bytes in cases {
-        assert_eq!(read(bytes), None, "{bytes:?}");
+
+    for (fault, bytes) in cases {
+        assert_eq!(read(bytes), None, "{fault}");
     }
 }
 
@@ -139,8 +158,10 @@ fn bytes_never_change() {
         ("a".into(), Value::string("x")),
     ]);
     assert_eq!(bytes(&record), [7, 2, 1, b'a', 1, b'b', 3, 1, b'x', 2, 5]);
+
     let function = Value::function(Set::new(vec![Value::model("n")]), vec![Value::Int(64)]);
     assert_eq!(bytes(&function), [8, 1, 4, 1, b'n', 2, 0x80, 1]);
+
     assert_eq!(
         bytes(&Value::Int(i64::MIN)),
         [2, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1]
@@ -164,6 +185,7 @@ fn infinite_sets_round_trip() {
         record,
         nat,
     ];
+
     for set in sets {
         let out = bytes(&set);
         let (again, read) = read(&out).unwrap();
@@ -173,28 +195,25 @@ fn infinite_sets_round_trip() {
     }
 }
 
-/// Returns all combinations of two tables of small numbers, a set of nodes and a log. The values differ only slightly.
+/// Returns all pairs of a table of small numbers and a set of nodes. The values differ only
+/// slightly.
 fn similar_values() -> Vec<Value> {
-    let nodes: Vec<Value> = ["n1", "n2", "n3"].map(Value::model).to_vec();
-    let domain = Set::new(nodes.clone());
-    let row = |n: i64| {
-        Value::function(
-            domain.clone(),
-            [n % 5, n / 5 % 5, n / 25].map(Value::Int).to_vec(),
-        )
-    };
-    let rows: Vec<Value> = (0..125).map(row).collect();
-    let some = |bits: usize| {
-        (0..3)
-            .filter(|at| bits >> at & 1 == 1)
-            .map(|at| nodes[at].clone())
-            .collect()
-    };
+    let nodes: Set = ["n1", "n2", "n3"].into_iter().map(Value::model).collect();
+    let subsets = Value::Set(nodes.clone()).powerset().unwrap();
+
+    let mut rows = Vec::new();
+    for n in 0..125 {
+        let digits = [n % 5, n / 5 % 5, n / 25].map(Value::Int);
+        rows.push(Value::function(nodes.clone(), digits.to_vec()));
+    }
+
     let mut out = Vec::new();
     for a in &rows {
         for b in &rows {
-            let table = Value::function(domain.clone(), vec![a.clone(), b.clone(), a.clone()]);
-            out.extend((0..8).map(|bits| Value::seq(vec![table.clone(), Value::set(some(bits))])));
+            let table = Value::function(nodes.clone(), vec![a.clone(), b.clone(), a.clone()]);
+            for subset in subsets.as_set().unwrap() {
+                out.push(Value::seq(vec![table.clone(), subset.clone()]));
+            }
         }
     }
     out
@@ -204,8 +223,10 @@ fn similar_values() -> Vec<Value> {
 fn similar_values_do_not_collide() {
     let values = similar_values();
     assert_eq!(values.len(), 125_000);
+
     let distinct: hash::Set<u64> = values.iter().map(Value::fingerprint).collect();
     assert_eq!(distinct.len(), values.len());
+
     // The sums that sets compute from these fingerprints do not collide either.
     let pairs = values
         .windows(2)
@@ -250,13 +271,15 @@ fn kinds_of_equal_content_differ() {
         Value::naturals(),
         Value::integers(),
     ];
+
     let distinct: hash::Set<u64> = values.iter().map(Value::fingerprint).collect();
     assert_eq!(distinct.len(), values.len());
 }
 
 #[test]
 fn fingerprints_never_change() {
-    // Coverage files depend on these fingerprints. If they change, FINGERPRINT_VERSION must change, too.
+    // Coverage files depend on these fingerprints. If they change, FINGERPRINT_VERSION must change,
+    // too.
     let node = Value::model("n1");
     let pinned = [
         (Value::Bool(true), 0xbb67_ae85_84ca_a73b),
@@ -277,15 +300,8 @@ fn fingerprints_never_change() {
         (Value::single(node, Value::Int(3)), 0x5830_3e8e_1a7d_6a3d),
         (Value::naturals().powerset().unwrap(), 0xb020_6cda_28cd_a150),
     ];
-    let got: Vec<u64> = pinned
-        .iter()
-        .map(|(value, _)| value.fingerprint())
-        .collect();
-    assert_eq!(
-        got,
-        pinned
-            .iter()
-            .map(|(_, fingerprint)| *fingerprint)
-            .collect::<Vec<u64>>()
-    );
+
+    for (value, fingerprint) in pinned {
+        assert_eq!(value.fingerprint(), fingerprint, "{value}");
+    }
 }

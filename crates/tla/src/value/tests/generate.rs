@@ -1,4 +1,5 @@
-//! Strategies for random values. The values are small, so equal values and overlapping domains are frequent.
+//! Strategies for random values. The values are small, so equal values and overlapping domains are
+//! frequent.
 
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -49,12 +50,7 @@ pub fn set() -> impl Strategy<Value = Set> {
 pub fn function() -> BoxedStrategy<Value> {
     prop_oneof![
         entries(atom()).prop_map(function_of),
-        vec((0..6_i64, atom()), 0..6).prop_map(|entries| function_of(
-            entries
-                .into_iter()
-                .map(|(key, value)| (Value::Int(key), value))
-                .collect()
-        )),
+        vec(((0..6_i64).prop_map(Value::Int), atom()), 0..6).prop_map(function_of),
         entries(value()).prop_map(function_of),
         fields(value()).prop_map(Value::record),
         vec(value(), 0..5).prop_map(Value::seq),
@@ -73,15 +69,12 @@ fn fields(part: impl Strategy<Value = Value>) -> impl Strategy<Value = Vec<(Symb
 /// Builds a function from its entries. If an argument occurs twice, the first entry counts.
 pub fn function_of(entries: Vec<(Value, Value)>) -> Value {
     let domain = Set::new(entries.iter().map(|(key, _)| key.clone()).collect());
-    let at = |key: &Value| {
-        entries
-            .iter()
-            .find(|(other, _)| other == key)
-            .unwrap()
-            .1
-            .clone()
-    };
-    let values = domain.iter().map(at).collect();
+
+    let mut values = Vec::new();
+    for key in &domain {
+        let (_, value) = entries.iter().find(|(other, _)| other == key).unwrap();
+        values.push(value.clone());
+    }
     Value::function(domain, values)
 }
 
@@ -99,6 +92,7 @@ pub fn lazy() -> BoxedStrategy<Value> {
         vec("[a-c]".prop_map(|text| Value::string(&text)), 0..3).prop_map(Value::set),
         (0..4_i64).prop_map(|n| Value::interval(1, n)),
     ];
+
     prop_oneof![
         base.clone(),
         small.clone().prop_map(|base| base.powerset().unwrap()),
@@ -117,7 +111,7 @@ pub fn lazy() -> BoxedStrategy<Value> {
             }
         }),
     ]
-    .prop_filter("elements of one kind that can be looked for", |set| {
+    .prop_filter("the set can be enumerated", |set| {
         set.enumerate(5000).is_ok()
     })
     .boxed()

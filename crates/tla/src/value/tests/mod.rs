@@ -26,12 +26,14 @@ fn values_print_as_tla() {
         ints(&[1, 2]),
     );
     assert_eq!(function.to_string(), "(x :> 1 @@ y :> 2)");
+
     let record = Value::record(vec![
         ("b".into(), Value::seq(ints(&[1, 2]))),
         ("a".into(), Value::Int(-1)),
     ]);
     assert_eq!(record.to_string(), "[a |-> -1, b |-> <<1, 2>>]");
     assert_eq!(format!("{record:?}"), record.to_string());
+
     let set = Value::set(vec![
         Value::string("a\"\\\n\t\r\u{c}"),
         Value::Bool(true),
@@ -70,6 +72,7 @@ fn lazy_sets_print_as_tla() {
         (Value::interval(-1, 200), "-1..200"),
         (Value::interval(1, 3), "{1, 2, 3}"),
     ];
+
     for (set, text) in shown {
         assert_eq!(set.to_string(), text);
     }
@@ -80,6 +83,7 @@ fn messages_cut_long_values() {
     let long = Value::interval(1, 10)
         .union(&Value::set(ints(&(100..400).collect::<Vec<_>>())))
         .unwrap();
+
     let message = long.powerset().unwrap().as_set().unwrap_err().to_string();
     assert!(message.starts_with("the set SUBSET {1, 2, 3"), "{message}");
     assert!(
@@ -127,10 +131,12 @@ fn deep_values_do_not_exhaust_the_stack() {
             assert!(a.depth() as usize >= DEPTH);
             assert!(a == b && a != c && a < c);
             assert_eq!((a.try_eq(&b), a.try_eq(&c)), (Ok(true), Ok(false)));
+
             let mut bytes = Vec::new();
             a.write_canonical(&mut bytes);
             let (again, read) = read_canonical(&bytes, &mut Interner::default()).unwrap();
             assert!(again == a && read == bytes.len());
+
             assert!(a.to_string().len() > DEPTH);
             assert_eq!(Set::new(vec![a.clone(), c, b]).len(), 2);
         }
@@ -149,6 +155,7 @@ fn deep_lazy_sets_are_refused() {
             }
             levels += 1;
         };
+
         assert_eq!((error, levels), (SetError::TooDeep, 199));
         assert_eq!(set, set.clone());
         assert!(set.contains(&set).is_err());

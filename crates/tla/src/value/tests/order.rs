@@ -17,6 +17,7 @@ fn expected(a: &Value, b: &Value) -> Ordering {
         Value::Set(_) | Value::Lazy(_) => 4,
         Value::Seq(_) | Value::Record(_) | Value::Function(_) => 5,
     };
+
     match (a, b) {
         (Value::Bool(a), Value::Bool(b)) => a.cmp(b),
         (Value::Int(a), Value::Int(b)) => a.cmp(b),
@@ -43,15 +44,11 @@ fn expected(a: &Value, b: &Value) -> Ordering {
 }
 
 fn expected_all(a: &[Value], b: &[Value]) -> Ordering {
-    let parts = || {
-        a.iter()
-            .zip(b)
-            .map(|(a, b)| expected(a, b))
-            .find(|order| order.is_ne())
-    };
-    a.len()
-        .cmp(&b.len())
-        .then_with(|| parts().unwrap_or(Ordering::Equal))
+    let mut order = a.len().cmp(&b.len());
+    for (a, b) in a.iter().zip(b) {
+        order = order.then_with(|| expected(a, b));
+    }
+    order
 }
 
 proptest! {
@@ -93,6 +90,7 @@ proptest! {
 fn undefined_comparisons_are_errors() {
     let seq = |value| Value::seq(vec![value]);
     let (one, text, model) = (Value::Int(1), Value::string("a"), Value::model("m"));
+
     assert_eq!(
         one.try_eq(&text).unwrap_err().to_string(),
         "cannot compare an integer 1 with a string \"a\""
@@ -100,6 +98,7 @@ fn undefined_comparisons_are_errors() {
     assert_eq!(one.try_eq(&model), Ok(false));
     assert!(one.try_eq(&seq(one.clone())).is_err());
     assert!(seq(one.clone()).try_eq(&seq(text.clone())).is_err());
+
     // Sequences of different lengths differ, whatever their elements are.
     assert_eq!(seq(one.clone()).try_eq(&Value::seq(vec![])), Ok(false));
     assert_eq!(
@@ -115,6 +114,7 @@ fn undefined_comparisons_are_errors() {
             .try_eq(&Value::set(vec![text.clone()]))
             .is_err()
     );
+
     assert!(Set::checked(vec![one.clone(), text, Value::model("m")]).is_err());
     assert!(Set::checked(vec![one, Value::model("m"), Value::Int(2)]).is_ok());
 }
@@ -125,9 +125,11 @@ fn symbols_compare_by_text_across_tables() {
     let (a, b) = (first.intern("a"), first.intern("b"));
     assert!(first.intern("a").same(&a));
     assert!(!second.intern("a").same(&a));
+
     assert_eq!(second.intern("a"), a);
     assert_eq!(Symbol::new("b").cmp(&a), Ordering::Greater);
     assert_ne!(a, b);
+
     assert_eq!(
         Value::Str(a.clone()).fingerprint(),
         Value::string("a").fingerprint()
