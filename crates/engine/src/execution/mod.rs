@@ -1,13 +1,13 @@
 //! Executions: a system runs a schedule, and the model and the oracles check every event.
 
 mod novelty_filter;
-mod observer;
+
 mod progress;
 
 use std::fmt;
 
 pub use novelty_filter::{CheckMode, NoveltyFilter};
-pub use observer::{ModelState, Observer, Visit};
+pub use crate::observer::{ModelState, Observer, Visit};
 
 use crate::model::{Model, SYMMETRIC_NODES_MAX};
 use crate::oracle::{Failure, Oracles, wrong};
@@ -17,7 +17,7 @@ use modelfuzz_adapter::observation::{Observation, Observe};
 use modelfuzz_adapter::oracle::{Kind, Selection};
 use modelfuzz_adapter::schedule::{Choice, Kind as ChoiceKind, Rng, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_adapter::{Options, Owner, Target};
 use modelfuzz_tla::LoadError;
 use progress::Progress;
 
@@ -357,7 +357,7 @@ impl Execution {
             return Ok(());
         };
         self.observations.clear();
-        observe(event, &mut self.observations);
+        Owner::System.run(|| observe(event, &mut self.observations));
         for observation in &self.observations {
             self.progress.observe(observation);
             self.oracles.observe(observation, event)?;
