@@ -90,7 +90,7 @@ impl Inputs {
                 folders.join(", ")
             ));
         }
-        crate::loader::read(&file)
+        crate::loader::read(&file).map_err(|error| error.to_string())
     }
 }
 

@@ -42,8 +42,8 @@ impl Symmetry {
             }
         };
         let set = set.as_set().map_err(|reason| error(reason.to_string()))?;
-        let given: Result<Vec<Permutation>, String> = set.iter().map(Permutation::of).collect();
-        let given = given.map_err(error)?;
+        let given: Result<Vec<Permutation>, _> = set.iter().map(Permutation::of).collect();
+        let given = given.map_err(|reason| error(reason.to_string()))?;
         let permutations = generate_group(&given).ok_or_else(|| {
             error(format!("there are more than {MAX_PERMUTATIONS} permutations: use smaller sets of model values"))
         })?;

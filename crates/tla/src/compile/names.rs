@@ -403,8 +403,8 @@ impl<'t> Compiler<'t> {
                 piece: next,
                 lets,
                 params,
-            } = piece.select(&step.kind).map_err(|message| {
-                Diagnostic::new(step.span, message).label(piece.expr().span, "of this")
+            } = piece.select(&step.kind).map_err(|error| {
+                Diagnostic::new(step.span, error.to_string()).label(piece.expr().span, "of this")
             })?;
             for defs in lets {
                 let (within, bound) = self.let_bindings(defs, &inner);

@@ -552,7 +552,7 @@ fn read_config(
 ) -> Result<Config, Diagnostic> {
     let (path, text) = match loader.load(file) {
         Some(Ok(found)) => found,
-        Some(Err(message)) => return Err(Diagnostic::nowhere(message)),
+        Some(Err(error)) => return Err(Diagnostic::nowhere(error.to_string())),
         None => {
             let places = loader.places().join(", ");
             let error = Diagnostic::nowhere(format!("no such configuration file: `{file}`"));

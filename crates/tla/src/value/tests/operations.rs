@@ -43,7 +43,8 @@ proptest! {
 
         for (at, element) in a.iter().enumerate() {
             prop_assert_eq!(a.position(element), Some(at));
-            assert_set(a.remove(element), x.iter().filter(|other| *other != element).cloned().collect());
+            let others = x.iter().filter(|other| *other != element);
+            assert_set(a.remove(element), others.cloned().collect());
         }
     }
 
