@@ -28,6 +28,10 @@ impl SpecSource {
         config: Option<&Path>,
         library: Option<&Path>,
     ) -> Result<SpecSource, CommandError> {
+        if config.is_none() {
+            check_default_config(spec)?;
+        }
+
         let config = config.map_or_else(|| default_config(spec), Path::to_owned);
         for path in [spec, &config] {
             regular(path)?;
@@ -75,31 +79,46 @@ impl SpecSource {
     }
 }
 
-/// Creates inputs from values of the option `--env`. The spec may read files in `folders`, and in the folders of files that
-/// are values of variables.
+/// Creates the inputs of a spec from the values of `--env` and `--allow-read`.
 ///
 /// # Errors
 ///
-/// Fails if a value is not of the form `NAME=VALUE`.
-pub fn inputs(env: &[String], mut folders: Vec<PathBuf>) -> Result<Inputs, CommandError> {
-    let parse = |variable: &String| match variable.split_once('=') {
-        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
-        _ => Err(CommandError::usage(format!(
-            "invalid value '{variable}' for '--env': expected NAME=VALUE"
-        ))),
+/// Fails if a variable is not of the form `NAME=VALUE`, or if a path does not exist.
+pub fn inputs(env: &[String], allow_read: &[PathBuf]) -> Result<Inputs, CommandError> {
+    if let Some(path) = allow_read.iter().find(|path| !path.exists()) {
+        return Err(CommandError::usage(format!(
+            "invalid value '{}' for '--allow-read': no such file or folder",
+            path.display()
+        )));
+    }
+
+    let mut inputs = Inputs::new(allow_read.to_vec());
+    for variable in env {
+        match variable.split_once('=') {
+            Some((name, value)) if !name.is_empty() => inputs = inputs.with_variable(name, value),
+            _ => {
+                return Err(CommandError::usage(format!(
+                    "invalid value '{variable}' for '--env': expected NAME=VALUE"
+                )));
+            }
+        }
+    }
+    Ok(inputs)
+}
+
+/// Fails if `SPEC.cfg` is a symbolic link. The user has not named this file, and a syntax error
+/// would print a line of the link's target.
+pub fn check_default_config(spec: &Path) -> Result<(), CommandError> {
+    let config = spec.with_extension("cfg");
+    let Ok(target) = fs::read_link(&config) else {
+        return Ok(());
     };
-    let variables: Vec<(String, String)> =
-        env.iter().map(parse).collect::<Result<_, CommandError>>()?;
-    let files = variables
-        .iter()
-        .map(|(_, value)| PathBuf::from(value))
-        .filter(|path| path.is_file());
-    folders.extend(files.map(|path| folder(&path)));
-    Ok(variables
-        .iter()
-        .fold(Inputs::new(folders), |inputs, (name, value)| {
-            inputs.with_variable(name, value)
-        }))
+
+    Err(CommandError::usage(format!(
+        "{} is a symbolic link to {}\nhelp: name the configuration with --config",
+        config.display(),
+        target.display()
+    )))
 }
 
 /// Returns `SPEC.cfg`, or the spec itself if only its own file has a configuration.

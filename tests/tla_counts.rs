@@ -7,7 +7,8 @@ fn specs_have_the_counts_of_tlc() {
     for (name, verdict, distinct) in [
         ("DisabledAction", "ok", 3),
         ("FixedRound", "ok", 3),
-        ("JavaProperty", "ok", 3),
+        // The TLC of the differential test is too old for this spec.
+        ("recent/JavaProperty", "ok", 3),
         ("ReplacedByValues", "ok", 3),
         ("ReplacedFormulas", "property", 4),
         ("UnchangedParts", "ok", 4),

@@ -250,6 +250,7 @@ fn run(checkout: &Path, model: &Value, limit: Duration) -> Option<Outcome> {
         )
         .arg(&spec)
         // Some specs read files by a path from here.
+        .arg("--allow-read=.")
         .current_dir(checkout)
         .stdout(Stdio::from(fs::File::create(&stdout).unwrap()))
         .stderr(Stdio::from(fs::File::create(&stderr).unwrap()))

@@ -128,6 +128,7 @@ def command(model: Model, models: Path, jar: Path | None, work: Path) -> list[st
         )
 
     line = [f"{folder / model.spec}.tla", f"--library={models}", "--workers=1", "--no-coverage"]
+    line.append(f"--allow-read={models}")
     if "-config" in model.arguments:
         config = folder / model.arguments[model.arguments.index("-config") + 1]
         line.append(f"--config={config if config.suffix else config.with_suffix('.cfg')}")

@@ -66,6 +66,10 @@ pub fn run(args: &NewArgs, console: &mut Console<'_>) -> Ended {
 /// Reads the spec and its configuration. Other modules come from the folder of the spec.
 fn read_spec(args: &NewArgs) -> Result<Outline, CommandError> {
     regular(&args.spec)?;
+    if args.config.is_none() {
+        crate::spec_source::check_default_config(&args.spec)?;
+    }
+
     let default = Some(args.spec.with_extension("cfg")).filter(|config| config.is_file());
     let config = args.config.clone().or(default);
     let config = config.map(|path| {

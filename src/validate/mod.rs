@@ -59,6 +59,9 @@ pub struct ValidateArgs {
     /// Set an environment variable that a trace spec reads
     #[arg(long, value_name = "NAME=VALUE")]
     env: Vec<String>,
+    /// Allow a trace spec to read this file, or the files in this folder, besides the log
+    #[arg(long, value_name = "PATH")]
+    allow_read: Vec<PathBuf>,
     /// Form of the result
     #[arg(long, value_enum, default_value = "text")]
     format: Format,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
-use modelfuzz_cli::{CommandError, Console, folder, print_message, regular};
+use modelfuzz_cli::{CommandError, Console, print_message, regular};
 use modelfuzz_tla::checker::next_actions;
 use modelfuzz_validate::{LogReport, check_log};
 
@@ -34,10 +34,7 @@ pub(super) fn run(
             "'{option}' has no effect, because {name} reads the log itself"
         )));
     }
-    let mut folders = vec![folder(&args.spec)];
-    folders.extend(args.config.as_deref().map(folder));
-    folders.extend(args.library.clone());
-    let inputs = inputs(&args.env, folders)?;
+    let inputs = inputs(&args.env, &args.allow_read)?;
     let log_variable = log_variable(text, inputs.variables().unwrap_or_default())?;
     if args.logs.is_empty() {
         return Err(CommandError::usage(
@@ -49,7 +46,7 @@ pub(super) fn run(
         regular(log)?;
         let inputs = inputs
             .clone()
-            .with_folder(folder(log))
+            .with_path(log.to_owned())
             .with_variable(&log_variable, &log.to_string_lossy());
         let spec = source.load_with_inputs(inputs);
         let spec = spec.map_err(|error| CommandError::Usage(error.render()))?;

@@ -55,12 +55,22 @@ pub enum ReadError {
         /// The offset of this byte in the file.
         offset: usize,
     },
+    /// The file is a symbolic link to a file with another extension.
+    Link {
+        /// The path of the link.
+        path: PathBuf,
+    },
 }
 
 impl fmt::Display for ReadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ReadError::Io { path, error } => write!(f, "cannot read `{}`: {error}", path.display()),
+            ReadError::Link { path } => write!(
+                f,
+                "`{}` is a symbolic link to a file with another extension; replace it by a copy",
+                path.display()
+            ),
             ReadError::InvalidUtf8 { path, line, offset } => write!(
                 f,
                 "`{}` is not valid UTF-8: invalid byte in line {line}, at byte {offset} of the \
@@ -414,6 +424,13 @@ impl Loader for Directories {
             .iter()
             .map(|directory| directory.join(file_name))
             .find(|path| path.is_file())?;
+
+        // A syntax error shows a line of the file. So a link must not lead to a private file.
+        let has_same_extension = |target: PathBuf| target.extension() == path.extension();
+        if path.is_symlink() && !path.canonicalize().is_ok_and(has_same_extension) {
+            return Some(Err(ReadError::Link { path }));
+        }
+
         Some(read(&path).map(|text| (path, text)))
     }
 

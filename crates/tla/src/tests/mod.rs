@@ -10,8 +10,8 @@ mod functions;
 mod instances;
 mod libraries;
 mod mutations;
+mod operators;
 mod replacements;
-mod traces;
 mod traces;
 mod workers;
 
