@@ -12,6 +12,7 @@
 static void *pointer(long argument) {
     return (void *)argument;
 }
+
 static int64_t milliseconds(int count) {
     return count < 0 ? NEVER : now + count * MILLISECOND;
 }
@@ -35,6 +36,7 @@ static long do_sysinfo(struct sysinfo *to) {
 static long do_getaffinity(size_t size, cpu_set_t *to) {
     if (size < 8)
         return -EINVAL;
+
     memset(to, 0, size);
     CPU_SET_S(0, size, to);
     return 8;
@@ -47,39 +49,43 @@ static long do_getrusage(struct rusage *to) {
 }
 
 /* The server can read its limits. It cannot change those that the library needs. */
-static long do_prlimit(int resource, const struct rlimit *new, struct rlimit *old) {
-    if (new && (resource == RLIMIT_CPU || resource == RLIMIT_CORE))
-        new = 0;
-    if (new &&resource == RLIMIT_NOFILE && (new->rlim_cur > LIMIT || new->rlim_max > LIMIT))
+static long do_prlimit(int resource, const struct rlimit *wanted, struct rlimit *old) {
+    if (wanted && (resource == RLIMIT_CPU || resource == RLIMIT_CORE))
+        wanted = 0;
+    if (wanted && resource == RLIMIT_NOFILE &&
+        (wanted->rlim_cur > MAX_DESCRIPTORS || wanted->rlim_max > MAX_DESCRIPTORS))
         return -EPERM;
-    return kernel(SYS_prlimit64, 0, resource, new, old);
+    return kernel(SYS_prlimit64, 0, resource, wanted, old);
 }
 
 /* Servers turn timers off that they never set. */
-static long do_setitimer(const struct itimerval *new, struct itimerval *old) {
-    if (new && (new->it_value.tv_sec || new->it_value.tv_usec)) {
+static long do_setitimer(const struct itimerval *wanted, struct itimerval *old) {
+    if (wanted && (wanted->it_value.tv_sec || wanted->it_value.tv_usec)) {
         report_unsupported("setitimer");
         return -ENOSYS;
     }
+
     if (old)
         memset(old, 0, sizeof *old);
     return 0;
 }
 
-static long do_old_select(const long *a) {
-    const struct timeval *timeout = pointer(a[4]);
+static long do_old_select(const long *args) {
+    const struct timeval *timeout = pointer(args[4]);
     int64_t until = timeout ? now + timeout->tv_sec * SECOND + timeout->tv_usec * 1000 : NEVER;
-    return do_select(a[0], pointer(a[1]), pointer(a[2]), pointer(a[3]), until);
+    return do_select(args[0], pointer(args[1]), pointer(args[2]), pointer(args[3]), until);
 }
 
 static long do_sendfile(int to, int from, off_t *offset, size_t length) {
     char bytes[16384];
     if (length > sizeof bytes)
         length = sizeof bytes;
+
     long done =
         offset ? kernel(SYS_pread64, from, bytes, length, *offset) : do_read(from, bytes, length);
     if (done <= 0)
         return done;
+
     done = do_write(to, bytes, done);
     if (offset && done > 0)
         *offset += done;
@@ -95,12 +101,13 @@ static long do_pwritev(int fd, const struct iovec *parts, int count, off_t at) {
 
 /* Ignores what would disturb the library: the name of the only kernel thread, and filters of the
  * server's own. */
-static long do_prctl(const long *a) {
-    if (a[0] == PR_SET_NAME || a[0] == PR_SET_PDEATHSIG)
+static long do_prctl(const long *args) {
+    if (args[0] == PR_SET_NAME || args[0] == PR_SET_PDEATHSIG)
         return 0;
-    if (a[0] == PR_SET_SECCOMP || a[0] == PR_SET_TSC || a[0] == PR_SET_SYSCALL_USER_DISPATCH)
+    if (args[0] == PR_SET_SECCOMP || args[0] == PR_SET_TSC ||
+        args[0] == PR_SET_SYSCALL_USER_DISPATCH)
         return -EINVAL;
-    return kernel(SYS_prctl, a[0], a[1], a[2], a[3], a[4]);
+    return kernel(SYS_prctl, args[0], args[1], args[2], args[3], args[4]);
 }
 
 /* Reports a call that nobody expected. */
@@ -125,13 +132,21 @@ static long unsupported(long number) {
         {SYS_perf_event_open, "perf_event_open"},
         {SYS_userfaultfd, "userfaultfd"},
         {SYS_bpf, "bpf"},
+        {SYS_symlink, "symbolic links"},
+        {SYS_symlinkat, "symbolic links"},
+        {SYS_truncate, "truncate"},
+        {SYS_setxattr, "extended attributes"},
+        {SYS_lsetxattr, "extended attributes"},
+        {SYS_fsetxattr, "extended attributes"},
     };
+
     char text[32];
     snprintf(text, sizeof text, "system call %ld", number);
     const char *name = text;
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (names[i].number == number)
             name = names[i].name;
+
     report_unsupported(name);
     return -ENOSYS;
 }
@@ -146,8 +161,6 @@ static bool harmless(long number) {
     case SYS_fadvise64:
     case SYS_readahead:
     case SYS_fstatfs:
-    case SYS_fchmod:
-    case SYS_fchown:
     case SYS_umask:
     case SYS_mincore:
     case SYS_mlock:
@@ -170,7 +183,6 @@ static bool harmless(long number) {
     case SYS_getresgid:
     case SYS_capget:
     case SYS_getpriority:
-    case SYS_setpriority:
     case SYS_sched_getparam:
     case SYS_sched_getscheduler:
     case SYS_sched_get_priority_max:
@@ -188,7 +200,7 @@ static bool harmless(long number) {
     }
 }
 
-static long machine_call(long number, const long *a) {
+static long machine_call(long number, const long *args) {
     switch (number) {
     case SYS_setuid:
     case SYS_setgid:
@@ -199,30 +211,34 @@ static long machine_call(long number, const long *a) {
     case SYS_setregid:
     case SYS_capset:
         return 0; /* Copies of the process need the rights to connect to the controller. */
+    case SYS_setpriority:
+        return 0; /* The real call could change another process. */
     case SYS_uname:
-        return do_uname(pointer(a[0]));
+        return do_uname(pointer(args[0]));
     case SYS_sysinfo:
-        return do_sysinfo(pointer(a[0]));
+        return do_sysinfo(pointer(args[0]));
     case SYS_getrusage:
-        return do_getrusage(pointer(a[1]));
+        return do_getrusage(pointer(args[1]));
     case SYS_prlimit64:
-        return do_prlimit(a[1], pointer(a[2]), pointer(a[3]));
+        return do_prlimit(args[1], pointer(args[2]), pointer(args[3]));
     case SYS_getrlimit:
-        return do_prlimit(a[0], 0, pointer(a[1]));
+        return do_prlimit(args[0], 0, pointer(args[1]));
     case SYS_setrlimit:
-        return do_prlimit(a[0], pointer(a[1]), 0);
+        return do_prlimit(args[0], pointer(args[1]), 0);
     case SYS_prctl:
-        return do_prctl(a);
+        return do_prctl(args);
     default:
-        return harmless(number) ? kernel(number, a[0], a[1], a[2], a[3], a[4], a[5])
-                                : unsupported(number);
+        return harmless(number)
+                   ? kernel(number, args[0], args[1], args[2], args[3], args[4], args[5])
+                   : unsupported(number);
     }
 }
 
-static long process_call(long number, const long *a) {
+static long process_call(long number, const long *args) {
     switch (number) {
     case SYS_futex:
-        return do_futex(pointer(a[0]), a[1], a[2], pointer(a[3]), pointer(a[4]), a[5]);
+        return do_futex(pointer(args[0]), args[1], args[2], pointer(args[3]), pointer(args[4]),
+                        args[5]);
     case SYS_sched_yield:
         let_others_run();
         return 0;
@@ -231,16 +247,16 @@ static long process_call(long number, const long *a) {
     case SYS_clone3:
         return -ENOSYS; /* The C library tries `clone` next. */
     case SYS_clone:
-        if (a[0] & CLONE_VM)
+        if (args[0] & CLONE_VM)
             return unsupported(number);
-        return do_fork(a[0] & CLONE_CHILD_SETTID ? pointer(a[3]) : 0);
+        return do_fork(args[0] & CLONE_CHILD_SETTID ? pointer(args[3]) : 0);
     case SYS_fork:
     case SYS_vfork:
         return do_fork(0);
     case SYS_wait4:
-        return do_wait4(a[0], pointer(a[1]), a[2], pointer(a[3]));
+        return do_wait4(args[0], pointer(args[1]), args[2], pointer(args[3]));
     case SYS_waitid:
-        return do_waitid(a[0], a[1], pointer(a[2]), a[3], pointer(a[4]));
+        return do_waitid(args[0], args[1], pointer(args[2]), args[3], pointer(args[4]));
     case SYS_getpid:
     case SYS_getpgrp:
     case SYS_getpgid:
@@ -263,245 +279,254 @@ static long process_call(long number, const long *a) {
     case SYS_set_tid_address:
         return thread_id();
     case SYS_sched_getaffinity:
-        return do_getaffinity(a[1], pointer(a[2]));
+        return do_getaffinity(args[1], pointer(args[2]));
     case SYS_getcpu:
-        if (a[0])
-            *(unsigned *)a[0] = 0;
-        if (a[1])
-            *(unsigned *)a[1] = 0;
+        if (args[0])
+            *(unsigned *)args[0] = 0;
+        if (args[1])
+            *(unsigned *)args[1] = 0;
         return 0;
     /* signals */
     case SYS_rt_sigaction:
-        return do_sigaction(a[0], pointer(a[1]), pointer(a[2]));
+        return do_sigaction(args[0], pointer(args[1]), pointer(args[2]));
     case SYS_rt_sigprocmask:
-        return do_sigprocmask(a[0], pointer(a[1]), pointer(a[2]));
+        return do_sigprocmask(args[0], pointer(args[1]), pointer(args[2]));
     case SYS_rt_sigpending:
-        return do_sigpending(pointer(a[0]));
+        return do_sigpending(pointer(args[0]));
     case SYS_rt_sigtimedwait:
-        return do_sigtimedwait(pointer(a[0]), pointer(a[1]), pointer(a[2]));
+        return do_sigtimedwait(pointer(args[0]), pointer(args[1]), pointer(args[2]));
     case SYS_pause:
     case SYS_rt_sigsuspend:
-        return wait_for(&(struct wait){.until = NEVER}), -EINTR;
+        wait_for(&(struct wait){.until = NEVER});
+        return -EINTR;
     case SYS_kill:
-        return do_kill(a[0], 0, a[1]);
+        return do_kill(args[0], 0, args[1]);
     case SYS_tkill:
-        return do_kill(0, a[0], a[1]);
+        return do_kill(0, args[0], args[1]);
     case SYS_tgkill:
-        return do_kill(a[0], a[1], a[2]);
+        return do_kill(args[0], args[1], args[2]);
     default:
-        return machine_call(number, a);
+        return machine_call(number, args);
     }
 }
 
-static long file_call(long number, const long *a) {
+static long file_call(long number, const long *args) {
     switch (number) {
     case SYS_open:
-        return do_openat(AT_FDCWD, pointer(a[0]), a[1], a[2]);
+        return do_openat(AT_FDCWD, pointer(args[0]), args[1], args[2]);
     case SYS_creat:
-        return do_openat(AT_FDCWD, pointer(a[0]), O_CREAT | O_WRONLY | O_TRUNC, a[1]);
+        return do_openat(AT_FDCWD, pointer(args[0]), O_CREAT | O_WRONLY | O_TRUNC, args[1]);
     case SYS_openat:
-        return do_openat(a[0], pointer(a[1]), a[2], a[3]);
+        return do_openat(args[0], pointer(args[1]), args[2], args[3]);
     case SYS_pwrite64:
-        return do_pwritev(a[0], &(struct iovec){pointer(a[1]), a[2]}, 1, a[3]);
+        return do_pwritev(args[0], &(struct iovec){pointer(args[1]), args[2]}, 1, args[3]);
     case SYS_pwritev:
-        return do_pwritev(a[0], pointer(a[1]), a[2], a[3]);
+        return do_pwritev(args[0], pointer(args[1]), args[2], args[3]);
     case SYS_fsync:
     case SYS_fdatasync:
-        return do_fsync(a[0]);
+        return do_fsync(args[0]);
     case SYS_sync:
     case SYS_syncfs:
         return do_sync();
     case SYS_sync_file_range:
         return 0;
     case SYS_ftruncate:
-        return do_ftruncate(a[0], a[1]);
+        return do_ftruncate(args[0], args[1]);
     case SYS_fallocate:
-        return do_fallocate(a[0], a[1], a[2], a[3]);
+        return do_fallocate(args[0], args[1], args[2], args[3]);
     case SYS_mmap:
-        return do_mmap(pointer(a[0]), a[1], a[2], a[3], a[4], a[5]);
+        return do_mmap(pointer(args[0]), args[1], args[2], args[3], args[4], args[5]);
     case SYS_msync:
-        return do_msync(pointer(a[0]), a[1], a[2]);
+        return do_msync(pointer(args[0]), args[1], args[2]);
     case SYS_munmap:
-        return do_munmap(pointer(a[0]), a[1]);
+        return do_munmap(pointer(args[0]), args[1]);
     case SYS_getdents64:
-        return do_getdents64(a[0], pointer(a[1]), a[2]);
+        return do_getdents64(args[0], pointer(args[1]), args[2]);
     case SYS_lseek:
-        return do_lseek(a[0], a[1], a[2]);
+        return do_lseek(args[0], args[1], args[2]);
     case SYS_getcwd:
-        return do_getcwd(pointer(a[0]), a[1]);
+        return do_getcwd(pointer(args[0]), args[1]);
     case SYS_chdir:
-        return do_chdir(pointer(a[0]));
+        return do_chdir(pointer(args[0]));
     case SYS_rename:
-        return do_renameat2(AT_FDCWD, pointer(a[0]), AT_FDCWD, pointer(a[1]), 0);
+        return do_renameat2(AT_FDCWD, pointer(args[0]), AT_FDCWD, pointer(args[1]), 0);
     case SYS_renameat:
-        return do_renameat2(a[0], pointer(a[1]), a[2], pointer(a[3]), 0);
+        return do_renameat2(args[0], pointer(args[1]), args[2], pointer(args[3]), 0);
     case SYS_renameat2:
-        return do_renameat2(a[0], pointer(a[1]), a[2], pointer(a[3]), a[4]);
+        return do_renameat2(args[0], pointer(args[1]), args[2], pointer(args[3]), args[4]);
     case SYS_unlink:
-        return do_unlinkat(AT_FDCWD, pointer(a[0]), 0);
+        return do_unlinkat(AT_FDCWD, pointer(args[0]), 0);
     case SYS_rmdir:
-        return do_unlinkat(AT_FDCWD, pointer(a[0]), AT_REMOVEDIR);
+        return do_unlinkat(AT_FDCWD, pointer(args[0]), AT_REMOVEDIR);
     case SYS_unlinkat:
-        return do_unlinkat(a[0], pointer(a[1]), a[2]);
+        return do_unlinkat(args[0], pointer(args[1]), args[2]);
     case SYS_mkdir:
-        return do_mkdirat(AT_FDCWD, pointer(a[0]), a[1]);
+        return do_mkdirat(AT_FDCWD, pointer(args[0]), args[1]);
     case SYS_mkdirat:
-        return do_mkdirat(a[0], pointer(a[1]), a[2]);
+        return do_mkdirat(args[0], pointer(args[1]), args[2]);
     case SYS_link:
-        return do_linkat(AT_FDCWD, pointer(a[0]), AT_FDCWD, pointer(a[1]), 0);
+        return do_linkat(AT_FDCWD, pointer(args[0]), AT_FDCWD, pointer(args[1]), 0);
     case SYS_linkat:
-        return do_linkat(a[0], pointer(a[1]), a[2], pointer(a[3]), a[4]);
+        return do_linkat(args[0], pointer(args[1]), args[2], pointer(args[3]), args[4]);
     case SYS_stat:
-        return do_stat(AT_FDCWD, pointer(a[0]), pointer(a[1]), 0);
+        return do_stat(AT_FDCWD, pointer(args[0]), pointer(args[1]), 0);
     case SYS_lstat:
-        return do_stat(AT_FDCWD, pointer(a[0]), pointer(a[1]), AT_SYMLINK_NOFOLLOW);
+        return do_stat(AT_FDCWD, pointer(args[0]), pointer(args[1]), AT_SYMLINK_NOFOLLOW);
     case SYS_fstat:
-        return do_stat(a[0], "", pointer(a[1]), AT_EMPTY_PATH);
+        return do_stat(args[0], "", pointer(args[1]), AT_EMPTY_PATH);
     case SYS_newfstatat:
-        return do_stat(a[0], pointer(a[1]), pointer(a[2]), a[3]);
+        return do_stat(args[0], pointer(args[1]), pointer(args[2]), args[3]);
     case SYS_access:
-        return do_path_call(SYS_faccessat, AT_FDCWD, pointer(a[0]), a[1], 0, 0);
+        return do_path_call(SYS_faccessat, AT_FDCWD, pointer(args[0]), args[1], 0, 0);
     case SYS_chmod:
-        return do_path_call(SYS_fchmodat, AT_FDCWD, pointer(a[0]), a[1], 0, 0);
+        return change_metadata(SYS_fchmodat, AT_FDCWD, pointer(args[0]), args[1], 0);
+    case SYS_fchmod:
+        return change_metadata(SYS_fchmodat, args[0], 0, args[1], 0);
     case SYS_chown:
-        return do_path_call(SYS_fchownat, AT_FDCWD, pointer(a[0]), a[1], a[2], 0);
+    case SYS_lchown:
+        return change_metadata(SYS_fchownat, AT_FDCWD, pointer(args[0]), args[1], args[2]);
+    case SYS_fchown:
+        return change_metadata(SYS_fchownat, args[0], 0, args[1], args[2]);
+    case SYS_fchmodat:
+    case SYS_utimensat:
+        return change_metadata(number, args[0], pointer(args[1]), args[2], 0);
+    case SYS_fchownat:
+        return change_metadata(number, args[0], pointer(args[1]), args[2], args[3]);
     case SYS_readlink:
-        return do_path_call(SYS_readlinkat, AT_FDCWD, pointer(a[0]), a[1], a[2], 0);
+        return do_path_call(SYS_readlinkat, AT_FDCWD, pointer(args[0]), args[1], args[2], 0);
     case SYS_faccessat:
     case SYS_faccessat2:
-    case SYS_fchmodat:
-    case SYS_fchownat:
     case SYS_readlinkat:
-    case SYS_utimensat:
     case SYS_statx:
-        return do_path_call(number, a[0], pointer(a[1]), a[2], a[3], a[4]);
+        return do_path_call(number, args[0], pointer(args[1]), args[2], args[3], args[4]);
     default:
-        return process_call(number, a);
+        return process_call(number, args);
     }
 }
 
-static long waiting_call(long number, const long *a) {
+static long waiting_call(long number, const long *args) {
     switch (number) {
     case SYS_epoll_create:
     case SYS_epoll_create1:
-        return do_epoll_create1(a[0]);
+        return do_epoll_create1(args[0]);
     case SYS_epoll_ctl:
-        return do_epoll_ctl(a[0], a[1], a[2], pointer(a[3]));
+        return do_epoll_ctl(args[0], args[1], args[2], pointer(args[3]));
     case SYS_epoll_wait:
     case SYS_epoll_pwait:
-        return do_epoll_wait(a[0], pointer(a[1]), a[2], milliseconds(a[3]));
+        return do_epoll_wait(args[0], pointer(args[1]), args[2], milliseconds(args[3]));
     case SYS_epoll_pwait2:
-        return do_epoll_wait(a[0], pointer(a[1]), a[2], deadline(pointer(a[3])));
+        return do_epoll_wait(args[0], pointer(args[1]), args[2], deadline(pointer(args[3])));
     case SYS_poll:
-        return do_poll(pointer(a[0]), a[1], milliseconds(a[2]));
+        return do_poll(pointer(args[0]), args[1], milliseconds(args[2]));
     case SYS_ppoll:
-        return do_poll(pointer(a[0]), a[1], deadline(pointer(a[2])));
+        return do_poll(pointer(args[0]), args[1], deadline(pointer(args[2])));
     case SYS_select:
-        return do_old_select(a);
+        return do_old_select(args);
     case SYS_pselect6:
-        return do_select(a[0], pointer(a[1]), pointer(a[2]), pointer(a[3]),
-                         deadline(pointer(a[4])));
+        return do_select(args[0], pointer(args[1]), pointer(args[2]), pointer(args[3]),
+                         deadline(pointer(args[4])));
     /* time and randomness */
     case SYS_clock_gettime:
-        return do_clock_gettime(a[0], pointer(a[1]));
+        return do_clock_gettime(args[0], pointer(args[1]));
     case SYS_clock_getres:
-        return do_clock_getres(a[0], pointer(a[1]));
+        return do_clock_getres(args[0], pointer(args[1]));
     case SYS_gettimeofday:
-        return do_gettimeofday(pointer(a[0]), pointer(a[1]));
+        return do_gettimeofday(pointer(args[0]), pointer(args[1]));
     case SYS_time:
-        return do_time(pointer(a[0]));
+        return do_time(pointer(args[0]));
     case SYS_nanosleep:
-        return do_nanosleep(pointer(a[0]), pointer(a[1]));
+        return do_nanosleep(pointer(args[0]), pointer(args[1]));
     case SYS_clock_nanosleep:
-        return do_clock_nanosleep(a[0], a[1], pointer(a[2]), pointer(a[3]));
+        return do_clock_nanosleep(args[0], args[1], pointer(args[2]), pointer(args[3]));
     case SYS_times:
-        if (a[0])
-            memset(pointer(a[0]), 0, sizeof(struct tms));
+        if (args[0])
+            memset(pointer(args[0]), 0, sizeof(struct tms));
         return now / (SECOND / 100);
     case SYS_getrandom:
-        return do_getrandom(pointer(a[0]), a[1], a[2]);
+        return do_getrandom(pointer(args[0]), args[1], args[2]);
     case SYS_setitimer:
-        return do_setitimer(pointer(a[1]), pointer(a[2]));
+        return do_setitimer(pointer(args[1]), pointer(args[2]));
     default:
-        return file_call(number, a);
+        return file_call(number, args);
     }
 }
 
-static long descriptor_call(long number, const long *a) {
+static long descriptor_call(long number, const long *args) {
     switch (number) {
     case SYS_read:
-        return do_read(a[0], pointer(a[1]), a[2]);
+        return do_read(args[0], pointer(args[1]), args[2]);
     case SYS_write:
-        return do_write(a[0], pointer(a[1]), a[2]);
+        return do_write(args[0], pointer(args[1]), args[2]);
     case SYS_readv:
-        return do_readv(a[0], pointer(a[1]), a[2]);
+        return do_readv(args[0], pointer(args[1]), args[2]);
     case SYS_writev:
-        return do_writev(a[0], pointer(a[1]), a[2]);
+        return do_writev(args[0], pointer(args[1]), args[2]);
     case SYS_close:
-        return do_close(a[0]);
+        return do_close(args[0]);
     case SYS_close_range:
-        return do_close_range(a[0], a[1], a[2]);
+        return do_close_range(args[0], args[1], args[2]);
     case SYS_fcntl:
-        return do_fcntl(a[0], a[1], a[2]);
+        return do_fcntl(args[0], args[1], args[2]);
     case SYS_ioctl:
-        return do_ioctl(a[0], a[1], pointer(a[2]));
+        return do_ioctl(args[0], args[1], pointer(args[2]));
     case SYS_dup:
-        return do_dup(a[0]);
+        return do_dup(args[0]);
     case SYS_dup2:
-        return a[0] == a[1] ? a[1] : do_dup3(a[0], a[1], 0);
+        return args[0] == args[1] ? args[1] : do_dup3(args[0], args[1], 0);
     case SYS_dup3:
-        return do_dup3(a[0], a[1], a[2]);
+        return do_dup3(args[0], args[1], args[2]);
     case SYS_pipe:
-        return do_pipe2(pointer(a[0]), 0);
+        return do_pipe2(pointer(args[0]), 0);
     case SYS_pipe2:
-        return do_pipe2(pointer(a[0]), a[1]);
+        return do_pipe2(pointer(args[0]), args[1]);
     case SYS_eventfd:
-        return do_eventfd2(a[0], 0);
+        return do_eventfd2(args[0], 0);
     case SYS_eventfd2:
-        return do_eventfd2(a[0], a[1]);
+        return do_eventfd2(args[0], args[1]);
     case SYS_timerfd_create:
-        return do_timerfd_create(a[0], a[1]);
+        return do_timerfd_create(args[0], args[1]);
     case SYS_timerfd_settime:
-        return do_timerfd_settime(a[0], a[1], pointer(a[2]), pointer(a[3]));
+        return do_timerfd_settime(args[0], args[1], pointer(args[2]), pointer(args[3]));
     case SYS_timerfd_gettime:
-        return do_timerfd_gettime(a[0], pointer(a[1]));
+        return do_timerfd_gettime(args[0], pointer(args[1]));
     case SYS_sendfile:
-        return do_sendfile(a[0], a[1], pointer(a[2]), a[3]);
+        return do_sendfile(args[0], args[1], pointer(args[2]), args[3]);
     /* sockets */
     case SYS_socket:
-        return do_socket(a[0], a[1], a[2]);
+        return do_socket(args[0], args[1], args[2]);
     case SYS_socketpair:
-        return do_socketpair(a[0], a[1], a[2], pointer(a[3]));
+        return do_socketpair(args[0], args[1], args[2], pointer(args[3]));
     case SYS_bind:
-        return do_bind(a[0], pointer(a[1]), a[2]);
+        return do_bind(args[0], pointer(args[1]), args[2]);
     case SYS_listen:
-        return do_listen(a[0], a[1]);
+        return do_listen(args[0], args[1]);
     case SYS_connect:
-        return do_connect(a[0], pointer(a[1]), a[2]);
+        return do_connect(args[0], pointer(args[1]), args[2]);
     case SYS_accept:
-        return do_accept4(a[0], pointer(a[1]), pointer(a[2]), 0);
+        return do_accept4(args[0], pointer(args[1]), pointer(args[2]), 0);
     case SYS_accept4:
-        return do_accept4(a[0], pointer(a[1]), pointer(a[2]), a[3]);
+        return do_accept4(args[0], pointer(args[1]), pointer(args[2]), args[3]);
     case SYS_getsockname:
-        return do_getsockname(a[0], pointer(a[1]), pointer(a[2]));
+        return do_getsockname(args[0], pointer(args[1]), pointer(args[2]));
     case SYS_getpeername:
-        return do_getpeername(a[0], pointer(a[1]), pointer(a[2]));
+        return do_getpeername(args[0], pointer(args[1]), pointer(args[2]));
     case SYS_getsockopt:
-        return do_getsockopt(a[0], a[1], a[2], pointer(a[3]), pointer(a[4]));
+        return do_getsockopt(args[0], args[1], args[2], pointer(args[3]), pointer(args[4]));
     case SYS_setsockopt:
-        return do_setsockopt(a[0], a[1], a[2], pointer(a[3]), a[4]);
+        return do_setsockopt(args[0], args[1], args[2], pointer(args[3]), args[4]);
     case SYS_shutdown:
-        return do_shutdown(a[0], a[1]);
+        return do_shutdown(args[0], args[1]);
     case SYS_recvfrom:
-        return do_recvfrom(a[0], pointer(a[1]), a[2], a[3], pointer(a[4]), pointer(a[5]));
+        return do_recvfrom(args[0], pointer(args[1]), args[2], args[3], pointer(args[4]),
+                           pointer(args[5]));
     case SYS_sendto:
-        return do_sendto(a[0], pointer(a[1]), a[2], a[3]);
+        return do_sendto(args[0], pointer(args[1]), args[2], args[3]);
     case SYS_recvmsg:
-        return do_recvmsg(a[0], pointer(a[1]), a[2]);
+        return do_recvmsg(args[0], pointer(args[1]), args[2]);
     case SYS_sendmsg:
-        return do_sendmsg(a[0], pointer(a[1]), a[2]);
+        return do_sendmsg(args[0], pointer(args[1]), args[2]);
     default:
-        return waiting_call(number, a);
+        return waiting_call(number, args);
     }
 }
 

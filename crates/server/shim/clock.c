@@ -55,6 +55,7 @@ long do_nanosleep(const struct timespec *time, struct timespec *rest) {
     struct wait wait = {.until = deadline(time)};
     if (wait_for(&wait) != INTERRUPTED)
         return 0;
+
     if (rest)
         *rest = to_timespec(wait.until > now ? wait.until - now : 0);
     return -EINTR;
@@ -65,6 +66,7 @@ long do_clock_nanosleep(clockid_t which, int flags, const struct timespec *time,
     (void)which;
     if (!(flags & TIMER_ABSTIME))
         return do_nanosleep(time, rest);
+
     struct wait wait = {.until = from_timespec(time)};
     return wait_for(&wait) == INTERRUPTED ? -EINTR : 0;
 }
@@ -76,6 +78,7 @@ static long no_processor(unsigned *processor, unsigned *memory_node) {
         *memory_node = 0;
     return 0;
 }
+
 static long not_supported(void) {
     return -ENOSYS;
 }
@@ -93,9 +96,11 @@ void replace_vdso(void) {
         {"__vdso_getcpu", (void (*)(void))no_processor},
         {"__vdso_getrandom", (void (*)(void))not_supported},
     };
+
     char *vdso = (char *)getauxval(AT_SYSINFO_EHDR);
     if (!vdso)
         return;
+
     const Elf64_Ehdr *header = (void *)vdso;
     const Elf64_Phdr *segments = (void *)(vdso + header->e_phoff);
     const Elf64_Dyn *dynamic = 0;
@@ -106,6 +111,7 @@ void replace_vdso(void) {
         if (segments[i].p_type == PT_LOAD)
             size = (segments[i].p_memsz + 4095) & ~4095UL;
     }
+
     const Elf64_Sym *symbols = 0;
     const char *names = 0;
     for (; dynamic && dynamic->d_tag; dynamic++) {
@@ -114,12 +120,14 @@ void replace_vdso(void) {
         if (dynamic->d_tag == DT_STRTAB)
             names = vdso + dynamic->d_un.d_ptr;
     }
+
     /* The names follow the symbols in the vDSO, as the linker places them. */
     if (!symbols || names <= (char *)symbols ||
         kernel(SYS_mprotect, vdso, size, (long)(PROT_READ | PROT_WRITE | PROT_EXEC)) < 0) {
-        report_unsupported("clock functions of the kernel (vDSO)");
+        report_missing("control of the clock functions of the kernel (vDSO)");
         return;
     }
+
     for (const Elf64_Sym *symbol = symbols; (char *)(symbol + 1) <= names; symbol++) {
         for (size_t i = 0; i < sizeof functions / sizeof *functions; i++) {
             if (strcmp(names + symbol->st_name, functions[i].name))

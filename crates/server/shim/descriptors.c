@@ -4,10 +4,10 @@
  * descriptors are copies of one socket that is connected to nothing: they reserve the numbers, and
  * a system call that passes the library by fails. */
 #include "shim.h"
-#include <stdarg.h>
+#include <stdio.h>
 #include <sys/ioctl.h>
 
-struct object *objects[LIMIT];
+struct object *objects[MAX_DESCRIPTORS];
 int highest_descriptor = -1;
 
 struct object *new_object(enum kind kind, int flags) {
@@ -32,6 +32,7 @@ static void detach(int fd) {
     forget_watches(fd);
     if (--object->references)
         return;
+
     if (object->kind == DISK_FILE)
         release_file(object);
     else if (object->kind >= SOCKET)
@@ -40,6 +41,7 @@ static void detach(int fd) {
         release_epoll(object);
     else
         release_channel(object);
+
     buffer_release(&object->in);
     release(object, sizeof *object);
 }
@@ -48,12 +50,13 @@ static void detach(int fd) {
 int new_descriptor(struct object *object) {
     long fd = kernel(SYS_fcntl, RESERVE, F_DUPFD, 0);
     if (fd == -EBADF) {
-        long reserve = kernel(SYS_socket, AF_UNIX, SOCK_STREAM, 0);
+        long reserve = checked_call(SYS_socket, AF_UNIX, SOCK_STREAM, 0, 0, 0);
         kernel(SYS_dup3, reserve, RESERVE, 0);
         kernel(SYS_close, reserve);
         fd = kernel(SYS_fcntl, RESERVE, F_DUPFD, 0);
     }
-    if (fd >= 0 && fd < LIMIT)
+
+    if (fd >= 0 && fd < MAX_DESCRIPTORS)
         return attach(fd, object);
     if (fd >= 0)
         kernel(SYS_close, fd);
@@ -64,6 +67,7 @@ int new_descriptor(struct object *object) {
 long do_close(int fd) {
     if (fd == CONTROL || fd == TRACE || fd == RESERVE)
         return -EBADF;
+
     if (object_of(fd))
         detach(fd);
     return kernel(SYS_close, fd);
@@ -77,7 +81,7 @@ long do_close_range(unsigned first, unsigned last, int flags) {
 }
 
 static long share(int from, long made) {
-    if (made >= 0 && made < LIMIT && object_of(from))
+    if (made >= 0 && made < MAX_DESCRIPTORS && object_of(from))
         attach(made, objects[from]);
     return made;
 }
@@ -89,9 +93,39 @@ long do_dup(int fd) {
 long do_dup3(int from, int to, int flags) {
     if (to == CONTROL || to == TRACE || to == RESERVE)
         return -EBADF;
+
     if (from != to && object_of(to))
         detach(to);
     return share(from, kernel(SYS_dup3, from, to, flags));
+}
+
+static void report_command(const char *call, unsigned long command) {
+    char name[64];
+    snprintf(name, sizeof name, "%s %#lx", call, command);
+    report_unsupported(name);
+}
+
+/* Carries out `fcntl` for a real descriptor. */
+static long kernel_fcntl(int fd, int command, long value) {
+    /* These commands let the kernel send signals, also to other processes. */
+    if (command == F_SETOWN || command == F_SETOWN_EX || command == F_SETLEASE ||
+        command == F_NOTIFY || command == F_SETSIG) {
+        report_command("fcntl", command);
+        return -EINVAL;
+    }
+    return kernel(SYS_fcntl, fd, command, value);
+}
+
+/* Carries out `ioctl` for a real descriptor. Many commands change a file or a terminal even if the
+ * descriptor is read-only, so only a few commands pass. */
+static long kernel_ioctl(int fd, unsigned command, void *argument) {
+    if (command == FIONBIO || command == FIONREAD || command == FIOCLEX || command == FIONCLEX)
+        return checked_call(SYS_ioctl, fd, command, (long)argument, 0, 0);
+
+    /* A server has no terminal, so ENOTTY is the correct answer to the commands for terminals. */
+    if (_IOC_TYPE(command) != _IOC_TYPE(TCGETS))
+        report_command("ioctl", command);
+    return -ENOTTY;
 }
 
 long do_fcntl(int fd, int command, long value) {
@@ -99,7 +133,8 @@ long do_fcntl(int fd, int command, long value) {
     if (command == F_DUPFD || command == F_DUPFD_CLOEXEC)
         return share(fd, kernel(SYS_fcntl, fd, command, value));
     if (!object || object->kind == DISK_FILE)
-        return kernel(SYS_fcntl, fd, command, value);
+        return kernel_fcntl(fd, command, value);
+
     switch (command) {
     case F_GETFL:
         return object->flags;
@@ -122,7 +157,8 @@ long do_fcntl(int fd, int command, long value) {
 long do_ioctl(int fd, unsigned long command, void *argument) {
     struct object *object = object_of(fd);
     if (!object || object->kind == DISK_FILE)
-        return kernel(SYS_ioctl, fd, command, argument);
+        return kernel_ioctl(fd, command, argument);
+
     switch (command) {
     case FIONBIO:
         object->flags = (object->flags & O_ACCMODE) | (*(int *)argument ? O_NONBLOCK : 0);
@@ -138,26 +174,25 @@ long do_ioctl(int fd, unsigned long command, void *argument) {
     }
 }
 
+struct interest {
+    struct object *object;
+    uint32_t events;
+};
+
 static bool is_ready(void *argument) {
-    struct {
-        struct object *object;
-        uint32_t events;
-    } *what = argument;
-    return readiness(-1, what->object) & what->events;
+    const struct interest *interest = argument;
+    return readiness(-1, interest->object) & interest->events;
 }
 
-/* Waits until one of the events happens. Returns -EAGAIN at once if the descriptor must not block.
- */
+/* Waits for one of the events. Returns -EAGAIN if the descriptor must not block. */
 long wait_ready(struct object *object, uint32_t events) {
-    struct {
-        struct object *object;
-        uint32_t events;
-    } what = {object, events | EPOLLERR | EPOLLHUP};
-    if (is_ready(&what))
+    struct interest interest = {object, events | EPOLLERR | EPOLLHUP};
+    if (is_ready(&interest))
         return 0;
     if (object->flags & O_NONBLOCK)
         return -EAGAIN;
-    struct wait wait = {.ready = is_ready, .argument = &what, .until = NEVER};
+
+    struct wait wait = {.ready = is_ready, .argument = &interest, .until = NEVER};
     return wait_for(&wait) == INTERRUPTED ? -EINTR : 0;
 }
 
@@ -183,6 +218,7 @@ long do_readv(int fd, const struct iovec *parts, int count) {
     struct object *object = object_of(fd);
     if (!object || object->kind == DISK_FILE)
         return kernel(SYS_readv, fd, parts, count);
+
     long sum = 0;
     for (int i = 0; i < count; i++) {
         if (sum && !(readiness(fd, object) & EPOLLIN))
@@ -203,6 +239,7 @@ long do_writev(int fd, const struct iovec *parts, int count) {
         return kernel(SYS_writev, fd, parts, count);
     if (object->kind == DISK_FILE)
         return disk_write(object, fd, parts, count, -1);
+
     long sum = 0;
     for (int i = 0; i < count; i++) {
         long done = parts[i].iov_len ? do_write(fd, parts[i].iov_base, parts[i].iov_len) : 0;

@@ -15,6 +15,7 @@ static void handle_call(int signal, siginfo_t *info, void *context) {
     (void)signal;
     if (info->si_code != 1 /* SYS_SECCOMP */)
         return;
+
     greg_t *r = ((ucontext_t *)context)->uc_mcontext.gregs;
     long number = info->si_syscall;
     bool thread = number == SYS_clone && r[REG_RDI] & CLONE_THREAD;
@@ -33,22 +34,26 @@ static void handle_failure(int signal, siginfo_t *info, void *context) {
              rdtscp = at[0] == 0x0f && at[1] == 0x01 && at[2] == 0xf9;
         if (rdtsc || rdtscp) {
             uint64_t count = read_clock();
-            r[REG_RAX] = (uint32_t)count, r[REG_RDX] = count >> 32;
+            r[REG_RAX] = (uint32_t)count;
+            r[REG_RDX] = count >> 32;
             if (rdtscp)
                 r[REG_RCX] = 0;
             r[REG_RIP] += rdtsc ? 2 : 3;
             return;
         }
     }
+
     pass_signal_on(signal, info, context);
 }
 
 static struct sock_filter load(size_t offset) {
     return (struct sock_filter)BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offset);
 }
+
 static struct sock_filter answer(uint32_t value) {
     return (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, value);
 }
+
 /* Skips `skip` instructions unless the loaded number is `value`. */
 static struct sock_filter unless(uint32_t value, uint8_t skip) {
     return (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, 0, skip);
@@ -63,23 +68,29 @@ static bool install_filter(void) {
     };
     uint64_t own = (uintptr_t)kernel_return;
     struct sock_filter filter[64], *at = filter;
+
     *at++ = load(offsetof(struct seccomp_data, arch));
     *at++ = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AUDIT_ARCH_X86_64, 1, 0);
     *at++ = answer(SECCOMP_RET_ERRNO | ENOSYS); /* 32-bit calls have other numbers. */
+
+    /* The filter compares the address of the call in two halves of 32 bits. */
     *at++ = load(offsetof(struct seccomp_data, instruction_pointer));
     *at++ = unless((uint32_t)own, 3);
     *at++ = load(offsetof(struct seccomp_data, instruction_pointer) + 4);
     *at++ = unless(own >> 32, 1);
     *at++ = answer(SECCOMP_RET_ALLOW);
+
     *at++ = load(offsetof(struct seccomp_data, nr));
     for (size_t i = 0; i < sizeof free_calls / sizeof *free_calls; i++) {
         *at++ = unless(free_calls[i], 1);
         *at++ = answer(SECCOMP_RET_ALLOW);
     }
+
     *at++ = unless(SYS_mmap, 3); /* A private mapping passes. */
     *at++ = load(offsetof(struct seccomp_data, args[3]));
     *at++ = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, MAP_SHARED, 1, 0);
     *at++ = answer(SECCOMP_RET_ALLOW);
+
     *at++ = answer(SECCOMP_RET_TRAP);
     struct sock_fprog program = {at - filter, filter};
     return kernel(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_SPEC_ALLOW, &program) ==
@@ -88,8 +99,8 @@ static bool install_filter(void) {
 
 /* Writes a jump to a function over the machine code at this address. */
 void write_jump(char *at, void (*function)(void)) {
-    unsigned char jump[JUMP] = {0x48, 0xb8, 0, 0, 0,    0,
-                                0,    0,    0, 0, 0xff, 0xe0}; /* mov $function, %rax; jmp *%rax */
+    /* mov $function, %rax; jmp *%rax */
+    unsigned char jump[JUMP_SIZE] = {0x48, 0xb8, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xe0};
     memcpy(jump + 2, &function, 8);
     memcpy(at, jump, sizeof jump);
 }
@@ -97,11 +108,16 @@ void write_jump(char *at, void (*function)(void)) {
 void begin_guard(void) {
     replace_vdso();
     replace_libc();
+
     handle_signal(SIGSYS, handle_call, 0);
     handle_signal(SIGSEGV, handle_failure, SA_ONSTACK);
+
     if (kernel(SYS_prctl, PR_SET_TSC, PR_TSC_SIGSEGV, 0L, 0L, 0L) < 0)
-        report_unsupported("rdtsc: the kernel cannot trap it");
-    if (!install_filter())
-        report_unsupported(
-            "threads and unusual system calls: the kernel permits no seccomp filter");
+        report_missing("control of the clock of the processor (rdtsc)");
+
+    if (!install_filter()) {
+        /* The simulation cannot work without the filter, so the user cannot accept this. */
+        report_missing("seccomp");
+        kernel(SYS_exit_group, 96);
+    }
 }

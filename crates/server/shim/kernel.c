@@ -24,6 +24,13 @@ __asm__(".text\n"
         "    .cfi_endproc\n"
         ".size kernel, . - kernel\n");
 
+/* Makes a call that could have an effect outside of the process. The caller has checked that it has
+ * none. The filter in src/sandbox.rs refuses these calls without this sixth argument. */
+long checked_call(long number, long a, long b, long c, long d, long e) {
+    const long CHECKED = 0x6d667a21;
+    return kernel(number, a, b, c, d, e, CHECKED);
+}
+
 /* Writes all bytes to a real descriptor. Gives up silently if the other side is gone. */
 void kernel_write(int fd, const void *bytes, size_t length) {
     for (const char *at = bytes; length;) {
@@ -32,6 +39,8 @@ void kernel_write(int fd, const void *bytes, size_t length) {
             continue;
         if (done <= 0)
             return;
-        at += done, length -= done;
+
+        at += done;
+        length -= done;
     }
 }

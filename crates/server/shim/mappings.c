@@ -5,7 +5,7 @@
 #include "shim.h"
 #include <sys/mman.h>
 
-enum { MAPPINGS = 256 };
+enum { MAX_MAPPINGS = 256 };
 static struct mapping {
     char *address;
     size_t length;
@@ -30,16 +30,19 @@ long do_mmap(void *address, size_t length, int protection, int flags, int fd, of
     } else if (object && object->kind != DISK_FILE) {
         return -ENODEV;
     }
+
     long at = kernel(SYS_mmap, address, length, protection, flags, (long)fd, from);
     bool shared = !(flags & MAP_PRIVATE) && object;
     if ((at < 0 && at > -4096) || !shared)
         return at;
-    if (count == MAPPINGS) {
+
+    if (count == MAX_MAPPINGS) {
         report_unsupported("more than 256 shared mappings");
         return at;
     }
     if (!mappings)
-        mappings = allocate(MAPPINGS * sizeof *mappings);
+        mappings = allocate(MAX_MAPPINGS * sizeof *mappings);
+
     object->file->mapped = true;
     object->file->references++;
     mappings[count++] =
@@ -53,11 +56,14 @@ long do_munmap(void *address, size_t length) {
         struct mapping *m = &mappings[i];
         if (m->address >= to || m->address + m->length <= from)
             continue;
-        if (from > m->address)
+        if (from > m->address) {
             m->length = from - m->address; /* The end, or the rest, of the mapping is gone. */
-        else
-            *m = mappings[--count], i--;
+        } else {
+            *m = mappings[--count];
+            i--;
+        }
     }
+
     return kernel(SYS_munmap, address, length);
 }
 
@@ -74,8 +80,13 @@ long do_msync(char *address, size_t length, int flags) {
 void move_mappings(void) {
     for (int i = 0; i < count; i++) {
         struct mapping *m = &mappings[i];
-        if (!m->file->name)
+        if (!m->file->name) {
+            /* The copy would change the memory of the original process. */
+            if (m->protection & PROT_WRITE)
+                report_unsupported("a shared mapping of a removed file");
             continue;
+        }
+
         long fd = kernel(SYS_openat, AT_FDCWD, m->file->name,
                          (m->protection & PROT_WRITE ? O_RDWR : O_RDONLY) | O_CLOEXEC);
         kernel(SYS_mmap, m->address, m->length, m->protection, m->flags, fd, m->from);

@@ -11,10 +11,10 @@ static void *released[SIZES]; /* by size; each block begins with the address of 
 static char *free_from, *free_to;
 
 static int size_class(size_t size) {
-    int class = SMALLEST;
-    while ((size_t)1 << class < size)
-        class ++;
-    return class;
+    int exponent = SMALLEST;
+    while ((size_t)1 << exponent < size)
+        exponent++;
+    return exponent;
 }
 
 static void *map(size_t size) {
@@ -30,17 +30,22 @@ static void *map(size_t size) {
 }
 
 void *allocate(size_t size) {
-    int class = size_class(size);
-    size = (size_t)1 << class;
-    void *block = released[class];
+    int exponent = size_class(size);
+    size = (size_t)1 << exponent;
+
+    void *block = released[exponent];
     if (block) {
-        released[class] = *(void **)block;
+        released[exponent] = *(void **)block;
         return memset(block, 0, size);
     }
+
     if (size >= CHUNK)
         return map(size);
-    if ((size_t)(free_to - free_from) < size)
-        free_from = map(CHUNK), free_to = free_from + CHUNK;
+
+    if ((size_t)(free_to - free_from) < size) {
+        free_from = map(CHUNK);
+        free_to = free_from + CHUNK;
+    }
     block = free_from;
     free_from += size;
     return block;
@@ -49,9 +54,10 @@ void *allocate(size_t size) {
 void release(void *memory, size_t size) {
     if (!memory)
         return;
-    int class = size_class(size);
-    *(void **)memory = released[class];
-    released[class] = memory;
+
+    int exponent = size_class(size);
+    *(void **)memory = released[exponent];
+    released[exponent] = memory;
 }
 
 char *copy_text(const char *text) {
@@ -65,9 +71,10 @@ void release_text(char *text) {
 }
 
 /* Returns where `length` more bytes can be written. The caller adds them to `end`. */
-char *buffer_room(struct buffer *b, size_t length) {
+char *buffer_reserve(struct buffer *b, size_t length) {
     if (b->start == b->end)
         b->start = b->end = 0;
+
     if (b->end + length > b->capacity) {
         struct buffer larger = {.capacity = 256};
         while (larger.capacity < buffer_length(b) + length)
@@ -76,6 +83,7 @@ char *buffer_room(struct buffer *b, size_t length) {
         larger.end = buffer_length(b);
         if (larger.end)
             memcpy(larger.bytes, b->bytes + b->start, larger.end);
+
         release(b->bytes, b->capacity);
         *b = larger;
     }
@@ -85,7 +93,7 @@ char *buffer_room(struct buffer *b, size_t length) {
 void buffer_append(struct buffer *b, const void *bytes, size_t length) {
     if (!length)
         return;
-    memcpy(buffer_room(b, length), bytes, length);
+    memcpy(buffer_reserve(b, length), bytes, length);
     b->end += length;
 }
 

@@ -38,6 +38,7 @@ static bool normalise(char *path) {
         }
         from += part + !last;
     }
+
     if (to > path)
         to--;
     else
@@ -46,13 +47,14 @@ static bool normalise(char *path) {
     return true;
 }
 
-/* Finds out whether a path leads into the folder of the server. `room` has PATH_MAX bytes. The
+/* Finds out whether a path leads into the folder of the server. `buffer` has PATH_MAX bytes. The
  * first look at the data of the server is reported to the controller, which starts crashed servers
  * from this point. */
-struct path find_path(int folder, const char *path, char *room) {
+struct path find_path(int folder, const char *path, char *buffer) {
     struct path outside = {folder, path, false};
     if (!path || !*path || !folder_length)
         return outside;
+
     struct object *base = folder == AT_FDCWD ? 0 : object_of(folder);
     const char *prefix = "";
     if (*path == '/') {
@@ -65,11 +67,15 @@ struct path find_path(int folder, const char *path, char *room) {
             return outside;
         prefix = base->file->name;
     }
-    if (snprintf(room, PATH_MAX, "%s/%s", prefix, path) >= PATH_MAX || !normalise(room))
+
+    if (snprintf(buffer, PATH_MAX, "%s/%s", prefix, path) >= PATH_MAX || !normalise(buffer))
         return outside;
-    if (!looked && !orphan && strcmp(room, "."))
-        looked = true, hand_over('Z', NEVER);
-    return (struct path){AT_FDCWD, room, true};
+
+    if (!looked && !is_child && strcmp(buffer, ".")) {
+        looked = true;
+        hand_over(REPORT_WAITS_BEFORE_DATA, NEVER);
+    }
+    return (struct path){AT_FDCWD, buffer, true};
 }
 
 /* Returns an object with the fixed text of a file of the kernel, or 0 if the real file does not
@@ -95,9 +101,11 @@ struct object *open_text(const char *path) {
         {"/sys/devices/system/cpu/online", "0\n"},
         {"/sys/devices/system/cpu/possible", "0\n"},
     };
+
     struct object *object = 0;
     if (!strcmp(path, "/dev/urandom") || !strcmp(path, "/dev/random"))
         return new_object(RANDOM, O_RDWR);
+
     char own[64];
     int length = snprintf(own, sizeof own, "/proc/%d/", process_id());
     bool by_id = !strncmp(path, own, length); /* /proc/PID/stat is /proc/self/stat */
@@ -121,10 +129,11 @@ long do_getcwd(char *to, size_t length) {
 }
 
 long do_chdir(const char *path) {
-    char room[PATH_MAX];
-    struct path found = find_path(AT_FDCWD, path, room);
+    char buffer[PATH_MAX];
+    struct path found = find_path(AT_FDCWD, path, buffer);
     if (found.inside && !strcmp(found.name, "."))
         return 0;
+
     report_unsupported("chdir to another folder");
     return -EACCES;
 }
@@ -137,11 +146,12 @@ static void hide_real_time(struct timespec *time) {
 }
 
 long do_stat(int folder, const char *path, struct stat *to, int flags) {
-    char room[PATH_MAX];
-    struct path found = find_path(folder, path, room);
+    char buffer[PATH_MAX];
+    struct path found = find_path(folder, path, buffer);
     long result = kernel(SYS_newfstatat, found.folder, found.name, to, flags);
     if (result)
         return result;
+
     hide_real_time(&to->st_atim);
     hide_real_time(&to->st_mtim);
     hide_real_time(&to->st_ctim);
@@ -150,7 +160,7 @@ long do_stat(int folder, const char *path, struct stat *to, int flags) {
 
 /* Carries out a system call whose first parameters are a folder and a path. */
 long do_path_call(long number, int folder, const char *path, long a, long b, long c) {
-    char room[PATH_MAX];
-    struct path found = find_path(folder, path, room);
+    char buffer[PATH_MAX];
+    struct path found = find_path(folder, path, buffer);
     return kernel(number, found.folder, found.name, a, b, c);
 }

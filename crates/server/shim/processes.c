@@ -1,29 +1,30 @@
 /* Copies of this process, which the controller asks for, and children that the server starts
  * itself.
  *
- * A child of the server runs to its end before `fork` returns in the parent. What the child writes
- * to pipes and connections lies in a journal until then: a file in memory with records `struct
- * entry` and their bytes. */
+ * A child of the server runs to its end before `fork` returns in the parent. Until then, a journal
+ * holds the writes of the child to pipes and connections. The journal is a file in memory. Each
+ * write is a `struct entry` and its bytes. */
 #include "shim.h"
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 
-bool orphan;
+bool is_child;
 static int own_id, parent = 1, started;
 static int journal = -1;
 struct entry {
     struct object *to;
     size_t length;
-}; /* without an object: the name of something that is not under control */
+};
 
-enum { CHILDREN = 64 };
-static struct child { int id, status; } ended[CHILDREN]; /* children that nobody waited for */
+enum { MAX_CHILDREN = 64 };
+static struct child { int id, status; } ended[MAX_CHILDREN]; /* children that nobody waited for */
 static int ended_count;
 
 int process_id(void) {
     return own_id ? own_id : 1000 * node + 100;
 }
+
 int parent_id(void) {
     return parent;
 }
@@ -35,15 +36,17 @@ static long copy_process(void) {
 
 /* Makes a copy of this process, which connects to the controller at `socket` and works in `folder`.
  * Returns in both. */
-void branch(const char *socket, const char *folder) {
+void make_copy(const char *socket, const char *folder) {
+    /* Earlier copies stay zombies until now, so that the controller can read their status. */
     while (kernel(SYS_wait4, -1L, 0L, WNOHANG | __WALL, 0L) > 0) {
-    } /* earlier copies */
+    }
     if (copy_process())
         return;
-    check_limits_again();
+
+    reset_processor_limit();
     kernel(SYS_close, CONTROL);
-    move_files(folder);
     connect_to_controller(socket);
+    move_files(folder);
 }
 
 void write_journal(struct object *to, const void *bytes, size_t length) {
@@ -56,23 +59,22 @@ void write_journal(struct object *to, const void *bytes, size_t length) {
 static void replay_journal(int fd) {
     struct entry entry;
     struct buffer bytes = {0};
+
     kernel(SYS_lseek, fd, 0L, SEEK_SET);
     while (kernel(SYS_read, fd, &entry, sizeof entry) == sizeof entry) {
         bytes.start = bytes.end = 0;
-        char *text = buffer_room(&bytes, entry.length + 1);
+        char *text = buffer_reserve(&bytes, entry.length);
         for (size_t done = 0; done < entry.length;) {
             long part = kernel(SYS_read, fd, text + done, entry.length - done);
             if (part <= 0)
                 return buffer_release(&bytes);
             done += part;
         }
-        text[entry.length] = 0;
+
         bool known = false; /* The child may have written to an object of its own. */
         for (int i = 0; i <= highest_descriptor && !known; i++)
             known = objects[i] == entry.to;
-        if (!entry.to)
-            report_unsupported(text);
-        else if (known && entry.to->kind == PIPE)
+        if (known && entry.to->kind == PIPE)
             write_channel(entry.to, text, entry.length);
         else if (known)
             write_socket(entry.to, text, entry.length, MSG_NOSIGNAL);
@@ -83,30 +85,39 @@ static void replay_journal(int fd) {
 long do_fork(int *child_id) {
     if (shares_memory())
         report_unsupported("memory that a server shares with its children");
+
     long record = kernel(SYS_memfd_create, "journal", 0);
     int id = process_id() + ++started;
     long child = copy_process();
     if (child < 0)
         return child;
+
     if (!child) {
-        parent = process_id(), own_id = id, started = 0, ended_count = 0;
-        orphan = true, journal = record;
+        parent = process_id();
+        own_id = id;
+        started = 0;
+        ended_count = 0;
+        is_child = true;
+        journal = record;
+
         forget_other_threads();
         for (int i = 0; i <= highest_descriptor; i++)
             if (objects[i])
                 objects[i]->references++; /* The parent has it open, too. */
-        check_limits_again();
+        reset_processor_limit();
         kernel(SYS_prctl, PR_SET_PDEATHSIG, SIGKILL, 0L, 0L, 0L);
         if (child_id)
             *child_id = id;
         return 0;
     }
+
     int status = 0;
     while (kernel(SYS_wait4, child, &status, __WALL, 0L) == -EINTR) {
     }
     replay_journal(record);
     kernel(SYS_close, record);
-    if (ended_count == CHILDREN)
+
+    if (ended_count == MAX_CHILDREN)
         ended_count--;
     ended[ended_count++] = (struct child){id, status};
     child_ended();
@@ -132,6 +143,7 @@ long do_wait4(int id, int *status, int options, void *usage) {
     int index = find_child(id);
     if (index < 0)
         return -ECHILD;
+
     struct child child = take_child(index);
     if (status)
         *status = child.status;
@@ -144,11 +156,13 @@ long do_waitid(int type, int id, siginfo_t *info, int options, void *usage) {
     int index = find_child(type == P_PID ? id : -1);
     if (index < 0)
         return -ECHILD;
+
     struct child child = options & WNOWAIT ? ended[index] : take_child(index);
     if (usage)
         memset(usage, 0, sizeof(struct rusage));
     if (!info)
         return 0;
+
     memset(info, 0, sizeof *info);
     info->si_signo = SIGCHLD;
     info->si_pid = child.id;

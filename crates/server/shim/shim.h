@@ -9,8 +9,8 @@
 #error "the library that controls server processes supports only x86_64 Linux"
 #endif
 #define _GNU_SOURCE
-#undef _FORTIFY_SOURCE /* This library defines the functions that fortified headers would replace. \
-                        */
+/* This library defines the functions that fortified headers would replace. */
+#undef _FORTIFY_SOURCE
 #include <errno.h>
 #ifndef __GLIBC__
 #error "the library that controls server processes needs glibc"
@@ -32,8 +32,9 @@
 #include <time.h>
 #include <ucontext.h>
 
-/* The server may use the descriptors below LIMIT. The library keeps the highest ones for itself. */
-enum { LIMIT = 1024, CONTROL = 1023, TRACE = 1022, RESERVE = 1021 };
+/* The server may use the descriptors below MAX_DESCRIPTORS. The library keeps the highest ones for
+ * itself. */
+enum { MAX_DESCRIPTORS = 1024, CONTROL = 1023, TRACE = 1022, RESERVE = 1021 };
 #define SECOND 1000000000LL
 #define MILLISECOND 1000000LL
 #define NEVER INT64_MAX
@@ -42,10 +43,10 @@ enum { LIMIT = 1024, CONTROL = 1023, TRACE = 1022, RESERVE = 1021 };
 /* ---- kernel.c: the kernel itself ---- */
 long kernel(long number, ...);
 extern const char kernel_return[]; /* the instruction after the only `syscall` of this library */
+long checked_call(long number, long a, long b, long c, long d, long e);
 void kernel_write(int fd, const void *bytes, size_t length);
 
-/* ---- memory.c: memory of the library's own, so that the server's allocator sees no difference
- * ---- */
+/* ---- memory.c: the allocator of this library ---- */
 struct buffer {
     char *bytes;
     size_t start, end, capacity;
@@ -57,17 +58,49 @@ void release_text(char *text);
 static inline size_t buffer_length(const struct buffer *b) {
     return b->end - b->start;
 }
-char *buffer_room(struct buffer *b, size_t length);
+
+char *buffer_reserve(struct buffer *b, size_t length);
 void buffer_append(struct buffer *b, const void *bytes, size_t length);
 size_t buffer_take(struct buffer *b, void *to, size_t length, bool peek);
 void buffer_release(struct buffer *b);
 
 /* ---- control.c: the connection to the controller ---- */
+/* The kinds of record. README.md describes them, and src/frame.rs has the same names. */
+enum report {
+    REPORT_HELLO = 'H',
+    REPORT_LISTENS = 'L',
+    REPORT_CONNECTS = 'C',
+    REPORT_SENDS = 'D',
+    REPORT_CLOSES = 'X',
+    REPORT_SYNCS = 'S',
+    REPORT_OBSERVES = 'O',
+    REPORT_UNCONTROLLED = 'U',
+    REPORT_MISSING = 'M',
+    REPORT_CLOCK = 'T',
+    REPORT_WAITS = 'I',
+    REPORT_WAITS_BEFORE_DATA = 'Z',
+};
+enum command {
+    COMMAND_TIME = 'T',
+    COMMAND_RUN_TIMERS = 'W',
+    COMMAND_SEED = 'N',
+    COMMAND_ACCEPT = 'A',
+    COMMAND_CONNECTED = 'E',
+    COMMAND_REFUSED = 'R',
+    COMMAND_DELIVER = 'D',
+    COMMAND_CLOSED = 'X',
+    COMMAND_DISK = 'F',
+    COMMAND_LATE = 'G',
+    COMMAND_COPY = 'K',
+};
+enum disk_state { DISK_WORKS, DISK_FAILS, DISK_FULL };
+
 extern int node;
 void connect_to_controller(const char *path);
-void send_record(char kind, uint32_t id, const void *bytes, uint32_t length);
+void send_record(enum report kind, uint32_t id, const void *bytes, uint32_t length);
 void report_unsupported(const char *name);
-void hand_over(char why, int64_t until);
+void report_missing(const char *part);
+void hand_over(enum report reason, int64_t until);
 void trace(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* ---- clock.c ---- */
@@ -79,10 +112,12 @@ struct timespec to_timespec(int64_t nanoseconds);
 static inline int64_t from_timespec(const struct timespec *t) {
     return t->tv_sec * SECOND + t->tv_nsec;
 }
+
 /* The point of time that is `t` from now. */
 static inline int64_t deadline(const struct timespec *t) {
     return t ? now + from_timespec(t) : NEVER;
 }
+
 long do_clock_gettime(clockid_t which, struct timespec *to);
 long do_clock_getres(clockid_t which, struct timespec *to);
 long do_gettimeofday(struct timeval *to, void *zone);
@@ -120,8 +155,8 @@ long do_futex(uint32_t *address, int operation, uint32_t value, const struct tim
 struct signals {
     uint64_t blocked, pending;
 };
-struct signals *
-thread_signals(int id); /* of a thread, or 0 if there is none; id 0: the current thread */
+/* Returns the signals of a thread, or 0 if it does not exist. The id 0 is the current thread. */
+struct signals *thread_signals(int id);
 void interrupt_thread(int id);
 
 /* ---- descriptors.c: the server's descriptors, and the objects behind them ---- */
@@ -160,11 +195,12 @@ struct object {
     int open_flags; /* of a file on disk */
     bool listed;    /* a folder whose entries are in `in` */
 };
-extern struct object *objects[LIMIT];
+extern struct object *objects[MAX_DESCRIPTORS];
 extern int highest_descriptor;
 static inline struct object *object_of(int fd) {
-    return (unsigned)fd < LIMIT ? objects[fd] : 0;
+    return (unsigned)fd < MAX_DESCRIPTORS ? objects[fd] : 0;
 }
+
 struct object *new_object(enum kind kind, int flags);
 int new_descriptor(struct object *object);
 int attach(int fd, struct object *object);
@@ -231,10 +267,10 @@ long do_select(int count, fd_set *readable, fd_set *writable, fd_set *exceptiona
 struct path {
     int folder;
     const char *name;
-    bool inside;
-}; /* `inside`: `name` is relative to the folder of the server */
+    bool inside; /* `name` is relative to the folder of the server. */
+};
 void begin_paths(void);
-struct path find_path(int folder, const char *path, char *room);
+struct path find_path(int folder, const char *path, char *buffer);
 struct object *open_text(const char *path);
 long do_getcwd(char *to, size_t length);
 long do_chdir(const char *path);
@@ -249,7 +285,7 @@ struct disk_file {
     int references;
     struct disk_file *next;
 };
-void set_disk_error(uint32_t kind);
+void set_disk_state(enum disk_state state);
 void move_files(const char *folder);
 long disk_write(struct object *object, int fd, const struct iovec *parts, int count, off_t at);
 void release_file(struct object *object);
@@ -276,10 +312,10 @@ long do_munmap(void *address, size_t length);
 long do_msync(char *address, size_t length, int flags);
 
 /* ---- processes.c ---- */
-extern bool orphan; /* This process is a child that the server started. Nobody controls it. */
+extern bool is_child; /* This process is a child that the server started. Nobody controls it. */
 int process_id(void);
 int parent_id(void);
-void branch(const char *socket, const char *folder);
+void make_copy(const char *socket, const char *folder);
 long do_fork(int *child_id);
 long do_wait4(int pid, int *status, int options, void *usage);
 long do_waitid(int type, int id, siginfo_t *info, int options, void *usage);
@@ -304,12 +340,14 @@ long simulate(long number, long a, long b, long c, long d, long e, long f);
 void replace_libc(void);
 
 /* ---- guard.c, sandbox.c ---- */
-enum { JUMP = 12 }; /* bytes */
+enum { JUMP_SIZE = 12 }; /* bytes */
 void write_jump(char *at, void (*function)(void));
 void begin_guard(void);
-void begin_sandbox(const char *control);
+long refuse_change(const char *path);
+long open_outside(int folder, const char *path, int flags);
+long change_metadata(long number, int folder, const char *path, long a, long b);
 void begin_limits(void);
-void check_limits_again(void);
+void reset_processor_limit(void);
 extern int seconds_used; /* seconds of processor time since the process waited */
 
 #endif

@@ -71,6 +71,7 @@ long do_sigaction(int signal, const void *new, void *old) {
         if (error)
             return error;
     }
+
     if (old)
         memcpy(old, &before, sizeof before);
     return 0;
@@ -83,11 +84,12 @@ void pass_signal_on(int signal, siginfo_t *info, void *context) {
     if ((uintptr_t)called.handler <= 1) {
         struct action standard = {0};
         kernel(SYS_rt_sigaction, signal, &standard, 0L, sizeof(uint64_t));
+        /* A faulty instruction fails again, but a signal from `kill` must be sent again. */
         if (info->si_code <= 0)
-            kernel(SYS_tgkill, kernel(SYS_getpid), kernel(SYS_gettid),
-                   signal); /* The server sent it to itself. */
-        return;             /* The instruction fails again. */
+            kernel(SYS_tgkill, kernel(SYS_getpid), kernel(SYS_gettid), signal);
+        return;
     }
+
     if (called.flags & RESETHAND)
         action->handler = SIG_DFL;
     ((void (*)(int, siginfo_t *, void *))(void (*)(void))called.handler)(signal, info, context);
@@ -96,7 +98,9 @@ void pass_signal_on(int signal, siginfo_t *info, void *context) {
 static void send_now(int signal) {
     siginfo_t info;
     memset(&info, 0, sizeof info);
-    info.si_signo = signal, info.si_code = SI_TKILL, info.si_pid = process_id();
+    info.si_signo = signal;
+    info.si_code = SI_TKILL;
+    info.si_pid = process_id();
     kernel(SYS_rt_tgsigqueueinfo, kernel(SYS_getpid), kernel(SYS_gettid), signal, &info);
 }
 
@@ -104,13 +108,17 @@ static void send_now(int signal) {
 bool raise_pending_signals(void) {
     struct signals *mine = thread_signals(0);
     bool any = false;
-    if (child_signal)
-        child_signal = false, process_pending |= bit(SIGCHLD);
+    if (child_signal) {
+        child_signal = false;
+        process_pending |= bit(SIGCHLD);
+    }
+
     for (int signal = 1; signal <= 64 && (mine->pending | process_pending) & ~mine->blocked;
          signal++) {
         if (!((mine->pending | process_pending) & ~mine->blocked & bit(signal)))
             continue;
-        mine->pending &= ~bit(signal), process_pending &= ~bit(signal);
+        mine->pending &= ~bit(signal);
+        process_pending &= ~bit(signal);
         send_now(signal);
         any = true;
     }
@@ -139,6 +147,7 @@ long do_sigprocmask(int how, const uint64_t *set, uint64_t *old) {
         default:
             return -EINVAL;
         }
+
     if (old)
         *old = before;
     if (mine->pending | process_pending)
@@ -167,10 +176,14 @@ long do_sigtimedwait(const uint64_t *set, siginfo_t *info, const struct timespec
     enum outcome outcome = signal_arrived(&awaited) ? WOKEN : wait_for(&wait);
     if (outcome != WOKEN)
         return outcome == TIMED_OUT ? -EAGAIN : -EINTR;
+
     int signal = __builtin_ctzll((awaited.mine->pending | process_pending) & awaited.set) + 1;
-    awaited.mine->pending &= ~bit(signal), process_pending &= ~bit(signal);
-    if (info)
-        memset(info, 0, sizeof *info), info->si_signo = signal;
+    awaited.mine->pending &= ~bit(signal);
+    process_pending &= ~bit(signal);
+    if (info) {
+        memset(info, 0, sizeof *info);
+        info->si_signo = signal;
+    }
     return signal;
 }
 
@@ -184,6 +197,7 @@ long do_kill(int process, int thread, int signal) {
         return -ESRCH;
     if (!signal)
         return 0;
+
     if (to == mine && !(mine->blocked & bit(signal))) {
         send_now(signal);
     } else if (!thread) {

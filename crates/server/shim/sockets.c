@@ -49,6 +49,7 @@ void accept_connection(uint16_t port, uint32_t id) {
         struct object *listener = objects[fd];
         if (!listener || listener->kind != LISTENER || listener->port != port || listener->local)
             continue;
+
         struct object *object = new_object(STREAM, O_RDWR);
         object->id = id;
         object->port = port;
@@ -72,6 +73,7 @@ long do_socket(int family, int type, int protocol) {
     (void)protocol;
     if (family != AF_INET && family != AF_UNIX)
         return -EAFNOSUPPORT;
+
     struct object *object = new_object(SOCKET, (type & SOCK_NONBLOCK ? O_NONBLOCK : 0) | O_RDWR);
     object->local = family == AF_UNIX;
     object->datagrams = family == AF_INET && (type & 0xf) != SOCK_STREAM;
@@ -90,6 +92,7 @@ long do_bind(int fd, const struct sockaddr *address, socklen_t length) {
         return -ENOTSOCK;
     if (object->datagrams)
         return datagrams_unsupported();
+
     if (!object->local)
         object->port = ntohs(((const struct sockaddr_in *)address)->sin_port);
     return 0;
@@ -102,11 +105,12 @@ long do_listen(int fd, int backlog) {
         return -ENOTSOCK;
     if (object->kind == LISTENER)
         return 0;
+
     object->kind = LISTENER;
     if (!object->port)
         object->port = port_for(next_connection++);
     if (!object->local)
-        send_record('L', object->port, 0, 0);
+        send_record(REPORT_LISTENS, object->port, 0, 0);
     return 0;
 }
 
@@ -119,21 +123,25 @@ long do_connect(int fd, const struct sockaddr *address, socklen_t length) {
         return -ENETUNREACH;
     if (object->local || address->sa_family != AF_INET)
         return object->local ? -ENOENT : -EAFNOSUPPORT;
+
     const struct sockaddr_in *to = (const struct sockaddr_in *)address;
     if (ntohl(to->sin_addr.s_addr) >> 24 != IN_LOOPBACKNET && to->sin_addr.s_addr != INADDR_ANY) {
         report_unsupported("connections to addresses outside of 127.0.0.0/8");
         return -ENETUNREACH;
     }
+
     if (object->kind == STREAM)
         return object->error ? -object->error : -EISCONN;
     if (object->kind == CONNECTING)
         return -EALREADY;
+
     object->kind = CONNECTING;
     object->id = next_connection++;
     object->peer_port = ntohs(to->sin_port);
     if (!object->port)
         object->port = port_for(object->id);
-    send_record('C', object->id, &object->peer_port, 2);
+    send_record(REPORT_CONNECTS, object->id, &object->peer_port, 2);
+
     if (object->flags & O_NONBLOCK)
         return -EINPROGRESS;
     wait_ready(object, EPOLLOUT);
@@ -143,6 +151,7 @@ long do_connect(int fd, const struct sockaddr *address, socklen_t length) {
 static long write_address(uint16_t port, bool local, struct sockaddr *address, socklen_t *length) {
     if (!address || !length)
         return 0;
+
     struct sockaddr_in internet = {
         .sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
     sa_family_t none = AF_UNIX;
@@ -158,9 +167,11 @@ long do_accept4(int fd, struct sockaddr *address, socklen_t *length, int flags) 
         return -ENOTSOCK;
     if (listener->kind != LISTENER)
         return -EINVAL;
+
     long error = wait_ready(listener, EPOLLIN);
     if (error)
         return error;
+
     struct object *object;
     buffer_take(&listener->in, &object, sizeof object, false);
     if (flags & SOCK_NONBLOCK)
@@ -187,6 +198,7 @@ long do_getsockopt(int fd, int level, int name, void *value, socklen_t *length) 
     struct object *object = socket_of(fd);
     if (!object)
         return -ENOTSOCK;
+
     int result = 0;
     if (level == SOL_SOCKET)
         switch (name) {
@@ -207,6 +219,7 @@ long do_getsockopt(int fd, int level, int name, void *value, socklen_t *length) 
             result = 1 << 18;
             break;
         }
+
     if (*length > sizeof result)
         memset(value, 0, *length);
     memcpy(value, &result, *length < sizeof result ? *length : sizeof result);
@@ -214,7 +227,10 @@ long do_getsockopt(int fd, int level, int name, void *value, socklen_t *length) 
 }
 
 long do_setsockopt(int fd, int level, int name, const void *value, socklen_t length) {
-    (void)level, (void)name, (void)value, (void)length;
+    (void)level;
+    (void)name;
+    (void)value;
+    (void)length;
     return socket_of(fd) ? 0 : -ENOTSOCK;
 }
 
@@ -225,22 +241,26 @@ long do_shutdown(int fd, int how) {
         return -ENOTSOCK;
     if (object->kind != STREAM && object->kind != PIPE)
         return -ENOTCONN;
-    if (how != SHUT_WR)
-        object->ended = true, object->changes++;
+
+    if (how != SHUT_WR) {
+        object->ended = true;
+        object->changes++;
+    }
     return 0;
 }
 
-uint32_t socket_readiness(const struct object *o) {
-    if (o->kind == LISTENER)
-        return buffer_length(&o->in) ? EPOLLIN : 0;
-    if (o->kind != STREAM)
+uint32_t socket_readiness(const struct object *object) {
+    if (object->kind == LISTENER)
+        return buffer_length(&object->in) ? EPOLLIN : 0;
+    if (object->kind != STREAM)
         return 0;
+
     uint32_t ready = EPOLLOUT;
-    if (buffer_length(&o->in) || o->ended)
+    if (buffer_length(&object->in) || object->ended)
         ready |= EPOLLIN;
-    if (o->ended)
+    if (object->ended)
         ready |= EPOLLRDHUP;
-    if (o->error)
+    if (object->error)
         ready |= EPOLLERR | EPOLLHUP;
     return ready;
 }
@@ -250,6 +270,7 @@ long read_socket(struct object *object, void *to, size_t length, int flags) {
         return read_channel(object, to, length, flags & MSG_PEEK);
     if (object->kind != STREAM && object->kind != CONNECTING)
         return -ENOTCONN;
+
     long sum = 0;
     do {
         if (!buffer_length(&object->in) && !object->ended) {
@@ -259,6 +280,7 @@ long read_socket(struct object *object, void *to, size_t length, int flags) {
             if (error)
                 return sum ? sum : error;
         }
+
         if (object->error)
             return -object->error;
         if (!buffer_length(&object->in))
@@ -276,6 +298,7 @@ long write_socket(struct object *object, const void *from, size_t length, int fl
         if (error)
             return error;
     }
+
     if (object->datagrams)
         return datagrams_unsupported();
     if (object->kind != STREAM)
@@ -285,22 +308,24 @@ long write_socket(struct object *object, const void *from, size_t length, int fl
             do_kill(process_id(), thread_id(), SIGPIPE);
         return -EPIPE;
     }
-    if (orphan)
+
+    if (is_child)
         write_journal(object, from, length);
     else
-        send_record('D', object->id, from, length);
+        send_record(REPORT_SENDS, object->id, from, length);
     return length;
 }
 
 void release_socket(struct object *object) {
     struct object *waiting;
     while (object->kind == LISTENER && buffer_take(&object->in, &waiting, sizeof waiting, false)) {
-        send_record('X', waiting->id, 0, 0);
+        send_record(REPORT_CLOSES, waiting->id, 0, 0);
         buffer_release(&waiting->in);
         release(waiting, sizeof *waiting);
     }
+
     if (object->kind == STREAM || object->kind == CONNECTING)
-        send_record('X', object->id, 0, 0);
+        send_record(REPORT_CLOSES, object->id, 0, 0);
 }
 
 long do_recvfrom(int fd, void *to, size_t length, int flags, struct sockaddr *address,
@@ -322,6 +347,7 @@ long do_recvmsg(int fd, struct msghdr *message, int flags) {
     struct object *object = socket_of(fd);
     if (!object)
         return -ENOTSOCK;
+
     message->msg_namelen = message->msg_controllen = message->msg_flags = 0;
     long sum = 0;
     for (size_t i = 0; i < message->msg_iovlen; i++) {
@@ -345,6 +371,7 @@ long do_sendmsg(int fd, const struct msghdr *message, int flags) {
         return -ENOTSOCK;
     if (message->msg_controllen)
         report_unsupported("sendmsg with control data");
+
     long sum = 0;
     for (size_t i = 0; i < message->msg_iovlen; i++) {
         const struct iovec *part = &message->msg_iov[i];

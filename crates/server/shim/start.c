@@ -14,11 +14,13 @@ static void pad_environment(const char *path, char **arguments) {
     enum { UNIT = 16384 };
     char padding[UNIT + 1] = "";
     size_t length = strlen(path) + 1;
+
     setenv("MF_PADDING", "", 1);
     for (char **text = arguments; *text; text++)
         length += strlen(*text) + 1;
     for (char **text = environ; *text; text++)
         length += strlen(*text) + 1;
+
     memset(padding, '.', UNIT - length % UNIT);
     setenv("MF_PADDING", padding, 1);
 }
@@ -30,15 +32,18 @@ static void start_again(char **arguments) {
     struct rlimit stack = {8 << 20, RLIM_INFINITY};
     if (getenv("MF_STARTED") || readlink("/proc/self/exe", path, sizeof path - 1) <= 0)
         return;
-    kernel(SYS_prlimit64, 0, RLIMIT_STACK, &stack,
-           0L); /* The limit decides where the kernel maps libraries. */
+
+    /* The limit decides where the kernel maps libraries. */
+    kernel(SYS_prlimit64, 0, RLIMIT_STACK, &stack, 0L);
     kernel(SYS_personality, ADDR_NO_RANDOMIZE);
+
     setenv("MF_STARTED", "1", 1);
     setenv("TZ", "UTC0", 0);
     setenv("TMPDIR", ".", 1); /* The server can only write below its folder. */
     /* Copies of the process touch fewer pages with these settings of the C library. */
     setenv("MALLOC_ARENA_MAX", "1", 0);
     setenv("GLIBC_TUNABLES", "glibc.pthread.rseq=0", 0);
+
     pad_environment(path, arguments);
     kernel(SYS_execve, path, arguments, environ);
 }
@@ -53,6 +58,7 @@ __attribute__((constructor)) static void start(int count, char **arguments) {
         kernel_write(2, message, sizeof message - 1);
         kernel(SYS_exit_group, 95);
     }
+
     start_again(arguments);
     begin_limits();
     node = atoi(number);
@@ -60,14 +66,15 @@ __attribute__((constructor)) static void start(int count, char **arguments) {
     begin_paths();
     begin_signals();
     begin_threads();
+
     connect_to_controller(control);
     if (log) {
         long fd = kernel(SYS_openat, AT_FDCWD, log, O_WRONLY | O_CREAT | O_APPEND, 0666);
         kernel(SYS_dup3, fd, TRACE, O_CLOEXEC);
         kernel(SYS_close, fd);
     }
+
     if (!(kernel(SYS_personality, 0xffffffffL) & ADDR_NO_RANDOMIZE))
-        report_unsupported("random addresses: the kernel does not turn them off");
-    begin_sandbox(control);
+        report_missing("fixed addresses (personality)");
     begin_guard();
 }

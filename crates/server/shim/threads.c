@@ -10,7 +10,7 @@
 #include <sched.h>
 #include <sys/auxv.h>
 
-enum { THREADS = 128, FIRST_THREAD_ID = 1 << 22 /* more than any id of the kernel */ };
+enum { MAX_THREADS = 128, FIRST_THREAD_ID = 1 << 22 /* more than any id of the kernel */ };
 enum state { FREE, RUNNABLE, WAITING };
 
 static struct thread {
@@ -20,15 +20,18 @@ static struct thread {
     void *local;        /* address of its thread-local variables: the base of segment fs */
     int *clear_at_exit; /* the C library waits for this number to become 0 */
     struct signals signals;
-} threads[THREADS] = {{.state = RUNNABLE}};
+} threads[MAX_THREADS] = {{.state = RUNNABLE}};
 static int current, used = 1; /* Threads from `used` on are free. */
-static int
-    kernel_id; /* The C library knows the first thread by the number that the kernel gave it. */
+/* The C library knows the first thread by the id that the kernel gave it. */
+static int kernel_id;
+/* The number of waits so far. It orders the threads that wait for a futex. */
 static uint64_t waits;
-static uint32_t late; /* During so many runs of the process, only the first thread that can run does
-                         so. The others run later. */
-static int only = -1; /* this thread */
-static int yields;    /* how often it let others run since the process waited */
+/* The number of runs of the process in which only one thread may run (COMMAND_LATE). */
+static uint32_t late;
+/* The thread that may run while the others are late, or -1. */
+static int only = -1;
+/* The number of times that this thread has yielded since the process waited. */
+static int yields;
 
 /* void switch_stacks(void **save, void *load): saves the registers that a function must preserve,
  * and continues on another stack. */
@@ -65,8 +68,8 @@ __asm__(".text\n"
         ".size switch_stacks, . - switch_stacks\n");
 
 static void set_thread_pointer(void *local) {
-    static int direct =
-        -1; /* the processor has an instruction for this, and the kernel permits it */
+    /* The instruction is faster than the system call, but the kernel must permit it. */
+    static int direct = -1;
     if (direct < 0)
         direct = getauxval(AT_HWCAP2) >> 1 & 1;
     if (direct)
@@ -78,6 +81,7 @@ static void set_thread_pointer(void *local) {
 static void switch_to(int next) {
     if (next == current)
         return;
+
     struct thread *from = &threads[current], *to = &threads[next];
     __asm__("mov %%fs:0, %0" : "=r"(from->local));
     current = next;
@@ -110,20 +114,27 @@ void set_late_threads(uint32_t runs) {
 
 /* Runs other threads until `first` or another thread can continue, and switches to it. */
 static void run_next(int first) {
-    for (int next;;) {
-        if ((next = choose(first)) >= 0)
-            return switch_to(next);
+    for (;;) {
+        int next = choose(first);
+        if (next >= 0) {
+            switch_to(next);
+            return;
+        }
+
         int64_t until = next_timer();
         for (int i = 0; i < used; i++)
             if (can_run(&threads[i]))
                 until = now; /* a late thread */
             else if (threads[i].state == WAITING && threads[i].wait->until < until)
                 until = threads[i].wait->until;
+
         if (late)
             late--;
-        only = -1, yields = 0;
-        if (!orphan)
-            hand_over('I', until);
+        only = -1;
+        yields = 0;
+
+        if (!is_child)
+            hand_over(REPORT_WAITS, until);
         else if (until != NEVER)
             now = until;
         else {
@@ -138,10 +149,14 @@ enum outcome wait_for(struct wait *wait) {
     struct thread *me = &threads[current];
     if (raise_pending_signals())
         return INTERRUPTED;
+
     wait->order = ++waits;
-    me->wait = wait, me->state = WAITING;
+    me->wait = wait;
+    me->state = WAITING;
     run_next(current);
-    me->wait = 0, me->state = RUNNABLE;
+    me->wait = 0;
+    me->state = RUNNABLE;
+
     if (wait->interrupted) {
         raise_pending_signals();
         return INTERRUPTED;
@@ -154,6 +169,7 @@ void let_others_run(void) {
         return;
     if (late && yields++ < 1000)
         return;
+
     late = 0; /* The thread probably does this until another one has run. */
     int next = choose((current + 1) % used);
     if (next >= 0)
@@ -172,7 +188,7 @@ static struct thread *find_thread(int id) {
     if (!id)
         return &threads[current];
     int index = id == process_id() || id == kernel_id ? 0 : id - FIRST_THREAD_ID;
-    return index >= 0 && index < THREADS && threads[index].state != FREE ? &threads[index] : 0;
+    return index >= 0 && index < MAX_THREADS && threads[index].state != FREE ? &threads[index] : 0;
 }
 
 struct signals *thread_signals(int id) {
@@ -200,14 +216,16 @@ void forget_other_threads(void) {
 long start_thread(const greg_t *registers) {
     unsigned long flags = registers[REG_RDI];
     int index = 1;
-    while (index < THREADS && threads[index].state != FREE)
+    while (index < MAX_THREADS && threads[index].state != FREE)
         index++;
-    if (index == THREADS)
+    if (index == MAX_THREADS) {
+        report_unsupported("more than 128 threads");
         return -EAGAIN;
+    }
     if (index >= used)
         used = index + 1;
-    /* What `switch_stacks` finds on the stack of the new thread: it returns 0 from the system call.
-     */
+
+    /* `switch_stacks` pops these values, so the new thread returns 0 from the system call. */
     uint64_t *stack = (uint64_t *)registers[REG_RSI];
     *--stack = registers[REG_RIP];
     *--stack = registers[REG_RBP];
@@ -218,6 +236,7 @@ long start_thread(const greg_t *registers) {
     *--stack = registers[REG_R15];
     uint32_t *modes = (uint32_t *)--stack;
     __asm__ volatile("stmxcsr %0\n fnstcw %1" : "=m"(modes[0]), "=m"(modes[1]));
+
     int id = FIRST_THREAD_ID + index;
     threads[index] = (struct thread){
         .state = RUNNABLE,
@@ -226,6 +245,7 @@ long start_thread(const greg_t *registers) {
         .clear_at_exit = flags & CLONE_CHILD_CLEARTID ? (int *)registers[REG_R10] : 0,
         .signals = {.blocked = threads[current].signals.blocked},
     };
+
     if (flags & CLONE_PARENT_SETTID)
         *(int *)registers[REG_RDX] = id;
     if (flags & CLONE_CHILD_SETTID)
@@ -258,11 +278,13 @@ void end_thread(void) {
         alive += threads[i].state != FREE;
     if (alive == 1)
         kernel(SYS_exit_group, 0);
+
     me->state = FREE;
     if (me->clear_at_exit) {
         *me->clear_at_exit = 0;
         wake(me->clear_at_exit, 1, ~0u);
     }
+
     run_next(current);
     __builtin_unreachable();
 }
@@ -271,16 +293,20 @@ static int requeue(const void *from, const void *to, int most) {
     int moved = 0;
     for (int i = 0; i < used && moved < most; i++)
         if (threads[i].state == WAITING && threads[i].wait->address == from &&
-            !threads[i].wait->woken)
-            threads[i].wait->address = to, moved++;
+            !threads[i].wait->woken) {
+            threads[i].wait->address = to;
+            moved++;
+        }
     return moved;
 }
 
 long do_futex(uint32_t *address, int operation, uint32_t value, const struct timespec *timeout,
               uint32_t *address2, uint32_t value3) {
-    int most = value > THREADS ? THREADS : (int)value,
-        most2 = (uintptr_t)timeout > THREADS ? THREADS : (int)(uintptr_t)timeout;
+    int most = value > MAX_THREADS ? MAX_THREADS : (int)value;
+    /* The operations that requeue pass a number in the place of the timeout. */
+    int max_moved = (uintptr_t)timeout > MAX_THREADS ? MAX_THREADS : (int)(uintptr_t)timeout;
     struct wait wait = {.address = address, .bits = ~0u, .until = NEVER};
+
     switch (operation & FUTEX_CMD_MASK) {
     case FUTEX_WAIT:
         wait.until = deadline(timeout);
@@ -300,12 +326,13 @@ long do_futex(uint32_t *address, int operation, uint32_t value, const struct tim
         /* fall through */
     case FUTEX_REQUEUE: {
         int woken = wake(address, most, ~0u);
-        return woken + requeue(address, address2, most2);
+        return woken + requeue(address, address2, max_moved);
     }
     default:
         report_unsupported("futex with priority inheritance");
         return -ENOSYS;
     }
+
     if (*address != value)
         return -EAGAIN;
     enum outcome outcome = wait_for(&wait);

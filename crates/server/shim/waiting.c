@@ -21,6 +21,7 @@ uint32_t readiness(int fd, struct object *object) {
         struct timespec none = {0, 0};
         return kernel(SYS_ppoll, &one, 1, &none, 0L, 0L) > 0 ? one.revents : 0;
     }
+
     if (object->kind >= SOCKET)
         return socket_readiness(object);
     if (object->kind == EPOLL)
@@ -71,14 +72,17 @@ long do_epoll_create1(int flags) {
 
 long do_epoll_ctl(int epoll_fd, int operation, int fd, struct epoll_event *event) {
     struct object *epoll = object_of(epoll_fd);
-    if (!epoll || epoll->kind != EPOLL || (unsigned)fd >= LIMIT)
+    if (!epoll || epoll->kind != EPOLL || (unsigned)fd >= MAX_DESCRIPTORS)
         return -EINVAL;
     if (object_of(fd) && objects[fd]->kind == DISK_FILE)
         return -EPERM;
+
+    /* The watches are sorted by descriptor. */
     int at = 0;
     while (at < epoll->watch_count && epoll->watches[at].fd < fd)
         at++;
     bool found = at < epoll->watch_count && epoll->watches[at].fd == fd;
+
     if (operation == EPOLL_CTL_ADD) {
         if (found)
             return -EEXIST;
@@ -88,7 +92,8 @@ long do_epoll_ctl(int epoll_fd, int operation, int fd, struct epoll_event *event
             if (epoll->watch_count)
                 memcpy(watches, epoll->watches, epoll->watch_count * sizeof *watches);
             release_epoll(epoll);
-            epoll->watches = watches, epoll->watch_capacity = capacity;
+            epoll->watches = watches;
+            epoll->watch_capacity = capacity;
         }
         memmove(&epoll->watches[at + 1], &epoll->watches[at],
                 (epoll->watch_count - at) * sizeof(struct watch));
@@ -99,6 +104,7 @@ long do_epoll_ctl(int epoll_fd, int operation, int fd, struct epoll_event *event
         remove_watch(epoll, at);
         return 0;
     }
+
     epoll->watches[at] = (struct watch){fd, -1, event->events | EPOLLERR | EPOLLHUP, event->data};
     return 0;
 }
@@ -111,18 +117,21 @@ long do_epoll_wait(int epoll_fd, struct epoll_event *events, int most, int64_t u
     struct object *epoll = object_of(epoll_fd);
     if (!epoll || epoll->kind != EPOLL || most <= 0)
         return -EINVAL;
+
     let_others_run();
     if (until > now && !epoll_ready(epoll)) {
         struct wait wait = {.ready = any_epoll_event, .argument = epoll, .until = until};
         if (wait_for(&wait) == INTERRUPTED)
             return -EINTR;
     }
+
     int found = 0;
     for (int i = 0; i < epoll->watch_count && found < most; i++) {
         struct watch *watch = &epoll->watches[i];
         uint32_t ready = watch_events(watch);
         if (!ready)
             continue;
+
         if (objects[watch->fd])
             watch->seen = objects[watch->fd]->changes;
         if (watch->events & EPOLLONESHOT)
@@ -159,6 +168,7 @@ long do_poll(struct pollfd *fds, nfds_t count, int64_t until) {
         if (wait_for(&wait) == INTERRUPTED)
             return -EINTR;
     }
+
     int found = 0;
     for (nfds_t i = 0; i < count; i++)
         found += !!(fds[i].revents = poll_events(&fds[i]));
@@ -174,8 +184,10 @@ long do_select(int count, fd_set *readable, fd_set *writable, fd_set *exceptiona
         if (events)
             fds[used++] = (struct pollfd){fd, events, 0};
     }
+
     if (do_poll(fds, used, until) == -EINTR)
         return -EINTR;
+
     size_t bytes = (count + 63) / 64 * 8;
     if (readable)
         memset(readable, 0, bytes);
@@ -183,11 +195,16 @@ long do_select(int count, fd_set *readable, fd_set *writable, fd_set *exceptiona
         memset(writable, 0, bytes);
     if (exceptional)
         memset(exceptional, 0, bytes);
+
     for (int i = 0; i < used; i++) {
-        if (fds[i].events & POLLIN && fds[i].revents & (POLLIN | POLLHUP | POLLERR))
-            FD_SET(fds[i].fd, readable), found++;
-        if (fds[i].events & POLLOUT && fds[i].revents & (POLLOUT | POLLERR))
-            FD_SET(fds[i].fd, writable), found++;
+        if (fds[i].events & POLLIN && fds[i].revents & (POLLIN | POLLHUP | POLLERR)) {
+            FD_SET(fds[i].fd, readable);
+            found++;
+        }
+        if (fds[i].events & POLLOUT && fds[i].revents & (POLLOUT | POLLERR)) {
+            FD_SET(fds[i].fd, writable);
+            found++;
+        }
     }
     return found;
 }

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Repeats a schedule of modelfuzz with real processes, and without modelfuzz.
 
-The script kills, starts and suspends the processes and sends the requests of clients. It cannot decide when messages
-arrive. So some failures need several attempts, and failures that depend on the order of messages may not repeat.
+The script kills, starts and suspends the processes and sends the requests of clients. It cannot
+decide when messages arrive. So some failures need several attempts, and failures that depend on the
+order of messages may not repeat.
 
 Usage: python3 SCRIPT [FOLDER]    The folder gets the files and the output of the servers.
 """
@@ -19,7 +20,7 @@ import time
 
 NODES = json.loads(r"""@NODES@""")
 FORM = json.loads(r"""@FORM@""")
-SETTLE = @SETTLE@
+SETTLE = float("@SETTLE@")
 STEPS = json.loads(r"""@STEPS@""")
 
 # The system selects free ports.
@@ -46,10 +47,13 @@ def start(name):
         folder.mkdir(parents=True)
         for file, text in node["files"].items():
             (folder / file).write_text(fill(text, folder))
+
     command = [fill(word, folder) for word in node["command"]]
     with open(root / f"{name}.out", "a", encoding="utf-8") as output:
         environment = {**os.environ, **node["environment"]}
-        processes[name] = subprocess.Popen(command, cwd=folder, stdout=output, stderr=output, env=environment)
+        processes[name] = subprocess.Popen(
+            command, cwd=folder, stdout=output, stderr=output, env=environment
+        )
 
 
 def ask(name, text):
@@ -82,15 +86,19 @@ def step(kind, name, argument):
 for name in NODES:
     start(name)
 time.sleep(1)
+
 for name, text in FORM:
     print(f"{name}: {text}: {ask(name, text)}")
 time.sleep(SETTLE)
+
 for choice, steps in STEPS:
     print(choice if steps else f"{choice} (this script cannot do that)", flush=True)
     for kind, name, argument in steps:
         step(kind, name, argument)
 time.sleep(1)
+
 for name, process in processes.items():
     code = process.poll()
-    print(f"{name}: {'runs' if code is None else f'ended by itself with code {code}'}; output in {root / name}.out")
+    state = "runs" if code is None else f"ended by itself with code {code}"
+    print(f"{name}: {state}; output in {root / name}.out")
     process.kill()

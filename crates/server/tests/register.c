@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define CLIENTS 64
+#define MAX_CLIENTS 64
 
 static struct sockaddr_in address(const char *port) {
     struct sockaddr_in result = {.sin_family = AF_INET, .sin_port = htons(atoi(port))};
@@ -52,23 +52,28 @@ int main(int count, char **arguments) {
         value = 0;
     if (old)
         fclose(old);
-    printf("{\"event\": \"Start\", \"v\": %ld}\n", value), fflush(stdout);
+    printf("{\"event\": \"Start\", \"v\": %ld}\n", value);
+    fflush(stdout);
 
-    struct pollfd fds[CLIENTS] = {{.fd = socket(AF_INET, SOCK_STREAM, 0), .events = POLLIN}};
+    struct pollfd fds[MAX_CLIENTS] = {{.fd = socket(AF_INET, SOCK_STREAM, 0), .events = POLLIN}};
     struct sockaddr_in own = address(arguments[1]);
     assert(bind(fds[0].fd, (struct sockaddr *)&own, sizeof own) == 0 && listen(fds[0].fd, 10) == 0);
+
     for (int open = 1;;) {
         poll(fds, open, -1);
         for (int at = open - 1; at > 0; at--) {
             char line[256];
             if (!fds[at].revents)
                 continue;
+
             ssize_t length = read(fds[at].fd, line, sizeof line - 1);
             if (length <= 0) {
-                close(fds[at].fd), fds[at] = fds[--open];
+                close(fds[at].fd);
+                fds[at] = fds[--open];
                 continue;
             }
             line[length] = 0;
+
             char reply[32] = "";
             if (!strncmp(line, "DIE", 3))
                 assert(!"asked to die");
@@ -82,12 +87,15 @@ int main(int count, char **arguments) {
             }
             if (sscanf(line, "PUT %ld", &value) == 1) {
                 save(value, 0);
-                printf("{\"event\": \"Put\", \"v\": %ld}\n", value), fflush(stdout);
+                printf("{\"event\": \"Put\", \"v\": %ld}\n", value);
+                fflush(stdout);
             }
+
             if (*reply && write(fds[at].fd, reply, strlen(reply)) < 0)
                 perror("write");
         }
-        if (fds[0].revents && open < CLIENTS)
+
+        if (fds[0].revents && open < MAX_CLIENTS)
             fds[open++] = (struct pollfd){.fd = accept(fds[0].fd, NULL, NULL), .events = POLLIN};
     }
 }

@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define CLIENTS 64
+#define MAX_CLIENTS 64
 
 long newest; /* probe.c reads it */
 static long published;
@@ -41,6 +41,7 @@ static void answer(int client, int file, const char *request) {
         snprintf(text, sizeof text, "%ld\n", published);
     }
     pthread_mutex_unlock(&lock);
+
     if (write(client, text, strlen(text)) < 0)
         perror("write");
 }
@@ -52,30 +53,36 @@ int main(int count, char **arguments) {
     }
     if (old)
         fclose(old);
+
     int file = open("log", O_WRONLY | O_CREAT | O_APPEND, 0666);
     if (file < 0 || (newest == 0 && write(file, "0\n", 2) < 0))
         return 3;
 
     pthread_t publisher;
     assert(pthread_create(&publisher, NULL, publish, NULL) == 0);
+
     struct sockaddr_in own = {.sin_family = AF_INET, .sin_port = htons(atoi(arguments[1]))};
-    struct pollfd fds[CLIENTS] = {{.fd = socket(AF_INET, SOCK_STREAM, 0), .events = POLLIN}};
+    struct pollfd fds[MAX_CLIENTS] = {{.fd = socket(AF_INET, SOCK_STREAM, 0), .events = POLLIN}};
     assert(bind(fds[0].fd, (struct sockaddr *)&own, sizeof own) == 0 && listen(fds[0].fd, 10) == 0);
+
     for (int open = 1;;) {
         poll(fds, open, -1);
         for (int at = open - 1; at > 0; at--) {
             char line[256];
             if (!fds[at].revents)
                 continue;
+
             ssize_t length = read(fds[at].fd, line, sizeof line - 1);
             if (length <= 0) {
-                close(fds[at].fd), fds[at] = fds[--open];
+                close(fds[at].fd);
+                fds[at] = fds[--open];
                 continue;
             }
             line[length] = 0;
             answer(fds[at].fd, file, line);
         }
-        if (fds[0].revents && open < CLIENTS)
+
+        if (fds[0].revents && open < MAX_CLIENTS)
             fds[open++] = (struct pollfd){.fd = accept(fds[0].fd, NULL, NULL), .events = POLLIN};
     }
 }

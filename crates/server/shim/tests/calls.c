@@ -55,6 +55,7 @@ static void *work(void *argument) {
     own += number;
     pthread_setspecific(key, argument);
     pthread_barrier_wait(&barrier);
+
     pthread_mutex_lock(&mutex);
     while (turn != number)
         pthread_cond_wait(&condition, &mutex);
@@ -62,6 +63,7 @@ static void *work(void *argument) {
     turn++;
     pthread_cond_broadcast(&condition);
     pthread_mutex_unlock(&mutex);
+
     pthread_rwlock_rdlock(&lock);
     usleep(1000 * number);
     pthread_rwlock_unlock(&lock);
@@ -85,6 +87,7 @@ static void threads(void) {
     for (long i = 0; i < 3; i++)
         pthread_create(&ids[i], 0, work, (void *)(i + 1));
     pthread_barrier_wait(&barrier);
+
     pthread_mutex_lock(&mutex);
     turn = 1;
     pthread_cond_broadcast(&condition);
@@ -95,15 +98,18 @@ static void threads(void) {
     }
     printf("the condition ended after %.1f s\n", seconds());
     pthread_mutex_unlock(&mutex);
+
     for (int i = 0; i < 3; i++)
         sem_wait(&semaphore);
     pthread_rwlock_wrlock(&lock);
     pthread_rwlock_unlock(&lock);
+
     for (int i = 0; i < 3; i++) {
         void *result;
         pthread_join(ids[i], &result);
         printf("thread %d returned %ld\n", i + 1, (long)result);
     }
+
     pthread_t sleeper;
     void *result;
     pthread_create(&sleeper, 0, sleep_forever, 0);
@@ -119,10 +125,12 @@ static void descriptors(void) {
                  epoll = epoll_create1(0);
     uint64_t number;
     char text[64] = "";
+
     printf("eventfd: %zd", read(event, &number, 8));
     printf(" %lu", number);
     printf(" %zd", read(event, &number, 8));
     printf(" %s\n", strerror(errno));
+
     struct itimerspec each = {{0, 500000000}, {1, 0}};
     timerfd_settime(timer, 0, &each, 0);
     struct epoll_event wanted = {EPOLLIN, {.fd = timer}}, got;
@@ -132,12 +140,15 @@ static void descriptors(void) {
     printf("timerfd: %d event after %.2f s", found, seconds() - before);
     printf(" %zd", read(timer, &number, 8));
     printf(" %lu\n", number);
+
     socketpair(AF_UNIX, SOCK_STREAM, 0, pair);
     FILE *stream = fdopen(pair[0], "r+");
-    fprintf(stream, "line\n"), fflush(stream);
+    fprintf(stream, "line\n");
+    fflush(stream);
     struct iovec parts[2] = {{text, 2}, {text + 10, 20}};
     printf("socketpair: %zd bytes", readv(pair[1], parts, 2));
     printf(" '%s' '%.2s'\n", text, text + 10);
+
     fd_set set;
     FD_ZERO(&set);
     FD_SET(pair[1], &set);
@@ -145,9 +156,11 @@ static void descriptors(void) {
     before = seconds();
     printf("select: %d", select(pair[1] + 1, &set, 0, 0, &quarter));
     printf(" after %.2f s\n", seconds() - before);
+
     int copy = dup(pair[1]);
     close(pair[1]);
-    fputs("x", stream), fclose(stream);
+    fputs("x", stream);
+    fclose(stream);
     struct pollfd one = {copy, POLLIN, 0};
     printf("poll: %d", poll(&one, 1, -1));
     printf(" %zd", read(copy, text, 64));
@@ -161,8 +174,10 @@ static void network(void) {
     printf("getaddrinfo: %d %s\n", error,
            error ? "" : inet_ntoa(((struct sockaddr_in *)found->ai_addr)->sin_addr));
     printf("unknown name: %d\n", getaddrinfo("example.org", "80", &wanted, &found) != 0);
+
     int six = socket(AF_INET6, SOCK_STREAM, 0);
     printf("IPv6: %d %s\n", six, strerror(errno));
+
     int fd = socket(AF_INET, SOCK_STREAM, 0);
     struct sockaddr_in address = {
         .sin_family = AF_INET, .sin_port = htons(1), .sin_addr = {htonl(INADDR_LOOPBACK)}};
@@ -178,9 +193,12 @@ static void files(void) {
     strcat(folder, "/data");
     mkdir(folder, 0755);
     chdir(".");
+
     FILE *file = fopen("data/b", "w");
-    fputs("hello", file), fclose(file);
+    fputs("hello", file);
+    fclose(file);
     close(open("data/a", O_CREAT | O_WRONLY, 0644));
+
     int fd = open("data/b", O_RDWR);
     char *mapped = mmap(0, 5, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     mapped[0] = 'j';
@@ -188,16 +206,21 @@ static void files(void) {
     rename("data/b", "data/c");
     fsync(fd);
     printf("file: %zd '%s'\n", pread(fd, text, 64, 0), text);
-    munmap(mapped, 5), close(fd);
+    munmap(mapped, 5);
+    close(fd);
+
     struct stat is;
     stat("data/c", &is);
     printf("changed at %ld, %ld bytes\n", is.st_mtime, is.st_size);
+
     DIR *entries = opendir("data");
     for (struct dirent *entry; (entry = readdir(entries));)
         printf("%s ", entry->d_name);
     closedir(entries);
+
     printf("\nunlink: %d", unlink("data/a") | unlink("data/c"));
     printf(" rmdir: %d\n", rmdir("data"));
+
     fd = open("/tmp/outside_of_the_folder", O_CREAT | O_WRONLY, 0644);
     printf("outside: %d %s\n", fd, strerror(errno));
 }
@@ -205,10 +228,12 @@ static void files(void) {
 /* ---- processes and signals ---- */
 static volatile int child_signals, own_signals;
 static void count_child(int signal) {
-    (void)signal, child_signals++;
+    (void)signal;
+    child_signals++;
 }
 static void count_own(int signal) {
-    (void)signal, own_signals++;
+    (void)signal;
+    own_signals++;
 }
 
 static void processes(void) {
@@ -217,6 +242,7 @@ static void processes(void) {
     signal(SIGCHLD, count_child);
     signal(SIGUSR1, count_own);
     pipe(ends);
+
     fflush(stdout);
     pid_t child = fork();
     if (!child) {
@@ -224,20 +250,24 @@ static void processes(void) {
         write(ends[1], "from the child", 14);
         _exit(7);
     }
+
     close(ends[1]);
     read(ends[0], text, 64);
     usleep(1000);
     pid_t waited = waitpid(child, &status, 0);
     printf("child %d: '%s', status %d, signals %d\n", waited == child, text, WEXITSTATUS(status),
            child_signals);
+
     sigset_t set;
-    sigemptyset(&set), sigaddset(&set, SIGUSR1);
+    sigemptyset(&set);
+    sigaddset(&set, SIGUSR1);
     pthread_sigmask(SIG_BLOCK, &set, 0);
     raise(SIGUSR1);
     int before = own_signals;
     pthread_sigmask(SIG_UNBLOCK, &set, 0);
     kill(getpid(), SIGUSR1);
     printf("signals: %d while blocked, %d later\n", before, own_signals);
+
     printf("system: %d\n", system("true"));
 }
 
@@ -247,13 +277,16 @@ static void machine(void) {
     unsigned random, entropy;
     uname(&name);
     int fd = open("/dev/urandom", O_RDONLY);
-    read(fd, &random, 4), close(fd);
+    read(fd, &random, 4);
+    close(fd);
     getentropy(&entropy, 4);
     printf("%s %d %d %d, random %08x %08x %08x\n", name.nodename, getpid(), gettid() == getpid(),
            getppid(), random, entropy, arc4random());
+
     uint64_t before = __rdtsc();
     usleep(1000000);
     printf("rdtsc: %lu\n", __rdtsc() - before);
+
     printf("processors: %ld\n", sysconf(_SC_NPROCESSORS_ONLN));
     printf("addresses: stack %p, heap %p, function %p\n", (void *)&name, malloc(10),
            (void *)machine);
@@ -277,6 +310,7 @@ int main(void) {
     files();
     processes();
     machine();
+
     struct sigaction action = {.sa_sigaction = crash, .sa_flags = SA_SIGINFO};
     sigaction(SIGSEGV, &action, 0);
     *(volatile int *)8 = 1;

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs calls.c twice under the preloaded library. Checks that both runs print the same text, and that it is the text in calls.txt.
+"""Runs calls.c twice under the preloaded library. Both runs must print the text in calls.txt.
 
 usage: run.py shim.so [--update]
 """
@@ -13,6 +13,14 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
+# The kinds of record, as in shim.h.
+REPORT_CONNECTS = "C"
+REPORT_UNCONTROLLED = "U"
+REPORT_WAITS = "I"
+REPORT_WAITS_BEFORE_DATA = "Z"
+COMMAND_REFUSED = b"R"
+COMMAND_TIME = b"T"
+
 
 def records(frame):
     """Yields the kind, the id and the bytes of each record."""
@@ -23,40 +31,48 @@ def records(frame):
 
 
 def run(library, program, folder):
-    """Plays the controller of one process: refuses connections, and moves the clock whenever the process waits."""
+    """Controls one process: refuses connections, and moves the clock whenever the process waits."""
     os.makedirs(f"{folder}/node")
     listener = socket.socket(socket.AF_UNIX)
     listener.bind(f"{folder}/control")
     listener.listen()
+
     environment = {
         "LD_PRELOAD": library,
         "MF_CONTROL": f"{folder}/control",
         "MF_NODE": "1",
         "MF_SECONDS": "5",
+        "MF_ALLOW_INCOMPLETE": "1",
     }
+
     with open(f"{folder}/output", "w+") as output:
         process = subprocess.Popen(
             [program], cwd=f"{folder}/node", env=environment, stdout=output, stderr=output
         )
         stream = listener.accept()[0].makefile("rwb")
+        uncontrolled = []
         while header := stream.read(4):
             commands = b""
             for kind, number, text in records(stream.read(struct.unpack("<I", header)[0])):
-                if kind == "U":
-                    print("not under control:", text.decode(), file=output, flush=True)
-                if kind == "C":
-                    commands += struct.pack("<cII", b"R", number, 0)
-                if kind == "I" and text != struct.pack("<q", -1):
-                    commands += struct.pack("<cII", b"T", 0, 8) + text
-            stream.write(struct.pack("<I", len(commands)) + commands)
-            stream.flush()
+                if kind == REPORT_UNCONTROLLED:
+                    uncontrolled.append(text.decode())
+                if kind == REPORT_CONNECTS:
+                    commands += struct.pack("<cII", COMMAND_REFUSED, number, 0)
+                if kind == REPORT_WAITS and text != struct.pack("<q", -1):
+                    commands += struct.pack("<cII", COMMAND_TIME, 0, 8) + text
+                if kind in (REPORT_WAITS, REPORT_WAITS_BEFORE_DATA):
+                    stream.write(struct.pack("<I", len(commands)) + commands)
+                    stream.flush()
+
         print("exit status", process.wait(), file=output, flush=True)
+        for name in uncontrolled:
+            print("not under control:", name, file=output)
         output.seek(0)
         return output.read()
 
 
 def portable(output):
-    """Leaves out addresses, which depend on the machine. They must still be the same in both runs."""
+    """Leaves out addresses, which depend on the machine."""
     return "".join(line for line in output.splitlines(True) if not line.startswith("addresses"))
 
 
@@ -69,6 +85,7 @@ def main():
             run(library, program, f"{folder}/1"),
             run(library, program, f"{folder}/other"),
         )
+
     if "--update" in sys.argv:
         with open(f"{HERE}/calls.txt", "w") as expected:
             expected.write(portable(first))
