@@ -9,30 +9,26 @@ use std::process::Command;
 )]
 fn main() {
     println!("cargo:rerun-if-changed=shim");
-    let folder = PathBuf::from(std::env::var_os("OUT_DIR").unwrap_or_default());
-    let sources = std::fs::read_dir("shim")
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|entry| entry.path());
-    let mut sources: Vec<PathBuf> = sources
-        .filter(|path| path.extension().is_some_and(|end| end == "c"))
-        .collect();
+    let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
+
+    let mut sources = Vec::new();
+    for entry in std::fs::read_dir("shim").expect("the package contains the folder") {
+        let path = entry.expect("the folder is readable").path();
+        if path.extension().is_some_and(|extension| extension == "c") {
+            sources.push(path);
+        }
+    }
+    // The order decides the addresses in the library, which must not depend on the file system.
     sources.sort();
+
     let compiler = cc::Build::new().opt_level(2).get_compiler();
-    let mut command = Command::new(compiler.path());
-    command.args([
-        "-std=gnu11",
-        "-O2",
-        "-fno-stack-protector",
-        "-fvisibility=hidden",
-        "-shared",
-        "-fPIC",
-        "-o",
-    ]);
-    let built = command.arg(folder.join("shim.so")).args(sources).status();
-    assert!(
-        built.is_ok_and(|status| status.success()),
-        "could not compile the library in crates/server/shim"
-    );
+    let status = Command::new(compiler.path())
+        .args(["-std=gnu11", "-O2", "-Wall", "-Wextra"])
+        .args(["-fno-stack-protector", "-fvisibility=hidden"])
+        .args(["-shared", "-fPIC", "-o"])
+        .arg(out.join("shim.so"))
+        .args(sources)
+        .status()
+        .expect("a C compiler is installed");
+    assert!(status.success(), "could not compile crates/server/shim");
 }

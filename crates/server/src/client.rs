@@ -9,19 +9,20 @@ use crate::cluster_file::Requests;
 /// A protocol between clients and servers, or between servers. It says where a message ends.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Protocol {
+pub(crate) enum Protocol {
     /// The protocol of Redis. Requests are lines, as people type them.
     #[default]
     Redis,
     /// Requests and replies are lines.
     Lines,
-    /// Four bytes before each request and reply contain its length, the most significant byte first.
+    /// Four bytes before each request and reply contain its length, the most significant byte
+    /// first.
     Frames,
 }
 
 /// The reply to a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Reply {
+pub(crate) enum Reply {
     /// An error.
     Error(String),
     /// No value.
@@ -32,7 +33,7 @@ pub enum Reply {
 
 impl Reply {
     /// Returns the text of the reply.
-    pub fn text(&self) -> &str {
+    pub(crate) fn text(&self) -> &str {
         match self {
             Reply::Error(text) | Reply::Text(text) => text,
             Reply::Nothing => "nothing",
@@ -40,7 +41,7 @@ impl Reply {
     }
 
     /// Returns the result of an operation, or `None` if it failed.
-    pub fn result(&self) -> Option<u64> {
+    pub(crate) fn result(&self) -> Option<u64> {
         match self {
             Reply::Error(_) => None,
             Reply::Nothing => Some(0),
@@ -55,7 +56,7 @@ impl Reply {
 
 /// Selects the requests of an execution: the writes in turn, on one key after the other.
 #[derive(Clone, Debug, Default)]
-pub struct Workload {
+pub(crate) struct Workload {
     calls: u64,
     writes: usize,
     /// The last value that a client set, by key.
@@ -67,7 +68,7 @@ const KEYS: usize = 2;
 
 /// A call of a client.
 #[derive(Clone, Debug)]
-pub struct Call {
+pub(crate) struct Call {
     pub number: u64,
     pub key: u64,
     pub operation: StoreOperation,
@@ -77,37 +78,40 @@ pub struct Call {
 
 impl Workload {
     /// Returns the next write, or `None` if clients cannot write.
-    pub fn write(&mut self, requests: &Requests) -> Option<Call> {
-        let kinds = [&requests.set, &requests.add, &requests.compare_and_set];
-        let possible: Vec<(usize, &String)> = kinds
-            .into_iter()
-            .enumerate()
-            .filter_map(|(kind, text)| Some((kind, text.as_ref()?)))
-            .collect();
-        let (kind, text) = *possible.get(self.writes.checked_rem(possible.len())?)?;
-        self.writes += 1;
+    pub(crate) fn write(&mut self, requests: &Requests) -> Option<Call> {
+        let key = self.calls as usize % KEYS;
         let value = self.calls + 1;
-        let last = self.last.get_mut(self.calls as usize % KEYS)?;
-        let operation = match kind {
-            0 => StoreOperation::Set(value),
-            1 => StoreOperation::Add(1),
-            _ => StoreOperation::CompareAndSet {
-                expected: *last,
-                new: value,
-            },
+        let compare_and_set = StoreOperation::CompareAndSet {
+            expected: self.last[key],
+            new: value,
         };
-        if kind != 1 {
-            *last = value;
+
+        let mut possible = Vec::new();
+        for (template, operation) in [
+            (&requests.set, StoreOperation::Set(value)),
+            (&requests.add, StoreOperation::Add(1)),
+            (&requests.compare_and_set, compare_and_set),
+        ] {
+            if let Some(template) = template {
+                possible.push((template, operation));
+            }
         }
-        Some(self.call(text, operation))
+        if possible.is_empty() {
+            return None;
+        }
+
+        let (template, operation) = possible[self.writes % possible.len()];
+        self.writes += 1;
+        if !matches!(operation, StoreOperation::Add(_)) {
+            self.last[key] = value;
+        }
+        Some(self.call(template, operation))
     }
 
     /// Returns the next read, or `None` if clients cannot read.
-    pub fn read(&mut self, requests: &Requests) -> Option<Call> {
-        requests
-            .get
-            .as_ref()
-            .map(|text| self.call(text, StoreOperation::Get))
+    pub(crate) fn read(&mut self, requests: &Requests) -> Option<Call> {
+        let template = requests.get.as_ref()?;
+        Some(self.call(template, StoreOperation::Get))
     }
 
     fn call(&mut self, text: &str, operation: StoreOperation) -> Call {
@@ -117,26 +121,30 @@ impl Workload {
             0
         };
         self.calls += 1;
+
         let (expected, value) = match operation {
             StoreOperation::Set(value) | StoreOperation::Add(value) => (0, value),
             StoreOperation::CompareAndSet { expected, new } => (expected, new),
             StoreOperation::Get => (0, 0),
         };
+
         let text = text
             .replace("{key}", &format!("key{key}"))
-            .replace("{value}", &value.to_string());
+            .replace("{value}", &value.to_string())
+            .replace("{expected}", &expected.to_string());
+
         Call {
             number: self.calls,
             key,
             operation,
-            text: text.replace("{expected}", &expected.to_string()),
+            text,
         }
     }
 }
 
 impl Call {
     /// Returns the event of the call, as an observation.
-    pub fn event(&self) -> Event {
+    pub(crate) fn event(&self) -> Event {
         let event = Event::new("observe Called")
             .with("call", Value::uint(self.number))
             .with("key", Value::uint(self.key));
@@ -158,18 +166,18 @@ impl Call {
 
 impl Protocol {
     /// Returns the bytes of a request.
-    pub fn request(self, text: &str) -> Vec<u8> {
+    pub(crate) fn request(self, text: &str) -> Vec<u8> {
         match self {
             Protocol::Redis | Protocol::Lines => format!("{text}\r\n").into_bytes(),
             Protocol::Frames => {
-                let length = u32::try_from(text.len()).unwrap_or(u32::MAX);
+                let length = u32::try_from(text.len()).expect("a request is shorter than 4 GiB");
                 [&length.to_be_bytes(), text.as_bytes()].concat()
             }
         }
     }
 
     /// Removes a complete reply or request from the received bytes.
-    pub fn take_reply(self, received: &mut Vec<u8>) -> Option<Reply> {
+    pub(crate) fn take_reply(self, received: &mut Vec<u8>) -> Option<Reply> {
         let (reply, length) = match self {
             Protocol::Redis => redis_reply(received)?,
             Protocol::Lines => line(received).map(|(line, length)| (Reply::Text(line), length))?,
@@ -183,7 +191,8 @@ impl Protocol {
 /// Returns the first line without its end, and its length with the end.
 fn line(bytes: &[u8]) -> Option<(String, usize)> {
     let end = bytes.iter().position(|byte| *byte == b'\n')?;
-    let line = String::from_utf8_lossy(bytes.get(..end)?);
+
+    let line = String::from_utf8_lossy(&bytes[..end]);
     Some((line.trim_end_matches('\r').to_owned(), end + 1))
 }
 
@@ -192,29 +201,32 @@ fn frame(bytes: &[u8]) -> Option<(Reply, usize)> {
     let (length, rest) = bytes.split_first_chunk::<4>()?;
     let length = u32::from_be_bytes(*length) as usize;
     let content = rest.get(..length)?;
-    let text = std::str::from_utf8(content)
-        .ok()
-        .filter(|text| !text.contains(|c: char| c.is_control() && c != '\n'));
-    let digits = || content.iter().map(|byte| format!("{byte:02x}")).collect();
-    Some((
-        Reply::Text(text.map_or_else(digits, str::to_owned)),
-        length + 4,
-    ))
+
+    let text = match std::str::from_utf8(content) {
+        Ok(text) if !text.contains(|c: char| c.is_control() && c != '\n') => text.to_owned(),
+        _ => content.iter().map(|byte| format!("{byte:02x}")).collect(),
+    };
+    Some((Reply::Text(text), length + 4))
 }
 
 /// Parses a reply or request in the protocol of Redis. Returns it with its length.
 fn redis_reply(bytes: &[u8]) -> Option<(Reply, usize)> {
     let (head, start) = line(bytes)?;
+    // The first character is the type. Redis sends empty lines to keep a connection open.
     let rest = head.get(1..).unwrap_or_default();
-    let count = || rest.parse::<usize>().ok();
+    // The length of a missing value is -1.
+    let length = rest.parse::<u32>().ok().map(|length| length as usize);
+
     match bytes.first()? {
         b'-' => Some((Reply::Error(rest.to_owned()), start)),
         b'$' => {
-            let Some(length) = count() else {
+            let Some(length) = length else {
                 return Some((Reply::Nothing, start));
             };
+
             let text = bytes.get(start..start + length)?;
             let after = bytes.get(start + length..start + length + 2)?;
+
             // No line ends after a snapshot that a server sends to its replicas.
             let end = if after == b"\r\n" {
                 start + length + 2
@@ -224,9 +236,10 @@ fn redis_reply(bytes: &[u8]) -> Option<(Reply, usize)> {
             Some((Reply::Text(String::from_utf8_lossy(text).into_owned()), end))
         }
         b'*' => {
-            let (mut texts, mut at) = (Vec::new(), start);
-            for _ in 0..count().unwrap_or(0) {
-                let (reply, length) = redis_reply(bytes.get(at..)?)?;
+            let mut texts = Vec::new();
+            let mut at = start;
+            for _ in 0..length.unwrap_or(0) {
+                let (reply, length) = redis_reply(&bytes[at..])?;
                 at += length;
                 if let Reply::Text(text) = reply {
                     texts.push(text);
@@ -273,6 +286,7 @@ mod tests {
             replies(Protocol::Redis, b"*2\r\n$1\r\na\r\n:3\r\n").0,
             [text("a 3")]
         );
+
         let results: Vec<_> = found.iter().map(Reply::result).collect();
         assert_eq!(results, [Some(1), Some(41), Some(0), None, Some(7)]);
     }
@@ -317,6 +331,12 @@ mod tests {
             .collect();
         assert_eq!(texts, ["SET key1 1", "ADD key2 1", "SET key1 3"]);
         assert!(workload.read(&requests).is_none());
+    }
+
+    #[test]
+    fn a_huge_length_does_not_overflow() {
+        let (found, _) = replies(Protocol::Redis, b"$18446744073709551615\r\n");
+        assert_eq!(found, [Reply::Nothing]);
     }
 
     #[test]

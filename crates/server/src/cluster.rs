@@ -1,10 +1,9 @@
-//! One running copy of the cluster: its processes, their clocks and disks, the network and the clients.
+//! One running copy of the cluster: its processes, their clocks and disks, the network and the
+//! clients.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
-use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
 
 use modelfuzz_adapter::cluster::{Moved, Movement};
@@ -14,11 +13,12 @@ use modelfuzz_adapter::trace::{Event, Trace, Value};
 use crate::client::{Protocol, Reply};
 use crate::cluster_file::port;
 use crate::faults::{Faults, crash_event};
-use crate::frame::{self, Command, Report};
+use crate::folder;
+use crate::frame::{Command, Report};
 use crate::message::{self, Step};
 use crate::network::{End, Host, Network, Packet};
-use crate::output::Output;
-use crate::process::Process;
+use crate::output::{self, Output};
+use crate::process::{ControlSocket, Ending, Process};
 
 /// The time at which all clocks start, in nanoseconds since 1970.
 const START: i64 = 1_700_000_000 * SECOND;
@@ -27,21 +27,22 @@ const START: i64 = 1_700_000_000 * SECOND;
 const SECOND: i64 = 1_000_000_000;
 
 /// Nanoseconds in a millisecond.
-pub const MILLISECOND: i64 = 1_000_000;
+pub(crate) const MILLISECOND: i64 = 1_000_000;
 
 /// The maximum number of deliveries and timers in one call of [`Cluster::operate`].
-const OPERATIONS: usize = 50_000;
+const MAX_OPERATIONS: usize = 50_000;
 
-/// The time by which a message can be late in [`Cluster::operate`], in nanoseconds. It saves switches between processes: a
-/// node that has nothing to send can let several of its timers fire before other nodes continue.
-const LATENCY: i64 = 50 * MILLISECOND;
+/// The time by which a message can be late in [`Cluster::operate`], in nanoseconds. It saves
+/// switches between processes: a node that has nothing to send can let several of its timers fire
+/// before other nodes continue.
+const MAX_LATENCY: i64 = 50 * MILLISECOND;
 
 /// The maximum number of answers in a row that a process gets to its own calls.
-const ANSWERS: usize = 100;
+const MAX_ANSWERS: usize = 100;
 
 /// A request that a client sent and that has no reply yet.
 #[derive(Clone, Copy, Debug)]
-pub enum Request {
+pub(crate) enum Request {
     /// The call with this number.
     Call(u64),
     /// A request that forms the cluster.
@@ -58,7 +59,7 @@ struct Client {
 
 /// A node: its process, unless it is down, and its surroundings.
 #[derive(Debug)]
-pub struct Node {
+pub(crate) struct Node {
     pub process: Option<Process>,
     /// The time of the node, in nanoseconds since 1970.
     pub clock: i64,
@@ -67,29 +68,26 @@ pub struct Node {
     pub faults: Faults,
 }
 
-/// The socket to which new processes connect.
-#[derive(Debug)]
-pub struct Door {
-    pub listener: UnixListener,
-    pub path: PathBuf,
+impl Node {
+    fn next_timer(&self) -> Option<i64> {
+        self.process.as_ref()?.next_timer
+    }
 }
 
 /// One copy of the cluster.
 #[derive(Debug)]
-pub struct Cluster {
+pub(crate) struct Cluster {
     pub nodes: Vec<Node>,
     pub network: Network,
     /// The folder that contains the folders of the nodes.
     pub folder: PathBuf,
     protocol: Protocol,
     /// The last reply to a request that forms the cluster.
-    pub formed: Option<Reply>,
+    pub form_reply: Option<Reply>,
     /// The last reply to a client that is no result.
     pub ignored_reply: Option<String>,
     /// The first process that ended by itself, and how.
-    pub ended: Option<(NodeId, String)>,
-    /// Everything that processes did without control.
-    pub uncontrolled: BTreeSet<String>,
+    pub ended: Option<(NodeId, Ending)>,
     /// A hash of everything that the processes sent.
     pub hash: u64,
     /// The recorded movements of messages, if recording is enabled.
@@ -100,7 +98,7 @@ pub struct Cluster {
 
 impl Cluster {
     /// Creates a cluster from processes that have just started.
-    pub fn new(processes: Vec<Process>, folder: PathBuf, protocol: Protocol) -> Cluster {
+    pub(crate) fn new(processes: Vec<Process>, folder: PathBuf, protocol: Protocol) -> Cluster {
         let node = |process| Node {
             process: Some(process),
             clock: START,
@@ -113,10 +111,9 @@ impl Cluster {
             network: Network::default(),
             folder,
             protocol,
-            formed: None,
+            form_reply: None,
             ignored_reply: None,
             ended: None,
-            uncontrolled: BTreeSet::new(),
             hash: 0,
             movements: None,
             output: None,
@@ -124,70 +121,88 @@ impl Cluster {
     }
 
     /// Copies all processes, their files and the network.
-    pub fn copy(&mut self, door: &Door, folder: &Path) -> io::Result<Cluster> {
+    pub(crate) fn copy(&mut self, control: &ControlSocket, to: &Path) -> io::Result<Cluster> {
         let mut processes = Vec::new();
-        for (index, node) in self.nodes.iter_mut().enumerate() {
-            let name = format!("n{}", index + 1);
-            for name in [name.clone(), format!("{name}.synced")] {
-                copy_folder(&self.folder.join(&name), &folder.join(&name))?;
-            }
-            let process = node
-                .process
-                .as_mut()
-                .ok_or_else(|| io::Error::other(format!("{name} is down")))?;
-            processes.push(copy_process(process, door, &folder.join(&name))?);
+        for id in self.ids() {
+            let home = folder::home(to, id);
+            folder::copy_contents(&folder::home(&self.folder, id), &home)?;
+            folder::copy_contents(&folder::synced(&self.folder, id), &folder::synced(to, id))?;
+            processes.push(self.copy_process(id, control, &home)?);
         }
-        let mut copy = Cluster::new(processes, folder.to_owned(), self.protocol);
+
+        let mut copy = Cluster::new(processes, to.to_owned(), self.protocol);
         copy.network = self.network.clone();
         copy.output = self.output.clone();
-        for (copy, node) in copy.nodes.iter_mut().zip(&self.nodes) {
-            (copy.clock, copy.client, copy.listens) =
-                (node.clock, node.client.clone(), node.listens.clone());
+        for (node, original) in copy.nodes.iter_mut().zip(&self.nodes) {
+            node.clock = original.clock;
+            node.client = original.client.clone();
+            node.listens = original.listens.clone();
         }
         Ok(copy)
     }
 
-    pub fn is_up(&self, id: NodeId) -> bool {
+    fn copy_process(
+        &mut self,
+        id: NodeId,
+        control: &ControlSocket,
+        home: &Path,
+    ) -> io::Result<Process> {
+        let process = self.nodes[id.index()].process.as_mut();
+        process
+            .expect("all nodes of a saved cluster run")
+            .copy(control, home)
+    }
+
+    pub(crate) fn size(&self) -> u8 {
+        u8::try_from(self.nodes.len()).expect("the number of nodes was given as a u8")
+    }
+
+    pub(crate) fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (0..self.size()).map(NodeId)
+    }
+
+    pub(crate) fn pids(&self) -> impl Iterator<Item = libc::pid_t> {
         self.nodes
-            .get(id.index())
-            .is_some_and(|node| node.process.is_some())
+            .iter()
+            .flat_map(|node| &node.process)
+            .map(|process| process.pid)
+    }
+
+    pub(crate) fn is_up(&self, id: NodeId) -> bool {
+        self.nodes[id.index()].process.is_some()
+    }
+
+    /// Fails if a server has ended by itself. `root` is the folder with the output.
+    pub(crate) fn check_running(&self, root: &Path) -> Result<(), String> {
+        match self.ended {
+            Some((id, ending)) => Err(output::describe_ending(root, id, ending)),
+            None => Ok(()),
+        }
     }
 
     /// Returns whether a node accepts connections of clients.
-    pub fn accepts_clients(&self, id: NodeId) -> bool {
-        self.listens(id, port(id.index()))
+    pub(crate) fn accepts_clients(&self, id: NodeId) -> bool {
+        self.listens(id, port(id))
     }
 
-    /// Lets a node carry out commands and run until it waits. Calls that fail at once are answered in the same run.
-    pub fn run(&mut self, id: NodeId, commands: &[u8], trace: &mut Trace) {
-        let pending = self
-            .nodes
-            .get_mut(id.index())
-            .map(|node| std::mem::take(&mut node.faults.commands));
-        let mut commands = [pending.as_deref().unwrap_or_default(), commands].concat();
-        for _ in 0..ANSWERS {
-            let Some(process) = self
-                .nodes
-                .get_mut(id.index())
-                .and_then(|node| node.process.as_mut())
-            else {
+    /// Lets a node carry out commands and run until it waits. Calls that fail at once are answered
+    /// in the same run.
+    pub(crate) fn run(&mut self, id: NodeId, commands: &[u8], trace: &mut Trace) {
+        let mut commands = [&self.nodes[id.index()].faults.take_commands(), commands].concat();
+
+        for _ in 0..MAX_ANSWERS {
+            let Some(process) = &mut self.nodes[id.index()].process else {
                 return;
             };
-            let reports = process.run(&commands);
-            self.output
-                .iter_mut()
-                .for_each(|output| output.read(id, trace));
-            let reports = match reports {
+            let result = process.run(&commands);
+            if let Some(output) = &mut self.output {
+                output.read(id, trace);
+            }
+            let reports = match result {
                 Ok(reports) => reports,
-                Err(ending) if self.is_caused_by_disk(id, &ending) => {
-                    trace.push(crash_event(id, true));
-                    return self.stop(id, false);
-                }
-                Err(ending) => {
-                    self.ended.get_or_insert((id, ending));
-                    return self.stop(id, false);
-                }
+                Err(ending) => return self.handle_ending(id, ending, trace),
             };
+
             commands.clear();
             for report in reports {
                 self.handle(id, report, &mut commands, trace);
@@ -199,7 +214,16 @@ impl Cluster {
         }
     }
 
-    /// Delivers what a node sent to itself. No schedule can delay this.
+    fn handle_ending(&mut self, id: NodeId, ending: Ending, trace: &mut Trace) {
+        if self.nodes[id.index()].faults.explain(ending) {
+            trace.push(crash_event(id, true));
+        } else {
+            self.ended.get_or_insert((id, ending));
+        }
+        self.stop(id, false);
+    }
+
+    /// Delivers the packets that a node sent to itself. No schedule can delay them.
     fn deliver_to_itself(&mut self, id: NodeId, commands: &mut Vec<u8>) {
         let host = Host::Node(id);
         while let Some((end, _, packet)) = self.network.take(host, host) {
@@ -208,22 +232,16 @@ impl Cluster {
                 (Packet::Connect(port), _) if self.listens(id, port) => {
                     let number = self.network.new_connection();
                     self.network.establish(end, End { host, id: number });
-                    frame::push(commands, Command::Accept { port, id: number });
-                    frame::push(commands, Command::Connected(end.id));
+                    Command::Accept { port, id: number }.append_to(commands);
+                    Command::Connected(end.id).append_to(commands);
                 }
-                (Packet::Connect(_), _) => frame::push(commands, Command::Refused(end.id)),
+                (Packet::Connect(_), _) => Command::Refused(end.id).append_to(commands),
                 (Packet::Data(bytes), Some(peer)) => {
-                    frame::push(
-                        commands,
-                        Command::Deliver {
-                            id: peer.id,
-                            bytes: &bytes,
-                        },
-                    );
+                    Command::Deliver(peer.id, &bytes).append_to(commands);
                 }
                 (Packet::Close, Some(peer)) => {
                     self.network.remove(end);
-                    frame::push(commands, Command::Closed(peer.id));
+                    Command::Closed(peer.id).append_to(commands);
                 }
                 (_, None) => {}
             }
@@ -232,312 +250,285 @@ impl Cluster {
 
     /// Returns whether a node runs and listens on a port.
     fn listens(&self, id: NodeId, port: u16) -> bool {
-        self.nodes
-            .get(id.index())
-            .is_some_and(|node| node.process.is_some() && node.listens.contains(&port))
+        self.is_up(id) && self.nodes[id.index()].listens.contains(&port)
     }
 
     /// Handles a report of a process. Appends answers to `answers`.
-    pub fn handle(&mut self, id: NodeId, report: Report, answers: &mut Vec<u8>, trace: &mut Trace) {
-        let end = |number| End {
-            host: Host::Node(id),
-            id: number,
-        };
+    pub(crate) fn handle(
+        &mut self,
+        id: NodeId,
+        report: Report,
+        answers: &mut Vec<u8>,
+        trace: &mut Trace,
+    ) {
         match report {
             Report::Listens { port } => {
                 self.network.listen(id, port);
-                if let Some(node) = self.nodes.get_mut(id.index()) {
-                    node.listens.insert(port);
+                self.nodes[id.index()].listens.insert(port);
+            }
+            Report::Connects { connection, port } => {
+                if !self.send(End::node(id, connection), Packet::Connect(port)) {
+                    Command::Refused(connection).append_to(answers);
                 }
             }
-            Report::Connects { id: number, port } => {
-                if self.send(end(number), Packet::Connect(port)).is_none() {
-                    frame::push(answers, Command::Refused(number));
+            Report::Sends { connection, bytes } => self.handle_bytes(id, connection, bytes, trace),
+            Report::Closes { connection } => {
+                let end = End::node(id, connection);
+                if self.network.leads_to_client(end) {
+                    self.lose_client(id);
+                } else {
+                    self.send(end, Packet::Close);
                 }
             }
-            Report::Sends { id: number, bytes } => self.handle_bytes(id, end(number), bytes, trace),
-            Report::Closes { id: number } => match self.network.peer(end(number)) {
-                Some(End {
-                    host: Host::Client, ..
-                }) => self.lose_client(id),
-                _ => drop(self.send(end(number), Packet::Close)),
-            },
-            Report::Clock { now } => self
-                .nodes
-                .get_mut(id.index())
-                .into_iter()
-                .for_each(|node| node.clock = now),
-            Report::Uncontrolled { text } => drop(self.uncontrolled.insert(text)),
+            Report::Clock { now } => self.nodes[id.index()].clock = now,
             Report::Observes { text } => {
-                self.output
-                    .iter_mut()
-                    .for_each(|output| output.observe(id, &text, trace));
-            }
-            Report::Hello { .. } | Report::Waits { .. } | Report::WaitsBeforeData { .. } => {}
-        }
-    }
-
-    fn handle_bytes(&mut self, id: NodeId, from: End, bytes: Vec<u8>, trace: &mut Trace) {
-        self.add_to_hash(id, &bytes);
-        match self.network.peer(from) {
-            Some(End {
-                host: Host::Client, ..
-            }) => self.reply(id, &bytes, trace),
-            peer => {
-                if let (Some(output), Some(to)) = (&mut self.output, peer) {
-                    output.add_messages(Step::Send, from, to.host, &bytes, trace);
+                if let Some(output) = &mut self.output {
+                    output.observe(id, &text, trace);
                 }
-                self.send(from, Packet::Data(bytes));
             }
+            Report::Syncs => {}
+            Report::Hello { .. }
+            | Report::Waits { .. }
+            | Report::Uncontrolled { .. }
+            | Report::Missing { .. } => unreachable!("`Process` handles {report:?}"),
         }
     }
 
-    /// Adds bytes to the hash. The name of the temporary folder does not count, because it is different in each process.
+    fn handle_bytes(&mut self, id: NodeId, connection: u32, bytes: Vec<u8>, trace: &mut Trace) {
+        self.add_to_hash(id, &bytes);
+
+        let from = End::node(id, connection);
+        if self.network.leads_to_client(from) {
+            self.reply(id, &bytes, trace);
+            return;
+        }
+
+        if let Some(output) = &mut self.output
+            && let Some(to) = self.network.peer(from)
+        {
+            output.add_messages(Step::Send, from, to.host, &bytes, trace);
+        }
+        self.send(from, Packet::Data(bytes));
+    }
+
     fn add_to_hash(&mut self, id: NodeId, bytes: &[u8]) {
         let mut hasher = DefaultHasher::new();
         (self.hash, id.0).hash(&mut hasher);
-        let name = self
-            .folder
-            .parent()
-            .and_then(Path::file_name)
-            .unwrap_or_default()
+
+        // The name of the temporary folder does not count, because it differs between runs.
+        let name = self.folder.parent().and_then(Path::file_name);
+        let name = name
+            .expect("a cluster is in a temporary folder")
             .as_encoded_bytes();
         let mut rest = bytes;
-        while let Some(at) = rest
-            .windows(name.len().max(1))
-            .position(|part| part == name)
-        {
-            rest.get(..at).hash(&mut hasher);
-            rest = rest.get(at + name.len()..).unwrap_or_default();
+        while let Some(at) = rest.windows(name.len()).position(|part| part == name) {
+            rest[..at].hash(&mut hasher);
+            rest = &rest[at + name.len()..];
         }
         rest.hash(&mut hasher);
+
         self.hash = hasher.finish();
     }
 
-    fn send(&mut self, from: End, packet: Packet) -> Option<u64> {
+    /// Puts a packet into the network. Returns false if the packet cannot arrive anywhere.
+    fn send(&mut self, from: End, packet: Packet) -> bool {
         let content = self.movements.as_ref().map(|_| message::describe(&packet));
-        let message = self.network.send(from, packet)?;
-        if let (Some(movements), Some(content)) = (&mut self.movements, content)
-            && let (Host::Node(sender), Some(Host::Node(receiver))) =
-                (from.host, self.network.destination(from))
+        let Some(number) = self.network.send(from, packet) else {
+            return false;
+        };
+
+        if let Some(content) = content
+            && let Host::Node(sender) = from.host
+            && let Some(Host::Node(receiver)) = self.network.destination(from)
         {
-            let what = Moved::Sent {
+            let sent = Moved::Sent {
                 content,
                 waits: false,
             };
+            self.record_movement(number, sender, receiver, sent);
+        }
+        true
+    }
+
+    pub(crate) fn record_movement(&mut self, message: u64, from: NodeId, to: NodeId, what: Moved) {
+        if let Some(movements) = &mut self.movements {
             movements.push(Movement {
                 message,
-                from: sender,
-                to: receiver,
+                from,
+                to,
                 what,
             });
         }
-        Some(message)
     }
 
-    /// Delivers the next packet from one node to another. Returns whether there was one.
-    pub fn deliver(&mut self, from: NodeId, to: NodeId, trace: &mut Trace) -> bool {
-        let Some((end, number, packet)) = self.network.take(Host::Node(from), Host::Node(to))
-        else {
-            return false;
-        };
+    /// Delivers the next packet from one node to another. The link must have a packet.
+    pub(crate) fn deliver(&mut self, from: NodeId, to: NodeId, trace: &mut Trace) {
+        let next = self.network.take(Host::Node(from), Host::Node(to));
+        let (end, number, packet) = next.expect("the link has a packet");
+
+        // Without a spec of the user, deliveries are the events that measure coverage.
         if self.output.is_none() {
-            let (i, j) = (Value::Node(from), Value::Node(to));
             let event = Event::new("Deliver")
-                .with("i", i)
-                .with("j", j)
+                .with("i", Value::Node(from))
+                .with("j", Value::Node(to))
                 .with("m", message::describe(&packet));
             trace.push(event);
         }
-        let what = if self.is_up(to) {
+        let arrives = self.is_up(to);
+        let moved = if arrives {
             Moved::Delivered
         } else {
             Moved::Lost
         };
-        self.movements.iter_mut().for_each(|all| {
-            all.push(Movement {
-                message: number,
-                from,
-                to,
-                what: what.clone(),
-            })
-        });
-        let mut commands = Vec::new();
-        match packet {
-            Packet::Connect(port) => return self.connect(end, to, port, trace),
-            Packet::Data(bytes) => {
-                let Some(peer) = self.network.peer(end) else {
-                    return true;
-                };
-                if let (Some(output), true) = (&mut self.output, what == Moved::Delivered) {
+        self.record_movement(number, from, to, moved);
+
+        match (packet, self.network.peer(end)) {
+            (Packet::Connect(port), _) => self.connect(from, end.id, to, port, trace),
+            (Packet::Data(bytes), Some(peer)) => {
+                if arrives && let Some(output) = &mut self.output {
                     output.add_messages(Step::Deliver, end, peer.host, &bytes, trace);
                 }
-                frame::push(
-                    &mut commands,
-                    Command::Deliver {
-                        id: peer.id,
-                        bytes: &bytes,
-                    },
-                );
+                self.run(to, &Command::Deliver(peer.id, &bytes).encode(), trace);
             }
-            Packet::Close => {
-                let Some(peer) = self.network.peer(end) else {
-                    return true;
-                };
+            (Packet::Close, Some(peer)) => {
                 self.network.remove(end);
-                frame::push(&mut commands, Command::Closed(peer.id));
+                self.run(to, &Command::Closed(peer.id).encode(), trace);
             }
+            // The connection was closed while the packet was on its way.
+            (_, None) => {}
         }
-        self.run(to, &commands, trace);
-        true
     }
 
     /// Delivers a request to open a connection. The caller learns the result at once.
-    fn connect(&mut self, caller: End, to: NodeId, port: u16, trace: &mut Trace) -> bool {
-        let Host::Node(from) = caller.host else {
-            return true;
-        };
-        let mut answer = Vec::new();
-        if self.listens(to, port) && self.is_up(from) {
-            let id = self.network.new_connection();
-            self.network.establish(
-                caller,
-                End {
-                    host: Host::Node(to),
-                    id,
-                },
-            );
-            let mut accept = Vec::new();
-            frame::push(&mut accept, Command::Accept { port, id });
-            self.run(to, &accept, trace);
-            frame::push(&mut answer, Command::Connected(caller.id));
-        } else {
-            frame::push(&mut answer, Command::Refused(caller.id));
+    fn connect(&mut self, from: NodeId, connection: u32, to: NodeId, port: u16, trace: &mut Trace) {
+        if !self.listens(to, port) || !self.is_up(from) {
+            self.run(from, &Command::Refused(connection).encode(), trace);
+            return;
         }
-        self.run(from, &answer, trace);
-        true
+
+        let id = self.network.new_connection();
+        self.network
+            .establish(End::node(from, connection), End::node(to, id));
+        self.run(to, &Command::Accept { port, id }.encode(), trace);
+        self.run(from, &Command::Connected(connection).encode(), trace);
     }
 
-    /// Moves the clock of a node forward to at least `time`, and to its next timer if `time` comes before that.
+    /// Moves the clock of a node forward to at least `time`, and to its next timer if `time` comes
+    /// before that.
     ///
-    /// If the node then has nothing to report, its timers up to `alone_until` fire, too.
-    pub fn pass_time(&mut self, id: NodeId, time: i64, alone_until: i64, trace: &mut Trace) {
-        let Some(node) = self.nodes.get_mut(id.index()) else {
-            return;
-        };
-        let timer = node
-            .process
-            .as_ref()
-            .map_or(0, |process| process.waits_until);
-        node.clock = time.max(timer);
-        let mut commands = Vec::new();
-        frame::push(&mut commands, Command::Time(node.clock));
-        if alone_until > node.clock {
-            frame::push(&mut commands, Command::Alone { until: alone_until });
+    /// If the node then has nothing to report, its timers up to `until` fire, too.
+    pub(crate) fn pass_time(&mut self, id: NodeId, time: i64, until: i64, trace: &mut Trace) {
+        let node = &mut self.nodes[id.index()];
+        node.clock = node.next_timer().map_or(time, |timer| timer.max(time));
+
+        let mut commands = Command::Time(node.clock).encode();
+        if until > node.clock {
+            Command::RunTimers { until }.append_to(&mut commands);
         }
         self.run(id, &commands, trace);
     }
 
-    /// Lets the cluster work without failures: messages arrive soon and in the order in which they were sent, and timers fire
-    /// in time.
+    /// Lets the cluster work without new faults for `duration` nanoseconds, or until a server ends.
     ///
-    /// This ends after `duration` nanoseconds, or when `is_done` returns true.
-    pub fn operate(
+    /// Messages arrive soon and in the order in which they were sent, and timers fire in time.
+    pub(crate) fn operate(&mut self, duration: i64, trace: &mut Trace) {
+        self.operate_until(duration, |_| false, trace);
+    }
+
+    /// Works like [`Cluster::operate`], but also stops when `is_done` returns true.
+    pub(crate) fn operate_until(
         &mut self,
         duration: i64,
-        is_cut: impl Fn(NodeId, NodeId) -> bool,
         is_done: impl Fn(&Cluster) -> bool,
         trace: &mut Trace,
     ) {
+        // The clocks of the nodes can differ, so the time that has passed on each node counts.
         let starts: Vec<i64> = self.nodes.iter().map(|node| node.clock).collect();
-        for _ in 0..OPERATIONS {
-            if is_done(self) {
+
+        for _ in 0..MAX_OPERATIONS {
+            if self.ended.is_some() || is_done(self) {
                 return;
             }
-            if let Some((from, to)) = self.network.oldest(&is_cut) {
+            if let Some((from, to)) = self.network.oldest() {
                 self.deliver(from, to, trace);
                 continue;
             }
-            // The clocks of the nodes can differ, so the time that has passed on each node counts.
-            let timer = |(index, (node, start)): (u8, (&Node, &i64))| {
-                let until = node.process.as_ref()?.waits_until;
-                (until >= 0).then(|| (until.max(node.clock + MILLISECOND) - start, index))
-            };
-            let mut timers: Vec<(i64, u8)> = (0..)
-                .zip(self.nodes.iter().zip(&starts))
-                .filter_map(timer)
-                .collect();
-            timers.sort_unstable();
-            let Some((time, index)) = timers
-                .first()
-                .copied()
-                .filter(|(time, _)| *time <= duration)
-            else {
+
+            let timers = self.timers_since(&starts);
+            let Some(&(time, id)) = timers.first() else {
                 break;
             };
-            let alone = timers
-                .get(1)
-                .map_or(duration, |(next, _)| duration.min(next + LATENCY));
-            let start = starts.get(usize::from(index)).copied().unwrap_or(START);
-            self.pass_time(NodeId(index), start + time, start + alone, trace);
+            if time > duration {
+                break;
+            }
+
+            let until = match timers.get(1) {
+                Some((next, _)) => duration.min(next + MAX_LATENCY),
+                None => duration,
+            };
+            let start = starts[id.index()];
+            self.pass_time(id, start + time, start + until, trace);
         }
+
         for (node, start) in self.nodes.iter_mut().zip(starts) {
             node.clock = node.clock.max(start + duration);
         }
     }
 
-    /// Removes the process of a node from the cluster, which ends it.
-    pub fn stop(&mut self, id: NodeId, loses_packets: bool) {
-        let Some(node) = self.nodes.get_mut(id.index()) else {
-            return;
-        };
+    /// Lists the next timer of each node, relative to its time in `starts`. The earliest is first.
+    fn timers_since(&self, starts: &[i64]) -> Vec<(i64, NodeId)> {
+        let mut timers = Vec::new();
+        for (id, node) in self.ids().zip(&self.nodes) {
+            if let Some(timer) = node.next_timer() {
+                // Time must pass even for a server whose timer is always due.
+                let time = timer.max(node.clock + MILLISECOND);
+                timers.push((time - starts[id.index()], id));
+            }
+        }
+
+        timers.sort_unstable();
+        timers
+    }
+
+    /// Ends the process of a node and closes its connections.
+    pub(crate) fn stop(&mut self, id: NodeId, loses_packets: bool) {
+        let node = &mut self.nodes[id.index()];
         node.process = None;
         node.listens.clear();
+
         self.lose_client(id);
         self.network.crash(Host::Node(id), loses_packets);
     }
 
     /// Starts a node again, as a copy of a process that has not read its data yet.
-    pub fn restart(
+    pub(crate) fn restart(
         &mut self,
         id: NodeId,
         fresh: &mut Cluster,
-        door: &Door,
+        control: &ControlSocket,
         trace: &mut Trace,
     ) -> io::Result<()> {
-        let (Some(node), Some(fresh)) = (
-            self.nodes.get_mut(id.index()),
-            fresh.nodes.get_mut(id.index()),
-        ) else {
-            return Ok(());
-        };
-        let Some(process) = &mut fresh.process else {
-            return Ok(());
-        };
-        node.process = Some(copy_process(
-            process,
-            door,
-            &self.folder.join(id.to_string()),
-        )?);
-        node.listens = fresh.listens.clone();
+        let node = &mut self.nodes[id.index()];
+        node.process = Some(fresh.copy_process(id, control, &folder::home(&self.folder, id))?);
+        node.listens = fresh.nodes[id.index()].listens.clone();
         node.faults.restart();
-        self.output.iter_mut().for_each(|output| output.restart(id));
-        let mut commands = Vec::new();
-        frame::push(&mut commands, Command::Time(node.clock));
-        // Connections have new numbers after each restart, so this number is different, too.
-        frame::push(
-            &mut commands,
-            Command::Life(self.network.new_connection() & 0xffff),
-        );
+        if let Some(output) = &mut self.output {
+            output.restart(id);
+        }
+
+        // Each restart needs another seed, and the counter of connections provides one.
+        let seed = self.network.new_connection() & 0xffff;
+        let mut commands = Command::Time(node.clock).encode();
+        Command::Seed(seed).append_to(&mut commands);
         self.run(id, &commands, trace);
         Ok(())
     }
 
     /// Replaces the files of a node by those that it synced.
-    pub fn lose_unsynced(&self, id: NodeId) -> io::Result<()> {
-        copy_folder(
-            &self.folder.join(format!("{id}.synced")),
-            &self.folder.join(id.to_string()),
+    pub(crate) fn lose_unsynced(&self, id: NodeId) -> io::Result<()> {
+        folder::copy_contents(
+            &folder::synced(&self.folder, id),
+            &folder::home(&self.folder, id),
         )
     }
 }
@@ -545,70 +536,52 @@ impl Cluster {
 /// Clients.
 impl Cluster {
     /// Sends a request to a node that [accepts clients](Cluster::accepts_clients).
-    pub fn request(&mut self, id: NodeId, text: &str, request: Request, trace: &mut Trace) {
+    pub(crate) fn request(&mut self, id: NodeId, text: &str, request: Request, trace: &mut Trace) {
         let Some(connection) = self.client_connection(id, trace) else {
             return;
         };
-        let Some(node) = self.nodes.get_mut(id.index()) else {
-            return;
-        };
-        node.client.waiting.push_back(request);
-        let mut commands = Vec::new();
-        frame::push(
-            &mut commands,
-            Command::Deliver {
-                id: connection,
-                bytes: &self.protocol.request(text),
-            },
-        );
-        self.run(id, &commands, trace);
+
+        self.nodes[id.index()].client.waiting.push_back(request);
+        let bytes = self.protocol.request(text);
+        self.run(id, &Command::Deliver(connection, &bytes).encode(), trace);
     }
 
     /// Returns the connection of the clients to a node, and opens it if necessary.
     fn client_connection(&mut self, id: NodeId, trace: &mut Trace) -> Option<u32> {
-        if let Some(connection) = self.nodes.get(id.index())?.client.connection {
+        if let Some(connection) = self.nodes[id.index()].client.connection {
             return Some(connection);
         }
+
         let connection = self.network.new_connection();
-        let ends = [Host::Client, Host::Node(id)].map(|host| End {
-            host,
+        self.network
+            .establish(End::client(connection), End::node(id, connection));
+        self.nodes[id.index()].client.connection = Some(connection);
+
+        let accept = Command::Accept {
+            port: port(id),
             id: connection,
-        });
-        self.network.establish(ends[0], ends[1]);
-        self.nodes.get_mut(id.index())?.client.connection = Some(connection);
-        let mut commands = Vec::new();
-        frame::push(
-            &mut commands,
-            Command::Accept {
-                port: port(id.index()),
-                id: connection,
-            },
-        );
-        self.run(id, &commands, trace);
-        self.nodes.get(id.index())?.client.connection
+        };
+        self.run(id, &accept.encode(), trace);
+
+        // The server may have closed the connection at once.
+        self.nodes[id.index()].client.connection
     }
 
     fn lose_client(&mut self, id: NodeId) {
-        let Some(node) = self.nodes.get_mut(id.index()) else {
-            return;
-        };
-        if let Some(connection) = std::mem::take(&mut node.client).connection {
-            self.network.remove(End {
-                host: Host::Client,
-                id: connection,
-            });
+        let client = std::mem::take(&mut self.nodes[id.index()].client);
+        if let Some(connection) = client.connection {
+            self.network.remove(End::client(connection));
         }
     }
 
     /// Handles bytes that a node sent to the clients.
     fn reply(&mut self, id: NodeId, bytes: &[u8], trace: &mut Trace) {
-        let Some(node) = self.nodes.get_mut(id.index()) else {
-            return;
-        };
-        node.client.received.extend(bytes);
-        while let Some(reply) = self.protocol.take_reply(&mut node.client.received) {
-            match node.client.waiting.pop_front() {
-                Some(Request::Form) => self.formed = Some(reply),
+        let client = &mut self.nodes[id.index()].client;
+        client.received.extend(bytes);
+
+        while let Some(reply) = self.protocol.take_reply(&mut client.received) {
+            match client.waiting.pop_front() {
+                Some(Request::Form) => self.form_reply = Some(reply),
                 Some(Request::Call(call)) => {
                     let Some(result) = reply.result() else {
                         self.ignored_reply = Some(reply.text().to_owned());
@@ -621,33 +594,4 @@ impl Cluster {
             }
         }
     }
-}
-
-/// Copies a process that waits.
-fn copy_process(process: &mut Process, door: &Door, folder: &Path) -> io::Result<Process> {
-    process
-        .copy(&door.path, folder)
-        .map_err(|ending| io::Error::other(format!("a copied process {ending}")))?;
-    Process::accept_copy(&door.listener).map(|(_, process, _)| process)
-}
-
-/// Makes the files of one folder equal to those of another. Folders inside are copied, too.
-fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir_all(from)?;
-    fs::create_dir_all(to)?;
-    for entry in fs::read_dir(to)? {
-        let entry = entry?;
-        match entry.file_type()?.is_dir() {
-            true => fs::remove_dir_all(entry.path())?,
-            false => fs::remove_file(entry.path())?,
-        }
-    }
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        match entry.file_type()?.is_dir() {
-            true => copy_folder(&entry.path(), &to.join(entry.file_name()))?,
-            false => drop(fs::copy(entry.path(), to.join(entry.file_name()))?),
-        }
-    }
-    Ok(())
 }

@@ -5,14 +5,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use modelfuzz_adapter::SpecFiles;
+use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_validate::LogFormat;
 use serde::Deserialize;
 
 use crate::client::Protocol;
 
-/// The port of the first node. Node `i` has the port `7000 + i`.
-const PORTS: u16 = 7000;
+/// The port of the first node. The other nodes have the following ports.
+const FIRST_PORT: u16 = 7001;
 
 /// A cluster file.
 ///
@@ -26,7 +27,7 @@ const PORTS: u16 = 7000;
 /// ```
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct ClusterFile {
+pub(crate) struct ClusterFile {
     /// The number of nodes, if the cluster needs a fixed one.
     #[serde(default)]
     pub nodes: Option<u8>,
@@ -35,8 +36,8 @@ pub struct ClusterFile {
     /// The programs of nodes that differ from the others, by node.
     #[serde(default)]
     pub commands: BTreeMap<String, Vec<String>>,
-    /// Files to write into the folder of each node before it starts: their names, and the files with their contents, in which
-    /// placeholders are replaced.
+    /// Files to write into the folder of each node before it starts: their names, and the files
+    /// with their contents, in which placeholders are replaced.
     #[serde(default)]
     pub files: BTreeMap<String, PathBuf>,
     /// Environment variables of the servers.
@@ -54,7 +55,8 @@ pub struct ClusterFile {
     /// The requests that form the cluster, in order: a node, a space, and the request.
     #[serde(default)]
     pub form: Vec<String>,
-    /// The requests with which each execution starts. The schedule decides what happens before the cluster answers them.
+    /// The requests with which each execution starts. The schedule decides what happens before the
+    /// cluster answers them.
     #[serde(default)]
     pub start: Vec<String>,
     /// The time that passes before the first execution starts, in milliseconds.
@@ -75,7 +77,8 @@ pub struct ClusterFile {
     /// The root module of the spec.
     #[serde(default)]
     pub spec: Option<PathBuf>,
-    /// The configuration of the spec. By default, it has the name of the module with the extension `cfg`.
+    /// The configuration of the spec. By default, it has the name of the module with the extension
+    /// `cfg`.
     #[serde(default)]
     pub config: Option<PathBuf>,
     /// The file that describes which lines of the output are events, as for `modelfuzz validate`.
@@ -89,10 +92,11 @@ pub struct ClusterFile {
     pub folder: PathBuf,
 }
 
-/// The requests of clients. `{key}` and `{value}` are placeholders. Without `{key}`, the servers store a single value.
+/// The requests of clients. `{key}` and `{value}` are placeholders. Without `{key}`, the servers
+/// store a single value.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Requests {
+pub(crate) struct Requests {
     /// Sets a value.
     pub set: Option<String>,
     /// Returns a value.
@@ -121,24 +125,27 @@ impl ClusterFile {
     /// # Errors
     ///
     /// Returns a message for the user if the file cannot be read or has an error.
+    pub(crate) fn read(path: &Path) -> Result<ClusterFile, String> {
+        let shown = path.display();
+        let unreadable = |error| format!("could not read {shown}: {error}");
+        let text = fs::read_to_string(path).map_err(unreadable)?;
+        let mut file = ClusterFile::parse(&text).map_err(|error| format!("{shown}: {error}"))?;
+
+        file.folder = path
+            .with_file_name(".")
+            .canonicalize()
+            .map_err(unreadable)?;
+        Ok(file)
+    }
+
     #[expect(
         clippy::disallowed_methods,
         reason = "a cluster file can name environment variables, such as a folder"
     )]
-    pub fn read(path: &Path) -> Result<ClusterFile, String> {
-        let shown = path.display();
-        let text =
-            fs::read_to_string(path).map_err(|error| format!("could not read {shown}: {error}"))?;
-        let text = fill_environment(&text, |name| std::env::var(name).ok())
-            .map_err(|error| format!("{shown}: {error}"))?;
-        let mut file: ClusterFile =
-            toml::from_str(&text).map_err(|error| format!("{shown}: {error}"))?;
-        let folder = path.parent().unwrap_or(Path::new("")).canonicalize();
-        let here = || Path::new(".").canonicalize();
-        file.folder = folder
-            .or_else(|_| here())
-            .map_err(|error| format!("{shown}: {error}"))?;
-        file.check().map_err(|error| format!("{shown}: {error}"))?;
+    fn parse(text: &str) -> Result<ClusterFile, String> {
+        let text = fill_environment(text, |name| std::env::var(name).ok())?;
+        let file: ClusterFile = toml::from_str(&text).map_err(|error| error.to_string())?;
+        file.check()?;
         Ok(file)
     }
 
@@ -146,28 +153,51 @@ impl ClusterFile {
         if self.command.is_empty() {
             return Err("`command` is empty: expected a program and its arguments".to_owned());
         }
+        for (node, command) in &self.commands {
+            node.parse::<NodeId>().map_err(|error| error.to_string())?;
+            if command.is_empty() {
+                return Err(format!(
+                    "`commands.{node}` is empty: expected a program and its arguments"
+                ));
+            }
+        }
+
         let words = Kind::OPTIONAL.map(Kind::word);
-        if let Some(word) = self
-            .choices
-            .iter()
-            .find(|word| !words.contains(&word.as_str()))
-        {
-            return Err(format!(
-                "invalid value `{word}` in `choices`: expected one of {}",
-                words.join(", ")
-            ));
+        for word in &self.choices {
+            if !words.contains(&word.as_str()) {
+                return Err(format!(
+                    "invalid value `{word}` in `choices`: expected one of {}",
+                    words.join(", ")
+                ));
+            }
         }
-        for node in self.commands.keys() {
-            node.parse::<modelfuzz_adapter::node::NodeId>()?;
+
+        for request in self.form.iter().chain(&self.start) {
+            split_request(request)?;
         }
-        self.form
-            .iter()
-            .chain(&self.start)
-            .try_for_each(|request| self.split_request(request).map(drop))
+        Ok(())
+    }
+
+    /// Returns the number of nodes. Fails if a request names a node that does not exist.
+    pub(crate) fn node_count(&self, default: u8) -> Result<u8, String> {
+        let nodes = self.nodes.unwrap_or(default);
+        if nodes == 0 {
+            return Err("invalid value 0 for `nodes`: expected at least 1".to_owned());
+        }
+
+        for request in self.form.iter().chain(&self.start) {
+            let (id, _) = split_request(request)?;
+            if id.0 >= nodes {
+                return Err(format!(
+                    "invalid request `{request}`: the cluster has {nodes} nodes"
+                ));
+            }
+        }
+        Ok(nodes)
     }
 
     /// Lists the optional choices that schedulers draw.
-    pub fn optional_choices(&self) -> Vec<Kind> {
+    pub(crate) fn optional_choices(&self) -> Vec<Kind> {
         Kind::OPTIONAL
             .into_iter()
             .filter(|kind| self.choices.iter().any(|word| word == kind.word()))
@@ -175,10 +205,11 @@ impl ClusterFile {
     }
 
     /// Reads the spec, if the cluster has one.
-    pub fn spec(&self) -> Result<Option<SpecFiles>, String> {
+    pub(crate) fn spec(&self) -> Result<Option<SpecFiles>, String> {
         let Some(spec) = &self.spec else {
             return Ok(None);
         };
+
         let config = self
             .config
             .clone()
@@ -187,29 +218,24 @@ impl ClusterFile {
     }
 
     /// Reads the description of the output. Without one, each line with an event is a JSON object.
-    pub fn log_format(&self) -> Result<LogFormat, String> {
+    pub(crate) fn log_format(&self) -> Result<LogFormat, String> {
         let Some(path) = &self.log_format else {
             return Ok(LogFormat::default());
         };
+
+        LogFormat::parse(&self.read_text(path)?)
+            .map_err(|error| format!("{}: {error}", self.folder.join(path).display()))
+    }
+
+    /// Reads a file that the cluster file names.
+    pub(crate) fn read_text(&self, path: &Path) -> Result<String, String> {
         let path = self.folder.join(path);
-        let text = fs::read_to_string(&path)
-            .map_err(|error| format!("could not read {}: {error}", path.display()))?;
-        LogFormat::parse(&text).map_err(|error| format!("{}: {error}", path.display()))
+        fs::read_to_string(&path)
+            .map_err(|error| format!("could not read {}: {error}", path.display()))
     }
 
-    /// Splits a request of `form` or `start` into the index of the node and the request.
-    pub fn split_request<'r>(&self, request: &'r str) -> Result<(usize, &'r str), String> {
-        let (node, request) = request
-            .split_once(' ')
-            .ok_or_else(|| format!("invalid request `{request}`: expected a node and a request"))?;
-        Ok((
-            node.parse::<modelfuzz_adapter::node::NodeId>()?.index(),
-            request,
-        ))
-    }
-
-    /// Returns the command of a node. `folder` is the folder in which it runs.
-    pub fn command(&self, node: usize, folder: &Path) -> Vec<String> {
+    /// Returns the command of a node that runs in `folder`.
+    pub(crate) fn command(&self, node: NodeId, folder: &Path) -> Vec<String> {
         self.command_template(node)
             .iter()
             .map(|word| self.fill(word, node, folder))
@@ -217,35 +243,46 @@ impl ClusterFile {
     }
 
     /// Returns the command of a node with its placeholders.
-    pub fn command_template(&self, node: usize) -> &[String] {
+    pub(crate) fn command_template(&self, node: NodeId) -> &[String] {
         self.commands
-            .get(&format!("n{}", node + 1))
+            .get(&node.to_string())
             .unwrap_or(&self.command)
     }
 
-    /// Replaces the placeholders in a text: `{port}`, `{node}`, `{number}`, `{folder}`, `{here}` and `{port.n1}`.
-    pub fn fill(&self, text: &str, node: usize, folder: &Path) -> String {
+    /// Replaces the placeholders in a text: `{port}`, `{node}`, `{number}`, `{folder}`, `{here}`
+    /// and `{port.n1}`.
+    pub(crate) fn fill(&self, text: &str, node: NodeId, folder: &Path) -> String {
         let mut text = self
             .fill_names(text, node)
             .replace("{folder}", &folder.to_string_lossy());
-        for other in 0..16 {
-            text = text.replace(
-                &format!("{{port.n{}}}", other + 1),
-                &port(other).to_string(),
-            );
+
+        for other in (0..u8::MAX).map(NodeId) {
+            if !text.contains("{port.") {
+                break;
+            }
+            text = text.replace(&format!("{{port.{other}}}"), &port(other).to_string());
         }
         text
     }
 
     /// Replaces the placeholders that do not depend on the place where the servers run.
-    pub fn fill_names(&self, text: &str, node: usize) -> String {
-        let name = format!("n{}", node + 1);
-        let text = text
-            .replace("{port}", &format!("{{port.{name}}}"))
-            .replace("{node}", &name);
-        let text = text.replace("{number}", &(node + 1).to_string());
-        text.replace("{here}", &self.folder.to_string_lossy())
+    pub(crate) fn fill_names(&self, text: &str, node: NodeId) -> String {
+        text.replace("{port}", &format!("{{port.{node}}}"))
+            .replace("{node}", &node.to_string())
+            .replace("{number}", &(node.index() + 1).to_string())
+            .replace("{here}", &self.folder.to_string_lossy())
     }
+}
+
+/// Splits a request of `form` or `start` into the node and the text.
+pub(crate) fn split_request(request: &str) -> Result<(NodeId, &str), String> {
+    let Some((node, text)) = request.split_once(' ') else {
+        return Err(format!(
+            "invalid request `{request}`: expected a node and a request"
+        ));
+    };
+    let node = node.parse::<NodeId>().map_err(|error| error.to_string())?;
+    Ok((node, text))
 }
 
 /// Replaces each `{env.NAME}` by an environment variable of the user.
@@ -258,7 +295,8 @@ fn fill_environment(
     variable: impl Fn(&str) -> Option<String>,
 ) -> Result<String, String> {
     let mut parts = text.split("{env.");
-    let mut filled = parts.next().unwrap_or_default().to_owned();
+    let mut filled = parts.next().expect("a split has a first part").to_owned();
+
     for part in parts {
         let (name, rest) = part.split_once('}').ok_or("`{env.` has no `}`")?;
         let value = variable(name)
@@ -270,8 +308,8 @@ fn fill_environment(
 }
 
 /// Returns the port of a node.
-pub fn port(node: usize) -> u16 {
-    PORTS.saturating_add(u16::try_from(node + 1).unwrap_or(u16::MAX))
+pub(crate) fn port(node: NodeId) -> u16 {
+    FIRST_PORT + u16::from(node.0)
 }
 
 #[cfg(test)]
@@ -279,9 +317,7 @@ mod tests {
     use super::*;
 
     fn parse(text: &str) -> Result<ClusterFile, String> {
-        toml::from_str::<ClusterFile>(text)
-            .map_err(|error| error.to_string())
-            .and_then(|file| file.check().map(|()| file))
+        ClusterFile::parse(text)
     }
 
     #[test]
@@ -290,7 +326,7 @@ mod tests {
             parse("command = ['server', '{port}', '{folder}/{node}', '{port.n1}', '{number}']")
                 .unwrap();
         assert_eq!(
-            file.command(1, Path::new("/x")),
+            file.command(NodeId(1), Path::new("/x")),
             ["server", "7002", "/x/n2", "7001", "2"]
         );
     }
@@ -312,7 +348,7 @@ mod tests {
     fn one_node_can_have_its_own_command() {
         let file = parse("command = ['a']\n[commands]\nn3 = ['b']").unwrap();
         assert_eq!(
-            [0, 2].map(|node| file.command(node, Path::new(""))),
+            [0, 2].map(|node| file.command(NodeId(node), Path::new(""))),
             [["a"], ["b"]]
         );
     }

@@ -4,94 +4,76 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::DiskFault;
 use modelfuzz_adapter::trace::{Event, Value};
 
-use crate::cluster::{Cluster, Node};
-use crate::frame::{self, Command};
+use crate::frame::Command;
+use crate::process::Ending;
 
 /// The faults of a node.
 #[derive(Clone, Debug, Default)]
-pub struct Faults {
+pub(crate) struct Faults {
     disk_is_full: bool,
     /// Whether a heal repairs the disk: it is full, or the next write may fail.
     disk_needs_repair: bool,
     /// Whether the disk has failed since the process started.
     disk_has_failed: bool,
     /// Commands for the next run of the process.
-    pub commands: Vec<u8>,
+    commands: Vec<u8>,
 }
 
 impl Faults {
-    /// Starts a new process with the same disk.
-    pub fn restart(&mut self) {
-        (self.disk_has_failed, self.disk_needs_repair) = (self.disk_is_full, self.disk_is_full);
-        self.commands.clear();
-        if self.disk_is_full {
-            frame::push(&mut self.commands, Command::Disk(state(DiskFault::Full)));
+    /// Returns the commands that the process has not received yet.
+    pub(crate) fn take_commands(&mut self) -> Vec<u8> {
+        std::mem::take(&mut self.commands)
+    }
+
+    /// Starts a new process with the same disk. Only a full disk outlasts the old process.
+    pub(crate) fn restart(&mut self) {
+        let old = std::mem::take(self);
+        if old.disk_is_full {
+            self.break_disk(DiskFault::Full);
         }
     }
-}
 
-fn state(fault: DiskFault) -> u32 {
-    match fault {
-        DiskFault::Fails => 1,
-        DiskFault::Full => 2,
+    /// Returns whether the disk can fail in this way now.
+    pub(crate) fn can_break_disk(&self, fault: DiskFault) -> bool {
+        fault == DiskFault::Fails || !self.disk_is_full
+    }
+
+    /// Lets the disk fail. The process notices this at its next write.
+    pub(crate) fn break_disk(&mut self, fault: DiskFault) {
+        Command::Disk(Some(fault)).append_to(&mut self.commands);
+        self.disk_is_full |= fault == DiskFault::Full;
+        self.disk_has_failed = true;
+        self.disk_needs_repair = true;
+    }
+
+    /// Repairs the disk. Returns whether this was necessary.
+    pub(crate) fn repair_disk(&mut self) -> bool {
+        if !self.disk_needs_repair {
+            return false;
+        }
+
+        Command::Disk(None).append_to(&mut self.commands);
+        self.disk_is_full = false;
+        self.disk_needs_repair = false;
+        true
+    }
+
+    /// Lets only one thread run, until the process has waited `count` times.
+    pub(crate) fn delay_threads(&mut self, count: u8) {
+        Command::Late(u32::from(count)).append_to(&mut self.commands);
+    }
+
+    /// Returns whether the faults explain why a process ended.
+    ///
+    /// Many servers exit or call `abort` on purpose when their disk fails. Other signals are bugs.
+    pub(crate) fn explain(&self, ending: Ending) -> bool {
+        self.disk_has_failed && matches!(ending, Ending::Exit(_) | Ending::Signal(libc::SIGABRT))
     }
 }
 
 /// Returns the event of a crash. `is_kept` says whether the writes that were not synced are kept.
-pub fn crash_event(id: NodeId, is_kept: bool) -> Event {
+pub(crate) fn crash_event(id: NodeId, is_kept: bool) -> Event {
     Event::new("Crash")
         .with("i", Value::Node(id))
         .with("kept", Value::Bool(is_kept))
-}
-
-impl Cluster {
-    /// Returns whether the disk of a node can fail in this way now.
-    pub fn can_break_disk(&self, id: NodeId, fault: DiskFault) -> bool {
-        let is_full = self
-            .nodes
-            .get(id.index())
-            .is_some_and(|node| node.faults.disk_is_full);
-        self.is_up(id) && (fault == DiskFault::Fails || !is_full)
-    }
-
-    /// Lets the disk of a node fail. The process notices this at its next write.
-    pub fn break_disk(&mut self, id: NodeId, fault: DiskFault) {
-        let Some(Node { faults, .. }) = self.nodes.get_mut(id.index()) else {
-            return;
-        };
-        frame::push(&mut faults.commands, Command::Disk(state(fault)));
-        faults.disk_is_full |= fault == DiskFault::Full;
-        (faults.disk_has_failed, faults.disk_needs_repair) = (true, true);
-    }
-
-    /// Repairs all disks. Returns whether one needed it.
-    pub fn repair_disks(&mut self) -> bool {
-        let mut is_repaired = false;
-        for Node { faults, .. } in self
-            .nodes
-            .iter_mut()
-            .filter(|node| node.faults.disk_needs_repair)
-        {
-            frame::push(&mut faults.commands, Command::Disk(0));
-            (faults.disk_is_full, faults.disk_needs_repair, is_repaired) = (false, false, true);
-        }
-        is_repaired
-    }
-
-    /// Lets only one thread of a node run, until the node has waited `count` times.
-    pub fn delay_threads(&mut self, id: NodeId, count: u8) {
-        if let Some(node) = self.nodes.get_mut(id.index()) {
-            frame::push(&mut node.faults.commands, Command::Late(u32::from(count)));
-        }
-    }
-
-    /// Returns whether a process ended because its disk failed. Many servers do this on purpose, with an error code or
-    /// `abort`. Other signals are bugs.
-    pub fn is_caused_by_disk(&self, id: NodeId, ending: &str) -> bool {
-        let has_failed = self
-            .nodes
-            .get(id.index())
-            .is_some_and(|node| node.faults.disk_has_failed);
-        has_failed && (ending.starts_with("exited") || ending.contains("SIGABRT"))
-    }
 }

@@ -1,6 +1,28 @@
 //! Unmodified servers as a modelfuzz target. A cluster file names their programs.
 //!
-//! README.md describes how to use it.
+//! Each server is a process with a preloaded library, which simulates its clock, threads, network
+//! and disk. Only one process runs at a time, so a schedule decides everything that happens. The
+//! cluster is formed once, and each execution starts from copies of its processes.
+//!
+//! This example sends a write to a cluster of Redis servers:
+//!
+//! ```no_run
+//! use modelfuzz_adapter::Target;
+//! use modelfuzz_server::Server;
+//!
+//! let mut options = Server.defaults();
+//! options.extra.insert("cluster".into(), "targets/redis/cluster.toml".into());
+//! let mut system = Server.system(&options)?;
+//!
+//! let mut events = Vec::new();
+//! system.reset(&mut events);
+//! system.apply("write n1".parse()?, &mut events);
+//! assert_eq!(system.setup_error(), None);
+//! assert!(system.check().is_ok());
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! `docs/servers.md` describes cluster files and the sandbox.
 
 mod client;
 mod cluster;
@@ -13,6 +35,8 @@ mod network;
 mod output;
 mod process;
 mod processor;
+mod program;
+mod sandbox;
 mod script;
 mod start;
 mod system;
@@ -30,17 +54,30 @@ use modelfuzz_tla::loader::Memory;
 use modelfuzz_validate::EventReader;
 
 use cluster_file::ClusterFile;
+use sandbox::Sandbox;
 use system::Servers;
 
 /// The target `server`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Server;
 
+/// The option that names the cluster file.
+const CLUSTER: &str = "cluster";
+
+/// The option that accepts a machine without some part of the sandbox.
+const ALLOW_INCOMPLETE_SANDBOX: &str = "allow-incomplete-sandbox";
+
 /// One line of help for each option that only this target has.
-const OPTION_HELP: [(&str, &str); 1] = [(
-    "cluster",
-    "the file that describes the servers, such as redis.toml",
-)];
+const OPTION_HELP: [(&str, &str); 2] = [
+    (
+        CLUSTER,
+        "the file that describes the servers, such as redis.toml",
+    ),
+    (
+        ALLOW_INCOMPLETE_SANDBOX,
+        "runs the servers even if this machine lacks a part of the sandbox",
+    ),
+];
 
 /// The spec of a cluster without a spec of its own. Its states are only coverage.
 const SPEC: &str = include_str!("../Servers.tla");
@@ -51,7 +88,10 @@ impl Target for Server {
     }
 
     fn defaults(&self) -> Options {
-        let extra = BTreeMap::from([("cluster".to_owned(), String::new())]);
+        let extra = BTreeMap::from([
+            (CLUSTER.to_owned(), String::new()),
+            (ALLOW_INCOMPLETE_SANDBOX.to_owned(), "off".to_owned()),
+        ]);
         Options {
             choices: 60,
             extra,
@@ -64,10 +104,13 @@ impl Target for Server {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
-        if let Some(files) = cluster_file(options)?.spec()? {
+        let file = cluster_file(options)?;
+        if let Some(files) = file.spec()? {
             return Ok(files);
         }
-        let nodes: Vec<String> = (1..=options.nodes).map(|node| format!("n{node}")).collect();
+
+        let count = file.node_count(options.nodes)?;
+        let nodes: Vec<String> = (1..=count).map(|node| format!("n{node}")).collect();
         let config = format!(
             "INIT Init\nNEXT Next\nCONSTANT Node = {{{}}}\nVIEW View",
             nodes.join(", ")
@@ -88,9 +131,11 @@ impl Target for Server {
     }
 
     fn optional_choices(&self, options: &Options) -> Vec<Kind> {
-        cluster_file(options)
-            .map(|file| file.optional_choices())
-            .unwrap_or_default()
+        match cluster_file(options) {
+            Ok(file) => file.optional_choices(),
+            // `system` reports the error.
+            Err(_) => Vec::new(),
+        }
     }
 
     fn observe(&self) -> Option<Observe> {
@@ -99,7 +144,7 @@ impl Target for Server {
 
     fn script(&self, options: &Options, schedule: &Schedule) -> Result<String, String> {
         let file = cluster_file(options)?;
-        let nodes = file.nodes.unwrap_or(options.nodes);
+        let nodes = file.node_count(options.nodes)?;
         script::write(&file, nodes, schedule)
     }
 
@@ -109,30 +154,41 @@ impl Target for Server {
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
         let file = cluster_file(options)?;
-        let reader = match file.spec()? {
-            Some(SpecFiles {
-                files,
-                root,
-                config,
-            }) => {
-                let spec = Spec::load(&Memory::new(files), &root, &config);
-                Some(EventReader::new(
-                    &mut spec.map_err(|error| error.render())?,
-                    file.log_format()?,
-                ))
-            }
-            None => None,
-        };
-        let nodes = file.nodes.unwrap_or(options.nodes);
-        Ok(Box::new(Servers::start(file, nodes, reader)?))
+        let nodes = file.node_count(options.nodes)?;
+        let reader = event_reader(&file)?;
+        let sandbox = Sandbox::detect(allows_incomplete_sandbox(options)?)?;
+
+        Ok(Box::new(Servers::start(file, nodes, reader, sandbox)?))
     }
 }
 
 fn cluster_file(options: &Options) -> Result<ClusterFile, String> {
-    match options.extra.get("cluster").map_or("", String::as_str) {
-        "" => {
-            Err("missing option `--cluster=FILE`: the file that describes the servers, such as redis.toml".to_owned())
-        }
-        path => ClusterFile::read(Path::new(path)),
+    match options.extra.get(CLUSTER) {
+        Some(path) if !path.is_empty() => ClusterFile::read(Path::new(path)),
+        _ => Err(format!(
+            "missing option `--{CLUSTER}=FILE`: the file that describes the servers"
+        )),
     }
+}
+
+fn allows_incomplete_sandbox(options: &Options) -> Result<bool, String> {
+    let value = options.extra.get(ALLOW_INCOMPLETE_SANDBOX);
+    match value.map(String::as_str) {
+        Some("on") => Ok(true),
+        Some("off") | None => Ok(false),
+        Some(value) => Err(format!(
+            "invalid value `{value}` for `--{ALLOW_INCOMPLETE_SANDBOX}`: expected on or off"
+        )),
+    }
+}
+
+/// Returns the reader for the output of the servers, if the cluster has a spec.
+fn event_reader(file: &ClusterFile) -> Result<Option<EventReader>, String> {
+    let Some(spec) = file.spec()? else {
+        return Ok(None);
+    };
+
+    let mut spec = Spec::load(&Memory::new(spec.files), &spec.root, &spec.config)
+        .map_err(|error| error.render())?;
+    Ok(Some(EventReader::new(&mut spec, file.log_format()?)))
 }

@@ -7,45 +7,49 @@ use modelfuzz_adapter::trace::Value;
 use crate::client::Protocol;
 use crate::network::{End, Packet};
 
-/// The length of a message in an event, in characters.
-const LENGTH: usize = 32;
+/// The maximum length of a message in an event, in characters.
+const MAX_LENGTH: usize = 32;
 
 /// Something that happens to a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Step {
+pub(crate) enum Step {
     Send,
     Deliver,
 }
 
 /// Splits the bytes between servers into messages.
 #[derive(Clone, Debug)]
-pub struct Splitter {
+pub(crate) struct Splitter {
     protocol: Protocol,
     /// The incomplete messages, by the end of the connection that sent them.
     rest: BTreeMap<(End, Step), Vec<u8>>,
 }
 
 impl Splitter {
-    pub fn new(protocol: Protocol) -> Splitter {
+    pub(crate) fn new(protocol: Protocol) -> Splitter {
         Splitter {
             protocol,
             rest: BTreeMap::new(),
         }
     }
 
-    /// Adds bytes that were sent or delivered. Returns the messages that are complete now, each as one line.
-    pub fn split(&mut self, step: Step, from: End, bytes: &[u8]) -> Vec<String> {
+    /// Adds bytes that were sent or delivered. Returns the messages that are complete now, each as
+    /// one line.
+    pub(crate) fn split(&mut self, step: Step, from: End, bytes: &[u8]) -> Vec<String> {
         let rest = self.rest.entry((from, step)).or_default();
         rest.extend(bytes);
-        let messages = std::iter::from_fn(|| self.protocol.take_reply(rest));
-        messages
-            .map(|message| message.text().replace(|c: char| c.is_control(), " "))
-            .collect()
+
+        let mut lines = Vec::new();
+        while let Some(message) = self.protocol.take_reply(rest) {
+            lines.push(message.text().replace(char::is_control, " "));
+        }
+        lines
     }
 }
 
-/// Describes a packet by its words. Numbers are left out, so that messages of the same kind look the same.
-pub fn describe(packet: &Packet) -> Value {
+/// Describes a packet by its words. Numbers are left out, so that messages of the same kind look
+/// the same.
+pub(crate) fn describe(packet: &Packet) -> Value {
     match packet {
         Packet::Connect(_) => Value::str("connect"),
         Packet::Close => Value::str("close"),
@@ -55,17 +59,21 @@ pub fn describe(packet: &Packet) -> Value {
 
 /// Returns the first words of a message, separated by spaces.
 fn words(bytes: &[u8]) -> String {
-    let words = bytes.split(|byte| !byte.is_ascii_alphabetic() && !b"_-.".contains(byte));
     let mut text = String::new();
-    for word in words.filter(|word| word.len() > 1 && word.iter().any(u8::is_ascii_alphabetic)) {
-        if text.len() + word.len() >= LENGTH {
+    for word in bytes.split(|byte| !byte.is_ascii_alphabetic() && !b"_-.".contains(byte)) {
+        if word.len() < 2 || !word.iter().any(u8::is_ascii_alphabetic) {
+            continue;
+        }
+        if text.len() + word.len() >= MAX_LENGTH {
             break;
         }
+
         if !text.is_empty() {
             text.push(' ');
         }
         text.push_str(&String::from_utf8_lossy(word));
     }
+
     if text.is_empty() {
         "data".to_owned()
     } else {

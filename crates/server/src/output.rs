@@ -14,6 +14,7 @@ use modelfuzz_validate::EventReader;
 use crate::client::Protocol;
 use crate::message::{Splitter, Step};
 use crate::network::{End, Host};
+use crate::process::Ending;
 
 /// Texts that mark the line with the cause, the most specific one first.
 const CAUSES: [&str; 6] = [
@@ -25,13 +26,20 @@ const CAUSES: [&str; 6] = [
     "Segmentation fault",
 ];
 
-/// The numbers of lines that a report shows before and after the cause.
-const SHOWN: (usize, usize) = (4, 16);
+/// The number of lines that a report shows before the cause.
+const LINES_BEFORE_CAUSE: usize = 4;
+
+/// The maximum number of lines in a report.
+const MAX_SHOWN_LINES: usize = 20;
+
+/// The maximum length of a line in bytes. Longer lines are split.
+const MAX_LINE_LENGTH: usize = 1 << 16;
 
 /// The output of all nodes, as far as it was read.
 #[derive(Clone, Debug)]
-pub struct Output {
+pub(crate) struct Output {
     reader: Rc<EventReader>,
+    /// The file of each node, and the number of bytes that were read.
     files: Vec<(Rc<File>, u64)>,
     /// Finds the messages between the nodes, if they are events, too.
     splitter: Option<Splitter>,
@@ -45,16 +53,20 @@ impl Output {
     /// Opens the files with the output of all nodes.
     ///
     /// If `messages` is a protocol, messages between nodes are lines, too.
-    pub fn open(
+    pub(crate) fn open(
         folder: &Path,
-        nodes: usize,
+        nodes: u8,
         reader: EventReader,
         messages: Option<Protocol>,
     ) -> io::Result<Output> {
-        let files = (0..nodes).map(|node| Ok((Rc::new(File::open(path(folder, node))?), 0)));
+        let mut files = Vec::new();
+        for id in (0..nodes).map(NodeId) {
+            files.push((Rc::new(File::open(path(folder, id))?), 0));
+        }
+
         Ok(Output {
             reader: Rc::new(reader),
-            files: files.collect::<io::Result<_>>()?,
+            files,
             splitter: messages.map(Splitter::new),
             observed: BTreeMap::new(),
             error: None,
@@ -62,72 +74,66 @@ impl Output {
     }
 
     /// Starts again, after the files were emptied.
-    pub fn reset(&mut self) {
-        self.files
-            .iter_mut()
-            .for_each(|(_, position)| *position = 0);
-        self.error = None;
+    pub(crate) fn reset(&mut self) {
+        for (_, position) in &mut self.files {
+            *position = 0;
+        }
     }
 
     /// Appends the events of the lines that a node has written since the last call.
-    pub fn read(&mut self, id: NodeId, trace: &mut Trace) {
-        let Some((file, mut position)) = self.files.get(id.index()).cloned() else {
-            return;
-        };
-        let mut bytes = vec![0; 1 << 16];
-        while let Ok(length @ 1..) = file.read_at(&mut bytes, position) {
-            let end = bytes
-                .iter()
-                .take(length)
-                .rposition(|byte| *byte == b'\n')
-                .map_or(0, |end| end + 1);
-            // A line without an end is read later, unless it is too long for that.
-            let end = if end == 0 && length == bytes.len() {
-                length
-            } else {
-                end
+    pub(crate) fn read(&mut self, id: NodeId, trace: &mut Trace) {
+        let mut buffer = vec![0; MAX_LINE_LENGTH];
+        loop {
+            let (file, position) = &mut self.files[id.index()];
+            let length = file
+                .read_at(&mut buffer, *position)
+                .expect("our own open file is readable");
+
+            let end = match buffer[..length].iter().rposition(|&byte| byte == b'\n') {
+                Some(newline) => newline + 1,
+                None if length == buffer.len() => length,
+                // The server has not finished the line yet.
+                None => return,
             };
-            if end == 0 {
-                break;
-            }
-            position += end as u64;
-            for line in String::from_utf8_lossy(bytes.get(..end).unwrap_or_default()).lines() {
+            *position += end as u64;
+
+            for line in String::from_utf8_lossy(&buffer[..end]).lines() {
                 self.add_line(id, line, trace);
             }
         }
-        self.files
-            .get_mut(id.index())
-            .into_iter()
-            .for_each(|(_, last)| *last = position);
     }
 
     /// Appends the event of a line of a node, if the line is an event.
     fn add_line(&mut self, id: NodeId, line: &str, trace: &mut Trace) {
         match self.reader.event(line, &id.to_string()) {
             Ok(event) => trace.extend(event),
-            Err(error) => drop(
-                self.error
-                    .get_or_insert_with(|| format!("{id}: {line}\n{error}")),
-            ),
+            Err(error) => {
+                self.error.get_or_insert(format!("{id}: {line}\n{error}"));
+            }
         }
     }
 
-    /// Appends the events of the text that the probes in a node returned. Each text counts once until it changes.
-    pub fn observe(&mut self, id: NodeId, text: &str, trace: &mut Trace) {
+    /// Appends the events of the text that the probes in a node returned. Each text counts once
+    /// until it changes.
+    pub(crate) fn observe(&mut self, id: NodeId, text: &str, trace: &mut Trace) {
         if self.observed.get(&id).is_some_and(|last| last == text) {
             return;
         }
+
         self.observed.insert(id, text.to_owned());
-        text.lines().for_each(|line| self.add_line(id, line, trace));
+        for line in text.lines() {
+            self.add_line(id, line, trace);
+        }
     }
 
     /// Forgets the text of the probes in a node that starts again.
-    pub fn restart(&mut self, id: NodeId) {
+    pub(crate) fn restart(&mut self, id: NodeId) {
         self.observed.remove(&id);
     }
 
-    /// Appends the events of messages from one node to another, such as `send n1->n2 APPENDENTRIES 3 4`.
-    pub fn add_messages(
+    /// Appends the events of messages from one node to another, such as `send n1->n2 APPENDENTRIES
+    /// 3 4`.
+    pub(crate) fn add_messages(
         &mut self,
         step: Step,
         from: End,
@@ -135,11 +141,13 @@ impl Output {
         bytes: &[u8],
         trace: &mut Trace,
     ) {
-        let (Some(splitter), Host::Node(sender), Host::Node(receiver)) =
-            (&mut self.splitter, from.host, to)
-        else {
+        let Some(splitter) = &mut self.splitter else {
             return;
         };
+        let (Host::Node(sender), Host::Node(receiver)) = (from.host, to) else {
+            return;
+        };
+
         let (word, id) = match step {
             Step::Send => ("send", sender),
             Step::Deliver => ("deliver", receiver),
@@ -151,62 +159,56 @@ impl Output {
 }
 
 /// Returns the file with the output of a node.
-pub fn path(folder: &Path, node: usize) -> PathBuf {
-    folder.join(format!("n{}.out", node + 1))
+pub(crate) fn path(folder: &Path, node: NodeId) -> PathBuf {
+    folder.join(format!("{node}.out"))
 }
 
 /// Describes a server that ended by itself. The first line is the same for equal causes.
-pub fn describe_ending(folder: &Path, node: NodeId, ending: &str) -> String {
-    let text = fs::read(path(folder, node.index())).unwrap_or_default();
-    let text = String::from_utf8_lossy(&text);
+pub(crate) fn describe_ending(folder: &Path, node: NodeId, ending: Ending) -> String {
+    let bytes = match fs::read(path(folder, node)) {
+        Ok(bytes) => bytes,
+        Err(error) => return format!("a server {ending}\ncould not read its output: {error}"),
+    };
+    let text = String::from_utf8_lossy(&bytes);
     let lines: Vec<&str> = text
         .lines()
         .filter(|line| !line.trim().is_empty())
         .collect();
-    let mut message = format!("a server {ending}");
-    let Some((place, cause)) = find_cause(&lines) else {
-        return message;
+
+    let Some((index, cause)) = find_cause(&lines) else {
+        return format!("a server {ending}");
     };
-    message.push_str(&format!(": {cause}\nthe output of {node}:"));
-    for line in lines
-        .iter()
-        .skip(place.saturating_sub(SHOWN.0))
-        .take(SHOWN.0 + SHOWN.1)
-    {
+
+    let mut message = format!("a server {ending}: {cause}\nthe output of {node}:");
+    let first = index.saturating_sub(LINES_BEFORE_CAUSE);
+    for line in lines[first..].iter().take(MAX_SHOWN_LINES) {
         message.push_str("\n  ");
         message.push_str(line);
     }
     message
 }
 
-/// Returns the index of the line with the cause, and the cause without the time and process id before it.
+/// Returns the index of the line with the cause, and the cause without the time and process id
+/// before it.
 fn find_cause(lines: &[&str]) -> Option<(usize, String)> {
-    let marked = |mark: &&str| {
-        lines
-            .iter()
-            .enumerate()
-            .rev()
-            .find_map(|(index, line)| Some((index, line.get(line.find(*mark)?..)?.to_owned())))
-    };
-    // Other errors can contain ports or counts, which must not make equal causes different.
-    let is_error = |line: &&str| {
-        ["error", "fatal"]
-            .iter()
-            .any(|word| line.to_lowercase().contains(word))
-    };
-    let index = || {
-        lines
-            .iter()
-            .rposition(is_error)
-            .or(lines.len().checked_sub(1))
-    };
-    CAUSES.iter().find_map(marked).or_else(|| {
-        let index = index()?;
-        let line = lines
-            .get(index)?
-            .trim_start_matches(|c: char| !c.is_alphabetic());
-        Some((index, line.replace(|c: char| c.is_ascii_digit(), "#")))
-    })
+    for mark in CAUSES {
+        for (index, line) in lines.iter().enumerate().rev() {
+            if let Some(start) = line.find(mark) {
+                return Some((index, line[start..].to_owned()));
+            }
+        }
+    }
+
+    let last_line = lines.len().checked_sub(1)?;
+    let last_error = lines.iter().rposition(|line| {
+        let line = line.to_lowercase();
+        line.contains("error") || line.contains("fatal")
+    });
+    let index = last_error.unwrap_or(last_line);
+
+    // The line can contain ports or counts, which must not make equal causes different.
+    let line = lines[index].trim_start_matches(|c: char| !c.is_alphabetic());
+    Some((index, line.replace(|c: char| c.is_ascii_digit(), "#")))
 }
 
 #[cfg(test)]

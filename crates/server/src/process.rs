@@ -1,263 +1,273 @@
 //! Server processes. Each process runs until it waits, and then waits for commands.
 
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, BufReader};
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::io::{self, BufReader, ErrorKind};
 use std::os::fd::AsRawFd;
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command as Program, Stdio};
+use std::rc::Rc;
 use std::time::Duration;
+use std::{fmt, fs};
 
 use crate::frame::{self, Command, Report};
-
-/// The places where programs are searched. The environment of the user does not count, so that all runs are equal.
-const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-
-/// The maximum size of the memory that a server reserves, in megabytes.
-const MEMORY: u32 = 16_384;
-
-/// The program of a server, and its environment.
-#[derive(Clone, Debug)]
-pub struct Launch<'a> {
-    pub command: &'a [String],
-    pub environment: &'a [(String, String)],
-    /// The number of the node, starting at 1.
-    pub node: usize,
-    /// The folder in which the program runs.
-    pub folder: &'a Path,
-    /// The file for its output.
-    pub output: &'a Path,
-    /// The libraries to preload.
-    pub preload: &'a str,
-    /// The socket to which the process connects.
-    pub socket: &'a Path,
-}
-
-impl Launch<'_> {
-    /// Starts the program.
-    pub fn spawn(&self) -> io::Result<Child> {
-        let (program, arguments) = self
-            .command
-            .split_first()
-            .ok_or_else(|| io::Error::other("the command is empty"))?;
-        fs::create_dir_all(self.folder)?;
-        let output = OpenOptions::new()
-            .create(true)
-            .append(true)
-            .open(self.output)?;
-        let mut program = Program::new(find_program(program));
-        program
-            .args(arguments)
-            .current_dir(self.folder)
-            .env_clear()
-            .env("PATH", PATH)
-            .env("TZ", "UTC");
-        program
-            .env("HOME", self.folder)
-            .envs(self.environment.iter().map(|(name, value)| (name, value)));
-        program
-            .env("LD_PRELOAD", self.preload)
-            .env("MF_CONTROL", self.socket)
-            .env("MF_NODE", self.node.to_string());
-        program
-            .env("MF_MEMORY", MEMORY.to_string())
-            .env("MF_SECONDS", PATIENCE.as_secs().to_string());
-        program
-            .stdin(Stdio::null())
-            .stdout(output.try_clone()?)
-            .stderr(output)
-            .spawn()
-    }
-}
-
-/// Returns the path of a program. A server that knows its own path then never names the folder in which it runs.
-fn find_program(name: &str) -> PathBuf {
-    let paths = PATH.split(':').map(|folder| Path::new(folder).join(name));
-    paths
-        .filter(|_| !name.contains('/'))
-        .find(|path| path.is_file())
-        .unwrap_or_else(|| PathBuf::from(name))
-}
+use crate::sandbox;
 
 /// The time after which a process that does not wait counts as stuck.
-const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const HANG_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The size of the buffer for reports, in bytes.
-const BUFFER: usize = 4096;
+const BUFFER_SIZE: usize = 4096;
 
-/// A process under control, which waits for commands. It ends when this value is dropped.
-#[derive(Debug)]
-pub struct Process {
-    /// The connection to the process. It is buffered, because a frame is read in two parts.
-    stream: BufReader<UnixStream>,
-    pub pid: u32,
-    /// The time until which the process waits, in nanoseconds. It is negative if the process has no timer.
-    pub waits_until: i64,
-    /// Whether the process has not opened a file in its folder yet.
-    pub is_fresh: bool,
+/// The reports of all processes about things that modelfuzz does not control.
+///
+/// All copies of the cluster share one value, so no report is lost with its copy.
+#[derive(Debug, Default)]
+struct Uncontrolled {
+    calls: BTreeSet<String>,
+    missing_parts: BTreeSet<String>,
 }
 
-impl Process {
-    /// Accepts the connection of a copy that another process makes.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the copy ends before it connects.
-    pub fn accept_copy(listener: &UnixListener) -> io::Result<(usize, Process, Vec<Report>)> {
+/// The socket to which new processes connect.
+#[derive(Debug)]
+pub(crate) struct ControlSocket {
+    listener: UnixListener,
+    pub path: PathBuf,
+    uncontrolled: Rc<RefCell<Uncontrolled>>,
+}
+
+impl ControlSocket {
+    pub(crate) fn bind(path: PathBuf) -> io::Result<ControlSocket> {
+        Ok(ControlSocket {
+            listener: UnixListener::bind(&path)?,
+            path,
+            uncontrolled: Rc::default(),
+        })
+    }
+
+    /// Waits until a process connects. Returns false after the timeout.
+    pub(crate) fn poll(&self, timeout: Duration) -> io::Result<bool> {
         let mut wanted = libc::pollfd {
-            fd: listener.as_raw_fd(),
+            fd: self.listener.as_raw_fd(),
             events: libc::POLLIN,
             revents: 0,
         };
-        let milliseconds = i32::try_from(PATIENCE.as_millis()).unwrap_or(i32::MAX);
-        // SAFETY: the pointer refers to one structure, which lives until the call returns.
-        match unsafe { libc::poll(&mut wanted, 1, milliseconds) } {
-            1 => Process::accept(listener),
-            _ => Err(io::Error::new(
-                io::ErrorKind::TimedOut,
-                "a copy of a server did not start",
-            )),
+        let milliseconds = i32::try_from(timeout.as_millis()).expect("the timeout is short");
+
+        loop {
+            // SAFETY: the pointer refers to one structure, which lives until the call returns.
+            let ready = unsafe { libc::poll(&mut wanted, 1, milliseconds) };
+            if ready >= 0 {
+                return Ok(ready > 0);
+            }
+
+            // The timer of libFuzzer can interrupt the call.
+            let error = io::Error::last_os_error();
+            if error.kind() != ErrorKind::Interrupted {
+                return Err(error);
+            }
         }
     }
 
-    /// Accepts the connection of a new process. Returns the number of its node and its reports.
-    pub fn accept(listener: &UnixListener) -> io::Result<(usize, Process, Vec<Report>)> {
-        let (stream, _) = listener.accept()?;
-        stream.set_nonblocking(false)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
-        let mut stream = BufReader::with_capacity(BUFFER, stream);
-        let reports = frame::receive(&mut stream)?;
-        let hello = reports.iter().find_map(|report| match report {
-            Report::Hello { node, pid } => Some((*node as usize, *pid)),
-            _ => None,
-        });
-        let (node, pid) =
-            hello.ok_or_else(|| io::Error::other("a process did not say which node it is"))?;
+    /// Accepts a new process and lets it run until it waits. Returns the process with its reports.
+    pub(crate) fn accept(&self) -> io::Result<(Process, Vec<Report>)> {
+        let (stream, _) = self.listener.accept()?;
+        stream.set_read_timeout(Some(HANG_TIMEOUT))?;
         let mut process = Process {
-            stream,
-            pid,
-            waits_until: 0,
-            is_fresh: false,
+            stream: BufReader::with_capacity(BUFFER_SIZE, stream),
+            uncontrolled: Rc::clone(&self.uncontrolled),
+            pid: 0,
+            next_timer: None,
         };
-        process.note_waiting(&reports);
-        Ok((node, process, reports))
+
+        let reports = process.receive()?;
+        if process.pid <= 0 {
+            return Err(io::Error::other("a process did not send its id"));
+        }
+        Ok((process, reports))
     }
 
-    /// Sends commands and lets the process run until it waits again.
-    ///
-    /// # Errors
-    ///
-    /// Returns a description of the end of the process if it ended, or if it did not wait and was killed.
-    pub fn run(&mut self, commands: &[u8]) -> Result<Vec<Report>, String> {
-        let reports = frame::send(self.stream.get_mut(), commands)
-            .and_then(|()| frame::receive(&mut self.stream));
-        match reports {
-            Ok(reports) => {
-                self.note_waiting(&reports);
-                Ok(reports)
+    /// Returns a message for the user if a process has reported something that is not allowed.
+    pub(crate) fn check(
+        &self,
+        allowed_calls: &[String],
+        allows_missing_parts: bool,
+    ) -> Result<(), String> {
+        let uncontrolled = self.uncontrolled.borrow();
+        if let Some(part) = uncontrolled.missing_parts.first()
+            && !allows_missing_parts
+        {
+            return Err(sandbox::describe_missing(part));
+        }
+
+        let mut calls = Vec::new();
+        for call in &uncontrolled.calls {
+            if !allowed_calls.contains(call) {
+                calls.push(format!("{call:?}"));
             }
-            Err(error)
-                if matches!(
-                    error.kind(),
-                    io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut
-                ) =>
-            {
-                kill(self.pid);
-                Err(format!(
-                    "did not wait for anything within {} seconds",
-                    PATIENCE.as_secs()
-                ))
+        }
+        if calls.is_empty() {
+            return Ok(());
+        }
+
+        Err(format!(
+            "a server does something that modelfuzz does not control: {}\n\
+             help: if the server works although the call fails, add the text to `allow` in the \
+             cluster file",
+            calls.join(", ")
+        ))
+    }
+}
+
+/// A process under control, which waits for commands. It ends when this value is dropped.
+#[derive(Debug)]
+pub(crate) struct Process {
+    /// The connection to the process. It is buffered, because a frame is read in two parts.
+    stream: BufReader<UnixStream>,
+    uncontrolled: Rc<RefCell<Uncontrolled>>,
+    pub pid: libc::pid_t,
+    /// The time until which the process waits, in nanoseconds since 1970.
+    pub next_timer: Option<i64>,
+}
+
+impl Process {
+    /// Sends commands and lets the process run until it waits again or ends.
+    pub(crate) fn run(&mut self, commands: &[u8]) -> Result<Vec<Report>, Ending> {
+        let sent = frame::send(self.stream.get_mut(), commands);
+        match sent.and_then(|()| self.receive()) {
+            Ok(reports) => Ok(reports),
+            Err(error) if error.kind() == ErrorKind::WouldBlock => {
+                // SAFETY: the call takes no pointers. The process is stuck, so it still has this
+                // id.
+                unsafe { libc::kill(self.pid, libc::SIGKILL) };
+                Err(Ending::Hang)
+            }
+            Err(error) if error.kind() == ErrorKind::InvalidData => {
+                let call = "invalid data on the connection to modelfuzz".to_owned();
+                self.uncontrolled.borrow_mut().calls.insert(call);
+                Err(Ending::Unknown)
             }
             Err(_) => Err(self.ending()),
         }
     }
 
-    fn note_waiting(&mut self, reports: &[Report]) {
-        for report in reports {
-            if let Report::Waits { until } | Report::WaitsBeforeData { until } = report {
-                self.waits_until = *until;
-                self.is_fresh = matches!(report, Report::WaitsBeforeData { .. });
-            }
-        }
-    }
-
-    /// Asks the process for a copy of itself that works in another folder. [`Process::accept`] returns the copy.
-    ///
-    /// # Errors
-    ///
-    /// Returns a description of the end of the process if it ended.
-    pub fn copy(&mut self, socket: &Path, folder: &Path) -> Result<(), String> {
-        let (socket, folder) = (socket.to_string_lossy(), folder.to_string_lossy());
-        let mut commands = Vec::new();
-        frame::push(
-            &mut commands,
-            Command::Copy {
-                socket: &socket,
-                folder: &folder,
-            },
-        );
-        self.run(&commands).map(drop)
-    }
-
-    /// Describes how the process ended: a signal or an exit code.
-    ///
-    /// The process is a child of the process that it was copied from, which waits for commands. So the status stays in
-    /// `/proc` until that process makes the next copy.
-    fn ending(&self) -> String {
-        for _ in 0..1000 {
-            let text = fs::read_to_string(format!("/proc/{}/stat", self.pid)).unwrap_or_default();
-            let mut fields = text
-                .rsplit(") ")
-                .next()
-                .unwrap_or_default()
-                .split_whitespace();
-            match fields.next() {
-                Some("Z" | "X") => {
-                    let status = fields
-                        .next_back()
-                        .and_then(|status| status.parse().ok())
-                        .unwrap_or(0);
-                    return describe_status(status);
+    /// Receives frames until the process waits. Returns the reports that concern the cluster.
+    fn receive(&mut self) -> io::Result<Vec<Report>> {
+        let mut reports = Vec::new();
+        loop {
+            for report in frame::receive(&mut self.stream)? {
+                match report {
+                    Report::Hello { pid } => self.pid = pid,
+                    Report::Uncontrolled { text } => {
+                        self.uncontrolled.borrow_mut().calls.insert(text);
+                    }
+                    Report::Missing { part } => {
+                        self.uncontrolled.borrow_mut().missing_parts.insert(part);
+                    }
+                    Report::Waits { until } => {
+                        self.next_timer = if until < 0 { None } else { Some(until) };
+                        return Ok(reports);
+                    }
+                    report => reports.push(report),
                 }
-                Some(_) => std::thread::sleep(Duration::from_millis(1)),
-                None => break,
             }
         }
-        "ended".to_owned()
+    }
+
+    /// Returns a copy of the process that works in another folder.
+    pub(crate) fn copy(&mut self, control: &ControlSocket, folder: &Path) -> io::Result<Process> {
+        let command = Command::Copy {
+            socket: &control.path,
+            folder,
+        };
+        if let Err(ending) = self.run(&command.encode()) {
+            return Err(io::Error::other(format!("a copied process {ending}")));
+        }
+
+        if !control.poll(HANG_TIMEOUT)? {
+            return Err(io::Error::other("a copy of a server did not start"));
+        }
+        let (copy, _) = control.accept()?;
+        Ok(copy)
+    }
+
+    /// Finds out how the process ended.
+    ///
+    /// The parent of a copy is the original process, which waits for commands. So the status stays
+    /// in `/proc` until the parent makes the next copy.
+    fn ending(&self) -> Ending {
+        // The kernel closes the connection shortly before the process becomes a zombie.
+        for _ in 0..HANG_TIMEOUT.as_millis() {
+            let Ok(stat) = fs::read_to_string(format!("/proc/{}/stat", self.pid)) else {
+                break;
+            };
+            if let Some(status) = zombie_status(&stat) {
+                return Ending::from_status(status);
+            }
+            std::thread::sleep(Duration::from_millis(1));
+        }
+        Ending::Unknown
     }
 }
 
-/// Kills a process.
-fn kill(pid: u32) {
-    let Ok(pid) = i32::try_from(pid) else { return };
-    // SAFETY: the call has no requirements. The process is stuck, so the number still belongs to it.
-    unsafe { libc::kill(pid, libc::SIGKILL) };
+/// Returns the exit status in the text of `/proc/PID/stat`, if the process has ended.
+fn zombie_status(stat: &str) -> Option<i32> {
+    let (_name, fields) = stat.rsplit_once(") ")?;
+    if !fields.starts_with(['Z', 'X']) {
+        return None;
+    }
+    fields.split_whitespace().next_back()?.parse().ok()
 }
 
-/// Describes the status of a process that ended, in the format of `wait`.
-pub fn describe_status(status: i32) -> String {
-    match (status & 127, status >> 8 & 255) {
-        (0, code) => format!("exited with code {code}"),
-        (signal, _) => format!("was killed by signal {signal}{}", signal_name(signal)),
+/// The way in which a process ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Ending {
+    Exit(i32),
+    Signal(i32),
+    /// The process did not wait, so modelfuzz killed it.
+    Hang,
+    Unknown,
+}
+
+impl Ending {
+    /// Converts a status in the format of `wait`.
+    pub(crate) fn from_status(status: i32) -> Ending {
+        if libc::WIFEXITED(status) {
+            Ending::Exit(libc::WEXITSTATUS(status))
+        } else {
+            Ending::Signal(libc::WTERMSIG(status))
+        }
+    }
+}
+
+impl fmt::Display for Ending {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Ending::Exit(code) => write!(f, "exited with code {code}"),
+            Ending::Signal(signal) => {
+                write!(f, "was killed by signal {signal}{}", signal_name(signal))
+            }
+            Ending::Hang => write!(
+                f,
+                "did not wait for anything within {} seconds",
+                HANG_TIMEOUT.as_secs()
+            ),
+            Ending::Unknown => write!(f, "ended"),
+        }
     }
 }
 
 fn signal_name(signal: i32) -> &'static str {
     match signal {
-        4 => " (SIGILL)",
-        6 => " (SIGABRT)",
-        7 => " (SIGBUS)",
-        8 => " (SIGFPE)",
-        9 => " (SIGKILL)",
-        11 => " (SIGSEGV)",
-        15 => " (SIGTERM)",
+        libc::SIGILL => " (SIGILL)",
+        libc::SIGABRT => " (SIGABRT)",
+        libc::SIGBUS => " (SIGBUS)",
+        libc::SIGFPE => " (SIGFPE)",
+        libc::SIGKILL => " (SIGKILL)",
+        libc::SIGSEGV => " (SIGSEGV)",
+        libc::SIGTERM => " (SIGTERM)",
         _ => "",
     }
-}
-
-/// Empties a file that processes append to.
-pub fn empty(output: &Path) -> io::Result<()> {
-    File::create(output).map(drop)
 }
 
 #[cfg(test)]
@@ -266,8 +276,9 @@ mod tests {
 
     #[test]
     fn statuses_name_the_signal_or_the_code() {
-        assert_eq!(describe_status(6), "was killed by signal 6 (SIGABRT)");
-        assert_eq!(describe_status(139), "was killed by signal 11 (SIGSEGV)");
-        assert_eq!(describe_status(1 << 8), "exited with code 1");
+        let describe = |status| Ending::from_status(status).to_string();
+        assert_eq!(describe(6), "was killed by signal 6 (SIGABRT)");
+        assert_eq!(describe(139), "was killed by signal 11 (SIGSEGV)");
+        assert_eq!(describe(1 << 8), "exited with code 1");
     }
 }

@@ -1,14 +1,13 @@
 //! Scripts that repeat a schedule with real processes.
 
 use std::collections::BTreeMap;
-use std::fs;
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
 use serde_json::{Value as Json, json};
 
-use crate::client::Workload;
-use crate::cluster_file::ClusterFile;
+use crate::client::{Call, Workload};
+use crate::cluster_file::{ClusterFile, split_request};
 
 /// The script, with places for the cluster and the schedule.
 const TEMPLATE: &str = include_str!("script.py");
@@ -18,45 +17,39 @@ const TEMPLATE: &str = include_str!("script.py");
 /// # Errors
 ///
 /// Returns a message for the user if a file of the cluster cannot be read.
-pub fn write(file: &ClusterFile, nodes: u8, schedule: &Schedule) -> Result<String, String> {
-    let all = (0..nodes).map(|node| {
-        Ok((
-            NodeId(node).to_string(),
-            describe_node(file, usize::from(node))?,
-        ))
-    });
-    let all = all.collect::<Result<BTreeMap<String, Json>, String>>()?;
+pub(crate) fn write(file: &ClusterFile, nodes: u8, schedule: &Schedule) -> Result<String, String> {
+    let mut descriptions = BTreeMap::new();
+    for id in (0..nodes).map(NodeId) {
+        descriptions.insert(id.to_string(), describe_node(file, id)?);
+    }
+
     let mut form = Vec::new();
     for request in file.form.iter().chain(&file.start) {
-        let (node, text) = file.split_request(request)?;
-        form.push(json!([
-            format!("n{}", node + 1),
-            file.fill_names(text, node)
-        ]));
+        let (id, text) = split_request(request)?;
+        form.push(json!([id.to_string(), file.fill_names(text, id)]));
     }
+
     let mut workload = Workload::default();
-    let steps = schedule.0.iter().map(|choice| {
-        json!([
-            choice.to_string(),
-            steps(file, nodes, *choice, &mut workload)
-        ])
-    });
-    let steps: Vec<String> = steps.map(|step| step.to_string()).collect();
+    let mut lines = Vec::new();
+    for &choice in &schedule.0 {
+        let steps = steps(file, nodes, choice, &mut workload);
+        lines.push(json!([choice.to_string(), steps]).to_string());
+    }
+
     Ok(TEMPLATE
-        .replace("@NODES@", &format!("{:#}", json!(all)))
+        .replace("@NODES@", &format!("{:#}", json!(descriptions)))
         .replace("@FORM@", &json!(form).to_string())
         .replace("@SETTLE@", &seconds(file.settle).to_string())
-        .replace("@STEPS@", &format!("[\n{}\n]", steps.join(",\n"))))
+        .replace("@STEPS@", &format!("[\n{}\n]", lines.join(",\n"))))
 }
 
-fn describe_node(file: &ClusterFile, node: usize) -> Result<Json, String> {
+fn describe_node(file: &ClusterFile, node: NodeId) -> Result<Json, String> {
     let mut files = BTreeMap::new();
     for (name, template) in &file.files {
-        let path = file.folder.join(template);
-        let text = fs::read_to_string(&path)
-            .map_err(|error| format!("could not read {}: {error}", path.display()))?;
+        let text = file.read_text(template)?;
         files.insert(name, file.fill_names(&text, node));
     }
+
     let command: Vec<String> = file
         .command_template(node)
         .iter()
@@ -65,23 +58,25 @@ fn describe_node(file: &ClusterFile, node: usize) -> Result<Json, String> {
     Ok(json!({"command": command, "files": files, "environment": file.environment}))
 }
 
-/// Returns the steps of the script for a choice. There are none if only modelfuzz can make the choice.
+/// Returns the steps of the script for a choice. There are none if only modelfuzz can make the
+/// choice.
 fn steps(file: &ClusterFile, nodes: u8, choice: Choice, workload: &mut Workload) -> Vec<Json> {
-    let name = |node: NodeRef| format!("n{}", node.0.checked_rem(nodes).unwrap_or(0) + 1);
-    let ask = |node, call: Option<crate::client::Call>| {
-        call.map(|call| json!(["ask", name(node), call.text]))
-    };
+    let name = |node: NodeRef| NodeId(node.0 % nodes).to_string();
+    let ask = |node, call: Call| json!(["ask", name(node), call.text]);
+
     match choice {
         Choice::Tick { count, .. } => {
             vec![json!(["wait", null, seconds(file.tick) * f64::from(count)])]
         }
         Choice::Timeout { node } => vec![json!(["suspend", name(node), seconds(file.timeout)])],
         Choice::Write { node, count } => (0..count)
-            .filter_map(|_| ask(node, workload.write(&file.requests)))
+            .filter_map(|_| workload.write(&file.requests))
+            .map(|call| ask(node, call))
             .collect(),
-        Choice::Read { node } => ask(node, workload.read(&file.requests))
-            .into_iter()
-            .collect(),
+        Choice::Read { node } => match workload.read(&file.requests) {
+            Some(call) => vec![ask(node, call)],
+            None => Vec::new(),
+        },
         Choice::Crash { node, .. } => vec![json!(["kill", name(node), null])],
         Choice::Restart { node } => vec![json!(["start", name(node), null])],
         // Messages arrive at once, so a delivery needs no step. It takes a moment.

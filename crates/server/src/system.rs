@@ -1,8 +1,7 @@
 //! The cluster as a system that executes choices.
 
+use std::fs::File;
 use std::io::{self, Write};
-use std::process::Child;
-use std::rc::Rc;
 
 use modelfuzz_adapter::cluster::{Applied, Moved, Movement, Pending, System};
 use modelfuzz_adapter::node::NodeId;
@@ -11,47 +10,93 @@ use modelfuzz_adapter::trace::{Event, Trace, Value};
 use modelfuzz_validate::EventReader;
 
 use crate::client::{Call, Workload};
-use crate::cluster::{Cluster, Door, MILLISECOND, Request};
-use crate::cluster_file::ClusterFile;
+use crate::cluster::{Cluster, MILLISECOND, Request};
+use crate::cluster_file::{ClusterFile, split_request};
 use crate::faults::crash_event;
-use crate::folder::TemporaryFolder;
-use crate::network::{End, Host};
+use crate::network::Host;
 use crate::output::{self, Output};
-use crate::process;
-use crate::processor;
-use crate::start::{check_control, form, launch};
+use crate::processor::Affinity;
+use crate::sandbox::Sandbox;
+use crate::start::{FORMED, Launcher, RUN, form};
 use crate::trial::check_replies;
 
 /// The number of executions after which the operating system may select another processor.
-const SAME_PROCESSOR: usize = 32;
+const EXECUTIONS_PER_PROCESSOR: usize = 32;
+
+/// The clusters from which executions and restarted nodes are copied.
+#[derive(Debug)]
+struct StartState {
+    /// The processes before they read their data. Restarted nodes are copies of them.
+    fresh: Cluster,
+    /// The cluster in which each execution starts.
+    formed: Cluster,
+    /// The events that led to `formed`.
+    events: Trace,
+}
+
+impl StartState {
+    fn new(
+        launcher: &mut Launcher,
+        file: &ClusterFile,
+        nodes: u8,
+        reader: Option<EventReader>,
+    ) -> Result<StartState, String> {
+        let mut fresh = launcher.launch(file, nodes)?;
+
+        let root = launcher.root();
+        let mut formed = fresh
+            .copy(&launcher.control, &root.join(FORMED))
+            .map_err(describe)?;
+        if let Some(reader) = reader {
+            let output = Output::open(root, nodes, reader, file.messages).map_err(describe)?;
+            formed.output = Some(output);
+        }
+
+        let events = form(&mut formed, file, root)?;
+        Ok(StartState {
+            fresh,
+            formed,
+            events,
+        })
+    }
+
+    /// Returns the cluster for a new execution.
+    fn copy(&mut self, launcher: &Launcher) -> io::Result<Cluster> {
+        // All copies of a node append to the same file, so the file must be emptied.
+        for id in self.formed.ids() {
+            File::create(output::path(launcher.root(), id))?;
+        }
+
+        let mut cluster = self
+            .formed
+            .copy(&launcher.control, &launcher.root().join(RUN))?;
+        if let Some(output) = &mut cluster.output {
+            output.reset();
+        }
+        Ok(cluster)
+    }
+}
+
+fn describe(error: io::Error) -> String {
+    format!("could not prepare the processes and files of the servers: {error}")
+}
 
 /// Servers, as described by a cluster file.
 ///
 /// All executions start from copies of a cluster that was formed once.
 #[derive(Debug)]
-pub struct Servers {
-    file: Rc<ClusterFile>,
-    /// The processes before they read their data. Restarted nodes are copies of them.
-    fresh: Cluster,
-    /// The cluster in which each execution starts.
-    formed: Cluster,
-    /// The events that led to this cluster.
-    first_events: Trace,
+pub(crate) struct Servers {
+    file: ClusterFile,
     /// The cluster of the current execution.
     cluster: Cluster,
-    /// The sides of the current partition.
-    sides: Option<u8>,
+    start: StartState,
     workload: Workload,
-    /// An error of the operating system. It ends the execution.
+    /// An error of the operating system. It stops the run.
     error: Option<String>,
-    /// The processors that this process may use.
-    processors: Option<libc::cpu_set_t>,
+    affinity: Option<Affinity>,
     executions: usize,
-    door: Door,
-    children: Vec<Child>,
-    folder: TemporaryFolder,
-    /// The folder of the library for the servers.
-    _library: TemporaryFolder,
+    /// This field is last, so that the processes are dropped before their folders.
+    launcher: Launcher,
 }
 
 impl Servers {
@@ -59,153 +104,75 @@ impl Servers {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if a server does not start or does not answer.
-    pub fn start(
+    /// Returns a message for the user if a server does not start, does not answer or is not under
+    /// control.
+    pub(crate) fn start(
         file: ClusterFile,
         nodes: u8,
         reader: Option<EventReader>,
+        sandbox: Sandbox,
     ) -> Result<Servers, String> {
-        let failed = |error| format!("could not create a folder: {error}");
-        let (folder, library) = (
-            TemporaryFolder::in_memory().map_err(failed)?,
-            TemporaryFolder::on_disk().map_err(failed)?,
-        );
-        let (mut fresh, door, children) =
-            launch(&file, usize::from(nodes), folder.path(), library.path())?;
-        let copied = |error: io::Error| format!("could not copy the servers: {error}");
-        let mut formed = fresh
-            .copy(&door, &folder.path().join("formed"))
-            .map_err(copied)?;
-        let output = reader
-            .map(|reader| Output::open(folder.path(), usize::from(nodes), reader, file.messages));
-        formed.output = output
-            .transpose()
-            .map_err(|error| format!("could not open the output of the servers: {error}"))?;
-        let first_events = form(&mut formed, &file, folder.path())?;
-        check_control(&file, &formed)?;
-        let mut cluster = formed
-            .copy(&door, &folder.path().join("run"))
-            .map_err(copied)?;
-        if let Some(warning) = check_replies(&file, &mut cluster) {
-            // Nobody may read this any more.
+        let mut launcher = Launcher::new(sandbox).map_err(describe)?;
+
+        // An uncontrolled call is the likely cause of any other error, so it is reported first.
+        let start = StartState::new(&mut launcher, &file, nodes, reader);
+        launcher.check_control(&file)?;
+        let mut start = start?;
+
+        let mut cluster = start.copy(&launcher).map_err(describe)?;
+        let warning = check_replies(&file, &mut cluster);
+        launcher.check_control(&file)?;
+        if let Some(warning) = warning {
+            // The reader of the output may have gone.
             let _ = writeln!(io::stderr(), "warning: {warning}");
         }
-        let file = Rc::new(file);
-        let (sides, error, _library) = (None, None, library);
+
         Ok(Servers {
             file,
-            fresh,
-            formed,
-            first_events,
             cluster,
-            sides,
+            start,
             workload: Workload::default(),
-            error,
-            processors: processor::allowed(),
+            error: None,
+            affinity: Affinity::current(),
             executions: 0,
-            door,
-            children,
-            folder,
-            _library,
+            launcher,
         })
     }
 
-    fn size(&self) -> u8 {
-        u8::try_from(self.cluster.nodes.len()).unwrap_or(u8::MAX)
-    }
-
-    fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
-        self.sides.is_some_and(|sides| are_apart(sides, from, to))
-    }
-
     fn has_packets(&self, from: NodeId, to: NodeId) -> bool {
-        self.cluster
-            .network
-            .has_packets(Host::Node(from), Host::Node(to))
-            && !self.is_cut(from, to)
+        let network = &self.cluster.network;
+        network.has_packets(Host::Node(from), Host::Node(to)) && !network.is_cut(from, to)
     }
-
-    fn restart_from_copy(&mut self) -> io::Result<()> {
-        if self.executions.is_multiple_of(SAME_PROCESSOR) {
-            let nodes = self.fresh.nodes.iter().chain(&self.formed.nodes);
-            let processes =
-                nodes.filter_map(|node| node.process.as_ref().map(|process| process.pid));
-            processor::share(self.processors.as_ref(), processes);
-        }
-        self.executions += 1;
-        for node in 0..self.cluster.nodes.len() {
-            process::empty(&output::path(self.folder.path(), node))?;
-        }
-        let movements = self.cluster.movements.is_some();
-        self.cluster = self
-            .formed
-            .copy(&self.door, &self.folder.path().join("run"))?;
-        self.cluster.movements = movements.then(Vec::new);
-        self.cluster.output.iter_mut().for_each(Output::reset);
-        Ok(())
-    }
-
-    /// Describes the first error of the execution.
-    fn failure(&self) -> Option<String> {
-        if let Some(error) = &self.error {
-            return Some(format!("the operating system failed: {error}"));
-        }
-        if let Some(error) = self
-            .cluster
-            .output
-            .as_ref()
-            .and_then(|output| output.error.as_ref())
-        {
-            return Some(format!(
-                "a line of the output is no event of the spec\n{error}"
-            ));
-        }
-        let (node, ending) = self.cluster.ended.as_ref()?;
-        Some(output::describe_ending(self.folder.path(), *node, ending))
-    }
-}
-
-impl Drop for Servers {
-    fn drop(&mut self) {
-        processor::release(self.processors.as_ref());
-        for cluster in [&mut self.cluster, &mut self.formed, &mut self.fresh] {
-            cluster
-                .nodes
-                .iter_mut()
-                .for_each(|node| node.process = None);
-        }
-        // The processes end when their sockets are closed. A server that ignores this must not survive.
-        for child in &mut self.children {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
-    }
-}
-
-/// Returns whether two nodes are on different sides of a partition.
-fn are_apart(sides: u8, one: NodeId, other: NodeId) -> bool {
-    (sides >> (one.0 % 8) ^ sides >> (other.0 % 8)) & 1 == 1
 }
 
 impl System for Servers {
     fn nodes(&self) -> u8 {
-        self.size()
+        self.cluster.size()
     }
 
     fn reset(&mut self, trace: &mut Trace) {
-        trace.extend(self.first_events.iter().cloned());
-        (self.sides, self.workload) = (None, Workload::default());
-        self.error = self
-            .restart_from_copy()
-            .err()
-            .map(|error| error.to_string());
-        let file = self.file.clone();
-        for request in &file.start {
-            let Ok((node, text)) = file.split_request(request) else {
-                continue;
-            };
-            let id = NodeId(u8::try_from(node).unwrap_or(u8::MAX));
-            let text = file.fill(text, node, &self.cluster.folder.clone());
+        if let Some(affinity) = &self.affinity
+            && self.executions.is_multiple_of(EXECUTIONS_PER_PROCESSOR)
+        {
+            affinity.share_processor(self.start.fresh.pids().chain(self.start.formed.pids()));
+        }
+        self.executions += 1;
+
+        let watches_messages = self.cluster.movements.is_some();
+        match self.start.copy(&self.launcher) {
+            Ok(cluster) => self.cluster = cluster,
+            Err(error) => {
+                self.error = Some(describe(error));
+                return;
+            }
+        }
+        self.watch_messages(watches_messages);
+        self.workload = Workload::default();
+        trace.extend(self.start.events.iter().cloned());
+
+        for request in &self.file.start {
+            let (id, text) = split_request(request).expect("the cluster file was checked");
+            let text = self.file.fill(text, id, &self.cluster.folder);
             self.cluster.request(id, &text, Request::Form, trace);
         }
     }
@@ -216,7 +183,21 @@ impl System for Servers {
     }
 
     fn check(&mut self) -> Result<(), String> {
-        self.failure().map_or(Ok(()), Err)
+        if let Some(output) = &self.cluster.output
+            && let Some(error) = &output.error
+        {
+            return Err(format!(
+                "a line of the output is no event of the spec\n{error}"
+            ));
+        }
+        self.cluster.check_running(self.launcher.root())
+    }
+
+    fn setup_error(&self) -> Option<String> {
+        match self.launcher.check_control(&self.file) {
+            Ok(()) => self.error.clone(),
+            Err(message) => Some(message),
+        }
     }
 
     fn digest(&mut self) -> Option<u64> {
@@ -224,36 +205,32 @@ impl System for Servers {
     }
 
     fn pending(&self) -> Vec<Pending> {
-        let nodes = || (0..self.size()).map(NodeId);
-        let links = nodes().flat_map(|from| nodes().map(move |to| (from, to)));
-        let open = links.filter(|(from, to)| from != to && self.has_packets(*from, *to));
-        let numbers = |from, to| {
-            self.cluster
-                .network
-                .numbers(Host::Node(from), Host::Node(to))
-        };
-        open.map(|(from, to)| Pending {
-            from,
-            to,
-            messages: numbers(from, to),
-        })
-        .collect()
+        let network = &self.cluster.network;
+        let mut pending = Vec::new();
+        for from in self.cluster.ids() {
+            for to in self.cluster.ids() {
+                if from != to && self.has_packets(from, to) {
+                    let messages = network.numbers(Host::Node(from), Host::Node(to));
+                    pending.push(Pending { from, to, messages });
+                }
+            }
+        }
+        pending
     }
 
     fn watch_messages(&mut self, on: bool) {
-        self.cluster.movements = on.then(Vec::new);
+        self.cluster.movements = if on { Some(Vec::new()) } else { None };
     }
 
     fn take_movements(&mut self) -> Vec<Movement> {
-        self.cluster
-            .movements
-            .as_mut()
-            .map(std::mem::take)
-            .unwrap_or_default()
+        match &mut self.cluster.movements {
+            Some(movements) => std::mem::take(movements),
+            None => Vec::new(),
+        }
     }
 }
 
-/// The choices.
+/// Each method applies a choice. It returns the resolved choice, or `None` if there is no effect.
 impl Servers {
     fn act(&mut self, choice: Choice, trace: &mut Trace) -> Option<Choice> {
         match choice {
@@ -268,20 +245,9 @@ impl Servers {
             Choice::Crash { node, unsynced } => self.crash(node, unsynced, trace),
             Choice::Restart { node } => self.restart(node, trace),
             Choice::Partition { sides } => self.partition(sides),
-            Choice::Heal => {
-                let (is_healed, is_repaired) =
-                    (self.sides.take().is_some(), self.cluster.repair_disks());
-                (is_healed || is_repaired).then_some(Choice::Heal)
-            }
+            Choice::Heal => self.heal(),
             Choice::Disk { node, fault } => self.break_disk(node, fault),
-            Choice::Late { node, count } => {
-                let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
-                self.cluster.delay_threads(id, count);
-                Some(Choice::Late {
-                    node: NodeRef::to(id),
-                    count,
-                })
-            }
+            Choice::Late { node, count } => self.delay_threads(node, count),
         }
     }
 
@@ -290,62 +256,58 @@ impl Servers {
         link: LinkRef,
         possible: impl Fn(NodeId, NodeId) -> bool,
     ) -> Option<(NodeId, NodeId)> {
-        link.resolve(self.size(), |from, to| {
+        link.resolve(self.nodes(), |from, to| {
             self.has_packets(from, to) && possible(from, to)
         })
     }
 
     fn pick_node(&self, node: NodeRef, possible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
-        node.resolve(self.size(), possible)
+        node.resolve(self.nodes(), possible)
     }
 
     fn deliver(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
         let (from, to) = self.pick_link(link, |_, _| true)?;
-        let delivered = (0..count)
-            .take_while(|_| self.has_packets(from, to) && self.cluster.deliver(from, to, trace));
-        let count = u8::try_from(delivered.count()).unwrap_or(count);
+
+        let mut delivered = 0;
+        while delivered < count && self.has_packets(from, to) {
+            self.cluster.deliver(from, to, trace);
+            delivered += 1;
+        }
+
         Some(Choice::Deliver {
             link: LinkRef::between(from, to),
-            count,
+            count: delivered,
         })
     }
 
     /// Lets another connection between the same nodes deliver next.
     fn reorder(&mut self, link: LinkRef, depth: u8) -> Option<Choice> {
-        let connections = |from, to| {
-            self.cluster
-                .network
-                .busy_connections(Host::Node(from), Host::Node(to))
-        };
+        let network = &self.cluster.network;
+        let connections = |from, to| network.busy_connections(Host::Node(from), Host::Node(to));
         let (from, to) = self.pick_link(link, |from, to| connections(from, to) > 1)?;
-        let behind = connections(from, to).checked_sub(1)?;
-        let depth = usize::from(depth.saturating_sub(1)).checked_rem(behind)? + 1;
+
+        // A depth that is too large wraps around, and never selects the first connection.
+        let behind = connections(from, to) - 1;
+        let depth = usize::from(depth.saturating_sub(1)) % behind + 1;
         self.cluster
             .network
             .prefer(Host::Node(from), Host::Node(to), depth);
+
         Some(Choice::Reorder {
             link: LinkRef::between(from, to),
-            depth: u8::try_from(depth).ok()?,
+            depth: u8::try_from(depth).expect("the depth has not grown"),
         })
     }
 
     fn break_connection(&mut self, link: LinkRef) -> Option<Choice> {
         let (from, to) = self.pick_link(link, |_, _| true)?;
-        let end: End = self
-            .cluster
-            .network
-            .next_end(Host::Node(from), Host::Node(to))?;
-        let lost = self.cluster.network.cut(end);
-        let movement = |message| Movement {
-            message,
-            from,
-            to,
-            what: Moved::Lost,
-        };
-        self.cluster
-            .movements
-            .iter_mut()
-            .for_each(|all| all.extend(lost.iter().copied().map(movement)));
+
+        let network = &mut self.cluster.network;
+        let end = network.next_end(Host::Node(from), Host::Node(to));
+        for message in network.cut(end.expect("the link has packets")) {
+            self.cluster.record_movement(message, from, to, Moved::Lost);
+        }
+
         Some(Choice::Drop {
             link: LinkRef::between(from, to),
             count: 1,
@@ -354,16 +316,14 @@ impl Servers {
 
     fn time_out(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
-        let clock = self.cluster.nodes.get(id.index())?.clock;
+
         if self.cluster.output.is_none() {
             trace.push(Event::new("Timeout").with("i", Value::Node(id)));
         }
-        self.cluster.pass_time(
-            id,
-            clock + i64::from(self.file.timeout) * MILLISECOND,
-            0,
-            trace,
-        );
+        let clock = self.cluster.nodes[id.index()].clock;
+        let time = clock + i64::from(self.file.timeout) * MILLISECOND;
+        self.cluster.pass_time(id, time, time, trace);
+
         Some(Choice::Timeout {
             node: NodeRef::to(id),
         })
@@ -373,10 +333,8 @@ impl Servers {
     fn tick(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
         let duration = i64::from(count) * i64::from(self.file.tick) * MILLISECOND;
-        let sides = self.sides;
-        let is_cut = |from, to| sides.is_some_and(|sides| are_apart(sides, from, to));
-        self.cluster
-            .operate(duration, is_cut, |cluster| cluster.ended.is_some(), trace);
+        self.cluster.operate(duration, trace);
+
         Some(Choice::Tick {
             node: NodeRef::to(id),
             count,
@@ -385,6 +343,7 @@ impl Servers {
 
     fn write(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.cluster.accepts_clients(id))?;
+
         let mut written = 0;
         while written < count && self.cluster.accepts_clients(id) {
             let Some(call) = self.workload.write(&self.file.requests) else {
@@ -393,7 +352,11 @@ impl Servers {
             self.call(id, &call, trace);
             written += 1;
         }
-        (written > 0).then(|| Choice::Write {
+        if written == 0 {
+            return None;
+        }
+
+        Some(Choice::Write {
             node: NodeRef::to(id),
             count: written,
         })
@@ -416,11 +379,13 @@ impl Servers {
 
     fn crash(&mut self, node: NodeRef, unsynced: Unsynced, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
+
         let is_lost = unsynced == Unsynced::Lost;
         self.cluster.stop(id, is_lost);
         if is_lost && let Err(error) = self.cluster.lose_unsynced(id) {
-            self.error.get_or_insert(error.to_string());
+            self.error = Some(describe(error));
         }
+
         trace.push(crash_event(id, !is_lost));
         Some(Choice::Crash {
             node: NodeRef::to(id),
@@ -430,31 +395,61 @@ impl Servers {
 
     fn restart(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| !self.cluster.is_up(id))?;
+
         trace.push(Event::new("Restart").with("i", Value::Node(id)));
-        if let Err(error) = self.cluster.restart(id, &mut self.fresh, &self.door, trace) {
-            self.error.get_or_insert(error.to_string());
+        let control = &self.launcher.control;
+        let restarted = self
+            .cluster
+            .restart(id, &mut self.start.fresh, control, trace);
+        if let Err(error) = restarted {
+            self.error = Some(describe(error));
         }
+
         Some(Choice::Restart {
             node: NodeRef::to(id),
         })
     }
 
     fn break_disk(&mut self, node: NodeRef, fault: DiskFault) -> Option<Choice> {
-        let id = self.pick_node(node, |id| self.cluster.can_break_disk(id, fault))?;
-        self.cluster.break_disk(id, fault);
+        let id = self.pick_node(node, |id| {
+            self.cluster.is_up(id) && self.cluster.nodes[id.index()].faults.can_break_disk(fault)
+        })?;
+        self.cluster.nodes[id.index()].faults.break_disk(fault);
+
         Some(Choice::Disk {
             node: NodeRef::to(id),
             fault,
         })
     }
 
-    fn partition(&mut self, sides: u8) -> Option<Choice> {
-        let sides = (0..self.size().min(8)).fold(0, |mask, node| mask | 1 << node) & sides;
-        let side = |id: u8| sides >> (id % 8) & 1;
-        let has_two_sides = (1..self.size()).any(|id| side(id) != side(0));
-        (has_two_sides && self.sides != Some(sides)).then(|| {
-            self.sides = Some(sides);
-            Choice::Partition { sides }
+    fn delay_threads(&mut self, node: NodeRef, count: u8) -> Option<Choice> {
+        let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
+        self.cluster.nodes[id.index()].faults.delay_threads(count);
+
+        Some(Choice::Late {
+            node: NodeRef::to(id),
+            count,
         })
+    }
+
+    fn partition(&mut self, sides: u8) -> Option<Choice> {
+        let all_nodes = u8::MAX >> (8 - self.nodes().min(8));
+        let sides = sides & all_nodes;
+        let has_one_side = sides == 0 || sides == all_nodes;
+        if has_one_side || self.cluster.network.sides == Some(sides) {
+            return None;
+        }
+
+        self.cluster.network.sides = Some(sides);
+        Some(Choice::Partition { sides })
+    }
+
+    fn heal(&mut self) -> Option<Choice> {
+        let mut has_effect = self.cluster.network.sides.take().is_some();
+        for node in &mut self.cluster.nodes {
+            has_effect |= node.faults.repair_disk();
+        }
+
+        if has_effect { Some(Choice::Heal) } else { None }
     }
 }

@@ -1,6 +1,5 @@
 //! Tries the requests of clients before the first execution.
 
-use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::Trace;
 
 use crate::client::Workload;
@@ -10,44 +9,45 @@ use crate::cluster_file::ClusterFile;
 /// The number of writes that each node gets: one for each kind of request.
 const WRITES: usize = 3;
 
-/// The time that the cluster has for its replies, in milliseconds.
-const PATIENCE: i64 = 5000;
+/// The time that the cluster has for its replies.
+const REPLY_TIMEOUT: i64 = 5000 * MILLISECOND;
 
-/// Sends requests of all kinds to all nodes of a cluster that works. Returns a warning if the checks cannot use any reply.
+/// Sends requests of all kinds to all nodes of a cluster that works. Returns a warning if the
+/// checks cannot use any reply.
 ///
 /// Clusters that begin with requests of their own may not work yet, so they are not checked.
-pub fn check_replies(file: &ClusterFile, cluster: &mut Cluster) -> Option<String> {
-    let (mut workload, mut trace, mut sent) = (Workload::default(), Trace::new(), 0);
-    for id in (0..cluster.nodes.len()).map(|node| NodeId(u8::try_from(node).unwrap_or(u8::MAX))) {
-        let writes: Vec<_> = (0..WRITES)
-            .filter_map(|_| workload.write(&file.requests))
-            .collect();
-        for call in writes
-            .into_iter()
-            .chain(workload.read(&file.requests))
-            .filter(|_| file.start.is_empty())
-        {
+pub(crate) fn check_replies(file: &ClusterFile, cluster: &mut Cluster) -> Option<String> {
+    if !file.start.is_empty() {
+        return None;
+    }
+
+    let mut workload = Workload::default();
+    let mut trace = Trace::new();
+    let mut has_sent = false;
+    for id in cluster.ids() {
+        let mut calls = Vec::new();
+        for _ in 0..WRITES {
+            calls.extend(workload.write(&file.requests));
+        }
+        calls.extend(workload.read(&file.requests));
+
+        for call in calls {
             if cluster.accepts_clients(id) {
                 cluster.request(id, &call.text, Request::Call(call.number), &mut trace);
-                sent += 1;
+                has_sent = true;
             }
         }
     }
-    cluster.operate(
-        PATIENCE * MILLISECOND,
-        |_, _| false,
-        |cluster| cluster.ended.is_some(),
-        &mut trace,
-    );
-    if sent == 0 || trace.iter().any(|event| event.name == "observe Returned") {
+
+    cluster.operate(REPLY_TIMEOUT, &mut trace);
+    if !has_sent || trace.iter().any(|event| event.name == "observe Returned") {
         return None;
     }
-    let found = cluster
-        .ignored_reply
-        .as_ref()
-        .map_or("there is none".to_owned(), |reply| {
-            format!("found `{reply}`")
-        });
+
+    let found = match &cluster.ignored_reply {
+        Some(reply) => format!("found `{reply}`"),
+        None => "there is none".to_owned(),
+    };
     Some(format!(
         "the checks ignore all replies to clients: expected a number or `ok`, {found}\n\
          help: check `protocol` and `requests` in the cluster file"

@@ -1,4 +1,5 @@
-//! Runs a program with many system calls under the preloaded library, twice, and compares its output with `calls.txt`.
+//! Runs a program with many system calls under the preloaded library, twice, and compares its
+//! output with `calls.txt`.
 
 #![allow(clippy::unwrap_used, reason = "tests panic to fail")]
 
