@@ -13,6 +13,8 @@ enum { FRAME_HEADER = 4, RECORD_HEADER = 9 }; /* sizes in bytes */
 
 int node;
 static struct buffer outgoing, incoming;
+static struct buffer urgent; /* Reports that must arrive even if the process never waits again. */
+static bool connected;
 static int64_t timers_until; /* Timers up to this time fire without the controller. */
 
 /* A second preloaded library can export this function to show the state of the server. Its text is
@@ -38,6 +40,8 @@ void trace(const char *format, ...) {
     open = kernel(SYS_write, TRACE, line, (long)length) != -EBADF;
 }
 
+static void send_frame(struct buffer *frame);
+
 void connect_to_controller(const char *path) {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     strncpy(address.sun_path, path, sizeof address.sun_path - 1);
@@ -55,6 +59,11 @@ void connect_to_controller(const char *path) {
     uint32_t pid = kernel(SYS_getpid);
     outgoing.start = outgoing.end = incoming.start = incoming.end = 0;
     send_record(REPORT_HELLO, node, &pid, sizeof pid);
+
+    /* Constructors of other libraries may already have called the functions in libc.c. */
+    connected = true;
+    if (buffer_length(&urgent))
+        send_frame(&urgent);
 }
 
 static void append_record(struct buffer *frame, enum report kind, uint32_t id, const void *bytes,
@@ -95,10 +104,9 @@ void send_record(enum report kind, uint32_t id, const void *bytes, uint32_t leng
 /* Sends a text in a frame of its own, because the process may end before it waits again. A child
  * of the server can do this, too: its parent does not use the connection while the child runs. */
 static void send_at_once(enum report kind, const char *text) {
-    struct buffer frame = {0};
-    append_record(&frame, kind, node, text, strlen(text));
-    send_frame(&frame);
-    buffer_release(&frame);
+    append_record(&urgent, kind, node, text, strlen(text));
+    if (connected)
+        send_frame(&urgent);
 }
 
 /* Reports that the server uses something that this library does not control. */

@@ -74,7 +74,8 @@ __attribute__((constructor)) static void start(int count, char **arguments) {
         kernel(SYS_close, fd);
     }
 
-    if (!(kernel(SYS_personality, 0xffffffffL) & ADDR_NO_RANDOMIZE))
+    long personality = kernel(SYS_personality, 0xffffffffL);
+    if (personality < 0 || !(personality & ADDR_NO_RANDOMIZE))
         report_missing("fixed addresses (personality)");
     begin_guard();
 }

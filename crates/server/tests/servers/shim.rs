@@ -1,8 +1,6 @@
 //! Runs a program with many system calls under the preloaded library, twice, and compares its
 //! output with `calls.txt`.
 
-#![allow(clippy::unwrap_used, reason = "tests panic to fail")]
-
 use std::process::Command;
 
 #[test]

@@ -1,0 +1,316 @@
+//! Tests the choices, the events and the errors of cluster files.
+
+use std::process::Command;
+
+use modelfuzz_adapter::Target;
+use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_server::Server;
+
+use crate::{Setup, assert_contains, events};
+
+/// Returns three nodes of `register.c`, with more lines in the cluster file.
+fn register(lines: &str) -> Setup {
+    let ports = "'{port}', '{port.n1}', '{port.n2}', '{port.n3}'";
+    cluster_of("register", ports, lines)
+}
+
+/// Returns one node of `store.c`, with more lines in the cluster file.
+fn store(lines: &str) -> Setup {
+    cluster_of("store", "'{port}'", &format!("nodes = 1\n{lines}"))
+}
+
+fn cluster_of(server: &str, arguments: &str, lines: &str) -> Setup {
+    let setup = Setup::new();
+    setup.compile(server, &["-rdynamic"]);
+
+    let command = format!("command = ['{{here}}/{server}', {arguments}]");
+    let clients = "protocol = 'lines'\n[requests]\nset = 'SET {value}'\nget = 'GET'";
+    setup.write("cluster.toml", format!("{command}\n{lines}\n{clients}\n"));
+    setup
+}
+
+/// Returns the last number that a client received.
+fn last_result(events: &[String]) -> u64 {
+    let (_, number) = results(events).last().unwrap().rsplit_once(' ').unwrap();
+    number.parse().unwrap()
+}
+
+/// Returns the results that clients received.
+fn results(events: &[String]) -> Vec<&str> {
+    events
+        .iter()
+        .filter_map(|event| event.strip_prefix("observe Returned(")?.strip_suffix(")"))
+        .collect()
+}
+
+#[test]
+fn the_schedule_decides_when_a_write_arrives() {
+    let mut system = register("").start();
+    let found = events(&mut *system, "write n1\nread n2\ndeliver n1->n2 8\nread n2");
+    assert_eq!(
+        results(&found),
+        ["call = 2, result = 0", "call = 3, result = 1"]
+    );
+
+    let again = events(&mut *system, "write n1\nread n2\ndeliver n1->n2 8\nread n2");
+    assert_eq!(again, found);
+}
+
+#[test]
+fn a_crash_can_lose_writes_that_are_not_synced() {
+    let mut system = register("").start();
+
+    for (crash, register) in [("keep", 1), ("lose", 0)] {
+        let schedule = format!(
+            "write n1\ndeliver n1->n2 8\n\
+             crash n2 {crash}\nrestart n2\nread n2\n\
+             crash n1 {crash}\nrestart n1\nread n1"
+        );
+        let found = events(&mut *system, &schedule);
+        assert_eq!(
+            results(&found),
+            [
+                &format!("call = 2, result = {register}"),
+                "call = 3, result = 1"
+            ],
+            "{crash}"
+        );
+    }
+}
+
+#[test]
+fn a_disk_can_fail_once_or_be_full_until_the_cluster_heals() {
+    let mut system = store("").start();
+    let restart = "crash n1 keep\nrestart n1\nread n1";
+
+    for (schedule, value) in [
+        ("write n1 2", 2),
+        ("write n1\ndisk n1 fails\nwrite n1", 1),
+        ("write n1\ndisk n1 fails\nwrite n1 2", 3),
+        ("write n1\ndisk n1 full\nwrite n1 2", 1),
+        (
+            "write n1\ndisk n1 full\ncrash n1 keep\nrestart n1\nwrite n1",
+            1,
+        ),
+        ("disk n1 full\nwrite n1\nheal\nwrite n1", 2),
+        ("disk n1 fails\nheal\nwrite n1", 1),
+    ] {
+        let found = events(&mut *system, &format!("{schedule}\n{restart}"));
+        assert_eq!(last_result(&found), value, "{schedule}");
+        assert_eq!(
+            events(&mut *system, &format!("{schedule}\n{restart}")),
+            found,
+            "{schedule}"
+        );
+    }
+}
+
+#[test]
+fn a_server_may_end_if_its_disk_fails() {
+    let mut system = store("").start();
+    let found = events(&mut *system, "disk n1 full\ncrash n1 keep\nrestart n1");
+    assert_eq!(
+        found,
+        [
+            "Crash(i = n1, kept = TRUE)",
+            "Restart(i = n1)",
+            "Crash(i = n1, kept = TRUE)"
+        ]
+    );
+    assert_eq!(system.check(), Ok(()));
+
+    let found = events(
+        &mut *system,
+        "disk n1 full\ncrash n1 keep\nrestart n1\nheal\nrestart n1\nread n1",
+    );
+    assert_eq!(results(&found), ["call = 1, result = 0"]);
+}
+
+#[test]
+fn threads_can_run_late() {
+    let mut system = store("").start();
+
+    for (schedule, value) in [
+        ("write n1\nread n1", 1),
+        ("write n1\nlate n1 1\nwrite n1\nread n1", 1),
+        ("write n1\nlate n1 1\nwrite n1\nread n1\nread n1", 2),
+        ("write n1\nlate n1 2\nwrite n1\nread n1\nread n1", 1),
+        ("late n1 8\nwrite n1\ntick n1 1\nread n1", 1),
+    ] {
+        let found = events(&mut *system, schedule);
+        assert_eq!(last_result(&found), value, "{schedule}");
+    }
+}
+
+#[test]
+fn a_server_that_ends_is_a_failure_with_its_output() {
+    let setup = register("");
+    let text = std::fs::read_to_string(setup.path("cluster.toml")).unwrap();
+    setup.write("cluster.toml", text.replace("'GET'", "'DIE'"));
+    let mut system = setup.start();
+
+    events(&mut *system, "read n3");
+    assert_eq!(system.setup_error(), None);
+    let message = system.check().unwrap_err().to_string();
+    let first = message.lines().next().unwrap();
+    assert!(
+        first.starts_with("a server was killed by signal 6 (SIGABRT): Assertion `"),
+        "{message}"
+    );
+    assert!(
+        first.contains("asked to die") && message.contains("the output of n3:"),
+        "{message}"
+    );
+
+    events(&mut *system, "write n1");
+    assert_eq!(system.check(), Ok(()));
+}
+
+#[test]
+fn lines_of_the_output_are_events_of_a_spec() {
+    let setup = register("spec = 'Steps.tla'");
+    write_spec(&setup, "Start(i, v) == x' = v\nPut(i, v) == x' = v", "");
+    assert_eq!(Server.spec(&setup.options).unwrap().root, "Steps.tla");
+    let mut system = setup.start();
+
+    let found = events(&mut *system, "write n1\ndeliver n1->n2 8");
+    assert_eq!(
+        found
+            .iter()
+            .filter(|event| event.starts_with("Start"))
+            .count(),
+        3
+    );
+    assert_eq!(found.last().unwrap(), "Put(i = n2, v = 1)");
+}
+
+/// Writes a spec, and the patterns of the lines that are its events.
+fn write_spec(setup: &Setup, actions: &str, patterns: &str) {
+    let module = format!(
+        "---- MODULE Steps ----\nCONSTANT Node\nVARIABLE x\n\
+         Init == x = 0\n{actions}\nNext == FALSE\n===="
+    );
+    setup.write("Steps.tla", module);
+    setup.write(
+        "Steps.cfg",
+        "INIT Init NEXT Next CONSTANT Node = {n1, n2, n3}",
+    );
+    setup.write(
+        "log.toml",
+        format!("[patterns]\n{patterns}\n[types]\nj = 'node'\n"),
+    );
+}
+
+#[test]
+fn messages_between_servers_are_events_of_a_spec() {
+    let setup = register("spec = 'Steps.tla'\nlog_format = 'log.toml'\nmessages = 'lines'");
+    let patterns = r"
+        Send = '^send n\d+->(?<j>n\d+) PUT (?<v>\d+)$'
+        Receive = '^deliver (?<j>n\d+)->n\d+ PUT (?<v>\d+)$'";
+    write_spec(
+        &setup,
+        "Send(i, j, v) == x' = v\nReceive(i, j, v) == x' = v",
+        patterns,
+    );
+    let mut system = setup.start();
+
+    let found = events(&mut *system, "write n1\ndeliver n1->n2 8");
+    assert_eq!(
+        found.last_chunk().unwrap(),
+        &[
+            "Send(i = n1, j = n2, v = 1)",
+            "Receive(i = n2, j = n1, v = 1)"
+        ]
+    );
+}
+
+#[test]
+fn the_state_that_a_probe_reads_is_an_event_of_a_spec() {
+    let setup = store("spec = 'Steps.tla'\nlog_format = 'log.toml'\nprobes = ['probe']");
+    write_spec(
+        &setup,
+        "Change(i, v) == x' = v",
+        r"Change = '^newest=(?<v>\d+)'",
+    );
+    setup.compile("probe", &["-shared", "-fPIC"]);
+    let mut system = setup.start();
+
+    let mut found = events(
+        &mut *system,
+        "write n1\nread n1\nwrite n1\ncrash n1 keep\nrestart n1",
+    );
+    found.retain(|event| event.starts_with("Change"));
+    assert_eq!(
+        found,
+        [0, 1, 3, 3].map(|value| format!("Change(i = n1, v = {value})"))
+    );
+}
+
+#[test]
+fn the_default_spec_has_the_nodes_of_the_cluster_file() {
+    let setup = Setup::new();
+    setup.write("cluster.toml", "command = ['true']\nnodes = 4");
+
+    let spec = Server.spec(&setup.options).unwrap();
+    let (_, config) = spec.files.last().unwrap();
+    assert_contains(config, "{n1, n2, n3, n4}");
+}
+
+#[test]
+fn errors_of_a_cluster_file_name_the_file_or_the_program() {
+    let setup = Setup::new();
+    let datagrams = "command = ['python3', '-c', 'import socket as s; \
+                     s.socket(s.AF_INET, s.SOCK_DGRAM).bind((\"127.0.0.1\", 9))']";
+
+    for (lines, expected) in [
+        (
+            "command = ['no-such-server']",
+            "could not start `no-such-server`",
+        ),
+        ("command = ['false']", "a server exited with code 1"),
+        ("comand = []", "cluster.toml: "),
+        (
+            "command = ['x']\ncommands.n1 = []",
+            "`commands.n1` is empty",
+        ),
+        ("command = ['x']\nnodes = 0", "invalid value 0 for `nodes`"),
+        (
+            "command = ['x']\nstart = ['n4 GET']",
+            "the cluster has 3 nodes",
+        ),
+        ("command = ['x']\nprobes = ['none']", "could not preload"),
+        (datagrams, "modelfuzz does not control: \"datagrams\""),
+    ] {
+        setup.write("cluster.toml", lines);
+        assert_contains(&setup.start_error(), expected);
+    }
+
+    let missing = Server.system(&Server.defaults()).err().unwrap();
+    assert_contains(&missing.to_string(), "missing option `--cluster=FILE`");
+}
+
+#[test]
+fn a_script_repeats_a_schedule_with_real_processes() {
+    let setup = register("settle = 0");
+    let schedule: Schedule = "write n1 1\nread n2\ncrash n3 keep\nheal".parse().unwrap();
+    setup.write(
+        "script.py",
+        Server.script(&setup.options, &schedule).unwrap(),
+    );
+
+    let output = Command::new("python3")
+        .args([setup.path("script.py"), setup.path("servers")])
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+
+    let text = String::from_utf8(output.stdout).unwrap();
+    let expected = [
+        "write n1 1\n    ok\nread n2\n    1\ncrash n3 keep\nheal (this script cannot do that)\n",
+        "n1: runs;",
+        "n3: ended by itself with code -9;",
+    ];
+    for part in expected {
+        assert_contains(&text, part);
+    }
+}

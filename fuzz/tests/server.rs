@@ -1,0 +1,55 @@
+//! Runs the commands of the target `server` on a server that modelfuzz cannot control.
+
+#![cfg(feature = "server")]
+
+use std::fs;
+use std::process::Command;
+
+#[test]
+fn an_uncontrolled_call_stops_each_command_without_a_verdict() {
+    let folder = tempfile::tempdir().unwrap();
+    let source = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../crates/server/tests/misbehave.c"
+    );
+    let compiled = Command::new("cc").arg(source).current_dir(&folder).status();
+    assert!(compiled.unwrap().success());
+    fs::write(
+        folder.path().join("schedule.txt"),
+        "crash n1 keep\nrestart n1\n",
+    )
+    .unwrap();
+
+    // The first server would look correct, and the second one would look like it has a bug.
+    for action in ["alarm", "alarm_and_abort"] {
+        let cluster = format!("command = ['{{here}}/a.out', 'restart', '{action}']");
+        fs::write(folder.path().join("cluster.toml"), cluster).unwrap();
+
+        for command in [
+            "replay schedule.txt",
+            "minimize schedule.txt",
+            "triage schedule.txt",
+            "random --runs=100",
+            "check-target",
+            "-runs=1000 -seed=1",
+        ] {
+            let output = Command::new(env!("CARGO_BIN_EXE_server"))
+                .args(command.split(' '))
+                .args(["--cluster=cluster.toml", "--allow-incomplete-sandbox"])
+                .current_dir(&folder)
+                .output()
+                .unwrap();
+
+            let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+            assert_eq!(output.status.code(), Some(2), "{command}: {text}");
+            assert!(
+                text.contains("does not control: \"alarm\""),
+                "{command}: {text}"
+            );
+            assert!(
+                !text.contains("failure:") && !text.contains("no failure"),
+                "{command}: {text}"
+            );
+        }
+    }
+}
