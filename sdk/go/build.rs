@@ -1,5 +1,6 @@
-//! The build script of targets whose system is written in Go. It builds the node program in the folder `go` if Go is installed,
-//! and sets `cfg(go)`. Otherwise, the environment variable `LEFT_OUT` says why the program is missing.
+//! The build script of targets whose system is written in Go. It builds the node program in the
+//! folder `go` if Go is installed, and sets `cfg(go)`. Otherwise, the environment variable
+//! `LEFT_OUT` says why the program is missing.
 //!
 //! The environment variable `GOROUTINE_ORDER=random` lets goroutines run in random order.
 
@@ -8,87 +9,86 @@
     reason = "a build script reads its environment"
 )]
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
+
+/// The Go program that changes the order of goroutines.
+const ORDER_PACKAGE: &str = "modelfuzz/order";
+
+fn main() {
+    println!("cargo:rerun-if-changed=../../sdk/go");
+    println!("cargo:rerun-if-env-changed=PATH");
+    println!("cargo:rustc-check-cfg=cfg(go)");
+
+    // The Go that `.ci/setup` installs is the second choice.
+    let installed = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/tools/go/bin/go");
+    let mut built = build(Path::new("go"));
+    if built.is_err() && installed.is_file() {
+        built = build(&installed);
+    }
+
+    match built {
+        Ok(()) => println!("cargo:rustc-cfg=go"),
+        Err(error) => {
+            let package = env!("CARGO_PKG_NAME");
+            let reason = error.trim().replace('\n', "; ");
+            println!("cargo:warning={package} has no system: {reason}");
+            println!("cargo:rustc-env=LEFT_OUT={reason}");
+        }
+    }
+}
+
+// The rest of this file is also in src/new/templates/go_build.rs.txt. A test compares them.
 
 /// The environment variable that selects the order of goroutines.
 const ORDER: &str = "GOROUTINE_ORDER";
 
-/// The output of `go list`: a line for Cargo for each file of a local module, such as a changed library.
+/// The platform of the program.
+const WASI: [(&str, &str); 2] = [("GOOS", "wasip1"), ("GOARCH", "wasm")];
+
+/// A template for `go list`. It tells Cargo about each file of a local module.
 const FILES: &str = r#"{{if and .Module (or .Module.Main .Module.Replace)}}{{range .GoFiles -}}
 cargo:rerun-if-changed={{$.Dir}}/{{.}}
 {{end}}{{end}}"#;
 
-fn main() {
+/// Builds the package in the folder `go` to the file `node.wasm`.
+fn build(go: &Path) -> Result<(), String> {
     println!("cargo:rerun-if-changed=go");
-    println!("cargo:rerun-if-changed=../../sdk/go");
-    println!("cargo:rerun-if-env-changed=PATH");
     println!("cargo:rerun-if-env-changed={ORDER}");
-    println!("cargo:rustc-check-cfg=cfg(go)");
-    let out = PathBuf::from(std::env::var_os("OUT_DIR").unwrap_or_default());
-    let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
-    // The Go that `.ci/setup` installs is the second choice.
-    let installed = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/tools/go/bin/go");
-    let built = build(Path::new("go"), &out).or_else(|why| {
-        if installed.is_file() {
-            build(&installed, &out)
-        } else {
-            Err(why)
-        }
-    });
-    match built {
-        Ok(()) => println!("cargo:rustc-cfg=go"),
-        Err(why) => {
-            println!("cargo:warning={package} has no system: {why}");
-            println!("cargo:rustc-env=LEFT_OUT={why}");
-        }
-    }
-}
+    let out = std::env::var("OUT_DIR").expect("cargo sets OUT_DIR");
 
-fn build(program: &Path, out: &Path) -> Result<(), String> {
-    let mut go = Command::new(program);
-    go.args([
-        "build",
-        "-buildmode=c-shared",
-        "-trimpath",
-        "-ldflags=-checklinkname=0",
-    ]);
+    let mut build = Command::new(go);
+    build.args(["build", "-buildmode=c-shared", "-trimpath"]);
+    // modelfuzz sets the size of new stacks, which Go only allows with this flag.
+    build.arg("-ldflags=-checklinkname=0");
+
     match std::env::var(ORDER).unwrap_or_default().as_str() {
         "" => {}
         "random" => {
-            run(Command::new(program)
-                .args(["run", "modelfuzz/order"])
-                .arg(out))?;
-            go.arg(format!("-overlay={}", out.join("overlay.json").display()))
-                .arg("-tags=goroutine_order");
+            run(Command::new(go).args(["run", ORDER_PACKAGE, &out]))?;
+            build.arg(format!("-overlay={out}/overlay.json"));
+            build.arg("-tags=goroutine_order");
         }
-        value => {
-            return Err(format!(
-                "invalid value `{value}` for {ORDER}: expected random"
-            ));
-        }
+        value => panic!("invalid value `{value}` for {ORDER}: expected random"),
     }
-    go.arg("-o").arg(out.join("node.wasm")).arg(".");
-    run(go.env("GOOS", "wasip1").env("GOARCH", "wasm"))?;
-    let mut list = Command::new(program);
-    run(list
-        .args(["list", "-deps", "-f", FILES, "."])
-        .env("GOOS", "wasip1")
-        .env("GOARCH", "wasm"))
+
+    build.args(["-o", &format!("{out}/node.wasm"), "."]);
+    run(build.envs(WASI))?;
+
+    let mut list = Command::new(go);
+    run(list.args(["list", "-deps", "-f", FILES, "."]).envs(WASI))
 }
 
 /// Runs a command, and passes its output on to Cargo.
-fn run(go: &mut Command) -> Result<(), String> {
-    let output = go.current_dir("go").output();
-    let output =
-        output.map_err(|error| format!("go cannot be run ({error}); it needs Go 1.26 or newer"))?;
-    let errors = String::from_utf8_lossy(&output.stderr)
-        .trim()
-        .replace('\n', "; ");
-    print!("{}", String::from_utf8_lossy(&output.stdout));
-    if output.status.success() {
-        Ok(())
-    } else {
-        Err(format!("go: {errors}"))
+fn run(command: &mut Command) -> Result<(), String> {
+    let output = command
+        .current_dir("go")
+        .output()
+        .map_err(|error| format!("go cannot be run ({error}); it needs Go 1.26 or newer"))?;
+    if !output.status.success() {
+        return Err(format!("go: {}", String::from_utf8_lossy(&output.stderr)));
     }
+
+    print!("{}", String::from_utf8_lossy(&output.stdout));
+    Ok(())
 }

@@ -1,6 +1,7 @@
 package modelfuzz
 
 import (
+	"encoding/binary"
 	"fmt"
 	"strings"
 	"time"
@@ -9,7 +10,9 @@ import (
 
 //go:wasmimport modelfuzz send
 //go:noescape
-func hostSend(to uint32, body unsafe.Pointer, length uint32, content unsafe.Pointer, contentLength uint32)
+func hostSend(
+	to uint32, body unsafe.Pointer, length uint32, content unsafe.Pointer, contentLength uint32,
+)
 
 //go:wasmimport modelfuzz event
 //go:noescape
@@ -22,25 +25,31 @@ func hostWrite(bytes unsafe.Pointer, length uint32)
 //go:wasmimport modelfuzz extend
 func hostExtend(bytes unsafe.Pointer, length uint32) uint32
 
-// Send sends a message to another node. The message leaves after everything that the node wrote before is on its disk.
+// Send sends a message to another node. The message leaves after everything that the node wrote
+// before is on its disk.
 func Send(to int, message Message) {
 	if to == self || to < 0 || to >= nodeCount {
-		panic(fmt.Sprintf("modelfuzz: node %d cannot send to node %d: expected another node from 0 to %d", self, to, nodeCount-1))
+		panic(fmt.Sprintf(
+			"modelfuzz: node %d cannot send to node %d: expected another node from 0 to %d",
+			self, to, nodeCount-1))
 	}
+
 	body, content := message.Body, message.Content
 	latest = nil
 	hostSend(uint32(to), address(body), uint32(len(body)), address(content), uint32(len(content)))
 }
 
-// Event reports a step of the protocol. The spec has an action with this name, and the fields are its arguments: the name
-// of the first field, its value, the name of the second field, and so on. [Encode] lists the types of values.
+// Event reports a step of the protocol. The spec has an action with this name, and the fields are
+// its arguments: the name of the first field, its value, the name of the second field, and so on.
+// [Encode] lists the types of values.
 func Event(name string, fields ...any) {
 	scratch = appendFields(appendText(scratch[:0], name), fields)
 	hostEvent(address(scratch), uint32(len(scratch)))
 }
 
-// Write writes a record to the disk of the node. If the node crashes before the disk is synced, the record is lost, and so
-// is everything that the node did afterwards. To the node, the write looks complete when Write returns.
+// Write writes a record to the disk of the node. If the node crashes before the disk is synced, the
+// record is lost, and so is everything that the node did afterwards. To the node, the write looks
+// complete when Write returns.
 func Write(record []byte) { hostWrite(address(record), uint32(len(record))) }
 
 // scratch is the memory for encoding. It is reused, because events are frequent.
@@ -77,6 +86,7 @@ func mfStart(node, nodes, restarted, length uint32) uint32 {
 	if starts == nil {
 		panic("modelfuzz: the program does not call modelfuzz.Register in an init function")
 	}
+
 	in := input{buffer[:length]}
 	options := map[string]string{}
 	for _, line := range strings.Split(string(in.bytes()), "\n") {
@@ -84,10 +94,12 @@ func mfStart(node, nodes, restarted, length uint32) uint32 {
 			options[name] = value
 		}
 	}
+
 	var disk [][]byte
 	for len(in.left) > 0 {
 		disk = append(disk, in.bytes())
 	}
+
 	self, nodeCount = int(node), int(nodes)
 	running = starts(Cluster{self, nodeCount, options, disk, restarted != 0})
 	return settle(1)
@@ -95,7 +107,7 @@ func mfStart(node, nodes, restarted, length uint32) uint32 {
 
 //go:wasmexport mf_receive
 func mfReceive(from, length uint32) uint32 {
-	stir(uint64(length)<<8 | uint64(from))
+	reseedOrder(uint64(length)<<8 | uint64(from))
 	in := input{buffer[:length]}
 	running.Receive(int(from), Message{in.bytes(), in.bytes()})
 	return settle(1)
@@ -103,7 +115,7 @@ func mfReceive(from, length uint32) uint32 {
 
 //go:wasmexport mf_request
 func mfRequest(value uint64) uint32 {
-	stir(value)
+	reseedOrder(value)
 	running.Request(value)
 	return settle(1)
 }
@@ -118,13 +130,13 @@ func mfRead(number uint64) uint32 {
 
 //go:wasmexport mf_tick
 func mfTick() uint32 {
-	stir(1)
+	reseedOrder(1)
 	return settle(Tick)
 }
 
 //go:wasmexport mf_timeout
 func mfTimeout() uint32 {
-	stir(2)
+	reseedOrder(2)
 	if timer, ok := running.(Timer); ok {
 		timer.Timeout()
 		return settle(1)
@@ -132,13 +144,14 @@ func mfTimeout() uint32 {
 	return settle(time.Second)
 }
 
-// settle lets time pass. The host moves the clock only when all goroutines wait, so even the shortest sleep returns after
-// all of them have finished their work.
+// settle lets time pass. The host moves the clock only when all goroutines wait, so even the
+// shortest sleep returns after all of them have finished their work.
 func settle(sleep time.Duration) (accepts uint32) {
 	time.Sleep(sleep)
 	if observer, ok := running.(Observer); ok {
 		observer.Settled()
 	}
+
 	if running.AcceptsRequests() {
 		accepts |= acceptsRequests
 	}
@@ -158,7 +171,7 @@ func settle(sleep time.Duration) (accepts uint32) {
 type input struct{ left []byte }
 
 func (in *input) bytes() []byte {
-	length := uint32(in.left[0]) | uint32(in.left[1])<<8 | uint32(in.left[2])<<16 | uint32(in.left[3])<<24
+	length := binary.LittleEndian.Uint32(in.left)
 	piece := append([]byte(nil), in.left[4:4+length]...)
 	in.left = in.left[4+length:]
 	return piece

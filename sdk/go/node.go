@@ -1,7 +1,9 @@
-// Package modelfuzz connects a Go program to modelfuzz, which fuzzes distributed systems against their TLA+ spec.
+// Package modelfuzz connects a Go program to modelfuzz, which fuzzes distributed systems against
+// their TLA+ spec.
 //
-// The program is one node of a cluster. It may use goroutines, timers, select, the clock and random numbers as usual:
-// modelfuzz compiles it to WebAssembly and decides when messages arrive, when time passes and when the node crashes.
+// The program is one node of a cluster. It may use goroutines, timers, select, the clock and random
+// numbers as usual: modelfuzz compiles it to WebAssembly and decides when messages arrive, when
+// time passes and when the node crashes.
 //
 // A program calls [Register] in an init function:
 //
@@ -26,8 +28,9 @@ type Cluster struct {
 	Restarted bool
 }
 
-// Node is a running node. modelfuzz calls one method at a time. The method should return soon. Goroutines that it starts
-// or wakes run until all of them wait for a message, a request or a timer. Only then something else happens.
+// Node is a running node. modelfuzz calls one method at a time. The method should return soon.
+// Goroutines that it starts or wakes run until all of them wait for a message, a request or a
+// timer. Only then something else happens.
 type Node interface {
 	// Receive handles a message from another node.
 	Receive(from int, message Message)
@@ -47,13 +50,14 @@ type Reader interface {
 
 // Timer is a node that decides how much time passes when its timer fires. The default is a second.
 type Timer interface {
-	// Timeout lets time pass with time.Sleep until the timer has fired. If more time passes, calls to other nodes may time
-	// out before anything arrives.
+	// Timeout lets time pass with time.Sleep until the timer has fired. If more time passes, calls to
+	// other nodes may time out before anything arrives.
 	Timeout()
 }
 
-// Member is a node that needs the others before it is ready, for example to elect a leader. Executions start when all nodes
-// are ready. Until then, the nodes work without failures, and their events are not reported.
+// Member is a node that needs the others before it is ready, for example to elect a leader.
+// Executions start when all nodes are ready. Until then, the nodes work without failures, and their
+// events are not reported.
 type Member interface {
 	// Formed returns whether the node is ready.
 	Formed() bool
@@ -67,7 +71,8 @@ type Observer interface {
 
 // Message is a message between nodes.
 type Message struct {
-	// Body has the bytes that the program sends. They must not depend on addresses in the memory of the sender.
+	// Body has the bytes that the program sends. They must not depend on addresses in the memory of
+	// the sender.
 	Body []byte
 	// Content is the message as it appears in events, usually as the record that the spec uses.
 	Content Value
@@ -78,5 +83,6 @@ var Tick = 100 * time.Millisecond
 
 var starts func(Cluster) Node
 
-// Register sets the function that starts the node. Call it in an init function, because main does not run.
+// Register sets the function that starts the node. Call it in an init function, because main does
+// not run.
 func Register(start func(Cluster) Node) { starts = start }

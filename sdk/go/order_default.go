@@ -2,4 +2,4 @@
 
 package modelfuzz
 
-func stir(uint64) {}
+func reseedOrder(uint64) {}

@@ -9,6 +9,6 @@ import _ "unsafe" // for go:linkname
 //go:linkname order runtime.modelfuzzOrder
 var order uint64
 
-// stir changes the order of goroutines from now on. The order depends on all calls of this node so far, so each schedule
-// has another one.
-func stir(input uint64) { order = (order ^ input*0x9e3779b97f4a7c15) | 1 }
+// reseedOrder changes the order of goroutines from now on. The order depends on all calls of this
+// node so far, so each schedule has another one.
+func reseedOrder(input uint64) { order = (order ^ input*0x9e3779b97f4a7c15) | 1 }

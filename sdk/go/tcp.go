@@ -9,19 +9,20 @@ import (
 
 // TCP connects servers that use package net. A node with this field needs no other method Receive.
 //
-// A server listens on [Cluster.Address] with its own ID, and it connects to the addresses of the others. The data is sent in
-// messages, so the schedule decides when it arrives. If a message is lost, the connection breaks.
+// A server listens on [Cluster.Address] with its own ID, and it connects to the addresses of the
+// others. The data is sent in messages, so the schedule decides when it arrives. If a message is
+// lost, the connection breaks.
 //
-// There is one difference to other networks: a connection looks established before the other node answers. If that node
-// refuses the connection, the connection breaks.
+// There is one difference to other networks: a connection looks established before the other node
+// answers. If that node refuses the connection, the connection breaks.
 type TCP struct {
 	cluster     Cluster
 	connections map[connectionID]*connection
 	next        uint64
 }
 
-// connectionID identifies a connection. The first number of a node is random, so data from before a crash belongs to no
-// connection.
+// connectionID identifies a connection. The first number of a node is random, so data from before a
+// crash belongs to no connection.
 type connectionID struct {
 	opener int
 	number uint64
@@ -36,7 +37,8 @@ type connection struct {
 	port  uint16
 	// sent and received are numbers of bytes.
 	sent, received uint64
-	// arrived has data for the server. Nil is the end. There is one thread, so the connection needs no lock.
+	// arrived has data for the server. Nil is the end. There is one thread, so the connection needs no
+	// lock.
 	arrived [][]byte
 	wake    chan struct{}
 	// ended is the number of directions that have ended.
@@ -54,21 +56,24 @@ const (
 	restarts
 )
 
-// headerSize is the length of the header of a message: kind, opener, port, number of the connection, and the number of bytes
-// that were sent before.
+// headerSize is the length of the header of a message: kind, opener, port, number of the
+// connection, and the number of bytes that were sent before.
 const headerSize = 20
 
-// latest is the connection that sent the latest message of this node, if the message can be extended.
+// latest is the connection that sent the latest message of this node, if the message can be
+// extended.
 var latest *connection
 
 // Address returns the address of a port of a node.
 func (c Cluster) Address(node, port int) string { return fmt.Sprintf("10.0.0.%d:%d", node+1, port) }
 
-// Connect connects the servers that listen on these ports of all nodes. Call it before the server starts.
+// Connect connects the servers that listen on these ports of all nodes. Call it before the server
+// starts.
 func (c Cluster) Connect(ports ...int) *TCP {
 	var first [8]byte
 	rand.Read(first[:])
 	t := &TCP{c, map[connectionID]*connection{}, binary.LittleEndian.Uint64(first[:])}
+
 	for node := range c.Nodes {
 		if node == c.ID {
 			continue
@@ -76,6 +81,7 @@ func (c Cluster) Connect(ports ...int) *TCP {
 		if c.Restarted {
 			t.send(node, restarts, connectionID{})
 		}
+
 		for _, port := range ports {
 			listener, err := net.Listen("tcp", c.Address(node, port))
 			if err != nil {
@@ -94,6 +100,7 @@ func (t *TCP) accept(listener net.Listener, node, port int) {
 		if err != nil {
 			panic(err)
 		}
+
 		t.next++
 		c := t.add(conn, connectionID{t.cluster.ID, t.next}, node)
 		c.port = uint16(port)
@@ -103,7 +110,13 @@ func (t *TCP) accept(listener net.Listener, node, port int) {
 }
 
 func (t *TCP) add(conn net.Conn, id connectionID, peer int) *connection {
-	c := &connection{TCPConn: conn.(*net.TCPConn), links: t, id: id, peer: peer, wake: make(chan struct{}, 1)}
+	c := &connection{
+		TCPConn: conn.(*net.TCPConn),
+		links:   t,
+		id:      id,
+		peer:    peer,
+		wake:    make(chan struct{}, 1),
+	}
 	t.connections[id] = c
 	go c.write()
 	return c
@@ -120,6 +133,7 @@ func (c *connection) send(kind byte, data []byte) {
 	if observer, ok := running.(Observer); ok {
 		observer.Settled()
 	}
+
 	if kind != sends || latest != c || hostExtend(address(data), uint32(len(data))) == 0 {
 		header := append(make([]byte, 0, headerSize+len(data)), kind, byte(c.id.opener))
 		header = binary.LittleEndian.AppendUint16(header, c.port)
@@ -127,17 +141,21 @@ func (c *connection) send(kind byte, data []byte) {
 		header = binary.LittleEndian.AppendUint64(header, c.sent)
 		Send(c.peer, Message{append(header, data...), describe(kind, data)})
 	}
+
 	c.sent += uint64(len(data))
 	if kind == sends {
 		latest = c
 	}
 }
 
-// describe returns the text for a message in reports: the start of the data up to the first byte that is not text.
+// describe returns the text for a message in reports: the start of the data up to the first byte
+// that is not text.
 func describe(kind byte, data []byte) Value {
 	if kind != sends {
-		return Encode([]string{opens: "connect", closes: "end", breaks: "reset", restarts: "restart"}[kind])
+		names := []string{opens: "connect", closes: "end", breaks: "reset", restarts: "restart"}
+		return Encode(names[kind])
 	}
+
 	length := 0
 	for length < min(len(data), 80) && data[length] >= ' ' && data[length] <= '~' {
 		length++
@@ -153,6 +171,7 @@ func (c *connection) read() {
 		if c.links.connections[c.id] != c {
 			return
 		}
+
 		if length > 0 {
 			c.send(sends, buffer[:length])
 		}
@@ -175,6 +194,7 @@ func (c *connection) write() {
 				c.end()
 				return
 			}
+
 			if _, err := c.Write(data); err != nil && c.links.connections[c.id] == c {
 				// The server closed the connection before it got all data.
 				c.send(breaks, nil)
@@ -214,7 +234,8 @@ func (c *connection) pass(data []byte) {
 	}
 }
 
-// dial connects to the server of this node. In WebAssembly, a server on ":7000" listens only on 127.0.0.1.
+// dial connects to the server of this node. In WebAssembly, a server on ":7000" listens only on
+// 127.0.0.1.
 func (t *TCP) dial(port int) (net.Conn, error) {
 	if conn, err := net.Dial("tcp", t.cluster.Address(t.cluster.ID, port)); err == nil {
 		return conn, nil
@@ -228,6 +249,7 @@ func (t *TCP) Receive(from int, message Message) {
 	kind, port := header[0], int(binary.LittleEndian.Uint16(header[2:]))
 	id := connectionID{int(header[1]), binary.LittleEndian.Uint64(header[4:])}
 	c := t.connections[id]
+
 	switch {
 	case kind == restarts:
 		for _, c := range t.connections {
@@ -249,6 +271,7 @@ func (t *TCP) Receive(from int, message Message) {
 	case kind == breaks:
 		c.reset()
 	case binary.LittleEndian.Uint64(header[12:]) != c.received:
+		// An earlier message was lost.
 		c.send(breaks, nil)
 		c.reset()
 	case kind == closes:

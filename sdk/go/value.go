@@ -21,7 +21,8 @@ type Seq []any
 // Set is a set.
 type Set []any
 
-// Record is a record: the name of the first field, its value, the name of the second field, and so on.
+// Record is a record: the name of the first field, its value, the name of the second field, and so
+// on.
 type Record []any
 
 // The first byte of an encoded value.
@@ -37,8 +38,8 @@ const (
 	tagRecord
 )
 
-// Encode encodes a value: a bool, an integer, a string, an [ID], a [Constant], a [Seq], a [Set], a [Record] or a [Value]
-// that was encoded before. It panics if the value has another type.
+// Encode encodes a value: a bool, an integer, a string, an [ID], a [Constant], a [Seq], a [Set], a
+// [Record] or a [Value] that was encoded before. It panics if the value has another type.
 func Encode(value any) Value {
 	scratch = appendValue(scratch[:0], value)
 	return bytes.Clone(scratch)
@@ -75,7 +76,8 @@ func appendValue(out []byte, value any) []byte {
 	panic("modelfuzz: invalid value of type " + typeOf(value) + " in an event")
 }
 
-// typeOf returns the name of the type of a value. With package fmt, Go would move the values of all events to the heap.
+// typeOf returns the name of the type of a value. With package fmt, Go would move the values of all
+// events to the heap.
 func typeOf(value any) string {
 	if value == nil {
 		return "nil"
@@ -99,11 +101,13 @@ func appendFields(out []byte, fields []any) []byte {
 	if len(fields)%2 != 0 {
 		panic("modelfuzz: the last field has no value")
 	}
+
 	out = binary.AppendUvarint(out, uint64(len(fields)/2))
 	for i := 0; i < len(fields); i += 2 {
 		name, ok := fields[i].(string)
 		if !ok {
-			panic("modelfuzz: invalid name of a field: expected a string, not a value of type " + typeOf(fields[i]))
+			panic("modelfuzz: invalid name of a field: expected a string, not a value of type " +
+				typeOf(fields[i]))
 		}
 		out = appendValue(appendText(out, name), fields[i+1])
 	}

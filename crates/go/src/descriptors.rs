@@ -4,16 +4,19 @@ use std::collections::BTreeMap;
 
 use crate::files::{Change, File, Files, Item};
 
-/// The number of the first descriptor that a program opens. The numbers before it belong to the input, the outputs and the
-/// folder of the node.
+/// The number of the first descriptor that a program opens. The numbers before it belong to the
+/// input, the outputs and the folder of the node.
 const FIRST: u32 = ROOT + 1;
 
 /// The descriptor of the folder of the node.
-pub const ROOT: u32 = 3;
+pub(crate) const ROOT: u32 = 3;
+
+/// The maximum length of a file in bytes.
+const MAX_FILE_LENGTH: usize = 1 << 30;
 
 /// The errors of calls on files, with their numbers in WASI.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Failure {
+pub(crate) enum Errno {
     BadDescriptor = 8,
     Exists = 20,
     Invalid = 28,
@@ -34,7 +37,7 @@ struct Open {
 
 /// The ways to open a file. The names are those of POSIX.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Flags {
+pub(crate) struct Flags {
     pub read: bool,
     pub write: bool,
     pub create: bool,
@@ -47,7 +50,7 @@ pub struct Flags {
 
 /// The files that a program sees, and its open descriptors.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Descriptors {
+pub(crate) struct Descriptors {
     pub files: Files,
     open: BTreeMap<u32, Open>,
     /// The number of the newest file or folder.
@@ -56,11 +59,11 @@ pub struct Descriptors {
     changes: Vec<Change>,
 }
 
-type Result<T> = std::result::Result<T, Failure>;
+type Result<T> = std::result::Result<T, Errno>;
 
 impl Descriptors {
     /// Returns the descriptors of a program that starts: only the folder of the node is open.
-    pub fn new(mut files: Files) -> Descriptors {
+    pub(crate) fn new(mut files: Files) -> Descriptors {
         files.free_deleted();
         let newest = files.newest();
         Descriptors {
@@ -71,7 +74,7 @@ impl Descriptors {
     }
 
     /// Returns the changes of files since the last call.
-    pub fn take_changes(&mut self) -> Vec<Change> {
+    pub(crate) fn take_changes(&mut self) -> Vec<Change> {
         std::mem::take(&mut self.changes)
     }
 
@@ -81,7 +84,7 @@ impl Descriptors {
     }
 
     fn opened(&self, descriptor: u32) -> Result<&Open> {
-        self.open.get(&descriptor).ok_or(Failure::BadDescriptor)
+        self.open.get(&descriptor).ok_or(Errno::BadDescriptor)
     }
 
     /// Returns the path of a name that is relative to an open folder.
@@ -91,17 +94,18 @@ impl Descriptors {
         } else {
             &self.opened(folder)?.path
         };
+
         let mut path: Vec<&[u8]> = Vec::new();
-        for part in base
-            .split(|byte| *byte == b'/')
-            .chain(name.split(|byte| *byte == b'/'))
-        {
+        for part in [base, name].into_iter().flat_map(components) {
             match part {
                 b"" | b"." => {}
-                b".." => drop(path.pop()),
+                b".." => {
+                    path.pop();
+                }
                 _ => path.push(part),
             }
         }
+
         Ok(if path.is_empty() {
             b".".as_slice().into()
         } else {
@@ -110,51 +114,57 @@ impl Descriptors {
     }
 
     /// Returns the file or folder at a path.
-    fn at(&self, path: &[u8]) -> Result<Item> {
-        self.files.find(path).ok_or_else(|| {
-            let mut folders = path
-                .iter()
-                .enumerate()
-                .filter(|(_, byte)| **byte == b'/')
-                .filter_map(|(at, _)| path.get(..at));
-            let in_file =
-                folders.any(|folder| matches!(self.files.find(folder), Some(Item::File(_))));
-            if in_file {
-                Failure::NotFolder
-            } else {
-                Failure::Missing
+    fn item_at(&self, path: &[u8]) -> Result<Item> {
+        if let Some(item) = self.files.find(path) {
+            return Ok(item);
+        }
+
+        for (index, &byte) in path.iter().enumerate() {
+            if byte == b'/' && matches!(self.files.find(&path[..index]), Some(Item::File(_))) {
+                return Err(Errno::NotFolder);
             }
-        })
+        }
+        Err(Errno::Missing)
     }
 
     /// Checks that the folder of a new name exists.
     fn check_parent(&self, path: &[u8]) -> Result<()> {
-        let slash = path.iter().rposition(|byte| *byte == b'/');
-        match self.at(slash.and_then(|slash| path.get(..slash)).unwrap_or(b"."))? {
+        let parent = match path.iter().rposition(|&byte| byte == b'/') {
+            Some(slash) => &path[..slash],
+            None => b".",
+        };
+
+        match self.item_at(parent)? {
             Item::Folder(_) => Ok(()),
-            Item::File(_) => Err(Failure::NotFolder),
+            Item::File(_) => Err(Errno::NotFolder),
         }
     }
 
-    fn next(&mut self) -> u64 {
+    fn new_number(&mut self) -> u64 {
         self.newest += 1;
         self.newest
     }
 
     /// Opens a file or folder and returns its descriptor.
-    pub fn open(&mut self, folder: u32, name: &[u8], flags: Flags, time: u64) -> Result<u32> {
+    pub(crate) fn open(
+        &mut self,
+        folder: u32,
+        name: &[u8],
+        flags: Flags,
+        time: u64,
+    ) -> Result<u32> {
         let path = self.path(folder, name)?;
-        let item = match self.at(&path) {
-            Ok(_) if flags.create && flags.exclusive => return Err(Failure::Exists),
-            Ok(Item::File(_)) if flags.directory => return Err(Failure::NotFolder),
+        let item = match self.item_at(&path) {
+            Ok(_) if flags.create && flags.exclusive => return Err(Errno::Exists),
+            Ok(Item::File(_)) if flags.directory => return Err(Errno::NotFolder),
             Ok(Item::Folder(_)) if flags.create || flags.truncate || flags.write => {
-                return Err(Failure::IsFolder);
+                return Err(Errno::IsFolder);
             }
             Ok(item) => item,
-            Err(failure) if !flags.create => return Err(failure),
+            Err(errno) if !flags.create => return Err(errno),
             Err(_) => {
                 self.check_parent(&path)?;
-                let file = self.next();
+                let file = self.new_number();
                 self.change(Change::CreateFile {
                     path: path.clone(),
                     file,
@@ -163,16 +173,20 @@ impl Descriptors {
                 Item::File(file)
             }
         };
-        if let (Item::File(file), true) = (item, flags.truncate) {
+
+        if flags.truncate
+            && let Item::File(file) = item
+        {
             self.change(Change::Resize {
                 file,
                 length: 0,
                 time,
             });
         }
+
         let free = (FIRST..)
             .find(|descriptor| !self.open.contains_key(descriptor))
-            .ok_or(Failure::Invalid)?;
+            .ok_or(Errno::Invalid)?;
         self.open.insert(
             free,
             Open {
@@ -186,15 +200,13 @@ impl Descriptors {
     }
 
     /// Closes a descriptor.
-    pub fn close(&mut self, descriptor: u32) -> Result<()> {
-        self.open
-            .remove(&descriptor)
-            .map(drop)
-            .ok_or(Failure::BadDescriptor)
+    pub(crate) fn close(&mut self, descriptor: u32) -> Result<()> {
+        self.open.remove(&descriptor).ok_or(Errno::BadDescriptor)?;
+        Ok(())
     }
 
     /// Returns the file or folder of a descriptor, and its path.
-    pub fn item(&self, descriptor: u32) -> Result<(Item, &[u8])> {
+    pub(crate) fn item(&self, descriptor: u32) -> Result<(Item, &[u8])> {
         if descriptor == ROOT {
             return Ok((Item::Folder(0), b"."));
         }
@@ -202,39 +214,43 @@ impl Descriptors {
     }
 
     /// Returns the file or folder with a name.
-    pub fn find(&self, folder: u32, name: &[u8]) -> Result<Item> {
-        self.at(&self.path(folder, name)?)
+    pub(crate) fn find(&self, folder: u32, name: &[u8]) -> Result<Item> {
+        self.item_at(&self.path(folder, name)?)
     }
 
     fn file(&self, descriptor: u32) -> Result<(u64, &File)> {
         let Item::File(number) = self.opened(descriptor)?.item else {
-            return Err(Failure::IsFolder);
+            return Err(Errno::IsFolder);
         };
-        self.files
-            .file(number)
-            .map(|file| (number, file))
-            .ok_or(Failure::BadDescriptor)
+        let file = self.files.file(number).expect("open files are not freed");
+        Ok((number, file))
     }
 
     /// Reads from a position, or from that of the descriptor. Returns the number of bytes.
-    pub fn read(&mut self, descriptor: u32, at: Option<usize>, into: &mut [u8]) -> Result<usize> {
+    pub(crate) fn read(
+        &mut self,
+        descriptor: u32,
+        at: Option<usize>,
+        into: &mut [u8],
+    ) -> Result<usize> {
         let open = self.opened(descriptor)?;
         if !open.flags.read {
-            return Err(Failure::BadDescriptor);
+            return Err(Errno::BadDescriptor);
         }
+
         let from = at.unwrap_or(open.position);
         let (_, file) = self.file(descriptor)?;
+        // A position after the end of the file is valid.
         let bytes = file.data.get(from..).unwrap_or_default();
         let length = bytes.len().min(into.len());
-        into.iter_mut()
-            .zip(bytes)
-            .for_each(|(to, from)| *to = *from);
+        into[..length].copy_from_slice(&bytes[..length]);
+
         self.advance(descriptor, at, from + length);
         Ok(length)
     }
 
     /// Writes at a position, or at that of the descriptor.
-    pub fn write(
+    pub(crate) fn write(
         &mut self,
         descriptor: u32,
         at: Option<usize>,
@@ -246,8 +262,9 @@ impl Descriptors {
             position, flags, ..
         } = *self.opened(descriptor)?;
         if !flags.write {
-            return Err(Failure::BadDescriptor);
+            return Err(Errno::BadDescriptor);
         }
+
         let to = if flags.append {
             old.len()
         } else {
@@ -256,9 +273,10 @@ impl Descriptors {
         if data.is_empty() {
             return Ok(());
         }
-        if to.saturating_add(data.len()) > LONGEST {
-            return Err(Failure::Invalid);
+        if to.saturating_add(data.len()) > MAX_FILE_LENGTH {
+            return Err(Errno::Invalid);
         }
+
         self.change(Change::Write {
             file,
             at: to,
@@ -274,46 +292,46 @@ impl Descriptors {
 
     /// Moves the position of a descriptor, unless the call had a position of its own.
     fn advance(&mut self, descriptor: u32, at: Option<usize>, position: usize) {
-        if let (None, Some(open)) = (at, self.open.get_mut(&descriptor)) {
+        if at.is_none() {
+            let open = self.open.get_mut(&descriptor).expect("the file is open");
             open.position = position;
         }
     }
 
-    /// Sets the position of a descriptor relative to the start (0), the position (1) or the end (2) of its file.
-    pub fn seek(&mut self, descriptor: u32, offset: i64, whence: u32) -> Result<u64> {
+    /// Sets the position of a descriptor relative to the start (0), the position (1) or the end (2)
+    /// of its file.
+    pub(crate) fn seek(&mut self, descriptor: u32, offset: i64, whence: u32) -> Result<u64> {
         let open = self.opened(descriptor)?;
         let base = match (whence, open.item) {
             (0, _) => 0,
             (1, _) => open.position,
             (2, Item::File(_)) => self.file(descriptor)?.1.data.len(),
-            _ => return Err(Failure::Invalid),
+            _ => return Err(Errno::Invalid),
         };
-        let position = i64::try_from(base)
-            .ok()
-            .and_then(|base| base.checked_add(offset));
-        let position = position
-            .and_then(|position| usize::try_from(position).ok())
-            .ok_or(Failure::Invalid)?;
+
+        let position = (base as i64).checked_add(offset).ok_or(Errno::Invalid)?;
+        let position = usize::try_from(position).map_err(|_| Errno::Invalid)?;
         self.advance(descriptor, None, position);
         Ok(position as u64)
     }
 
     /// Sets the length of a file.
-    pub fn resize(&mut self, descriptor: u32, length: u64, time: u64) -> Result<()> {
-        let length = usize::try_from(length)
-            .ok()
-            .filter(|length| *length <= LONGEST)
-            .ok_or(Failure::Invalid)?;
+    pub(crate) fn resize(&mut self, descriptor: u32, length: u64, time: u64) -> Result<()> {
+        if length > MAX_FILE_LENGTH as u64 {
+            return Err(Errno::Invalid);
+        }
+        let length = length as usize;
         let (file, _) = self.file(descriptor)?;
         if !self.opened(descriptor)?.flags.write {
-            return Err(Failure::Invalid);
+            return Err(Errno::Invalid);
         }
+
         self.change(Change::Resize { file, length, time });
         Ok(())
     }
 
     /// Makes the data of a file durable.
-    pub fn sync(&mut self, descriptor: u32) -> Result<()> {
+    pub(crate) fn sync(&mut self, descriptor: u32) -> Result<()> {
         if let (Item::File(file), _) = self.item(descriptor)? {
             self.change(Change::Sync { file });
         }
@@ -321,65 +339,71 @@ impl Descriptors {
     }
 
     /// Creates a folder.
-    pub fn create_folder(&mut self, folder: u32, name: &[u8]) -> Result<()> {
+    pub(crate) fn create_folder(&mut self, folder: u32, name: &[u8]) -> Result<()> {
         let path = self.path(folder, name)?;
         if self.files.find(&path).is_some() {
-            return Err(Failure::Exists);
+            return Err(Errno::Exists);
         }
         self.check_parent(&path)?;
-        let folder = self.next();
+
+        let folder = self.new_number();
         self.change(Change::CreateFolder { path, folder });
         Ok(())
     }
 
     /// Deletes a file, or an empty folder.
-    pub fn delete(&mut self, folder: u32, name: &[u8], is_folder: bool) -> Result<()> {
+    pub(crate) fn delete(&mut self, folder: u32, name: &[u8], is_folder: bool) -> Result<()> {
         let path = self.path(folder, name)?;
-        match (self.at(&path)?, is_folder) {
-            (Item::File(_), true) => return Err(Failure::NotFolder),
-            (Item::Folder(_), false) => return Err(Failure::IsFolder),
-            (Item::Folder(_), true) if *path == *b"." => return Err(Failure::Invalid),
+        match (self.item_at(&path)?, is_folder) {
+            (Item::File(_), true) => return Err(Errno::NotFolder),
+            (Item::Folder(_), false) => return Err(Errno::IsFolder),
+            (Item::Folder(_), true) if *path == *b"." => return Err(Errno::Invalid),
             (Item::Folder(_), true) if self.files.list(&path).next().is_some() => {
-                return Err(Failure::NotEmpty);
+                return Err(Errno::NotEmpty);
             }
             _ => {}
         }
+
         self.change(Change::Delete { path });
         Ok(())
     }
 
     /// Gives a file or folder another name.
-    pub fn rename(
+    pub(crate) fn rename(
         &mut self,
         folder: u32,
         name: &[u8],
         to_folder: u32,
         to_name: &[u8],
     ) -> Result<()> {
-        let (from, to) = (self.path(folder, name)?, self.path(to_folder, to_name)?);
+        let from = self.path(folder, name)?;
+        let to = self.path(to_folder, to_name)?;
         self.check_parent(&from)?;
         self.check_parent(&to)?;
-        let item = self.at(&from)?;
+        let item = self.item_at(&from)?;
+
         let inside = to
             .strip_prefix(&*from)
             .is_some_and(|rest| rest.first().is_none_or(|byte| *byte == b'/'));
         match (item, self.files.find(&to)) {
             _ if from == to => return Ok(()),
-            _ if inside || *from == *b"." => return Err(Failure::Invalid),
-            (Item::File(_), Some(Item::Folder(_))) => return Err(Failure::IsFolder),
-            (Item::Folder(_), Some(Item::File(_))) => return Err(Failure::NotFolder),
+            _ if inside || *from == *b"." => return Err(Errno::Invalid),
+            (Item::File(_), Some(Item::Folder(_))) => return Err(Errno::IsFolder),
+            (Item::Folder(_), Some(Item::File(_))) => return Err(Errno::NotFolder),
             (_, Some(Item::Folder(_))) if self.files.list(&to).next().is_some() => {
-                return Err(Failure::NotEmpty);
+                return Err(Errno::NotEmpty);
             }
             _ => {}
         }
+
         self.change(Change::Rename { from, to });
         Ok(())
     }
 }
 
-/// The maximum length of a file in bytes.
-const LONGEST: usize = 1 << 30;
+fn components(path: &[u8]) -> impl Iterator<Item = &[u8]> {
+    path.split(|&byte| byte == b'/')
+}
 
 #[cfg(test)]
 mod tests {
@@ -402,6 +426,7 @@ mod tests {
         let file = files.open(ROOT, b"log", CREATE, 0).unwrap();
         files.write(file, None, b"one two", 5).unwrap();
         files.write(file, Some(4), b"2", 6).unwrap();
+
         assert_eq!(files.seek(file, -3, 2), Ok(4));
         let mut read = [0; 8];
         assert_eq!(
@@ -409,11 +434,10 @@ mod tests {
             (Ok(3), &b"2wo"[..])
         );
         assert_eq!(files.read(file, None, &mut read), Ok(0));
+
         assert_eq!(files.close(file), Ok(()));
-        assert_eq!(
-            files.read(file, None, &mut read),
-            Err(Failure::BadDescriptor)
-        );
+        assert_eq!(files.read(file, None, &mut read), Err(Errno::BadDescriptor));
+
         let appending = files
             .open(
                 ROOT,
@@ -440,16 +464,14 @@ mod tests {
         let mut files = Descriptors::default();
         assert_eq!(
             files.open(ROOT, b"log", Flags::default(), 0),
-            Err(Failure::Missing)
+            Err(Errno::Missing)
         );
-        assert_eq!(files.open(ROOT, b"a/log", CREATE, 0), Err(Failure::Missing));
-        assert_eq!(
-            files.open(9, b"log", CREATE, 0),
-            Err(Failure::BadDescriptor)
-        );
+        assert_eq!(files.open(ROOT, b"a/log", CREATE, 0), Err(Errno::Missing));
+        assert_eq!(files.open(9, b"log", CREATE, 0), Err(Errno::BadDescriptor));
+
         files.create_folder(ROOT, b"a").unwrap();
         let file = files.open(ROOT, b"a/log", CREATE, 0).unwrap();
-        assert_eq!(files.open(ROOT, b"a", CREATE, 0), Err(Failure::IsFolder));
+        assert_eq!(files.open(ROOT, b"a", CREATE, 0), Err(Errno::IsFolder));
         assert_eq!(
             files.open(
                 ROOT,
@@ -460,23 +482,21 @@ mod tests {
                 },
                 0
             ),
-            Err(Failure::Exists)
+            Err(Errno::Exists)
         );
         assert_eq!(
             files.open(ROOT, b"a/log/b", CREATE, 0),
-            Err(Failure::NotFolder)
+            Err(Errno::NotFolder)
         );
-        assert_eq!(files.delete(ROOT, b"a", true), Err(Failure::NotEmpty));
-        assert_eq!(files.delete(ROOT, b"a", false), Err(Failure::IsFolder));
-        assert_eq!(
-            files.rename(ROOT, b"a", ROOT, b"a/b"),
-            Err(Failure::Invalid)
-        );
+
+        assert_eq!(files.delete(ROOT, b"a", true), Err(Errno::NotEmpty));
+        assert_eq!(files.delete(ROOT, b"a", false), Err(Errno::IsFolder));
+        assert_eq!(files.rename(ROOT, b"a", ROOT, b"a/b"), Err(Errno::Invalid));
         assert_eq!(
             files.rename(ROOT, b"a", ROOT, b"a/log"),
-            Err(Failure::Invalid)
+            Err(Errno::Invalid)
         );
-        assert_eq!(files.resize(file, 1 << 40, 0), Err(Failure::Invalid));
-        assert_eq!(files.seek(file, -1, 0), Err(Failure::Invalid));
+        assert_eq!(files.resize(file, 1 << 40, 0), Err(Errno::Invalid));
+        assert_eq!(files.seek(file, -1, 0), Err(Errno::Invalid));
     }
 }

@@ -1,413 +1,372 @@
 //! The functions of WASI for files.
+//!
+//! Parameters whose names end with `_to` are addresses for results in the memory of the program.
 
-use wasmtime::{Caller, Error, Linker, Result};
+use std::num::TryFromIntError;
 
-use crate::descriptors::{Failure, Flags, ROOT};
+use wasmtime::{Error, Linker, Result};
+
+use crate::descriptors::{Errno, Flags, ROOT};
 use crate::files::Item;
-use crate::world::{OUTPUTS, WASI, World, parts, put, slice, word};
+use crate::world::{Caller, OUTPUTS, WASI, World, parts, put, put_length, slice, word};
 
-/// The reason for which a call does not succeed.
-enum Problem {
+// Constants of WASI.
+const FILETYPE_DIRECTORY: u8 = 3;
+const FILETYPE_REGULAR_FILE: u8 = 4;
+const RIGHTS_READ: u64 = 1 << 1;
+const RIGHTS_WRITE: u64 = 1 << 6;
+const OFLAGS_CREAT: u32 = 1;
+const OFLAGS_DIRECTORY: u32 = 1 << 1;
+const OFLAGS_EXCL: u32 = 1 << 2;
+const OFLAGS_TRUNC: u32 = 1 << 3;
+const FDFLAGS_APPEND: u32 = 1;
+const FDFLAGS_DSYNC: u32 = 1 << 1;
+const FDFLAGS_SYNC: u32 = 1 << 4;
+
+/// The reason why a call does not succeed.
+enum CallError {
     /// The program gets an error number.
-    Failure(Failure),
+    Errno(Errno),
     /// The program ends, because it passed an invalid address.
-    End(Error),
+    Trap(Error),
 }
 
-impl From<Failure> for Problem {
-    fn from(failure: Failure) -> Problem {
-        Problem::Failure(failure)
+impl From<Errno> for CallError {
+    fn from(errno: Errno) -> CallError {
+        CallError::Errno(errno)
     }
 }
 
-impl From<Error> for Problem {
-    fn from(error: Error) -> Problem {
-        Problem::End(error)
+impl From<Error> for CallError {
+    fn from(error: Error) -> CallError {
+        CallError::Trap(error)
     }
 }
 
-impl From<std::num::TryFromIntError> for Problem {
-    fn from(_: std::num::TryFromIntError) -> Problem {
-        Problem::Failure(Failure::Invalid)
+impl From<TryFromIntError> for CallError {
+    fn from(_: TryFromIntError) -> CallError {
+        CallError::Errno(Errno::Invalid)
     }
 }
 
-type Answer = std::result::Result<(), Problem>;
-
-/// Carries out a call and returns its error number, or 0.
-fn call(
-    mut caller: Caller<'_, World>,
-    act: impl FnOnce(&mut [u8], &mut World) -> Answer,
-) -> Result<i32> {
-    let (memory, world) = parts(&mut caller)?;
-    let answer = act(memory, world);
-    world.record_changes();
-    match answer {
-        Ok(()) => Ok(0),
-        Err(Problem::Failure(failure)) => Ok(failure as i32),
-        Err(Problem::End(error)) => Err(error),
-    }
-}
-
-/// Defines the functions.
-pub fn define(linker: &mut Linker<World>) -> Result<()> {
-    define_folders(linker)?;
-    define_paths(linker)?;
-    define_states(linker)?;
-    define_reads(linker)?;
-    define_changes(linker)
-}
-
-/// Returns the type of a file or folder in WASI, and its number.
-fn type_of(item: Item) -> (u8, u64) {
-    match item {
-        Item::Folder(number) => (3, number),
-        Item::File(number) => (4, number),
-    }
-}
-
-/// Defines the functions that find the folder of the node, and list folders.
-fn define_folders(linker: &mut Linker<World>) -> Result<()> {
-    linker.func_wrap(
-        WASI,
-        "fd_prestat_get",
-        |caller: Caller<'_, World>, descriptor: u32, at: u32| {
-            call(caller, |memory, _| match descriptor {
-                ROOT => Ok(put(memory, at, &[0, 0, 0, 0, 1, 0, 0, 0])?),
-                _ => Err(Failure::BadDescriptor.into()),
-            })
-        },
-    )?;
-    linker.func_wrap(
-        WASI,
-        "fd_prestat_dir_name",
-        |caller: Caller<'_, World>, _: u32, at: u32, _: u32| {
-            call(caller, |memory, _| Ok(put(memory, at, b"/")?))
-        },
-    )?;
-    linker.func_wrap(
-        WASI,
-        "fd_readdir",
-        |caller: Caller<'_, World>,
-         descriptor: u32,
-         at: u32,
-         room: u32,
-         after: u64,
-         written: u32| {
-            call(caller, |memory, world| {
-                let mut list = list(world, descriptor, after)?;
-                list.truncate(room as usize);
-                put(memory, at, &list)?;
-                Ok(put(
-                    memory,
-                    written,
-                    &u32::try_from(list.len())?.to_le_bytes(),
-                )?)
-            })
-        },
-    )?;
-    Ok(())
-}
-
-/// Lists the items of a folder whose number is greater than `after`, as WASI lays them out. The numbers do not change when
-/// other files are deleted.
-fn list(world: &World, folder: u32, after: u64) -> std::result::Result<Vec<u8>, Problem> {
-    let (Item::Folder(_), path) = world.disk.item(folder)? else {
-        return Err(Failure::NotFolder.into());
-    };
-    let items = world
-        .disk
-        .files
-        .list(path)
-        .map(|(name, item)| (type_of(item), name));
-    let mut items: Vec<_> = items.filter(|((_, number), _)| *number > after).collect();
-    items.sort_by_key(|((_, number), _)| *number);
-    let mut list = Vec::new();
-    for ((kind, number), name) in items {
-        list.extend(number.to_le_bytes());
-        list.extend(number.to_le_bytes());
-        list.extend(u32::try_from(name.len())?.to_le_bytes());
-        list.extend([kind, 0, 0, 0]);
-        list.extend(name);
-    }
-    Ok(list)
-}
-
-/// Defines the functions that open, create, rename and delete files and folders.
-fn define_paths(linker: &mut Linker<World>) -> Result<()> {
-    linker.func_wrap(
-        WASI,
-        "path_open",
-        |caller: Caller<'_, World>,
-         folder: u32,
-         _: u32,
-         name: u32,
-         length: u32,
-         opens: u32,
-         rights: u64,
-         _: u64,
-         works: u32,
-         at: u32| {
-            call(caller, |memory, world| {
-                let flags = Flags {
-                    read: rights & 2 != 0,
-                    write: rights & 0x40 != 0,
-                    create: opens & 1 != 0,
-                    directory: opens & 2 != 0,
-                    exclusive: opens & 4 != 0,
-                    truncate: opens & 8 != 0,
-                    append: works & 1 != 0,
-                    sync: works & 0x12 != 0,
-                };
-                let descriptor =
-                    world
-                        .disk
-                        .open(folder, slice(memory, name, length)?, flags, world.now)?;
-                Ok(put(memory, at, &descriptor.to_le_bytes())?)
-            })
-        },
-    )?;
-    linker.func_wrap(
-        WASI,
-        "path_create_directory",
-        |caller: Caller<'_, World>, folder: u32, name: u32, length: u32| {
-            call(caller, |memory, world| {
-                Ok(world
-                    .disk
-                    .create_folder(folder, slice(memory, name, length)?)?)
-            })
-        },
-    )?;
-    for (function, is_folder) in [("path_unlink_file", false), ("path_remove_directory", true)] {
-        linker.func_wrap(
-            WASI,
-            function,
-            move |caller: Caller<'_, World>, folder: u32, name: u32, length: u32| {
-                call(caller, |memory, world| {
-                    Ok(world
-                        .disk
-                        .delete(folder, slice(memory, name, length)?, is_folder)?)
-                })
-            },
-        )?;
-    }
-    linker.func_wrap(
-        WASI,
-        "path_rename",
-        |caller: Caller<'_, World>,
-         folder: u32,
-         name: u32,
-         length: u32,
-         to_folder: u32,
-         to: u32,
-         to_length: u32| {
-            call(caller, |memory, world| {
-                let to = slice(memory, to, to_length)?.to_vec();
-                Ok(world
-                    .disk
-                    .rename(folder, slice(memory, name, length)?, to_folder, &to)?)
-            })
-        },
-    )?;
-    Ok(())
-}
-
-/// Defines the functions that return the state of files.
-fn define_states(linker: &mut Linker<World>) -> Result<()> {
-    linker.func_wrap(
-        WASI,
-        "fd_fdstat_get",
-        |caller: Caller<'_, World>, descriptor: u32, at: u32| {
-            call(caller, |memory, world| {
-                let (kind, _) = type_of(world.disk.item(descriptor)?.0);
-                // The last 16 bytes are the rights of the program: all.
-                put(memory, at, &[kind, 0, 0, 0, 0, 0, 0, 0])?;
-                Ok(put(memory, at + 8, &[0xff; 16])?)
-            })
-        },
-    )?;
-    linker.func_wrap(
-        WASI,
-        "fd_filestat_get",
-        |caller: Caller<'_, World>, descriptor: u32, at: u32| {
-            call(caller, |memory, world| {
-                Ok(put(
-                    memory,
-                    at,
-                    &state(world, world.disk.item(descriptor)?.0),
-                )?)
-            })
-        },
-    )?;
-    linker.func_wrap(
-        WASI,
-        "path_filestat_get",
-        |caller: Caller<'_, World>, folder: u32, _: u32, name: u32, length: u32, at: u32| {
-            call(caller, |memory, world| {
-                let item = world.disk.find(folder, slice(memory, name, length)?)?;
-                Ok(put(memory, at, &state(world, item))?)
-            })
-        },
-    )?;
+pub(crate) fn define(linker: &mut Linker<World>) -> Result<()> {
+    linker.func_wrap(WASI, "fd_prestat_get", fd_prestat_get)?;
+    linker.func_wrap(WASI, "fd_prestat_dir_name", fd_prestat_dir_name)?;
+    linker.func_wrap(WASI, "fd_readdir", fd_readdir)?;
+    linker.func_wrap(WASI, "path_open", path_open)?;
+    linker.func_wrap(WASI, "path_create_directory", path_create_directory)?;
+    linker.func_wrap(WASI, "path_unlink_file", path_unlink_file)?;
+    linker.func_wrap(WASI, "path_remove_directory", path_remove_directory)?;
+    linker.func_wrap(WASI, "path_rename", path_rename)?;
+    linker.func_wrap(WASI, "fd_fdstat_get", fd_fdstat_get)?;
+    linker.func_wrap(WASI, "fd_filestat_get", fd_filestat_get)?;
+    linker.func_wrap(WASI, "path_filestat_get", path_filestat_get)?;
+    linker.func_wrap(WASI, "fd_read", fd_read)?;
+    linker.func_wrap(WASI, "fd_pread", fd_pread)?;
+    linker.func_wrap(WASI, "fd_write", fd_write)?;
+    linker.func_wrap(WASI, "fd_pwrite", fd_pwrite)?;
+    linker.func_wrap(WASI, "fd_seek", fd_seek)?;
+    linker.func_wrap(WASI, "fd_filestat_set_size", fd_filestat_set_size)?;
+    linker.func_wrap(WASI, "fd_sync", fd_sync)?;
+    linker.func_wrap(WASI, "fd_close", fd_close)?;
     linker.func_wrap(WASI, "fd_fdstat_set_flags", |_: u32, _: u32| 0)?;
     Ok(())
 }
 
-/// Returns the state of a file or folder, as WASI lays it out.
-fn state(world: &World, item: Item) -> Vec<u8> {
-    let (kind, number) = type_of(item);
-    let file = world.disk.files.file(number);
-    let (length, changed) = file.map_or((0, 0), |file| (file.data.len() as u64, file.changed));
-    let changed = World::date(changed);
-    [1, number, kind.into(), 1, length, changed, changed, changed]
-        .into_iter()
-        .flat_map(u64::to_le_bytes)
-        .collect()
+/// Carries out a call and returns its error number, or 0.
+fn call(
+    mut caller: Caller<'_>,
+    act: impl FnOnce(&mut [u8], &mut World) -> Result<(), CallError>,
+) -> Result<i32> {
+    let (memory, world) = parts(&mut caller)?;
+    let result = act(memory, world);
+    world.record_changes();
+
+    match result {
+        Ok(()) => Ok(0),
+        Err(CallError::Errno(errno)) => Ok(errno as i32),
+        Err(CallError::Trap(error)) => Err(error),
+    }
 }
 
-/// The parts of the memory that a call reads or writes: the address of their list, and their number.
-#[derive(Clone, Copy)]
-struct Pieces(u32, u32);
+/// Describes the only folder that is open at the start. Its name has the length 1.
+fn fd_prestat_get(caller: Caller<'_>, fd: u32, stat_to: u32) -> Result<i32> {
+    call(caller, |memory, _| match fd {
+        ROOT => Ok(put(memory, stat_to, &[0, 0, 0, 0, 1, 0, 0, 0])?),
+        _ => Err(Errno::BadDescriptor.into()),
+    })
+}
 
-impl Pieces {
-    /// Calls `act` for each part.
-    fn each(self, memory: &mut [u8], mut act: impl FnMut(&mut [u8]) -> Answer) -> Answer {
-        for piece in 0..self.1 {
-            let (at, length) = (
-                word(memory, self.0 + 8 * piece)?,
-                word(memory, self.0 + 8 * piece + 4)?,
-            );
-            act(slice(memory, at, length)?)?;
+fn fd_prestat_dir_name(caller: Caller<'_>, _fd: u32, name_to: u32, _size: u32) -> Result<i32> {
+    call(caller, |memory, _| Ok(put(memory, name_to, b"/")?))
+}
+
+/// Lists the items of a folder whose number is greater than `after`.
+fn fd_readdir(
+    caller: Caller<'_>,
+    fd: u32,
+    list_to: u32,
+    capacity: u32,
+    after: u64,
+    length_to: u32,
+) -> Result<i32> {
+    call(caller, |memory, world| {
+        let (Item::Folder(_), path) = world.disk.item(fd)? else {
+            return Err(Errno::NotFolder.into());
+        };
+
+        // Unlike positions, the numbers of items do not change when other files are deleted.
+        let mut items: Vec<_> = world.disk.files.list(path).collect();
+        items.retain(|(_, item)| item.number() > after);
+        items.sort_by_key(|(_, item)| item.number());
+
+        let mut list = Vec::new();
+        for (name, item) in items {
+            // The number is both the place to continue and the inode.
+            list.extend(item.number().to_le_bytes());
+            list.extend(item.number().to_le_bytes());
+            list.extend(u32::try_from(name.len())?.to_le_bytes());
+            list.extend([file_type(item), 0, 0, 0]);
+            list.extend(name);
         }
-        Ok(())
-    }
+        list.truncate(capacity as usize);
 
-    /// Reads a file into the parts, from a position or from that of the descriptor. Writes the number of bytes to `done`.
-    fn read(
-        self,
-        caller: Caller<'_, World>,
-        descriptor: u32,
-        at: Option<u64>,
-        done: u32,
-    ) -> Result<i32> {
-        call(caller, |memory, world| {
-            let (start, mut total) = (at.map(usize::try_from).transpose()?, 0);
-            self.each(memory, |piece| {
-                total += world
-                    .disk
-                    .read(descriptor, start.map(|start| start + total), piece)?;
-                Ok(())
-            })?;
-            Ok(put(memory, done, &u32::try_from(total)?.to_le_bytes())?)
-        })
-    }
+        put(memory, list_to, &list)?;
+        Ok(put_length(memory, length_to, list.len())?)
+    })
+}
 
-    /// Writes the parts to a file or an output.
-    fn write(
-        self,
-        caller: Caller<'_, World>,
-        descriptor: u32,
-        at: Option<u64>,
-        done: u32,
-    ) -> Result<i32> {
-        call(caller, |memory, world| {
-            let mut data = Vec::new();
-            self.each(memory, |piece| {
-                data.extend_from_slice(piece);
-                Ok(())
-            })?;
-            if OUTPUTS.contains(&descriptor) {
-                world.print(&data);
-            } else {
-                world.disk.write(
-                    descriptor,
-                    at.map(usize::try_from).transpose()?,
-                    &data,
-                    world.now,
-                )?;
-            }
-            Ok(put(
-                memory,
-                done,
-                &u32::try_from(data.len())?.to_le_bytes(),
-            )?)
-        })
+#[expect(clippy::too_many_arguments, reason = "WASI defines the parameters")]
+fn path_open(
+    caller: Caller<'_>,
+    folder: u32,
+    _lookup_flags: u32,
+    name: u32,
+    length: u32,
+    open_flags: u32,
+    rights: u64,
+    _inherited_rights: u64,
+    fd_flags: u32,
+    fd_to: u32,
+) -> Result<i32> {
+    let flags = Flags {
+        read: rights & RIGHTS_READ != 0,
+        write: rights & RIGHTS_WRITE != 0,
+        create: open_flags & OFLAGS_CREAT != 0,
+        directory: open_flags & OFLAGS_DIRECTORY != 0,
+        exclusive: open_flags & OFLAGS_EXCL != 0,
+        truncate: open_flags & OFLAGS_TRUNC != 0,
+        append: fd_flags & FDFLAGS_APPEND != 0,
+        sync: fd_flags & (FDFLAGS_DSYNC | FDFLAGS_SYNC) != 0,
+    };
+
+    call(caller, |memory, world| {
+        let name = slice(memory, name, length)?;
+        let fd = world.disk.open(folder, name, flags, world.now)?;
+        Ok(put(memory, fd_to, &fd.to_le_bytes())?)
+    })
+}
+
+fn path_create_directory(caller: Caller<'_>, folder: u32, name: u32, length: u32) -> Result<i32> {
+    call(caller, |memory, world| {
+        let name = slice(memory, name, length)?;
+        Ok(world.disk.create_folder(folder, name)?)
+    })
+}
+
+fn path_unlink_file(caller: Caller<'_>, folder: u32, name: u32, length: u32) -> Result<i32> {
+    call(caller, |memory, world| {
+        let name = slice(memory, name, length)?;
+        Ok(world.disk.delete(folder, name, false)?)
+    })
+}
+
+fn path_remove_directory(caller: Caller<'_>, folder: u32, name: u32, length: u32) -> Result<i32> {
+    call(caller, |memory, world| {
+        let name = slice(memory, name, length)?;
+        Ok(world.disk.delete(folder, name, true)?)
+    })
+}
+
+fn path_rename(
+    caller: Caller<'_>,
+    folder: u32,
+    name: u32,
+    length: u32,
+    new_folder: u32,
+    new_name: u32,
+    new_length: u32,
+) -> Result<i32> {
+    call(caller, |memory, world| {
+        let new_name = slice(memory, new_name, new_length)?.to_vec();
+        let name = slice(memory, name, length)?;
+        Ok(world.disk.rename(folder, name, new_folder, &new_name)?)
+    })
+}
+
+fn fd_fdstat_get(caller: Caller<'_>, fd: u32, stat_to: u32) -> Result<i32> {
+    call(caller, |memory, world| {
+        let (item, _) = world.disk.item(fd)?;
+        put(memory, stat_to, &[file_type(item), 0, 0, 0, 0, 0, 0, 0])?;
+
+        let all_rights = [0xff; 16];
+        Ok(put(memory, stat_to + 8, &all_rights)?)
+    })
+}
+
+fn fd_filestat_get(caller: Caller<'_>, fd: u32, stat_to: u32) -> Result<i32> {
+    call(caller, |memory, world| {
+        let (item, _) = world.disk.item(fd)?;
+        Ok(put(memory, stat_to, &file_stat(world, item))?)
+    })
+}
+
+fn path_filestat_get(
+    caller: Caller<'_>,
+    folder: u32,
+    _lookup_flags: u32,
+    name: u32,
+    length: u32,
+    stat_to: u32,
+) -> Result<i32> {
+    call(caller, |memory, world| {
+        let item = world.disk.find(folder, slice(memory, name, length)?)?;
+        Ok(put(memory, stat_to, &file_stat(world, item))?)
+    })
+}
+
+fn fd_read(caller: Caller<'_>, fd: u32, list: u32, count: u32, length_to: u32) -> Result<i32> {
+    read(caller, fd, Buffers { list, count }, None, length_to)
+}
+
+fn fd_pread(
+    caller: Caller<'_>,
+    fd: u32,
+    list: u32,
+    count: u32,
+    offset: u64,
+    length_to: u32,
+) -> Result<i32> {
+    read(caller, fd, Buffers { list, count }, Some(offset), length_to)
+}
+
+fn fd_write(caller: Caller<'_>, fd: u32, list: u32, count: u32, length_to: u32) -> Result<i32> {
+    write(caller, fd, Buffers { list, count }, None, length_to)
+}
+
+fn fd_pwrite(
+    caller: Caller<'_>,
+    fd: u32,
+    list: u32,
+    count: u32,
+    offset: u64,
+    length_to: u32,
+) -> Result<i32> {
+    write(caller, fd, Buffers { list, count }, Some(offset), length_to)
+}
+
+fn fd_seek(caller: Caller<'_>, fd: u32, offset: i64, whence: u32, position_to: u32) -> Result<i32> {
+    call(caller, |memory, world| {
+        let position = world.disk.seek(fd, offset, whence)?;
+        Ok(put(memory, position_to, &position.to_le_bytes())?)
+    })
+}
+
+fn fd_filestat_set_size(caller: Caller<'_>, fd: u32, length: u64) -> Result<i32> {
+    call(caller, |_, world| {
+        Ok(world.disk.resize(fd, length, world.now)?)
+    })
+}
+
+fn fd_sync(caller: Caller<'_>, fd: u32) -> Result<i32> {
+    call(caller, |_, world| Ok(world.disk.sync(fd)?))
+}
+
+fn fd_close(caller: Caller<'_>, fd: u32) -> Result<i32> {
+    call(caller, |_, world| Ok(world.disk.close(fd)?))
+}
+
+fn file_type(item: Item) -> u8 {
+    match item {
+        Item::Folder(_) => FILETYPE_DIRECTORY,
+        Item::File(_) => FILETYPE_REGULAR_FILE,
     }
 }
 
-/// Defines the functions that read files.
-fn define_reads(linker: &mut Linker<World>) -> Result<()> {
-    linker.func_wrap(
-        WASI,
-        "fd_read",
-        |caller: Caller<'_, World>, descriptor: u32, pieces: u32, count: u32, done: u32| {
-            Pieces(pieces, count).read(caller, descriptor, None, done)
-        },
-    )?;
-    linker.func_wrap(
-        WASI,
-        "fd_pread",
-        |caller: Caller<'_, World>,
-         descriptor: u32,
-         pieces: u32,
-         count: u32,
-         at: u64,
-         done: u32| { Pieces(pieces, count).read(caller, descriptor, Some(at), done) },
-    )?;
-    linker.func_wrap(
-        WASI,
-        "fd_seek",
-        |caller: Caller<'_, World>, descriptor: u32, offset: i64, whence: u32, at: u32| {
-            call(caller, |memory, world| {
-                let position = world.disk.seek(descriptor, offset, whence)?;
-                Ok(put(memory, at, &position.to_le_bytes())?)
-            })
-        },
-    )?;
-    Ok(())
+/// Returns the structure `filestat` of WASI.
+fn file_stat(world: &World, item: Item) -> Vec<u8> {
+    let (size, changed) = match world.disk.files.file(item.number()) {
+        Some(file) => (file.data.len() as u64, file.changed),
+        // A folder has no contents.
+        None => (0, 0),
+    };
+    let time = World::date(changed);
+    let kind = u64::from(file_type(item));
+
+    // The fields are device, inode, type, links, size and three times.
+    let fields = [1, item.number(), kind, 1, size, time, time, time];
+    fields.into_iter().flat_map(u64::to_le_bytes).collect()
 }
 
-/// Defines the functions that change and close files.
-fn define_changes(linker: &mut Linker<World>) -> Result<()> {
-    linker.func_wrap(
-        WASI,
-        "fd_write",
-        |caller: Caller<'_, World>, descriptor: u32, pieces: u32, count: u32, done: u32| {
-            Pieces(pieces, count).write(caller, descriptor, None, done)
-        },
-    )?;
-    linker.func_wrap(
-        WASI,
-        "fd_pwrite",
-        |caller: Caller<'_, World>,
-         descriptor: u32,
-         pieces: u32,
-         count: u32,
-         at: u64,
-         done: u32| { Pieces(pieces, count).write(caller, descriptor, Some(at), done) },
-    )?;
-    linker.func_wrap(
-        WASI,
-        "fd_filestat_set_size",
-        |caller: Caller<'_, World>, descriptor: u32, length: u64| {
-            call(caller, |_, world| {
-                Ok(world.disk.resize(descriptor, length, world.now)?)
-            })
-        },
-    )?;
-    linker.func_wrap(
-        WASI,
-        "fd_sync",
-        |caller: Caller<'_, World>, descriptor: u32| {
-            call(caller, |_, world| Ok(world.disk.sync(descriptor)?))
-        },
-    )?;
-    linker.func_wrap(
-        WASI,
-        "fd_close",
-        |caller: Caller<'_, World>, descriptor: u32| {
-            call(caller, |_, world| Ok(world.disk.close(descriptor)?))
-        },
-    )?;
-    Ok(())
+/// The parts of the memory that a call reads or writes.
+#[derive(Clone, Copy)]
+struct Buffers {
+    /// The address of a list with the address and the length of each buffer.
+    list: u32,
+    count: u32,
+}
+
+impl Buffers {
+    fn get(self, memory: &mut [u8], index: u32) -> Result<&mut [u8]> {
+        let entry = self.list + 8 * index;
+        let address = word(memory, entry)?;
+        let length = word(memory, entry + 4)?;
+        slice(memory, address, length)
+    }
+}
+
+/// Reads a file from an offset, or from the position of the descriptor.
+fn read(
+    caller: Caller<'_>,
+    fd: u32,
+    buffers: Buffers,
+    offset: Option<u64>,
+    length_to: u32,
+) -> Result<i32> {
+    call(caller, |memory, world| {
+        let start = offset.map(usize::try_from).transpose()?;
+
+        let mut total = 0;
+        for index in 0..buffers.count {
+            let offset = start.map(|start| start + total);
+            total += world.disk.read(fd, offset, buffers.get(memory, index)?)?;
+        }
+
+        Ok(put_length(memory, length_to, total)?)
+    })
+}
+
+/// Writes to a file or to the output of the program.
+fn write(
+    caller: Caller<'_>,
+    fd: u32,
+    buffers: Buffers,
+    offset: Option<u64>,
+    length_to: u32,
+) -> Result<i32> {
+    call(caller, |memory, world| {
+        let mut data = Vec::new();
+        for index in 0..buffers.count {
+            data.extend_from_slice(buffers.get(memory, index)?);
+        }
+
+        if OUTPUTS.contains(&fd) {
+            world.print(&data);
+        } else {
+            let offset = offset.map(usize::try_from).transpose()?;
+            world.disk.write(fd, offset, &data, world.now)?;
+        }
+
+        Ok(put_length(memory, length_to, data.len())?)
+    })
 }

@@ -1,14 +1,16 @@
-//! The files of a node. If the machine of the node loses power, only data that the program synced survives.
+//! The files of a node. If the machine of the node loses power, only data that the program synced
+//! survives.
 //!
-//! New, renamed and deleted names survive at once. So does the deletion of all data of a file, as on ext4: a file that a
-//! program rewrites in place can be empty after a loss of power.
+//! New, renamed and deleted names survive at once. So does the deletion of all data of a file, as
+//! on ext4: a file that a program rewrites in place can be empty after a loss of power.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-/// The folders and files of a node, by path. Paths are relative to the folder of the node, which has the path `.`.
+/// The folders and files of a node, by path. Paths are relative to the folder of the node, which
+/// has the path `.`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Files {
+pub(crate) struct Files {
     /// The number of the file or folder at each path.
     names: BTreeMap<Box<[u8]>, u64>,
     /// The contents of files, by number. Folders have none.
@@ -17,7 +19,7 @@ pub struct Files {
 
 /// The contents of a file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct File {
+pub(crate) struct File {
     pub data: Vec<u8>,
     /// The time of the last change in nanoseconds.
     pub changed: u64,
@@ -36,7 +38,7 @@ struct Replaced {
 
 /// A change of the files.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Change {
+pub(crate) enum Change {
     /// A new file gets a name.
     CreateFile {
         path: Box<[u8]>,
@@ -64,16 +66,25 @@ pub enum Change {
     LosePower,
 }
 
-/// A path of the files.
+/// A file or folder with its number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Item {
+pub(crate) enum Item {
     File(u64),
     Folder(u64),
 }
 
+impl Item {
+    pub(crate) fn number(self) -> u64 {
+        match self {
+            Item::File(number) | Item::Folder(number) => number,
+        }
+    }
+}
+
 impl Files {
-    /// Returns the files of a new node: a folder for temporary files, and the address of `localhost`.
-    pub fn of_new_node() -> Files {
+    /// Returns the files of a new node: a folder for temporary files, and the address of
+    /// `localhost`.
+    pub(crate) fn of_new_node() -> Files {
         let (tmp, etc, hosts) = (1, 2, 3);
         let mut files = Files::default();
         for change in [
@@ -104,7 +115,7 @@ impl Files {
     }
 
     /// Returns the file or folder at a path.
-    pub fn find(&self, path: &[u8]) -> Option<Item> {
+    pub(crate) fn find(&self, path: &[u8]) -> Option<Item> {
         if path == b"." {
             return Some(Item::Folder(0));
         }
@@ -120,12 +131,12 @@ impl Files {
     }
 
     /// Returns the contents of a file.
-    pub fn file(&self, number: u64) -> Option<&File> {
+    pub(crate) fn file(&self, number: u64) -> Option<&File> {
         self.contents.get(&number).map(AsRef::as_ref)
     }
 
     /// Returns the greatest number of a file or folder, or 0.
-    pub fn newest(&self) -> u64 {
+    pub(crate) fn newest(&self) -> u64 {
         self.names
             .values()
             .chain(self.contents.keys())
@@ -135,12 +146,14 @@ impl Files {
     }
 
     /// Lists the names in a folder.
-    pub fn list<'a>(&'a self, folder: &[u8]) -> impl Iterator<Item = (&'a [u8], Item)> {
+    pub(crate) fn list<'a>(&'a self, folder: &[u8]) -> impl Iterator<Item = (&'a [u8], Item)> {
         let start = if folder == b"." {
             Vec::new()
         } else {
             [folder, b"/"].concat()
         };
+
+        // The paths are sorted, so all paths below the folder follow each other.
         let inside = self.names.range(start.clone().into_boxed_slice()..);
         let inside = inside.map_while(move |(path, number)| {
             path.strip_prefix(&*start).map(|name| (name, *number))
@@ -151,7 +164,7 @@ impl Files {
     }
 
     /// Applies a change. A change of a file that does not exist has no effect.
-    pub fn apply(&mut self, change: &Change) {
+    pub(crate) fn apply(&mut self, change: &Change) {
         match change {
             Change::CreateFile { path, file, time } => {
                 self.names.insert(path.clone(), *file);
@@ -178,37 +191,31 @@ impl Files {
             } => self.replace(*file, *time, *at, data),
             Change::Resize { file, length, time } => self.resize(*file, *time, *length),
             Change::Sync { file } => {
-                // Most files do not change between two syncs, and their contents are shared.
-                if let Some(file) = self
-                    .contents
-                    .get_mut(file)
-                    .filter(|file| !file.replaced.is_empty())
-                {
-                    Rc::make_mut(file).replaced.clear();
+                if let Some(file) = self.contents.get_mut(file) {
+                    File::sync(file);
                 }
             }
             Change::LosePower => {
-                let changed = self
-                    .contents
-                    .values_mut()
-                    .filter(|file| !file.replaced.is_empty());
-                changed.for_each(|file| Rc::make_mut(file).lose_power());
+                for file in self.contents.values_mut() {
+                    if !file.replaced.is_empty() {
+                        Rc::make_mut(file).lose_power();
+                    }
+                }
                 self.free_deleted();
             }
         }
     }
 
     /// Makes all data durable.
-    pub fn sync_all(&mut self) {
-        let changed = self
-            .contents
-            .values_mut()
-            .filter(|file| !file.replaced.is_empty());
-        changed.for_each(|file| Rc::make_mut(file).replaced.clear());
+    pub(crate) fn sync_all(&mut self) {
+        for file in self.contents.values_mut() {
+            File::sync(file);
+        }
     }
 
-    /// Frees the contents of deleted files. Programs can use deleted files as long as they are open.
-    pub fn free_deleted(&mut self) {
+    /// Frees the contents of deleted files. Programs can use deleted files as long as they are
+    /// open.
+    pub(crate) fn free_deleted(&mut self) {
         let named: BTreeSet<u64> = self.names.values().copied().collect();
         self.contents.retain(|number, _| named.contains(number));
     }
@@ -221,10 +228,11 @@ impl Files {
             .filter(|path| path.as_ref() == from || path.starts_with(&inside))
             .cloned()
             .collect();
+
         for path in moved {
-            if let (Some(number), Some(rest)) = (self.names.remove(&path), path.get(from.len()..)) {
-                self.names.insert([to, rest].concat().into(), number);
-            }
+            let number = self.names.remove(&path).expect("the path was just found");
+            let new_path = [to, &path[from.len()..]].concat();
+            self.names.insert(new_path.into(), number);
         }
     }
 
@@ -232,23 +240,20 @@ impl Files {
         let Some(file) = self.contents.get_mut(&file).map(Rc::make_mut) else {
             return;
         };
-        let (length, end) = (file.data.len(), at.saturating_add(data.len()));
-        let replaced = file
-            .data
-            .get(at.min(length)..end.min(length))
-            .unwrap_or_default()
-            .to_vec();
+
+        let length = file.data.len();
+        let end = at + data.len();
+        let replaced = file.data[at.min(length)..end.min(length)].to_vec();
         file.replaced.push(Replaced {
             length,
             at: at.min(length),
             data: replaced,
         });
+
         if end > length {
             file.data.resize(end, 0);
         }
-        if let Some(bytes) = file.data.get_mut(at..end) {
-            bytes.copy_from_slice(data);
-        }
+        file.data[at..end].copy_from_slice(data);
         file.changed = time;
     }
 
@@ -256,17 +261,21 @@ impl Files {
         let Some(file) = self.contents.get_mut(&file).map(Rc::make_mut) else {
             return;
         };
+
+        // The deletion of all data is durable at once.
         if length == 0 {
             file.replaced.clear();
             file.data.clear();
         }
+
         let old = file.data.len();
-        let replaced = file.data.get(length..).unwrap_or_default().to_vec();
+        let replaced = file.data[length.min(old)..].to_vec();
         file.replaced.push(Replaced {
             length: old,
             at: length.min(old),
             data: replaced,
         });
+
         if old == 0 {
             // Large new files need memory only for the parts that the program writes.
             file.data = vec![0; length];
@@ -278,12 +287,18 @@ impl Files {
 }
 
 impl File {
+    fn sync(file: &mut Rc<File>) {
+        // Most files do not change between two syncs, and their contents should stay shared.
+        if !file.replaced.is_empty() {
+            Rc::make_mut(file).replaced.clear();
+        }
+    }
+
+    /// Undoes all changes since the last sync.
     fn lose_power(&mut self) {
         for Replaced { length, at, data } in self.replaced.drain(..).rev() {
             self.data.resize(length, 0);
-            if let Some(bytes) = self.data.get_mut(at..at + data.len()) {
-                bytes.copy_from_slice(&data);
-            }
+            self.data[at..at + data.len()].copy_from_slice(&data);
         }
     }
 }
@@ -311,7 +326,9 @@ mod tests {
 
     fn files(changes: &[Change]) -> Files {
         let mut files = Files::default();
-        changes.iter().for_each(|change| files.apply(change));
+        for change in changes {
+            files.apply(change);
+        }
         files
     }
 
@@ -341,6 +358,7 @@ mod tests {
         ];
         let mut files = files(&changes);
         assert_eq!(text(&files), "fx\0\0\0\0\0\0\0\0\0\0end");
+
         files.apply(&Change::LosePower);
         assert_eq!(text(&files), "first");
         files.apply(&Change::LosePower);

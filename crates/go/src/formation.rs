@@ -1,4 +1,5 @@
-//! Forms a cluster before the first execution: its nodes work without failures until all of them are ready.
+//! Forms a cluster before the first execution: its nodes work without failures until all of them
+//! are ready.
 
 use std::collections::VecDeque;
 
@@ -10,35 +11,27 @@ use crate::node::{FORMS, MEMBER, Write};
 use crate::world::Record;
 
 /// The maximum number of ticks until the nodes are ready.
-const LONGEST: usize = 1000;
+const MAX_TICKS: usize = 1000;
 
-/// Lets the nodes work until none of them waits for the others, and saves their state. Returns whether the nodes are servers,
-/// which have the method `Formed`.
+/// Lets the nodes work until none of them waits for the others, and saves their state. Returns
+/// whether the nodes are servers, which have the method `Formed`.
 ///
 /// # Errors
 ///
 /// Returns a message for the user if a program ends or never gets ready.
-pub fn form(nodes: &mut [Started]) -> Result<bool, String> {
-    let any = |nodes: &[Started], bit: u32| nodes.iter().any(|node| node.accepts & bit != 0);
-    let are_servers = any(nodes, MEMBER);
+pub(crate) fn form(nodes: &mut [Started]) -> Result<bool, String> {
+    let are_servers = nodes.iter().any(|node| node.accepts & MEMBER != 0);
     if are_servers {
-        let mut sent = Sent::default();
-        (0..nodes.len()).for_each(|node| collect(nodes, node, &mut sent.messages));
-        for tick in 0.. {
-            deliver(nodes, &mut sent)?;
-            if !any(nodes, FORMS) {
-                break;
-            }
-            if tick == LONGEST {
-                return Err(not_ready(nodes, &sent.output));
-            }
-            for node in 0..nodes.len() {
-                call(nodes, node, Call::Tick, &mut sent)?;
-            }
-        }
+        let mut formation = Formation {
+            nodes,
+            messages: VecDeque::new(),
+            output: String::new(),
+        };
+        formation.run()?;
     }
+
     for Started { machine, disk, .. } in nodes {
-        // The cluster was formed long ago.
+        // Executions start long after the formation, so its data has reached the disk.
         machine.files().sync_all();
         disk.files.sync_all();
         machine.save()?;
@@ -46,83 +39,111 @@ pub fn form(nodes: &mut [Started]) -> Result<bool, String> {
     Ok(are_servers)
 }
 
-/// A message to a node: the receiver, the sender, the body and the content.
-type Message = (usize, u8, Vec<u8>, Vec<u8>);
+struct Message {
+    from: u8,
+    to: usize,
+    body: Vec<u8>,
+    content: Vec<u8>,
+}
 
-/// Everything that the nodes sent.
-#[derive(Default)]
-struct Sent {
+struct Formation<'a> {
+    nodes: &'a mut [Started],
     /// The messages that have not arrived.
     messages: VecDeque<Message>,
     /// The latest output of a node.
     output: String,
 }
 
-fn not_ready(nodes: &[Started], output: &str) -> String {
-    let waiting = nodes
-        .iter()
-        .zip(1..)
-        .filter(|(node, _)| node.accepts & FORMS != 0);
-    let waiting: Vec<String> = waiting.map(|(_, number)| format!("n{number}")).collect();
-    let waiting = waiting.join(", ");
-    let output = if output.is_empty() {
-        String::new()
-    } else {
-        format!("\nlatest output of a node:\n{output}")
-    };
-    format!(
-        "the cluster is not ready after {LONGEST} ticks: `Formed` returns false on {waiting}{output}"
-    )
-}
-
-fn deliver(nodes: &mut [Started], sent: &mut Sent) -> Result<(), String> {
-    while let Some((to, from, body, content)) = sent.messages.pop_front() {
-        call(
-            nodes,
-            to,
-            Call::Receive {
-                from,
-                pieces: [&body, &content],
-            },
-            sent,
-        )?;
-    }
-    Ok(())
-}
-
-fn call(nodes: &mut [Started], node: usize, call: Call<'_>, sent: &mut Sent) -> Result<(), String> {
-    if let Some(Started {
-        machine,
-        records,
-        accepts,
-        ..
-    }) = nodes.get_mut(node)
-    {
-        *accepts = machine.call(call)?;
-        *records = machine.take();
-        let output = machine.output();
-        if !output.is_empty() {
-            sent.output = output;
+impl Formation<'_> {
+    fn run(&mut self) -> Result<(), String> {
+        for index in 0..self.nodes.len() {
+            self.apply_records(index);
         }
-        collect(nodes, node, &mut sent.messages);
-    }
-    Ok(())
-}
+        self.deliver_all()?;
 
-/// Carries out what a node did in its last call.
-fn collect(nodes: &mut [Started], node: usize, messages: &mut VecDeque<Message>) {
-    let (Some(Started { records, disk, .. }), Ok(from)) = (nodes.get_mut(node), u8::try_from(node))
-    else {
-        return;
-    };
-    for record in records.drain(..) {
-        match record {
-            Record::Event(_) => {}
-            Record::Send { to, body, content } => {
-                messages.push_back((to.index(), from, body, content))
+        let mut ticks = 0;
+        while self.nodes.iter().any(|node| node.accepts & FORMS != 0) {
+            if ticks == MAX_TICKS {
+                return Err(self.describe_timeout());
             }
-            Record::Write(record) => disk.apply(&Write::Record(record.into())),
-            Record::Change(change) => disk.apply(&Write::Change(change)),
+            ticks += 1;
+
+            for index in 0..self.nodes.len() {
+                self.call(index, Call::Tick)?;
+            }
+            self.deliver_all()?;
         }
+        Ok(())
+    }
+
+    fn deliver_all(&mut self) -> Result<(), String> {
+        while let Some(message) = self.messages.pop_front() {
+            if message.to >= self.nodes.len() {
+                return Err(format!(
+                    "the program sends to the unknown node {}",
+                    message.to
+                ));
+            }
+
+            let call = Call::Receive {
+                from: message.from,
+                pieces: [&message.body, &message.content],
+            };
+            self.call(message.to, call)?;
+        }
+        Ok(())
+    }
+
+    fn call(&mut self, index: usize, call: Call<'_>) -> Result<(), String> {
+        let node = &mut self.nodes[index];
+        node.accepts = node.machine.call(call)?;
+        node.records = node.machine.take_records();
+
+        let output = node.machine.output();
+        if !output.is_empty() {
+            self.output = output;
+        }
+
+        self.apply_records(index);
+        Ok(())
+    }
+
+    /// Sends the messages and applies the writes of the last call of a node.
+    fn apply_records(&mut self, index: usize) {
+        let from = u8::try_from(index).expect("the number of nodes is a u8");
+        let node = &mut self.nodes[index];
+
+        for record in node.records.drain(..) {
+            match record {
+                Record::Event(_) => {}
+                Record::Send { to, body, content } => self.messages.push_back(Message {
+                    from,
+                    to: to.index(),
+                    body,
+                    content,
+                }),
+                Record::Write(record) => node.disk.apply(&Write::Record(record.into())),
+                Record::Change(change) => node.disk.apply(&Write::Change(change)),
+            }
+        }
+    }
+
+    fn describe_timeout(&self) -> String {
+        let mut waiting = Vec::new();
+        for (index, node) in self.nodes.iter().enumerate() {
+            if node.accepts & FORMS != 0 {
+                waiting.push(format!("n{}", index + 1));
+            }
+        }
+
+        let mut message = format!(
+            "the cluster is not ready after {MAX_TICKS} ticks: `Formed` returns false on {}",
+            waiting.join(", ")
+        );
+        if !self.output.is_empty() {
+            message.push_str("\nlatest output of a node:\n");
+            message.push_str(&self.output);
+        }
+        message
     }
 }

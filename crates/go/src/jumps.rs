@@ -1,7 +1,8 @@
 //! Replaces indirect jumps in a WebAssembly module by direct ones, which are much faster.
 //!
-//! WebAssembly has no `goto`. So Go puts a function into a loop that begins with a table of basic blocks. To jump, the function
-//! stores the number of the next block in its local 0 and continues the loop:
+//! WebAssembly has no `goto`. So Go puts a function into a loop that begins with a table of basic
+//! blocks. To jump, the function stores the number of the next block in its local 0 and continues
+//! the loop:
 //!
 //! ```text
 //! loop
@@ -21,16 +22,19 @@ use wasmparser::{BinaryReader, FunctionBody, Operator, Result};
 
 use crate::module::{read, write};
 
-/// Returns the section with the code of all functions, with direct jumps. Returns `None` if the section is invalid.
-pub fn direct(section: &[u8]) -> Option<Vec<u8>> {
+/// Returns the section with the code of all functions, with direct jumps. Returns `None` if the
+/// section is invalid.
+pub(crate) fn direct(section: &[u8]) -> Option<Vec<u8>> {
     let (functions, mut left) = read(section)?;
     let mut out = Vec::with_capacity(section.len());
     write(&mut out, functions);
+
     for _ in 0..functions {
         let (length, rest) = read(left)?;
         let (body, rest) = rest.split_at_checked(length)?;
         left = rest;
-        let body = function(body).ok()?;
+
+        let body = rewrite_function(body).ok()?;
         write(&mut out, body.len());
         out.extend(body);
     }
@@ -45,6 +49,23 @@ struct Table {
     labels: Vec<Label>,
 }
 
+impl Table {
+    /// Returns the depth for a direct jump to `block`, if the jump with `depth` leads to the table
+    /// and the block comes later. `open` are the labels around the jump.
+    fn direct_depth(&self, open: &[Label], block: usize, depth: usize) -> Option<usize> {
+        if open.len() != self.around? + 1 + depth {
+            return None;
+        }
+
+        // The label of an earlier block has already ended.
+        let label = self.labels.get(block).or(self.labels.last())?;
+        if open.get(label.around) != Some(label) {
+            return None;
+        }
+        Some(open.len() - 1 - label.around)
+    }
+}
+
 /// The label of a `block`, `loop` or `if`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Label {
@@ -54,18 +75,23 @@ struct Label {
     begin: usize,
 }
 
-fn function(body: &[u8]) -> Result<Vec<u8>> {
+fn rewrite_function(body: &[u8]) -> Result<Vec<u8>> {
     const EQUALS_ZERO: u8 = 0x45;
     const BRANCH_IF: u8 = 0x0d;
     const GET_LOCAL: u8 = 0x20;
+
     let mut operators = FunctionBody::new(BinaryReader::new(body, 0)).get_operators_reader()?;
-    let (mut out, mut copied) = (Vec::with_capacity(body.len()), 0);
+    let mut out = Vec::with_capacity(body.len());
+    // The bytes of `body` before this offset are already in `out`.
+    let mut copied = 0;
     let mut open = vec![Label {
         around: 0,
         begin: 0,
     }];
-    let (mut innermost_loop, mut table) = (None, None::<Table>);
+    let mut innermost_loop = None;
+    let mut table: Option<Table> = None;
     let mut last = [Operator::Nop, Operator::Nop];
+
     while !operators.eof() {
         let (operator, at) = operators.read_with_offset()?;
         match (&last, &operator) {
@@ -78,7 +104,9 @@ fn function(body: &[u8]) -> Result<Vec<u8>> {
                     begin: at,
                 });
             }
-            (_, Operator::End) => drop(open.pop()),
+            (_, Operator::End) => {
+                open.pop();
+            }
             ([_, Operator::LocalGet { local_index: 0 }], Operator::BrTable { targets })
                 if table.is_none() =>
             {
@@ -90,14 +118,14 @@ fn function(body: &[u8]) -> Result<Vec<u8>> {
                     .iter()
                     .filter_map(|depth| open.iter().rev().nth(*depth as usize).copied())
                     .collect();
-                // Most calls begin with block 0.
-                if let Some(depth) = depths.first() {
-                    out.extend(body.get(copied..at).unwrap_or_default());
-                    copied = at;
-                    out.extend([EQUALS_ZERO, BRANCH_IF]);
-                    write(&mut out, *depth as usize);
-                    out.extend([GET_LOCAL, 0]);
-                }
+
+                // Most calls begin with block 0, so a test for it comes before the table.
+                out.extend(&body[copied..at]);
+                copied = at;
+                out.extend([EQUALS_ZERO, BRANCH_IF]);
+                write(&mut out, depths[0] as usize);
+                out.extend([GET_LOCAL, 0]);
+
                 table = Some(Table {
                     around: innermost_loop,
                     labels,
@@ -111,23 +139,22 @@ fn function(body: &[u8]) -> Result<Vec<u8>> {
                 Operator::Br { relative_depth },
             ) => {
                 if let Some(table) = &table
-                    && table
-                        .around
-                        .is_some_and(|around| open.len() == around + 1 + *relative_depth as usize)
-                    && let Some(label) = table.labels.get(*value as usize).or(table.labels.last())
-                    && open.get(label.around) == Some(label)
+                    && let Some(depth) =
+                        table.direct_depth(&open, *value as usize, *relative_depth as usize)
                 {
-                    out.extend(body.get(copied..=at).unwrap_or_default());
-                    write(&mut out, open.len() - 1 - label.around);
+                    out.extend(&body[copied..=at]);
+                    write(&mut out, depth);
                     copied = operators.original_position();
                 }
             }
             _ => {}
         }
+
         let [_, second] = last;
         last = [second, operator];
     }
-    out.extend(body.get(copied..).unwrap_or_default());
+
+    out.extend(&body[copied..]);
     Ok(out)
 }
 
@@ -150,6 +177,7 @@ mod tests {
             ]
             .concat()
         };
+
         let function = [&head[..], table, &code(2, 1)].concat();
         let section = [&[1, function.len() as u8][..], &function].concat();
         let expected = [&head[..], b"\x45\x0d\0\x20\0", table, &code(1, 1)].concat();

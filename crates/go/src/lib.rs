@@ -1,12 +1,28 @@
 //! Runs unmodified Go programs as nodes of the simulated cluster.
 //!
-//! Go compiles the program to WebAssembly with `GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared`. There, Go has one
-//! thread, and it asks its host for the time, for random numbers and for sleep. So a node with goroutines, timers and
-//! `select` is deterministic, and its state can be saved and restored.
+//! Go compiles the program to WebAssembly with `GOOS=wasip1 GOARCH=wasm go build
+//! -buildmode=c-shared`. There, Go has one thread, and it asks its host for the time, for random
+//! numbers and for sleep. So a node with goroutines, timers and `select` is deterministic, and its
+//! state can be saved and restored.
 //!
-//! The program uses the Go package `modelfuzz` in `sdk/go`. [`Program`] is the compiled program, and [`cluster`]
-//! creates a cluster of its nodes.
+//! The program uses the Go package `modelfuzz` in `sdk/go`. [`Program`] is the compiled program,
+//! and [`cluster`] creates a cluster of its nodes.
+//!
+//! ```no_run
+//! use std::path::Path;
+//!
+//! let wasm = std::fs::read("node.wasm")?;
+//! // SAFETY: only this program writes compiled programs to the folder.
+//! let program = unsafe { modelfuzz_go::Program::load(&wasm, Path::new("target")) }?;
+//! let mut cluster = modelfuzz_go::cluster(&program, 3, &[])?;
+//!
+//! let mut events = Vec::new();
+//! cluster.reset(&mut events);
+//! cluster.apply("write n1".parse()?, &mut events);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
+mod cache;
 mod descriptors;
 mod file_calls;
 mod files;

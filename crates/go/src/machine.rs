@@ -1,7 +1,8 @@
 //! A machine that runs a program. Its state can be saved and restored between two calls.
 //!
-//! Go runs on one thread, and between two calls all goroutines wait. Then the state consists of the memory, the registers
-//! of Go's machine, which are global variables of WebAssembly, the clock and the random numbers.
+//! Go runs on one thread, and between two calls all goroutines wait. Then the state consists of the
+//! memory, the registers of Go's machine, which are global variables of WebAssembly, the clock and
+//! the random numbers.
 
 use std::sync::Arc;
 
@@ -29,7 +30,7 @@ struct Calls {
 
 /// A call of a node.
 #[derive(Clone, Copy, Debug)]
-pub enum Call<'a> {
+pub(crate) enum Call<'a> {
     /// The node starts. `pieces` are its options and the records on its disk.
     Start {
         node: u8,
@@ -50,7 +51,7 @@ pub enum Call<'a> {
 }
 
 /// A machine with a program.
-pub struct Machine {
+pub(crate) struct Machine {
     store: Store<World>,
     region: Arc<Region>,
     calls: Calls,
@@ -71,8 +72,9 @@ impl Machine {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if the program does not use the Go package `modelfuzz` or if it fails.
-    pub fn new(program: &Program, seed: u64) -> Result<Machine, String> {
+    /// Returns a message for the user if the program does not use the Go package `modelfuzz` or if
+    /// it fails.
+    pub(crate) fn new(program: &Program, seed: u64) -> Result<Machine, String> {
         let describe = |error: wasmtime::Error| format!("{}", error.root_cause());
         let disk = Descriptors::new(Files::of_new_node());
         let mut store = Store::new(
@@ -84,22 +86,28 @@ impl Machine {
                 ..World::default()
             },
         );
+
         let instance = program.prepared.instantiate(&mut store).map_err(describe)?;
         let region = program.memories.take().ok_or("the program has no memory")?;
         store.data_mut().memory = instance.get_memory(&mut store, "memory");
+
         let initialize: TypedFunc<(), ()> = instance
             .get_typed_func(&mut store, "_initialize")
             .map_err(|_| "the program cannot be called: build it with `-buildmode=c-shared`")?;
         initialize.call(&mut store, ()).map_err(describe)?;
+
         let calls = Calls::find(&instance, &mut store).map_err(|error| {
             format!(
                 "the program does not use the Go package `modelfuzz` of this version: {}",
                 error.root_cause()
             )
         })?;
-        let registers = (0..program.globals)
-            .filter_map(|global| instance.get_global(&mut store, &format!("global{global}")));
-        let registers = registers.collect();
+
+        let mut registers = Vec::new();
+        for index in 0..program.globals {
+            registers.extend(instance.get_global(&mut store, &format!("global{index}")));
+        }
+
         Ok(Machine {
             store,
             region,
@@ -109,12 +117,12 @@ impl Machine {
         })
     }
 
-    /// Calls the node and returns what it accepts. [`Machine::take`] returns what it did.
+    /// Calls the node and returns what it accepts. [`Machine::take_records`] returns what it did.
     ///
     /// # Errors
     ///
     /// Returns the cause and the output of the program if it ended, for example because of a panic.
-    pub fn call(&mut self, call: Call<'_>) -> Result<u32, String> {
+    pub(crate) fn call(&mut self, call: Call<'_>) -> Result<u32, String> {
         self.store.data_mut().begin();
         self.try_call(call)
             .map_err(|error| self.store.data().explain(&error))
@@ -147,13 +155,15 @@ impl Machine {
         }
     }
 
-    /// Writes pieces to the buffer of the program, with their lengths before them. Returns the total length.
+    /// Writes pieces to the buffer of the program, with their lengths before them. Returns the
+    /// total length.
     fn put(&mut self, pieces: &[&[u8]]) -> wasmtime::Result<u32> {
         let mut bytes = Vec::with_capacity(pieces.iter().map(|piece| piece.len() + 4).sum());
         for piece in pieces {
             bytes.extend(u32::try_from(piece.len())?.to_le_bytes());
             bytes.extend_from_slice(piece);
         }
+
         let length = u32::try_from(bytes.len())?;
         let at = self.calls.buffer.call(&mut self.store, length)?;
         let memory = self
@@ -166,29 +176,31 @@ impl Machine {
     }
 
     /// Returns what the node did in the last call.
-    pub fn take(&mut self) -> Vec<Record> {
+    pub(crate) fn take_records(&mut self) -> Vec<Record> {
         std::mem::take(&mut self.store.data_mut().records)
     }
 
     /// Returns what the program printed in the last call.
-    pub fn output(&self) -> String {
+    pub(crate) fn output(&self) -> String {
         self.store.data().output()
     }
 
     /// Returns the clock of the machine in nanoseconds.
-    pub fn now(&self) -> u64 {
+    pub(crate) fn now(&self) -> u64 {
         self.store.data().now
     }
 
-    /// Sets the clock of the machine forward, the seed for its random numbers, and the files that it finds.
-    pub fn set(&mut self, now: u64, seed: u64, files: Files) {
+    /// Sets the clock of the machine forward, the seed for its random numbers, and the files that
+    /// it finds.
+    pub(crate) fn prepare_restart(&mut self, now: u64, seed: u64, files: Files) {
         let world = self.store.data_mut();
-        (world.now, world.random) = (world.now.max(now), seed);
+        world.now = world.now.max(now);
+        world.random = seed;
         world.disk = Descriptors::new(files);
     }
 
     /// Returns the files of the machine.
-    pub fn files(&mut self) -> &mut Files {
+    pub(crate) fn files(&mut self) -> &mut Files {
         &mut self.store.data_mut().disk.files
     }
 
@@ -197,51 +209,48 @@ impl Machine {
     /// # Errors
     ///
     /// Returns a message if the system has no memory for it.
-    pub fn save(&mut self) -> Result<(), String> {
+    pub(crate) fn save(&mut self) -> Result<(), String> {
         let registers = self
             .registers
             .iter()
             .map(|global| global.get(&mut self.store))
             .collect();
-        let World {
-            now,
-            random,
-            ref disk,
-            ..
-        } = *self.store.data();
+
+        let world = self.store.data();
         self.saved = Some(Saved {
             image: self.region.image()?,
             registers,
-            disk: disk.clone(),
-            now,
-            random,
+            disk: world.disk.clone(),
+            now: world.now,
+            random: world.random,
         });
         Ok(())
     }
 
-    /// Returns to the saved state, if there is one.
+    /// Returns to the saved state.
     ///
     /// # Errors
     ///
     /// Returns a message if the system refuses.
-    pub fn restore(&mut self) -> Result<(), String> {
-        let Some(saved) = &self.saved else {
-            return Ok(());
-        };
+    pub(crate) fn restore(&mut self) -> Result<(), String> {
+        let saved = self.saved.as_ref().expect("the machine was saved");
+
         self.region.restore(&saved.image)?;
         for (global, value) in self.registers.iter().zip(&saved.registers) {
             global
                 .set(&mut self.store, *value)
                 .map_err(|error| format!("cannot restore a register of Go: {error}"))?;
         }
+
         let world = self.store.data_mut();
-        (world.now, world.random) = (saved.now, saved.random);
+        world.now = saved.now;
+        world.random = saved.random;
         world.disk.clone_from(&saved.disk);
         Ok(())
     }
 
     /// Returns a hash of the memory.
-    pub fn digest(&self) -> u64 {
+    pub(crate) fn digest(&self) -> u64 {
         self.region.digest()
     }
 }

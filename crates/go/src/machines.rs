@@ -17,8 +17,9 @@ use crate::world::Record;
 struct Slot {
     /// The machine with which executions start, unless a node runs it now.
     first: Option<Started>,
-    /// The machine that runs after crashes, unless a node runs it now. Its saved state is the loaded program.
-    again: Option<Machine>,
+    /// The machine that runs after crashes, unless a node runs it now. Its saved state is the
+    /// loaded program.
+    restarted: Option<Machine>,
     /// The clock at the last crash in nanoseconds.
     now: u64,
     /// The number of crashes in this execution.
@@ -26,7 +27,7 @@ struct Slot {
 }
 
 /// A machine whose saved state is a started node.
-pub struct Started {
+pub(crate) struct Started {
     pub machine: Machine,
     /// Everything that the node did when it started. Nodes of a formed cluster have no records.
     pub records: Vec<Record>,
@@ -37,7 +38,7 @@ pub struct Started {
 }
 
 /// The program and the machines of a cluster.
-pub struct Machines {
+pub(crate) struct Machines {
     program: Program,
     /// One line for each option: `name=value`.
     options: String,
@@ -48,8 +49,8 @@ pub struct Machines {
 ///
 /// # Errors
 ///
-/// Returns a message for the user if the program fails when it starts, if its state cannot be restored, or if
-/// [`Cluster::new`] fails.
+/// Returns a message for the user if the program fails when it starts, if its state cannot be
+/// restored, or if [`Cluster::new`] fails.
 pub fn cluster(
     program: &Program,
     nodes: u8,
@@ -59,18 +60,23 @@ pub fn cluster(
         .iter()
         .map(|(name, value)| format!("{name}={value}\n"))
         .collect();
+
     // `Cluster::new` explains invalid numbers of nodes.
-    let ids = (0..nodes).filter(|_| NODES.contains(&nodes)).map(NodeId);
-    let mut started = ids
-        .map(|id| start(program, id, nodes, &options))
-        .collect::<Result<Vec<_>, _>>()?;
+    let mut started = Vec::new();
+    if NODES.contains(&nodes) {
+        for id in (0..nodes).map(NodeId) {
+            started.push(start(program, id, nodes, &options)?);
+        }
+    }
+
     let are_servers = formation::form(&mut started)?;
     if let Some(first) = started.first_mut() {
         check(&mut first.machine)?;
     }
+
     let slots = started.into_iter().map(|started| Slot {
         first: Some(started),
-        again: None,
+        restarted: None,
         now: 0,
         crashes: 0,
     });
@@ -94,13 +100,14 @@ fn start(program: &Program, id: NodeId, nodes: u8, options: &str) -> Result<Star
         files: machine.files().clone(),
         ..Disk::default()
     };
+
     let accepts = machine.call(Call::Start {
         node: id.0,
         nodes,
         restarted: false,
         pieces: &[options.as_bytes()],
     })?;
-    let records = machine.take();
+    let records = machine.take_records();
     Ok(Started {
         machine,
         records,
@@ -109,50 +116,58 @@ fn start(program: &Program, id: NodeId, nodes: u8, options: &str) -> Result<Star
     })
 }
 
-/// Checks that a node which returns to its saved state does the same again. The saved state depends on the runtime of Go.
+/// Checks that a node which returns to its saved state does the same again. The saved state depends
+/// on the runtime of Go.
 fn check(machine: &mut Machine) -> Result<(), String> {
-    let mut run = || {
+    let mut run = || -> Result<_, String> {
         machine.restore()?;
         // If the program ends, executions end in the same way, and their reports are better.
         let ended = [Call::Tick, Call::Timeout, Call::Request(1)]
             .into_iter()
             .find_map(|call| machine.call(call).err());
-        Ok((ended, machine.take(), machine.now(), machine.digest()))
+        Ok((
+            ended,
+            machine.take_records(),
+            machine.now(),
+            machine.digest(),
+        ))
     };
-    let (first, second): (_, Result<_, String>) = (run()?, run());
-    if second.is_ok_and(|second| first == second) {
+
+    let first = run()?;
+    if run()? == first {
         return Ok(());
     }
-    Err("the program behaves differently after its state is restored, so modelfuzz does not support this version of Go: \
-         build the program with Go 1.26"
-        .to_owned())
+
+    let message = "the program behaves differently after its state is restored, so modelfuzz does \
+                   not support this version of Go: build the program with Go 1.26";
+    Err(message.to_owned())
 }
 
 impl Machines {
     /// Returns a node to the state in which executions start.
-    pub fn first(&self, id: NodeId) -> Result<Started, String> {
-        let mut slots = self.slots.borrow_mut();
-        let started = slots.get_mut(id.index()).and_then(|slot| {
-            (slot.now, slot.crashes) = (0, 0);
-            slot.first.take()
-        });
-        let mut started = started.ok_or_else(|| format!("{id} runs already"))?;
+    pub(crate) fn first(&self, id: NodeId) -> Result<Started, String> {
+        let slot = &mut self.slots.borrow_mut()[id.index()];
+        slot.now = 0;
+        slot.crashes = 0;
+
+        let mut started = slot
+            .first
+            .take()
+            .ok_or_else(|| format!("{id} has no machine"))?;
         started.machine.restore()?;
         Ok(started)
     }
 
-    /// Starts a node from its disk. Also returns the result of the start. A machine whose program ended can be used again.
-    pub fn again(
+    /// Starts a node from its disk. Also returns the result of the start. A machine whose program
+    /// ended can be used again.
+    pub(crate) fn restart(
         &self,
         id: NodeId,
         nodes: u8,
         disk: &Disk,
     ) -> Result<(Machine, Result<u32, String>), String> {
-        let (kept, now, crashes) = match self.slots.borrow_mut().get_mut(id.index()) {
-            Some(slot) => (slot.again.take(), slot.now, slot.crashes),
-            None => (None, 0, 0),
-        };
-        let mut machine = match kept {
+        let slot = &mut self.slots.borrow_mut()[id.index()];
+        let mut machine = match slot.restarted.take() {
             Some(mut machine) => {
                 machine.restore()?;
                 machine
@@ -163,12 +178,11 @@ impl Machines {
                 machine
             }
         };
-        machine.set(now, seed(id, crashes), disk.files.clone());
-        let options = [self.options.as_bytes()];
-        let pieces: Vec<&[u8]> = options
-            .into_iter()
-            .chain(disk.records.iter().map(AsRef::as_ref))
-            .collect();
+
+        machine.prepare_restart(slot.now, seed(id, slot.crashes), disk.files.clone());
+
+        let mut pieces = vec![self.options.as_bytes()];
+        pieces.extend(disk.records.iter().map(|record| &record[..]));
         let result = machine.call(Call::Start {
             node: id.0,
             nodes,
@@ -179,20 +193,18 @@ impl Machines {
     }
 
     /// Keeps the machine of a node that crashed, for the next start.
-    pub fn keep(&self, id: NodeId, running: Running) {
-        let mut slots = self.slots.borrow_mut();
-        let Some(slot) = slots.get_mut(id.index()) else {
-            return;
-        };
+    pub(crate) fn keep(&self, id: NodeId, running: Running) {
+        let slot = &mut self.slots.borrow_mut()[id.index()];
         slot.crashes += 1;
+
         match running {
             Running::First(started) => {
                 slot.now = started.machine.now();
                 slot.first = Some(started);
             }
-            Running::Again(machine) => {
+            Running::Restarted(machine) => {
                 slot.now = machine.now();
-                slot.again = Some(machine);
+                slot.restarted = Some(machine);
             }
             Running::Nothing => {}
         }
@@ -205,9 +217,9 @@ fn seed(id: NodeId, crashes: u64) -> u64 {
 }
 
 /// The machine of a running node.
-pub enum Running {
+pub(crate) enum Running {
     First(Started),
-    Again(Machine),
+    Restarted(Machine),
     /// The program could not start.
     Nothing,
 }

@@ -1,8 +1,8 @@
 //! The memory of a node, which can return to an earlier state quickly.
 //!
-//! The memories of all nodes begin as a file that is mapped copy-on-write, and each node has some pages of its own. To return
-//! to the image of a memory, only pages that were written are copied. The kernel knows these pages: they belong to this
-//! process and no longer to the file.
+//! The memories of all nodes begin as a file that is mapped copy-on-write, and each node has some
+//! pages of its own. To return to the image of a memory, only pages that were written are copied.
+//! The kernel knows these pages: they belong to this process and no longer to the file.
 
 use std::fs::File;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -20,20 +20,21 @@ const PAGE: usize = 4096;
 /// A page without contents.
 static EMPTY: [u8; PAGE] = [0; PAGE];
 
-/// The number of pages that an execution can add to a memory before they are returned to the system. Below it, copying pages
-/// takes less time.
-const MOST_ADDED: usize = (64 << 20) / PAGE;
+/// The number of pages that an execution can add to a memory before they are returned to the
+/// system. Below it, copying pages takes less time.
+const MAX_ADDED_PAGES: usize = (64 << 20) / PAGE;
 
 /// The address space of a memory. WebAssembly can address 4 GiB.
 const RESERVED: usize = 4 << 30;
 
-/// A memory in reserved address space. It is never freed, because programs run until the process ends.
+/// A memory in reserved address space. It is never freed, because programs run until the process
+/// ends.
 #[derive(Debug)]
-pub struct Region {
+pub(crate) struct Region {
     base: usize,
     state: Mutex<State>,
-    /// The first saved contents of a memory of this program. Most pages of all other images are the same, so they share the
-    /// caches of the processor.
+    /// The first saved contents of a memory of this program. Most pages of all other images are the
+    /// same, so they share the caches of the processor.
     common: Arc<OnceLock<Contents>>,
 }
 
@@ -49,7 +50,8 @@ struct State {
     image: usize,
     /// The numbers of the pages that belong to this memory alone.
     written: Vec<usize>,
-    /// The page faults of the process when the pages were last listed. Without new faults, the list is complete.
+    /// The page faults of the process when the pages were last listed. Without new faults, the list
+    /// is complete.
     faults: i64,
 }
 
@@ -64,7 +66,7 @@ struct Contents {
 
 /// The contents of a memory at some time.
 #[derive(Debug)]
-pub struct Image {
+pub(crate) struct Image {
     /// The number of the image. The first image of a memory has the number 1.
     number: usize,
     size: usize,
@@ -74,6 +76,14 @@ pub struct Image {
 
 impl Region {
     fn new(size: usize, guard: usize, common: Arc<OnceLock<Contents>>) -> Result<Region, String> {
+        // SAFETY: the call has no requirements.
+        let page = unsafe { libc::sysconf(libc::_SC_PAGESIZE) };
+        if page as usize != PAGE {
+            return Err(format!(
+                "Go targets need memory pages of {PAGE} bytes, but this machine uses {page}"
+            ));
+        }
+
         // SAFETY: a new mapping without access affects no other memory.
         let base = unsafe { map(ptr::null_mut(), RESERVED + guard, libc::PROT_NONE, None, 0) }?;
         let region = Region {
@@ -95,6 +105,7 @@ impl Region {
                 "the program needs {size} bytes of memory, but WebAssembly has only {RESERVED}"
             ));
         }
+
         let mut state = self.lock();
         if size > state.reach {
             self.map_part(state.reach, size, None)?;
@@ -109,18 +120,12 @@ impl Region {
         if from >= to {
             return Ok(());
         }
+
         let at = ptr::with_exposed_provenance_mut(self.base + from);
+        let access = libc::PROT_READ | libc::PROT_WRITE;
         // SAFETY: the range belongs to this region, and only the program uses its contents.
-        unsafe {
-            map(
-                at,
-                to - from,
-                libc::PROT_READ | libc::PROT_WRITE,
-                file,
-                libc::MAP_FIXED,
-            )
-        }
-        .map(drop)
+        unsafe { map(at, to - from, access, file, libc::MAP_FIXED) }?;
+        Ok(())
     }
 
     /// Returns the first bytes of the memory. There must be as many.
@@ -134,7 +139,7 @@ impl Region {
     /// # Errors
     ///
     /// Returns a message if the system has no memory for them.
-    pub fn image(&self) -> Result<Image, String> {
+    pub(crate) fn image(&self) -> Result<Image, String> {
         let mut state = self.lock();
         let memory = self.bytes(state.size);
         let common = match self.common.get() {
@@ -144,19 +149,25 @@ impl Region {
                 self.common.get_or_init(|| contents)
             }
         };
-        let common = common
+
+        let common_pages = common
             .bytes()
             .chunks_exact(PAGE)
             .chain(iter::repeat(&EMPTY[..]));
-        let own = memory
-            .chunks_exact(PAGE)
-            .zip(common)
-            .map(|(page, common)| (page != common).then(|| page.into()));
+        let mut own = Vec::new();
+        for (page, common_page) in memory.chunks_exact(PAGE).zip(common_pages) {
+            own.push(if page == common_page {
+                None
+            } else {
+                Some(page.into())
+            });
+        }
+
         state.images += 1;
         Ok(Image {
             number: state.images,
             size: state.size,
-            own: own.collect(),
+            own,
         })
     }
 
@@ -165,26 +176,32 @@ impl Region {
     /// # Errors
     ///
     /// Returns a message if the kernel refuses.
-    pub fn restore(&self, image: &Image) -> Result<(), String> {
+    pub(crate) fn restore(&self, image: &Image) -> Result<(), String> {
         let mut state = self.lock();
         state.size = image.size;
-        let common = self.common.get().ok_or("the memory has no image")?;
+        let common = self
+            .common
+            .get()
+            .expect("the first image sets the common contents");
+
+        // The first write to a page causes a fault. Without new faults, the old list is complete.
         if state.image == image.number && state.faults != faults() {
             state.written = self.written(state.reach)?;
         }
-        if state.image != image.number || state.written.len() > image.own.len() + MOST_ADDED {
+
+        // A new mapping discards all written pages. Only the pages of the image remain to be
+        // copied.
+        if state.image != image.number || state.written.len() > image.own.len() + MAX_ADDED_PAGES {
             let shared = common.size.min(image.size);
             self.map_part(0, shared, Some(&common.file))?;
             self.map_part(shared, state.reach.max(image.size), None)?;
-            (state.image, state.reach) = (image.number, image.size);
-            state.written = image
-                .own
-                .iter()
-                .enumerate()
-                .filter(|(_, own)| own.is_some())
-                .map(|(page, _)| page)
+            state.image = image.number;
+            state.reach = image.size;
+            state.written = (0..image.own.len())
+                .filter(|&page| image.own[page].is_some())
                 .collect();
         }
+
         for page in &state.written {
             let offset = page * PAGE;
             let to = ptr::with_exposed_provenance_mut::<u8>(self.base + offset);
@@ -198,12 +215,13 @@ impl Region {
             // SAFETY: both pages are accessible and do not overlap, and the program does not run.
             unsafe { ptr::copy_nonoverlapping(from, to, PAGE) };
         }
+
         state.faults = faults();
         Ok(())
     }
 
     /// Returns a hash of the contents.
-    pub fn digest(&self) -> u64 {
+    pub(crate) fn digest(&self) -> u64 {
         let size = self.lock().size;
         let mut hasher = DefaultHasher::new();
         self.bytes(size).hash(&mut hasher);
@@ -216,20 +234,21 @@ impl Region {
         const USED: u64 = 1 << 63 | 1 << 62;
         /// The page belongs to a file.
         const OF_FILE: u64 = 1 << 61;
+
         let mut entries = vec![0; size / PAGE * 8];
         let read = File::open("/proc/self/pagemap")
             .and_then(|file| file.read_exact_at(&mut entries, (self.base / PAGE * 8) as u64));
         read.map_err(|error| format!("/proc/self/pagemap: {error}"))?;
-        let entries = entries.chunks_exact(8).map(|entry| {
-            entry
-                .iter()
-                .rfold(0, |all, byte| all << 8 | u64::from(*byte))
-        });
-        Ok(entries
-            .enumerate()
-            .filter(|(_, entry)| entry & USED != 0 && entry & OF_FILE == 0)
-            .map(|(page, _)| page)
-            .collect())
+
+        let mut pages = Vec::new();
+        let (entries, _) = entries.as_chunks();
+        for (page, entry) in entries.iter().enumerate() {
+            let flags = u64::from_ne_bytes(*entry);
+            if flags & USED != 0 && flags & OF_FILE == 0 {
+                pages.push(page);
+            }
+        }
+        Ok(pages)
     }
 }
 
@@ -242,17 +261,17 @@ impl Contents {
         }
         // SAFETY: the descriptor is new, so nothing else closes it.
         let file = unsafe { File::from_raw_fd(descriptor) };
+
         let write = |error: std::io::Error| format!("cannot save the memory of a node: {error}");
         let size = memory.len();
         file.set_len(size as u64).map_err(write)?;
-        for (number, page) in memory
-            .chunks_exact(PAGE)
-            .enumerate()
-            .filter(|(_, page)| *page != EMPTY)
-        {
-            file.write_all_at(page, (number * PAGE) as u64)
-                .map_err(write)?;
+        for (number, page) in memory.chunks_exact(PAGE).enumerate() {
+            if page != EMPTY {
+                file.write_all_at(page, (number * PAGE) as u64)
+                    .map_err(write)?;
+            }
         }
+
         // SAFETY: a new mapping affects no other memory.
         let at = unsafe {
             map(
@@ -297,6 +316,7 @@ unsafe fn map(
         0
     };
     let flags = flags | anonymous | libc::MAP_PRIVATE | libc::MAP_NORESERVE;
+
     // SAFETY: the caller guarantees it.
     let at = unsafe {
         libc::mmap(
@@ -334,7 +354,8 @@ fn faults() -> i64 {
 /// The view of wasmtime on a region.
 struct Linear(Arc<Region>);
 
-// SAFETY: the region is always accessible up to `byte_size`, never moves, and has the requested guard behind it.
+// SAFETY: the region is always accessible up to `byte_size`, never moves, and has the requested
+// guard behind it.
 unsafe impl LinearMemory for Linear {
     fn byte_size(&self) -> usize {
         self.0.lock().size
@@ -355,14 +376,14 @@ unsafe impl LinearMemory for Linear {
 
 /// Creates the memories of programs. It keeps the last one for the machine to which it belongs.
 #[derive(Debug, Default)]
-pub struct Memories {
+pub(crate) struct Memories {
     last: Mutex<Option<Arc<Region>>>,
     common: Arc<OnceLock<Contents>>,
 }
 
 impl Memories {
     /// Returns the memory that was created last.
-    pub fn take(&self) -> Option<Arc<Region>> {
+    pub(crate) fn take(&self) -> Option<Arc<Region>> {
         self.last
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -405,6 +426,7 @@ mod tests {
         let region = Region::new(4 * PAGE, PAGE, Arc::default()).unwrap();
         write(&region, 5000, 7);
         let image = region.image().unwrap();
+
         for _ in 0..3 {
             region.restore(&image).unwrap();
             assert_eq!((read(&region, 5000), read(&region, 9000)), (7, 0));
@@ -414,9 +436,12 @@ mod tests {
                 write(&region, at, 1);
             }
         }
+
         // An execution that needs much memory does not slow down others.
-        region.grow((5 + MOST_ADDED) * PAGE).unwrap();
-        (0..5 + MOST_ADDED).for_each(|page| write(&region, page * PAGE, 1));
+        region.grow((5 + MAX_ADDED_PAGES) * PAGE).unwrap();
+        for page in 0..5 + MAX_ADDED_PAGES {
+            write(&region, page * PAGE, 1);
+        }
         region.restore(&image).unwrap();
         assert_eq!((read(&region, 5000), read(&region, 0)), (7, 0));
         let state = region.lock();
@@ -426,15 +451,19 @@ mod tests {
     #[test]
     fn memories_with_common_pages_keep_their_differences() {
         let common = Arc::default();
-        // The first memory has the size of the common contents. The others are smaller, equal and larger.
+        // The first memory has the size of the common contents. The others are smaller, equal and
+        // larger.
         let sizes = [3, 2, 3, 5];
         let regions = sizes.map(|pages| {
             let region = Region::new(pages * PAGE, PAGE, Arc::clone(&common)).unwrap();
-            (0..pages).for_each(|page| write(&region, page * PAGE, 1));
+            for page in 0..pages {
+                write(&region, page * PAGE, 1);
+            }
             write(&region, PAGE, pages as u8);
             let image = region.image().unwrap();
             (region, image, pages)
         });
+
         for _ in 0..3 {
             for (region, image, pages) in &regions {
                 region.restore(image).unwrap();
@@ -448,7 +477,9 @@ mod tests {
                     }
                 });
                 assert_eq!(contents, expected.collect::<Vec<_>>());
-                (0..6).for_each(|page| write(region, page * PAGE, 9));
+                for page in 0..6 {
+                    write(region, page * PAGE, 9);
+                }
             }
         }
     }

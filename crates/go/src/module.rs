@@ -3,7 +3,7 @@
 use crate::jumps;
 
 /// The version of the changes. Increase it with each change, because compiled modules are stored.
-pub const VERSION: u8 = 1;
+pub(crate) const VERSION: u8 = 1;
 
 /// The number of the section with exports.
 const EXPORTS: u8 = 7;
@@ -14,23 +14,29 @@ const GLOBALS: u8 = 6;
 /// The number of the section with the code of functions.
 const CODE: u8 = 10;
 
-/// Returns a faster module that also exports its global variables, as `global0`, `global1` and so on. Go keeps the registers
-/// of its machine there.
+/// The kind of an export that is a global variable.
+const EXPORT_GLOBAL: u8 = 3;
+
+/// Returns a faster module that also exports its global variables, as `global0`, `global1` and so
+/// on. Go keeps the registers of its machine there.
 ///
 /// # Errors
 ///
 /// Returns a message if this is not a WebAssembly module.
-pub fn prepare(module: &[u8]) -> Result<Vec<u8>, String> {
+pub(crate) fn prepare(module: &[u8]) -> Result<Vec<u8>, String> {
     let invalid = || "the program is not a WebAssembly module".to_owned();
     let (head, mut left) = module.split_at_checked(8).ok_or_else(invalid)?;
     if !head.starts_with(b"\0asm") {
         return Err(invalid());
     }
-    let (mut out, mut globals) = (head.to_vec(), 0);
+
+    let mut out = head.to_vec();
+    let mut globals = 0;
     while let Some((id, rest)) = left.split_first() {
         let (length, rest) = read(rest).ok_or_else(invalid)?;
         let (section, rest) = rest.split_at_checked(length).ok_or_else(invalid)?;
         left = rest;
+
         let changed = match *id {
             GLOBALS => {
                 globals = read(section).ok_or_else(invalid)?.0;
@@ -40,6 +46,7 @@ pub fn prepare(module: &[u8]) -> Result<Vec<u8>, String> {
             CODE => Some(jumps::direct(section).ok_or_else(invalid)?),
             _ => None,
         };
+
         let section = changed.as_deref().unwrap_or(section);
         out.push(*id);
         write(&mut out, section.len());
@@ -53,19 +60,23 @@ fn with_exports(section: &[u8], globals: usize) -> Option<Vec<u8>> {
     let mut out = Vec::new();
     write(&mut out, exports + globals);
     out.extend(rest);
+
     for global in 0..globals {
         let name = format!("global{global}");
         write(&mut out, name.len());
         out.extend(name.as_bytes());
-        out.push(3);
+        out.push(EXPORT_GLOBAL);
         write(&mut out, global);
     }
     Some(out)
 }
 
 /// Reads a number in LEB128. Returns the number and the remaining bytes.
-pub fn read(bytes: &[u8]) -> Option<(usize, &[u8])> {
-    let (mut value, mut shift, mut left) = (0, 0, bytes);
+pub(crate) fn read(bytes: &[u8]) -> Option<(usize, &[u8])> {
+    let mut value = 0;
+    let mut shift = 0;
+    let mut left = bytes;
+
     loop {
         let (byte, rest) = left.split_first()?;
         left = rest;
@@ -78,7 +89,7 @@ pub fn read(bytes: &[u8]) -> Option<(usize, &[u8])> {
 }
 
 /// Writes a number in LEB128.
-pub fn write(out: &mut Vec<u8>, mut value: usize) {
+pub(crate) fn write(out: &mut Vec<u8>, mut value: usize) {
     while value >= 0x80 {
         out.push(value as u8 | 0x80);
         value >>= 7;

@@ -15,7 +15,7 @@ use crate::world::Record;
 
 /// The disk of a node.
 #[derive(Clone, Debug, Default)]
-pub struct Disk {
+pub(crate) struct Disk {
     /// The records that the node wrote, in order.
     pub records: Vec<Rc<[u8]>>,
     pub files: Files,
@@ -23,7 +23,7 @@ pub struct Disk {
 
 /// A write to the disk of a node.
 #[derive(Debug)]
-pub enum Write {
+pub(crate) enum Write {
     Record(Rc<[u8]>),
     Change(Change),
     /// Everything that the node wrote while the cluster was formed.
@@ -44,23 +44,23 @@ impl Durable for Disk {
 
 /// A message between nodes.
 #[derive(Clone, Debug)]
-pub struct Message {
+pub(crate) struct Message {
     body: Rc<[u8]>,
     /// The encoded value that events contain.
     content: Rc<[u8]>,
 }
 
 /// A node that runs a Go program.
-pub struct GoNode {
+pub(crate) struct GoNode {
     id: NodeId,
     machines: Rc<Machines>,
     running: Running,
-    /// What the node accepts: see [`REQUESTS`] and [`READS`].
+    /// The result of the last call: see [`REQUESTS`] and [`READS`].
     accepts: u32,
     /// The number of calls.
     calls: usize,
     /// The events to report after the next sync.
-    later: Vec<Event>,
+    unsynced_events: Vec<Event>,
     /// The reason for which the program ended.
     ended: Option<String>,
 }
@@ -70,31 +70,55 @@ const REQUESTS: u32 = 1;
 const READS: u32 = 2;
 
 /// The bit for a node that still forms the cluster.
-pub const FORMS: u32 = 4;
+pub(crate) const FORMS: u32 = 4;
 
 /// The bit for a node with the method `Formed`.
-pub const MEMBER: u32 = 8;
+pub(crate) const MEMBER: u32 = 8;
 
 impl GoNode {
+    /// Takes a machine and starts the program on it.
+    fn boot(&mut self, boot: Boot, nodes: u8, cx: &mut Context<'_, GoNode>) -> Result<(), String> {
+        match boot {
+            Boot::First => {
+                let started = self.machines.first(self.id)?;
+                cx.disk.write(Write::Formed(started.disk.clone()));
+                cx.disk.sync();
+
+                self.process(Ok(started.accepts), started.records.clone(), cx);
+                self.running = Running::First(started);
+            }
+            Boot::Again => {
+                let disk = cx.disk.contents();
+                let (mut machine, result) = self.machines.restart(self.id, nodes, disk)?;
+
+                self.process(result, machine.take_records(), cx);
+                self.running = Running::Restarted(machine);
+            }
+        }
+        Ok(())
+    }
+
     fn call(&mut self, call: Call<'_>, cx: &mut Context<'_, GoNode>) {
         let machine = match &mut self.running {
             Running::First(started) => &mut started.machine,
-            Running::Again(machine) => machine,
+            Running::Restarted(machine) => machine,
             Running::Nothing => return,
         };
         if self.ended.is_some() {
             return;
         }
+
         let result = machine.call(call);
-        let records = machine.take();
+        let records = machine.take_records();
         self.process(result, records, cx);
     }
 
     /// Processes the result of a call.
     ///
-    /// To the program, its writes are synced one after the other. So a crash can happen between two of them, and everything
-    /// after a write is visible only if the write is durable. The first writes of a call are synced immediately. Their number
-    /// changes with each call, and the last write always waits.
+    /// To the program, its writes are synced one after the other. So a crash can happen between two
+    /// of them, and everything after a write is visible only if the write is durable. The first
+    /// writes of a call are synced immediately. Their number changes with each call, and the last
+    /// write always waits.
     fn process(
         &mut self,
         result: Result<u32, String>,
@@ -104,23 +128,28 @@ impl GoNode {
         self.calls += 1;
         match result {
             Ok(accepts) => self.accepts = accepts,
-            Err(error) => (self.accepts, self.ended) = (0, Some(error)),
+            Err(error) => {
+                self.accepts = 0;
+                self.ended = Some(error);
+            }
         }
+
         let writes = records
             .iter()
             .filter(|record| matches!(record, Record::Write(_) | Record::Change(_)))
             .count();
-        let mut safe = self.calls.checked_rem(writes).unwrap_or(0);
+        let mut to_sync = if writes == 0 { 0 } else { self.calls % writes };
         let mut write = |write, cx: &mut Context<'_, GoNode>| {
             cx.disk.write(write);
-            if safe > 0 {
-                safe -= 1;
+            if to_sync > 0 {
+                to_sync -= 1;
                 cx.disk.sync();
             }
         };
+
         for record in records {
             match record {
-                Record::Event(event) if cx.disk.is_dirty() => self.later.push(event),
+                Record::Event(event) if cx.disk.is_dirty() => self.unsynced_events.push(event),
                 Record::Event(event) => cx.emit(event),
                 Record::Send { to, body, content } => {
                     cx.send_after_sync(
@@ -153,40 +182,19 @@ impl Node for GoNode {
         boot: Boot,
         cx: &mut Context<'_, GoNode>,
     ) -> GoNode {
-        let started = match boot {
-            Boot::First => machines.first(id).map(|started| {
-                let Started {
-                    records,
-                    disk,
-                    accepts,
-                    ..
-                } = &started;
-                cx.disk.write(Write::Formed(disk.clone()));
-                cx.disk.sync();
-                (Ok(*accepts), records.clone(), Running::First(started))
-            }),
-            Boot::Again => {
-                machines
-                    .again(id, nodes, cx.disk.contents())
-                    .map(|(mut machine, result)| {
-                        let records = machine.take();
-                        (result, records, Running::Again(machine))
-                    })
-            }
-        };
-        let (result, records, running) =
-            started.unwrap_or_else(|error| (Err(error), Vec::new(), Running::Nothing));
-        let machines = Rc::clone(machines);
         let mut node = GoNode {
             id,
-            machines,
-            running,
+            machines: Rc::clone(machines),
+            running: Running::Nothing,
             accepts: 0,
             calls: 0,
-            later: Vec::new(),
+            unsynced_events: Vec::new(),
             ended: None,
         };
-        node.process(result, records, cx);
+
+        if let Err(error) = node.boot(boot, nodes, cx) {
+            node.ended = Some(error);
+        }
         node
     }
 
@@ -225,11 +233,13 @@ impl Node for GoNode {
     }
 
     fn synced(&mut self, cx: &mut Context<'_, GoNode>) {
-        self.later.drain(..).for_each(|event| cx.emit(event));
+        for event in self.unsynced_events.drain(..) {
+            cx.emit(event);
+        }
     }
 
-    /// If the writes reached the disk, everything after them happened, too. Otherwise, the machine loses power, and with it all
-    /// data of files that the program did not sync.
+    /// If the writes reached the disk, everything after them happened, too. Otherwise, the machine
+    /// loses power, and with it all data of files that the program did not sync.
     fn crash(mut self, unsynced: Unsynced, cx: &mut Context<'_, GoNode>) {
         match unsynced {
             Unsynced::Kept => self.synced(cx),

@@ -1,18 +1,18 @@
 //! A Go program, compiled for this machine.
 
-use std::fs::{self, File};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
 use std::sync::Arc;
 
+use modelfuzz_adapter::TargetError;
 use wasmtime::{Config, Engine, InstancePre, Linker, Module};
 
 use crate::memory::Memories;
-use crate::module;
 use crate::world::{self, World};
+use crate::{cache, module};
 
 /// The maximum size of the stack of a program. Goroutines have their own stacks on the heap.
-const STACK: usize = 1 << 20;
+const MAX_STACK: usize = 1 << 20;
 
 /// A Go program that was built with `GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared`.
 #[derive(Clone)]
@@ -25,36 +25,24 @@ pub struct Program {
 }
 
 impl Program {
-    /// Compiles a WebAssembly module. This takes up to a minute, so the result is stored in the folder `cache` for the next
-    /// time. If the folder does not exist, nothing is stored.
+    /// Compiles a WebAssembly module. This takes up to a minute, so the result is stored in the
+    /// folder `cache` for the next time. If the folder does not exist, nothing is stored.
     ///
     /// # Errors
     ///
     /// Returns a message for the user if this is not a module that Go built.
-    pub fn load(wasm: &[u8], cache: &Path) -> Result<Program, String> {
+    ///
+    /// # Safety
+    ///
+    /// The files `*.compiled` in `cache` contain machine code, which runs without checks. Files of
+    /// other users are ignored. The files of this user must come from this function, and not from
+    /// an archive of a stranger, for example. Cargo's `OUT_DIR` is a good folder.
+    pub unsafe fn load(wasm: &[u8], cache: &Path) -> Result<Program, TargetError> {
         let memories = Arc::new(Memories::default());
-        let mut config = Config::new();
-        config
-            .with_host_memory(Arc::clone(&memories) as Arc<_>)
-            .memory_init_cow(false)
-            .memory_reservation(4 << 30);
-        config
-            .max_wasm_stack(STACK)
-            .wasm_backtrace(false)
-            .generate_address_map(false)
-            .table_lazy_init(false);
-        for mitigation in [
-            "enable_table_access_spectre_mitigation",
-            "enable_heap_access_spectre_mitigation",
-        ] {
-            // SAFETY: the program belongs to the user, so there is nobody from whom it must not read.
-            unsafe { config.cranelift_flag_set(mitigation, "false") };
-        }
-        let engine = Engine::new(&config).map_err(describe)?;
-        let mut hasher = DefaultHasher::new();
-        (module::VERSION, wasm).hash(&mut hasher);
-        let file = cache.join(format!("{:016x}.compiled", hasher.finish()));
-        let module = compile(&engine, wasm, &file)?;
+        let engine = create_engine(Arc::clone(&memories)).map_err(describe)?;
+        // SAFETY: the caller vouches for the cache.
+        let module = unsafe { compile(&engine, wasm, cache) }?;
+
         let globals = module
             .exports()
             .filter(|export| export.ty().global().is_some())
@@ -62,6 +50,7 @@ impl Program {
         let mut linker = Linker::new(&engine);
         world::define(&mut linker, &module).map_err(describe)?;
         let prepared = linker.instantiate_pre(&module).map_err(describe)?;
+
         Ok(Program {
             engine,
             prepared,
@@ -71,26 +60,50 @@ impl Program {
     }
 }
 
-/// Returns the compiled program. The first process that needs the program compiles it and stores the result in a file.
-/// Meanwhile, others wait. If the file cannot be written, each process compiles the program.
-fn compile(engine: &Engine, wasm: &[u8], file: &Path) -> Result<Module, String> {
-    let lock = File::create(file.with_extension("lock"));
-    if let Ok(lock) = &lock {
-        let _ = lock.lock();
+fn create_engine(memories: Arc<Memories>) -> wasmtime::Result<Engine> {
+    let mut config = Config::new();
+    config
+        .with_host_memory(memories)
+        .memory_init_cow(false)
+        .memory_reservation(4 << 30)
+        .max_wasm_stack(MAX_STACK)
+        .wasm_backtrace(false)
+        .generate_address_map(false)
+        .table_lazy_init(false);
+
+    for mitigation in [
+        "enable_table_access_spectre_mitigation",
+        "enable_heap_access_spectre_mitigation",
+    ] {
+        // SAFETY: these flags only protect secrets against side channels. The user trusts the
+        // program.
+        unsafe { config.cranelift_flag_set(mitigation, "false") };
     }
-    // SAFETY: only this function writes the file, and wasmtime checks that its own version and settings are the same.
-    if let Ok(module) = unsafe { Module::deserialize_file(engine, file) } {
-        return Ok(module);
+
+    Engine::new(&config)
+}
+
+/// Returns the compiled program from the cache, or compiles and stores it.
+///
+/// # Safety
+///
+/// See [`Program::load`].
+unsafe fn compile(engine: &Engine, wasm: &[u8], folder: &Path) -> Result<Module, String> {
+    let mut hasher = DefaultHasher::new();
+    (module::VERSION, wasm).hash(&mut hasher);
+    let entry = folder.join(format!("{:016x}.compiled", hasher.finish()));
+
+    // Parallel jobs wait here for the first job. Errors of the cache only cost time.
+    let _lock = cache::lock(&entry);
+    if let Ok(bytes) = cache::read(&entry) {
+        // SAFETY: the bytes come from `serialize`. wasmtime refuses other versions and settings.
+        if let Ok(module) = unsafe { Module::deserialize(engine, bytes) } {
+            return Ok(module);
+        }
     }
+
     let module = Module::new(engine, module::prepare(wasm)?).map_err(describe)?;
-    let part = file.with_extension("part");
-    if let Ok(bytes) = module.serialize()
-        && fs::write(&part, bytes)
-            .and_then(|()| fs::rename(&part, file))
-            .is_err()
-    {
-        drop(fs::remove_file(&part));
-    }
+    let _ = cache::write(&entry, &module.serialize().map_err(describe)?);
     Ok(module)
 }
 

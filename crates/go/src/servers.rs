@@ -1,4 +1,5 @@
-//! A cluster of whole servers. They exchange many messages for each request, so a tick lets all of them work together.
+//! A cluster of whole servers. They exchange many messages for each request, so a tick lets all of
+//! them work together.
 
 use modelfuzz_adapter::cluster::{Applied, Cluster, Movement, Pending, System};
 use modelfuzz_adapter::node::NodeId;
@@ -8,26 +9,21 @@ use modelfuzz_adapter::trace::Trace;
 use crate::node::GoNode;
 
 /// The maximum number of deliveries in a tick. It stops servers that answer each other for ever.
-const DELIVERIES: usize = 1000;
+const MAX_DELIVERIES: usize = 1000;
 
-/// A cluster in which a tick is a time without failures: all messages arrive, and then time passes on each running node.
-/// Partitions stay.
-pub struct Servers(pub Cluster<GoNode>);
+/// A cluster in which a tick is a time without failures: all messages arrive, and then time passes
+/// on each running node. Partitions stay.
+pub(crate) struct Servers(pub Cluster<GoNode>);
 
 impl Servers {
     /// Delivers all messages, and those that the servers send meanwhile.
     fn deliver_all(&mut self, trace: &mut Trace) {
-        for _ in 0..DELIVERIES {
+        for _ in 0..MAX_DELIVERIES {
             let Some(Pending { from, to, .. }) = self.0.pending().into_iter().next() else {
                 break;
             };
-            self.0.apply(
-                Choice::Deliver {
-                    link: LinkRef::between(from, to),
-                    count: 1,
-                },
-                trace,
-            );
+            let link = LinkRef::between(from, to);
+            self.0.apply(Choice::Deliver { link, count: 1 }, trace);
         }
     }
 }
@@ -45,6 +41,7 @@ impl System for Servers {
         let Choice::Tick { count, .. } = choice.clamped() else {
             return self.0.apply(choice, trace);
         };
+
         let running: Vec<NodeId> = (0..self.nodes())
             .map(NodeId)
             .filter(|node| self.0.node(*node).is_some())
@@ -52,19 +49,16 @@ impl System for Servers {
         let Some(first) = running.first().copied() else {
             return Applied::Skipped;
         };
+
         for _ in 0..count {
             self.deliver_all(trace);
             for node in &running {
-                self.0.apply(
-                    Choice::Tick {
-                        node: NodeRef::to(*node),
-                        count: 1,
-                    },
-                    trace,
-                );
+                let node = NodeRef::to(*node);
+                self.0.apply(Choice::Tick { node, count: 1 }, trace);
             }
         }
         self.deliver_all(trace);
+
         Applied::Done(Choice::Tick {
             node: NodeRef::to(first),
             count,

@@ -12,27 +12,47 @@ const MAX_DEPTH: usize = 64;
 /// The maximum number of strings that are kept.
 const MAX_NAMES: usize = 10_000;
 
+// The first byte of an encoded value.
+const TAG_FALSE: u8 = 0;
+const TAG_TRUE: u8 = 1;
+const TAG_INTEGER: u8 = 2;
+const TAG_NODE: u8 = 3;
+const TAG_CONSTANT: u8 = 4;
+const TAG_STRING: u8 = 5;
+const TAG_SEQ: u8 = 6;
+const TAG_SET: u8 = 7;
+const TAG_RECORD: u8 = 8;
+
 thread_local! {
-    /// The names and strings so far, by their hashes. They are never freed, because comparing names by their address is fast.
+    /// The names and strings so far, by their hashes. They are never freed, because comparing names
+    /// by their address is fast.
     static NAMES: RefCell<BTreeMap<u64, &'static str>> = const { RefCell::new(BTreeMap::new()) };
 }
 
 /// Decodes an event. Returns `None` if it is invalid.
-pub fn event(bytes: &[u8]) -> Option<Event> {
+pub(crate) fn event(bytes: &[u8]) -> Option<Event> {
     let mut input = Input(bytes);
     let name = input.text()?;
     let fields = input.fields(0)?;
-    input.0.is_empty().then_some(Event {
+    if !input.0.is_empty() {
+        return None;
+    }
+
+    Some(Event {
         fields,
         ..Event::new(name)
     })
 }
 
 /// Decodes a value. Returns `None` if it is invalid.
-pub fn value(bytes: &[u8]) -> Option<Value> {
+pub(crate) fn value(bytes: &[u8]) -> Option<Value> {
     let mut input = Input(bytes);
     let value = input.value(0)?;
-    input.0.is_empty().then_some(value)
+    if input.0.is_empty() {
+        Some(value)
+    } else {
+        None
+    }
 }
 
 /// Returns the FNV-1a hash of a text.
@@ -52,7 +72,8 @@ impl Input<'_> {
     }
 
     fn number(&mut self) -> Option<u64> {
-        let (mut value, mut shift) = (0, 0);
+        let mut value = 0;
+        let mut shift = 0;
         loop {
             let byte = self.byte()?;
             value |= u64::from(byte & 0x7f).checked_shl(shift)?;
@@ -74,16 +95,19 @@ impl Input<'_> {
         let length = self.length()?;
         let (bytes, rest) = self.0.split_at_checked(length)?;
         self.0 = rest;
+
         let hash = hash(bytes);
         Some(NAMES.with_borrow_mut(|names| {
             let known = names.get(&hash).copied();
             if let Some(name) = known.filter(|name| name.as_bytes() == bytes) {
                 return Text::Borrowed(name);
             }
+
             let name = String::from_utf8_lossy(bytes).into_owned();
             if known.is_some() || names.len() >= MAX_NAMES {
                 return Text::Owned(name);
             }
+
             let name: &'static str = Box::leak(name.into_boxed_str());
             names.insert(hash, name);
             Text::Borrowed(name)
@@ -94,19 +118,21 @@ impl Input<'_> {
         if depth > MAX_DEPTH {
             return None;
         }
+
         Some(match self.byte()? {
-            0 => Value::Bool(false),
-            1 => Value::Bool(true),
-            2 => {
+            TAG_FALSE => Value::Bool(false),
+            TAG_TRUE => Value::Bool(true),
+            TAG_INTEGER => {
+                // The lowest bit is the sign (zigzag encoding).
                 let number = self.number()?;
                 Value::Int((number >> 1).cast_signed() ^ -(number & 1).cast_signed())
             }
-            3 => Value::Node(NodeId(self.byte()?)),
-            4 => Value::Constant(self.text()?),
-            5 => Value::Str(self.text()?),
-            6 => Value::Seq(self.items(depth)?),
-            7 => Value::Set(self.items(depth)?),
-            8 => Value::Record(self.fields(depth)?),
+            TAG_NODE => Value::Node(NodeId(self.byte()?)),
+            TAG_CONSTANT => Value::Constant(self.text()?),
+            TAG_STRING => Value::Str(self.text()?),
+            TAG_SEQ => Value::Seq(self.items(depth)?),
+            TAG_SET => Value::Set(self.items(depth)?),
+            TAG_RECORD => Value::Record(self.fields(depth)?),
             _ => return None,
         })
     }

@@ -1,8 +1,10 @@
 //! The functions that a program can call: those of modelfuzz, and the part of WASI that Go needs.
 
+use std::ops::Range;
+
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::Event;
-use wasmtime::{Caller, Error, Linker, Memory, Module, Result, Val};
+use wasmtime::{Error, Linker, Memory, Module, Result, Val};
 
 use crate::descriptors::Descriptors;
 use crate::files::Change;
@@ -10,7 +12,7 @@ use crate::{file_calls, values};
 
 /// Something that a node did.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Record {
+pub(crate) enum Record {
     /// The node reported an event.
     Event(Event),
     /// The node sent a message.
@@ -27,7 +29,7 @@ pub enum Record {
 
 /// Everything around a program.
 #[derive(Debug, Default)]
-pub struct World {
+pub(crate) struct World {
     /// The memory of the program.
     pub memory: Option<Memory>,
     /// The time since the start of the machine in nanoseconds.
@@ -49,16 +51,16 @@ pub struct World {
 /// The date at which machines start, in nanoseconds since 1970.
 const START: u64 = 1_700_000_000_000_000_000;
 
-/// The precision of timers in nanoseconds, as in Linux. Programs that wait for a few nanoseconds again and again would need
-/// millions of calls to let time pass.
+/// The precision of timers in nanoseconds, as in Linux. Programs that wait for a few nanoseconds
+/// again and again would need millions of calls to let time pass.
 const TIMER_SLACK: u64 = 50_000;
 
-/// The number of times that a program can read the clock before time passes without a wait. Some programs read the clock in a
-/// loop until it advances.
-const CLOCK_READS: u32 = 100_000;
+/// The number of times that a program can read the clock before time passes without a wait. Some
+/// programs read the clock in a loop until it advances.
+const MAX_CLOCK_READS: u32 = 100_000;
 
 /// The maximum number of bytes of a log or a panic that an error contains.
-const OUTPUT: usize = 8 << 10;
+const MAX_OUTPUT: usize = 8 << 10;
 
 /// The name of the program, which is its only argument. Many programs read it when they start.
 const NAME: &[u8] = b"node\0";
@@ -67,13 +69,16 @@ const NAME: &[u8] = b"node\0";
 const NOT_SUPPORTED: i32 = 58;
 
 /// The descriptors of the outputs of the program.
-pub const OUTPUTS: [u32; 2] = [1, 2];
+pub(crate) const OUTPUTS: [u32; 2] = [1, 2];
 
 /// The module of the functions of WASI.
-pub const WASI: &str = "wasi_snapshot_preview1";
+pub(crate) const WASI: &str = "wasi_snapshot_preview1";
+
+/// The program that calls a function.
+pub(crate) type Caller<'a> = wasmtime::Caller<'a, World>;
 
 /// Returns the memory of the program and the world.
-pub fn parts<'a>(caller: &'a mut Caller<'_, World>) -> Result<(&'a mut [u8], &'a mut World)> {
+pub(crate) fn parts<'a>(caller: &'a mut Caller<'_>) -> Result<(&'a mut [u8], &'a mut World)> {
     let memory = caller
         .data()
         .memory
@@ -81,7 +86,7 @@ pub fn parts<'a>(caller: &'a mut Caller<'_, World>) -> Result<(&'a mut [u8], &'a
     Ok(memory.data_and_store_mut(caller))
 }
 
-pub fn slice(memory: &mut [u8], at: u32, length: u32) -> Result<&mut [u8]> {
+pub(crate) fn slice(memory: &mut [u8], at: u32, length: u32) -> Result<&mut [u8]> {
     let bytes = memory
         .get_mut(at as usize..)
         .and_then(|rest| rest.get_mut(..length as usize));
@@ -92,198 +97,193 @@ pub fn slice(memory: &mut [u8], at: u32, length: u32) -> Result<&mut [u8]> {
     })
 }
 
-pub fn word(memory: &mut [u8], at: u32) -> Result<u32> {
-    Ok(slice(memory, at, 4)?
-        .iter()
-        .rfold(0, |all, byte| all << 8 | u32::from(*byte)))
+pub(crate) fn word(memory: &mut [u8], at: u32) -> Result<u32> {
+    let bytes = slice(memory, at, 4)?;
+    Ok(u32::from_le_bytes(bytes.try_into()?))
 }
 
-pub fn put(memory: &mut [u8], at: u32, bytes: &[u8]) -> Result<()> {
+pub(crate) fn put(memory: &mut [u8], at: u32, bytes: &[u8]) -> Result<()> {
     slice(memory, at, u32::try_from(bytes.len())?)?.copy_from_slice(bytes);
     Ok(())
 }
 
+pub(crate) fn put_length(memory: &mut [u8], at: u32, length: usize) -> Result<()> {
+    put(memory, at, &u32::try_from(length)?.to_le_bytes())
+}
+
 /// Defines all functions that a program imports.
-pub fn define(linker: &mut Linker<World>, module: &Module) -> Result<()> {
-    define_modelfuzz(linker)?;
-    define_time(linker)?;
-    file_calls::define(linker)?;
-    linker.func_wrap(
-        WASI,
-        "proc_exit",
-        |caller: Caller<'_, World>, code: u32| -> Result<()> {
-            let output = caller.data().output();
-            // Programs that log and end, as with `log.Fatal`, put the time before the text. Equal failures need equal texts.
-            let last = output.lines().last().unwrap_or("no output");
-            let last = last.trim_start_matches(|c: char| c.is_ascii_digit() || "/:. ".contains(c));
-            Err(Error::msg(format!(
-                "the program ended with exit code {code}: {last}"
-            )))
-        },
-    )?;
-    for (name, count, size) in [
-        ("args_sizes_get", 1, NAME.len()),
-        ("environ_sizes_get", 0, 0),
-    ] {
-        linker.func_wrap(
-            WASI,
-            name,
-            move |mut caller: Caller<'_, World>, to: u32, size_to: u32| -> Result<i32> {
-                let (memory, _) = parts(&mut caller)?;
-                put(memory, to, &u32::to_le_bytes(count))?;
-                put(memory, size_to, &u32::try_from(size)?.to_le_bytes())?;
-                Ok(0)
-            },
-        )?;
+pub(crate) fn define(linker: &mut Linker<World>, module: &Module) -> Result<()> {
+    // Each function of WASI fails, unless a later definition replaces it.
+    linker.allow_shadowing(true);
+    for import in module.imports() {
+        if import.module() == WASI
+            && let Some(signature) = import.ty().func()
+        {
+            linker.func_new(WASI, import.name(), signature.clone(), |_, _, results| {
+                results.fill(Val::I32(NOT_SUPPORTED));
+                Ok(())
+            })?;
+        }
     }
-    linker.func_wrap(
-        WASI,
-        "args_get",
-        |mut caller: Caller<'_, World>, list: u32, text: u32| -> Result<i32> {
-            let (memory, _) = parts(&mut caller)?;
-            put(memory, list, &text.to_le_bytes())?;
-            put(memory, text, NAME)?;
-            Ok(0)
-        },
-    )?;
+
+    linker.func_wrap("modelfuzz", "send", send_message)?;
+    linker.func_wrap("modelfuzz", "extend", extend_message)?;
+    linker.func_wrap("modelfuzz", "event", report_event)?;
+    linker.func_wrap("modelfuzz", "write", write_record)?;
+
+    linker.func_wrap(WASI, "args_sizes_get", args_sizes_get)?;
+    linker.func_wrap(WASI, "args_get", args_get)?;
+    linker.func_wrap(WASI, "environ_sizes_get", environ_sizes_get)?;
     linker.func_wrap(WASI, "environ_get", |_: u32, _: u32| 0)?;
     linker.func_wrap(WASI, "sched_yield", || 0)?;
-    linker.allow_shadowing(false);
-    let unsupported = module.imports().filter(|import| import.module() == WASI);
-    for import in unsupported {
-        let Some(function) = import.ty().func().cloned() else {
-            continue;
-        };
-        // This fails if the function is defined above.
-        drop(
-            linker.func_new(WASI, import.name(), function, |_, _, results| {
-                results
-                    .iter_mut()
-                    .for_each(|result| *result = Val::I32(NOT_SUPPORTED));
-                Ok(())
-            }),
-        );
+    linker.func_wrap(WASI, "proc_exit", proc_exit)?;
+    linker.func_wrap(WASI, "clock_time_get", clock_time_get)?;
+    linker.func_wrap(WASI, "random_get", random_get)?;
+    linker.func_wrap(WASI, "poll_oneoff", poll_oneoff)?;
+    file_calls::define(linker)
+}
+
+fn send_message(
+    mut caller: Caller<'_>,
+    to: u32,
+    body: u32,
+    body_length: u32,
+    content: u32,
+    content_length: u32,
+) -> Result<()> {
+    let Ok(to) = u8::try_from(to).map(NodeId) else {
+        return Err(Error::msg(format!("the program sends to the node {to}")));
+    };
+
+    let (memory, world) = parts(&mut caller)?;
+    let body = slice(memory, body, body_length)?.to_vec();
+    let content = slice(memory, content, content_length)?.to_vec();
+    world.records.push(Record::Send { to, body, content });
+    Ok(())
+}
+
+/// Appends bytes to the last message. Returns 0 if the node has done something else since then.
+fn extend_message(mut caller: Caller<'_>, at: u32, length: u32) -> Result<u32> {
+    let (memory, world) = parts(&mut caller)?;
+    let Some(Record::Send { body, .. }) = world.records.last_mut() else {
+        return Ok(0);
+    };
+
+    body.extend_from_slice(slice(memory, at, length)?);
+    Ok(1)
+}
+
+fn report_event(mut caller: Caller<'_>, at: u32, length: u32) -> Result<()> {
+    let (memory, world) = parts(&mut caller)?;
+    let Some(event) = values::event(slice(memory, at, length)?) else {
+        return Err(Error::msg("the program reports an invalid event"));
+    };
+
+    world.records.push(Record::Event(event));
+    Ok(())
+}
+
+fn write_record(mut caller: Caller<'_>, at: u32, length: u32) -> Result<()> {
+    let (memory, world) = parts(&mut caller)?;
+    let record = slice(memory, at, length)?.to_vec();
+    world.records.push(Record::Write(record));
+    Ok(())
+}
+
+fn args_sizes_get(mut caller: Caller<'_>, count_to: u32, size_to: u32) -> Result<i32> {
+    let (memory, _) = parts(&mut caller)?;
+    put_length(memory, count_to, 1)?;
+    put_length(memory, size_to, NAME.len())?;
+    Ok(0)
+}
+
+fn args_get(mut caller: Caller<'_>, list_to: u32, text_to: u32) -> Result<i32> {
+    let (memory, _) = parts(&mut caller)?;
+    put(memory, list_to, &text_to.to_le_bytes())?;
+    put(memory, text_to, NAME)?;
+    Ok(0)
+}
+
+fn environ_sizes_get(mut caller: Caller<'_>, count_to: u32, size_to: u32) -> Result<i32> {
+    let (memory, _) = parts(&mut caller)?;
+    put_length(memory, count_to, 0)?;
+    put_length(memory, size_to, 0)?;
+    Ok(0)
+}
+
+fn proc_exit(caller: Caller<'_>, code: u32) -> Result<()> {
+    let output = caller.data().output();
+    let last = output.lines().last().unwrap_or("no output");
+
+    // `log.Fatal` puts the time before the text, but equal failures need equal texts.
+    let last = last.trim_start_matches(|c: char| c.is_ascii_digit() || "/:. ".contains(c));
+    Err(Error::msg(format!(
+        "the program ended with exit code {code}: {last}"
+    )))
+}
+
+fn clock_time_get(
+    mut caller: Caller<'_>,
+    clock: u32,
+    _precision: u64,
+    time_to: u32,
+) -> Result<i32> {
+    const REALTIME: u32 = 0;
+
+    let (memory, world) = parts(&mut caller)?;
+    world.clock_reads = world.clock_reads.saturating_add(1);
+    if world.clock_reads > MAX_CLOCK_READS {
+        world.now += TIMER_SLACK;
     }
-    Ok(())
+
+    let now = if clock == REALTIME {
+        World::date(world.now)
+    } else {
+        world.now
+    };
+    put(memory, time_to, &now.to_le_bytes())?;
+    Ok(0)
 }
 
-fn define_modelfuzz(linker: &mut Linker<World>) -> Result<()> {
-    let send = |mut caller: Caller<'_, World>,
-                to: u32,
-                body: u32,
-                length: u32,
-                content: u32,
-                content_length: u32| {
-        let (memory, world) = parts(&mut caller)?;
-        let to = NodeId(
-            u8::try_from(to)
-                .map_err(|_| Error::msg(format!("the program sends to the node {to}")))?,
-        );
-        let body = slice(memory, body, length)?.to_vec();
-        let content = slice(memory, content, content_length)?.to_vec();
-        world.records.push(Record::Send { to, body, content });
-        Ok(())
-    };
-    linker.func_wrap("modelfuzz", "send", send)?;
-    // Returns 0 if the node did something else since its last message.
-    linker.func_wrap(
-        "modelfuzz",
-        "extend",
-        |mut caller: Caller<'_, World>, at: u32, length: u32| -> Result<u32> {
-            let (memory, world) = parts(&mut caller)?;
-            let Some(Record::Send { body, .. }) = world.records.last_mut() else {
-                return Ok(0);
-            };
-            body.extend_from_slice(slice(memory, at, length)?);
-            Ok(1)
-        },
-    )?;
-    linker.func_wrap(
-        "modelfuzz",
-        "event",
-        |mut caller: Caller<'_, World>, at: u32, length: u32| {
-            let (memory, world) = parts(&mut caller)?;
-            let event = values::event(slice(memory, at, length)?)
-                .ok_or_else(|| Error::msg("the program reports an invalid event"))?;
-            world.records.push(Record::Event(event));
-            Ok(())
-        },
-    )?;
-    linker.func_wrap(
-        "modelfuzz",
-        "write",
-        |mut caller: Caller<'_, World>, at: u32, length: u32| {
-            let (memory, world) = parts(&mut caller)?;
-            world
-                .records
-                .push(Record::Write(slice(memory, at, length)?.to_vec()));
-            Ok(())
-        },
-    )?;
-    Ok(())
+fn random_get(mut caller: Caller<'_>, at: u32, length: u32) -> Result<i32> {
+    let (memory, world) = parts(&mut caller)?;
+    for byte in slice(memory, at, length)? {
+        *byte = next_random(&mut world.random);
+    }
+    Ok(0)
 }
 
-fn define_time(linker: &mut Linker<World>) -> Result<()> {
-    linker.func_wrap(
-        WASI,
-        "clock_time_get",
-        |mut caller: Caller<'_, World>, clock: u32, _: u64, at: u32| -> Result<i32> {
-            let (memory, world) = parts(&mut caller)?;
-            world.clock_reads = world.clock_reads.saturating_add(1);
-            if world.clock_reads > CLOCK_READS {
-                world.now += TIMER_SLACK;
-            }
-            let now = if clock == 0 {
-                World::date(world.now)
-            } else {
-                world.now
-            };
-            put(memory, at, &now.to_le_bytes())?;
-            Ok(0)
-        },
-    )?;
-    linker.func_wrap(
-        WASI,
-        "random_get",
-        |mut caller: Caller<'_, World>, at: u32, length: u32| -> Result<i32> {
-            let (memory, world) = parts(&mut caller)?;
-            for byte in slice(memory, at, length)? {
-                *byte = next_random(&mut world.random);
-            }
-            Ok(0)
-        },
-    )?;
-    // Go waits only if all goroutines wait. The clock moves to the time at which the first of them continues.
-    let wait = |mut caller: Caller<'_, World>,
-                subscriptions: u32,
-                events: u32,
-                count: u32,
-                ready: u32|
-     -> Result<i32> {
-        let (memory, world) = parts(&mut caller)?;
-        world.clock_reads = 0;
-        for subscription in slice(memory, subscriptions, count * 48)?.chunks_exact(48) {
-            if let Some([0, _, _, _, _, _, _, _, _, _, _, _, _, _, _, _, timeout @ ..]) =
-                subscription.get(8..32)
-            {
-                let timeout = timeout
-                    .iter()
-                    .rfold(0, |all, byte| all << 8 | u64::from(*byte));
-                world.now = (world.now + timeout).next_multiple_of(TIMER_SLACK);
-                let mut event = [0; 32];
-                event
-                    .iter_mut()
-                    .zip(subscription.iter().take(8))
-                    .for_each(|(to, from)| *to = *from);
-                put(memory, events, &event)?;
-                put(memory, ready, &1_u32.to_le_bytes())?;
-                return Ok(0);
-            }
-        }
-        Err(Error::msg("all goroutines wait forever"))
+/// Moves the clock to the next timer. Go calls this function only if all goroutines wait.
+fn poll_oneoff(
+    mut caller: Caller<'_>,
+    subscriptions: u32,
+    events_to: u32,
+    count: u32,
+    count_to: u32,
+) -> Result<i32> {
+    // The layout of a subscription in WASI.
+    const SIZE: u32 = 48;
+    const USER_DATA: Range<usize> = 0..8;
+    const KIND: usize = 8;
+    const TIMEOUT: Range<usize> = 24..32;
+    const KIND_CLOCK: u8 = 0;
+
+    let (memory, world) = parts(&mut caller)?;
+    let bytes = slice(memory, subscriptions, count.saturating_mul(SIZE))?;
+    let mut subscriptions = bytes.chunks_exact(SIZE as usize);
+    let Some(timer) = subscriptions.find(|subscription| subscription[KIND] == KIND_CLOCK) else {
+        return Err(Error::msg("all goroutines wait forever"));
     };
-    linker.func_wrap(WASI, "poll_oneoff", wait)?;
-    Ok(())
+
+    let timeout = u64::from_le_bytes(timer[TIMEOUT].try_into()?);
+    world.now = (world.now + timeout).next_multiple_of(TIMER_SLACK);
+    world.clock_reads = 0;
+
+    let mut event = [0; 32];
+    event[USER_DATA].copy_from_slice(&timer[USER_DATA]);
+    put(memory, events_to, &event)?;
+    put_length(memory, count_to, 1)?;
+    Ok(0)
 }
 
 /// Returns the next byte of SplitMix64.
@@ -296,7 +296,7 @@ fn next_random(state: &mut u64) -> u8 {
 
 impl World {
     /// Prepares the next call.
-    pub fn begin(&mut self) {
+    pub(crate) fn begin(&mut self) {
         self.records.clear();
         self.output.clear();
         self.panic.clear();
@@ -304,41 +304,46 @@ impl World {
     }
 
     /// Returns the date at a time of the machine, in nanoseconds since 1970.
-    pub fn date(now: u64) -> u64 {
+    pub(crate) fn date(now: u64) -> u64 {
         START + now
     }
 
     /// Records the changes of files since the last call.
-    pub fn record_changes(&mut self) {
+    pub(crate) fn record_changes(&mut self) {
         self.records
             .extend(self.disk.take_changes().into_iter().map(Record::Change));
     }
 
-    /// Keeps the output of the program, which is part of errors: the end of its log, and the beginning of a panic.
-    pub fn print(&mut self, text: &[u8]) {
+    /// Keeps the output of the program, which is part of errors: the end of its log, and the
+    /// beginning of a panic.
+    pub(crate) fn print(&mut self, text: &[u8]) {
         // Go writes these words separately.
         if !self.panic.is_empty()
             || text.starts_with(b"panic: ")
             || text.starts_with(b"fatal error: ")
         {
-            let left = OUTPUT.saturating_sub(self.panic.len());
+            let left = MAX_OUTPUT.saturating_sub(self.panic.len());
             self.panic.extend(text.iter().take(left));
             return;
         }
+
         self.output.extend(text);
-        if self.output.len() > 2 * OUTPUT {
-            self.output.drain(..self.output.len() - OUTPUT);
+        if self.output.len() > 2 * MAX_OUTPUT {
+            self.output.drain(..self.output.len() - MAX_OUTPUT);
         }
     }
 
-    /// Explains why the program ended. The first line contains the cause, and the output of the program follows.
-    pub fn explain(&self, error: &Error) -> String {
-        let (log, panic) = (self.output(), String::from_utf8_lossy(&self.panic));
+    /// Explains why the program ended. The first line contains the cause, and the output of the
+    /// program follows.
+    pub(crate) fn explain(&self, error: &Error) -> String {
+        let log = self.output();
+        let panic = String::from_utf8_lossy(&self.panic);
         let cause = if panic.is_empty() {
             error.root_cause().to_string()
         } else {
             panic.trim_end().to_owned()
         };
+
         if log.is_empty() {
             cause
         } else {
@@ -347,7 +352,7 @@ impl World {
     }
 
     /// Returns the log of the program during the call.
-    pub fn output(&self) -> String {
+    pub(crate) fn output(&self) -> String {
         String::from_utf8_lossy(&self.output).trim_end().to_owned()
     }
 }
@@ -360,9 +365,12 @@ mod tests {
     fn the_cause_comes_before_the_output() {
         let explain = |output: &[&str]| {
             let mut world = World::default();
-            output.iter().for_each(|text| world.print(text.as_bytes()));
+            for text in output {
+                world.print(text.as_bytes());
+            }
             world.explain(&Error::msg("all goroutines wait forever"))
         };
+
         assert_eq!(explain(&[]), "all goroutines wait forever");
         assert_eq!(
             explain(&["12:01 start\n"]),
@@ -370,12 +378,13 @@ mod tests {
         );
         let panic = ["panic: ", "a\n", "\ngoroutine 1\n"];
         assert_eq!(explain(&panic), "panic: a\n\ngoroutine 1");
+
         // A long log hides neither the panic nor the latest line.
         let text = explain(&[&["12:01 start\n"; 10_000][..], &["12:02 end\n"], &panic].concat());
         assert!(
             text.starts_with("panic: a\n\ngoroutine 1\noutput before:\n")
                 && text.ends_with("start\n12:02 end")
         );
-        assert!(text.len() < 3 * OUTPUT);
+        assert!(text.len() < 3 * MAX_OUTPUT);
     }
 }

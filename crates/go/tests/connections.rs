@@ -15,6 +15,7 @@ fn events(system: &mut dyn System, choices: &[&str]) -> Vec<String> {
     for choice in choices {
         system.apply(choice.parse().unwrap(), &mut trace);
     }
+
     let deliver: [Choice; 2] =
         ["deliver n1->n2 8", "deliver n2->n1 8"].map(|choice| choice.parse().unwrap());
     while !system.pending().is_empty() {
@@ -22,6 +23,7 @@ fn events(system: &mut dyn System, choices: &[&str]) -> Vec<String> {
             system.apply(choice, &mut trace);
         }
     }
+
     system.check().unwrap();
     trace
         .into_iter()
@@ -51,18 +53,23 @@ fn connections_transfer_everything_or_break() {
         "{}",
         String::from_utf8_lossy(&output.stderr)
     );
-    let program = Program::load(&fs::read(file).unwrap(), folder).unwrap();
+
+    // SAFETY: only the tests write to this folder.
+    let program = unsafe { Program::load(&fs::read(file).unwrap(), folder) }.unwrap();
     let mut system = modelfuzz_go::cluster(&program, 2, &[]).unwrap();
     let system = &mut *system;
     system.reset(&mut Vec::new());
     assert_eq!(events(system, &["write n1"]), ["complete"]);
+
     // No server listens on this port.
     assert_eq!(events(system, &["write n1"]), ["reset"]);
+
     // The first message opens the connection.
     assert_eq!(
         events(system, &["write n1", "deliver n1->n2", "drop n1->n2"]),
         ["DropMessage", "reset"]
     );
+
     // The server restarts after it accepted the connection.
     let restart = [
         "write n1",
@@ -101,12 +108,12 @@ fn connections_transfer_everything_or_break() {
         .unwrap();
     let expected =
         "panic: modelfuzz: node 0 cannot send to node 0: expected another node from 0 to 1\n";
-    assert!(sends.starts_with(expected), "{sends}");
+    assert!(sends.to_string().starts_with(expected), "{sends}");
 
     let waits = modelfuzz_go::cluster(&program, 2, &[("waits".to_owned(), "1".to_owned())]).err();
     let expected = "the cluster is not ready after 1000 ticks: `Formed` returns false on n2\n\
                     latest output of a node:\nno leader";
-    assert_eq!(waits.as_deref(), Some(expected));
+    assert_eq!(waits.unwrap().to_string(), expected);
 
     // The connection breaks while the server has not read all data.
     let mut ends =
@@ -118,7 +125,8 @@ fn connections_transfer_everything_or_break() {
         ["Crash"]
     );
 
-    // A program that ends is a failure of an execution, although modelfuzz also sends a request before the first one.
+    // A program that ends is a failure of an execution, although modelfuzz also sends a request
+    // before the first one.
     let mut ends =
         modelfuzz_go::cluster(&program, 2, &[("panics".to_owned(), "1".to_owned())]).unwrap();
     for _ in 0..2 {

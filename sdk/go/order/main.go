@@ -1,5 +1,6 @@
-// The command order writes a changed scheduler of Go, which runs goroutines in random order. Its argument is the folder for
-// the files. Build the node program with -overlay=FOLDER/overlay.json -tags=goroutine_order.
+// The command order writes a changed scheduler of Go, which runs goroutines in random order. Its
+// argument is the folder for the files. Build the node program with -overlay=FOLDER/overlay.json
+// -tags=goroutine_order.
 package main
 
 import (
@@ -14,7 +15,8 @@ import (
 // begin is the function of the scheduler that puts a goroutine into the queue.
 const begin = "func runqput(pp *p, gp *g, next bool) {\n"
 
-// swap exchanges the goroutine with a random one in the queue. The order depends only on modelfuzzOrder.
+// swap exchanges the goroutine with a random one in the queue. The order depends only on
+// modelfuzzOrder.
 const swap = `	if modelfuzzOrder != 0 {
 		next = false
 		modelfuzzOrder = modelfuzzOrder*6364136223846793005 + 1442695040888963407
@@ -33,6 +35,7 @@ func run(folder string) error {
 	if err != nil {
 		return err
 	}
+
 	original := filepath.Join(strings.TrimSpace(string(root)), "src/runtime/proc.go")
 	source, err := os.ReadFile(original)
 	if err != nil {
@@ -41,11 +44,13 @@ func run(folder string) error {
 	if strings.Count(string(source), begin) != 1 {
 		return fmt.Errorf("%s: this version of Go is not supported: expected Go 1.26", original)
 	}
+
 	changed := filepath.Join(folder, "proc.go")
 	text := strings.Replace(string(source), begin, begin+swap, 1) + "\nvar modelfuzzOrder uint64\n"
 	if err := os.WriteFile(changed, []byte(text), 0o666); err != nil {
 		return err
 	}
+
 	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {original: changed}})
 	if err != nil {
 		return err
@@ -58,6 +63,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "expected a folder as the only argument")
 		os.Exit(2)
 	}
+
 	if err := run(os.Args[1]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

@@ -19,7 +19,8 @@ const (
 	port = 7000
 	// closedPort is a port on which no server listens.
 	closedPort = 7001
-	// size is the number of bytes that the client sends. They do not fit into the buffers of a connection.
+	// size is the number of bytes that the client sends. They do not fit into the buffers of a
+	// connection.
 	size = 300_000
 )
 
@@ -36,10 +37,12 @@ func start(c modelfuzz.Cluster) modelfuzz.Node {
 	if c.Options["sends"] == "to itself" {
 		modelfuzz.Send(c.ID, modelfuzz.Message{})
 	}
+
 	n := node{c.Connect(port, closedPort), c}
 	if _, err := os.CreateTemp("", ""); err != nil {
 		panic(err)
 	}
+
 	address := c.Address(c.ID, port)
 	if c.ID == 1 {
 		address = fmt.Sprint("localhost:", port)
@@ -48,6 +51,7 @@ func start(c modelfuzz.Cluster) modelfuzz.Node {
 	if err != nil {
 		panic(err)
 	}
+
 	go func() {
 		for {
 			conn, err := listener.Accept()
@@ -65,6 +69,7 @@ func start(c modelfuzz.Cluster) modelfuzz.Node {
 			}()
 		}
 	}()
+
 	return n
 }
 
@@ -79,7 +84,8 @@ func (n node) Formed() bool {
 	return false
 }
 
-// Request sends data to the other node and reports what comes back. Every second request uses the closed port.
+// Request sends data to the other node and reports what comes back. Every second request uses the
+// closed port.
 func (n node) Request(value uint64) {
 	if n.cluster.Options["panics"] != "" {
 		for start := time.Now(); time.Since(start) < time.Second; {
@@ -87,16 +93,19 @@ func (n node) Request(value uint64) {
 		}
 		panic(filepath.Base(os.Args[0]) + " panics")
 	}
+
 	used := port
 	if value%2 == 0 {
 		used = closedPort
 	}
+
 	go func() {
 		conn, err := net.Dial("tcp", n.cluster.Address(1-n.cluster.ID, used))
 		if err != nil {
 			panic(err)
 		}
 		defer conn.Close()
+
 		sent := bytes.Repeat([]byte{byte(value)}, size)
 		go func() {
 			conn.Write(sent)
@@ -105,6 +114,7 @@ func (n node) Request(value uint64) {
 		if n.cluster.Options["reads"] == "never" {
 			select {}
 		}
+
 		received, err := io.ReadAll(conn)
 		result := "wrong data"
 		if errors.Is(err, syscall.ECONNRESET) {

@@ -28,6 +28,7 @@ func work(folder string, seed uint64) []string {
 	report := func(err error, values ...any) {
 		lines = append(lines, strings.TrimSpace(fmt.Sprintln(append(values, kind(err))...)))
 	}
+
 	var open []*os.File
 	for range steps {
 		if len(open) == 0 || random.IntN(3) == 0 {
@@ -66,6 +67,7 @@ func work(folder string, seed uint64) []string {
 			}
 			continue
 		}
+
 		at := random.IntN(len(open))
 		file, data := open[at], make([]byte, random.IntN(40))
 		lines = append(lines, fmt.Sprint("file ", at, strings.TrimPrefix(file.Name(), folder)))
@@ -104,7 +106,8 @@ func fill(random *rand.Rand, data []byte) []byte {
 	return data
 }
 
-// kind returns what programs usually ask about an error. Numbers and texts of errors differ between systems.
+// kind returns what programs usually ask about an error. Numbers and texts of errors differ between
+// systems.
 func kind(err error) string {
 	switch {
 	case err == nil:
