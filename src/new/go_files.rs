@@ -56,7 +56,9 @@ const RESERVED: [&str; 26] = [
 /// The code in `src/lib.rs` that creates the system.
 const SYSTEM: &str = r#"// The first start compiles the program and stores the result in this folder.
         let folder = Path::new(env!("OUT_DIR"));
-        let program = Program::load(include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm")), folder)?;
+        let wasm = include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm"));
+        // SAFETY: only this target writes to its `OUT_DIR`.
+        let program = unsafe { Program::load(wasm, folder) }?;
         modelfuzz_go::cluster(&program, options.nodes, &[])"#;
 
 /// Returns the files, as pairs of path and text.

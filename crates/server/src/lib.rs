@@ -48,7 +48,7 @@ use std::path::Path;
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::{Observe, declared};
 use modelfuzz_adapter::schedule::{Kind, Schedule};
-use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_adapter::{Options, Owner, SpecFiles, Target, TargetError};
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
 use modelfuzz_validate::EventReader;
@@ -103,7 +103,16 @@ impl Target for Server {
         &OPTION_HELP
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String> {
+    fn schedule_may_set(&self, _: &str) -> bool {
+        // Each option names programs or weakens the sandbox.
+        false
+    }
+
+    fn owner(&self) -> Owner {
+        Owner::Modelfuzz
+    }
+
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let file = cluster_file(options)?;
         if let Some(files) = file.spec()? {
             return Ok(files);
@@ -142,17 +151,17 @@ impl Target for Server {
         Some(declared)
     }
 
-    fn script(&self, options: &Options, schedule: &Schedule) -> Result<String, String> {
+    fn script(&self, options: &Options, schedule: &Schedule) -> Result<String, TargetError> {
         let file = cluster_file(options)?;
         let nodes = file.node_count(options.nodes)?;
-        script::write(&file, nodes, schedule)
+        Ok(script::write(&file, nodes, schedule)?)
     }
 
     fn is_slow(&self) -> bool {
         true
     }
 
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         let file = cluster_file(options)?;
         let nodes = file.node_count(options.nodes)?;
         let reader = event_reader(&file)?;
@@ -171,13 +180,15 @@ fn cluster_file(options: &Options) -> Result<ClusterFile, String> {
     }
 }
 
-fn allows_incomplete_sandbox(options: &Options) -> Result<bool, String> {
+fn allows_incomplete_sandbox(options: &Options) -> Result<bool, TargetError> {
     let value = options.extra.get(ALLOW_INCOMPLETE_SANDBOX);
     match value.map(String::as_str) {
         Some("on") => Ok(true),
         Some("off") | None => Ok(false),
-        Some(value) => Err(format!(
-            "invalid value `{value}` for `--{ALLOW_INCOMPLETE_SANDBOX}`: expected on or off"
+        Some(value) => Err(TargetError::invalid_value(
+            ALLOW_INCOMPLETE_SANDBOX,
+            value,
+            "on or off",
         )),
     }
 }

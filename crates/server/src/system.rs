@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io::{self, Write};
 
+use modelfuzz_adapter::CheckError;
 use modelfuzz_adapter::cluster::{Applied, Moved, Movement, Pending, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, DiskFault, LinkRef, NodeRef, Unsynced};
@@ -182,15 +183,13 @@ impl System for Servers {
             .map_or(Applied::Skipped, Applied::Done)
     }
 
-    fn check(&mut self) -> Result<(), String> {
+    fn check(&mut self) -> Result<(), CheckError> {
         if let Some(output) = &self.cluster.output
             && let Some(error) = &output.error
         {
-            return Err(format!(
-                "a line of the output is no event of the spec\n{error}"
-            ));
+            return Err(format!("a line of the output is no event of the spec\n{error}").into());
         }
-        self.cluster.check_running(self.launcher.root())
+        Ok(self.cluster.check_running(self.launcher.root())?)
     }
 
     fn setup_error(&self) -> Option<String> {

@@ -5,6 +5,9 @@ use std::io::ErrorKind;
 use std::net::TcpListener;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 
+use modelfuzz_adapter::Target;
+use modelfuzz_server::Server;
+
 use crate::{Setup, assert_contains, events};
 
 const ALARM: &str = "modelfuzz does not control: \"alarm\"";
@@ -181,7 +184,9 @@ fn programs_that_would_ignore_the_preloaded_library_are_refused() {
 #[test]
 fn a_missing_part_of_the_sandbox_stops_the_run_unless_the_user_accepts_it() {
     let mut setup = misbehaving_server();
-    // Only the option counts. The cluster file cannot accept a missing part.
+
+    // Only the command line can accept a missing part.
+    assert!(!Server.schedule_may_set("allow-incomplete-sandbox"));
     let lines = "allow = ['fixed addresses (personality)']\nenvironment.MF_ALLOW_INCOMPLETE = '1'";
     setup.write("cluster.toml", cluster("never", "nothing") + lines);
 
