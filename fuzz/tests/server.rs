@@ -14,8 +14,10 @@ fn an_uncontrolled_call_stops_each_command_without_a_verdict() {
     );
     let compiled = Command::new("cc").arg(source).current_dir(&folder).status();
     assert!(compiled.unwrap().success());
+
+    fs::create_dir(folder.path().join("failures")).unwrap();
     fs::write(
-        folder.path().join("schedule.txt"),
+        folder.path().join("failures/crash-1"),
         "crash n1 keep\nrestart n1\n",
     )
     .unwrap();
@@ -26,9 +28,9 @@ fn an_uncontrolled_call_stops_each_command_without_a_verdict() {
         fs::write(folder.path().join("cluster.toml"), cluster).unwrap();
 
         for command in [
-            "replay schedule.txt",
-            "minimize schedule.txt",
-            "triage schedule.txt",
+            "replay failures/crash-1",
+            "minimize failures/crash-1",
+            "triage failures",
             "random --runs=100",
             "check-target",
             "-runs=1000 -seed=1",
