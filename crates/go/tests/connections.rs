@@ -15,6 +15,7 @@ fn events(system: &mut dyn System, choices: &[&str]) -> Vec<String> {
     for choice in choices {
         system.apply(choice.parse().unwrap(), &mut trace);
     }
+
     let deliver: [Choice; 2] =
         ["deliver n1->n2 8", "deliver n2->n1 8"].map(|choice| choice.parse().unwrap());
     while !system.pending().is_empty() {
@@ -22,6 +23,7 @@ fn events(system: &mut dyn System, choices: &[&str]) -> Vec<String> {
             system.apply(choice, &mut trace);
         }
     }
+
     system.check().unwrap();
     trace
         .into_iter()
@@ -51,18 +53,23 @@ fn connections_transfer_everything_or_break() {
         "{}",
         String::from_utf8_lossy(&output.stderr)
     );
-    let program = Program::load(&fs::read(file).unwrap(), folder).unwrap();
+
+    // SAFETY: only the tests write to this folder.
+    let program = unsafe { Program::load(&fs::read(file).unwrap(), folder) }.unwrap();
     let mut system = modelfuzz_go::cluster(&program, 2, &[]).unwrap();
     let system = &mut *system;
     system.reset(&mut Vec::new());
     assert_eq!(events(system, &["write n1"]), ["complete"]);
+
     // No server listens on this port.
     assert_eq!(events(system, &["write n1"]), ["reset"]);
+
     // The first message opens the connection.
     assert_eq!(
         events(system, &["write n1", "deliver n1->n2", "drop n1->n2"]),
         ["DropMessage", "reset"]
     );
+
     // The server restarts after it accepted the connection.
     let restart = [
         "write n1",
@@ -118,7 +125,8 @@ fn connections_transfer_everything_or_break() {
         ["Crash"]
     );
 
-    // A program that ends is a failure of an execution, although modelfuzz also sends a request before the first one.
+    // A program that ends is a failure of an execution, although modelfuzz also sends a request
+    // before the first one.
     let mut ends =
         modelfuzz_go::cluster(&program, 2, &[("panics".to_owned(), "1".to_owned())]).unwrap();
     for _ in 0..2 {

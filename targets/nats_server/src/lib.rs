@@ -100,7 +100,9 @@ impl Target for NatsServer {
 #[cfg(go)]
 fn system(options: &Options) -> Result<Box<dyn System>, TargetError> {
     let program: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm"));
-    let program = modelfuzz_go::Program::load(program, std::path::Path::new(env!("OUT_DIR")))?;
+    let cache = std::path::Path::new(env!("OUT_DIR"));
+    // SAFETY: only this target writes to its `OUT_DIR`.
+    let program = unsafe { modelfuzz_go::Program::load(program, cache) }?;
     let options_of_node: Vec<_> = options
         .extra
         .iter()
