@@ -137,10 +137,12 @@ fn system(options: &Options) -> Result<Box<dyn System>, TargetError> {
         Some(file) => {
             let program =
                 std::fs::read(file).map_err(|error| format!("could not read {file}: {error}"))?;
-            modelfuzz_go::Program::load(&program, cache)
+            // SAFETY: only this target writes to its `OUT_DIR`.
+            unsafe { modelfuzz_go::Program::load(&program, cache) }
                 .map_err(|error| format!("{file}: {error}"))?
         }
-        None => modelfuzz_go::Program::load(included, cache)?,
+        // SAFETY: only this target writes to its `OUT_DIR`.
+        None => unsafe { modelfuzz_go::Program::load(included, cache) }?,
     };
     let options_of_node: Vec<_> = options
         .extra
