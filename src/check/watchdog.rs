@@ -54,6 +54,7 @@ impl Watchdog {
     }
 }
 
+#[expect(clippy::disallowed_methods, reason = "the main thread does not return")]
 fn end_process(option: &str) -> ! {
     print_message(format_args!(
         "error: the check went far beyond '{option}' and was ended without a result\n\
