@@ -144,7 +144,6 @@ struct Metadata {
 struct Package {
     manifest_path: PathBuf,
     targets: Vec<BuildTarget>,
-    features: std::collections::BTreeMap<String, Vec<String>>,
 }
 
 #[derive(Deserialize)]

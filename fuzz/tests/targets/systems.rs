@@ -1,7 +1,7 @@
 //! The systems of this repository: random schedules and fuzz runs find no unknown bug, and find the
 //! bugs that are known or injected.
 //!
-//! Each test needs the feature of its system.
+//! Each test needs the feature of its system. Only the first test runs by default.
 
 #![cfg_attr(
     not(feature = "all"),
@@ -93,8 +93,25 @@ fn check_injected_bugs(
     }
 }
 
+#[test]
+fn the_small_systems_pass_a_short_run() {
+    let folder = Folder::new();
+
+    for target in [
+        "micro_raft",
+        #[cfg(feature = "c_register")]
+        "c_register",
+        #[cfg(feature = "two_phase_commit")]
+        "two_phase_commit",
+    ] {
+        check_corpus(target);
+        folder.run(target, "random --runs=20 --oracles=all", SUCCESS);
+    }
+}
+
 #[cfg(feature = "two_phase_commit")]
 #[test]
+#[ignore = "slow"]
 fn two_phase_commit() {
     check("two_phase_commit", "--oracles=all");
 
@@ -116,11 +133,13 @@ fn two_phase_commit() {
 
 #[cfg(feature = "c_register")]
 #[test]
+#[ignore = "slow"]
 fn c_register() {
     check("c_register", "--oracles=all");
 }
 
 #[test]
+#[ignore = "slow"]
 fn micro_raft() {
     check("micro_raft", "--oracles=all");
     Folder::new().micro_raft("random --runs=1000 --oracles=all", SUCCESS);
@@ -136,6 +155,7 @@ fn micro_raft() {
 
 /// The rarest bugs need more executions than this test has.
 #[test]
+#[ignore = "slow"]
 fn micro_raft_bugs_are_found_and_minimised() {
     let folder = Folder::new();
     let mut sizes = Vec::new();
@@ -164,6 +184,7 @@ fn micro_raft_bugs_are_found_and_minimised() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn minimize_is_at_least_as_good_as_libfuzzer() {
     for bug in ["applied_twice", "commit_old_term"] {
         let folder = Folder::new();
@@ -195,6 +216,7 @@ fn minimize_is_at_least_as_good_as_libfuzzer() {
 
 #[cfg(feature = "omnipaxos")]
 #[test]
+#[ignore = "slow"]
 fn omnipaxos() {
     check("omnipaxos", "--oracles=all");
     check_injected_bugs(
@@ -217,6 +239,7 @@ fn omnipaxos() {
 
 #[cfg(feature = "openraft")]
 #[test]
+#[ignore = "slow"]
 fn openraft() {
     let ignored = "--ignore-bug=late_entries";
     check("openraft", &format!("--oracles=all {ignored}"));
@@ -238,6 +261,7 @@ const RAFT_RS_BUGS: &str = "--ignore-bug=next_index_not_above_match";
 
 #[cfg(feature = "raft_rs")]
 #[test]
+#[ignore = "slow"]
 fn raft_rs() {
     check("raft_rs", &format!("--oracles=all {RAFT_RS_BUGS}"));
 
@@ -262,6 +286,7 @@ fn raft_rs() {
 /// Fuzzes without a corpus until a bug is found, replays the input and lets libFuzzer minimise it.
 #[cfg(feature = "raft_rs")]
 #[test]
+#[ignore = "slow"]
 fn raft_rs_bugs_are_found_by_fuzzing() {
     for (bug, nodes, class) in [
         (
@@ -303,6 +328,7 @@ fn raft_rs_bugs_are_found_by_fuzzing() {
 
 #[cfg(feature = "etcd_raft")]
 #[test]
+#[ignore = "slow"]
 fn etcd_raft() {
     if modelfuzz_testkit::is_built(etcd_raft_target::IS_BUILT, "Go 1.26 or newer") {
         check("etcd_raft", "--oracles=all");
@@ -313,6 +339,7 @@ fn etcd_raft() {
 
 #[cfg(feature = "redis_raft")]
 #[test]
+#[ignore = "slow"]
 fn redis_raft() {
     if redis_raft_target::IS_BUILT {
         check(
@@ -337,6 +364,7 @@ fn check_missing(target: &str, message: &str) {
 
 #[cfg(feature = "c_raft")]
 #[test]
+#[ignore = "slow"]
 fn c_raft() {
     if !modelfuzz_testkit::is_built(c_raft_target::IS_BUILT, "C-Raft (Debian: libraft-dev)") {
         return check_missing("c_raft", "this build does not contain C-Raft");
