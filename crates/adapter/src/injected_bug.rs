@@ -2,7 +2,7 @@
 
 /// Defines the injected bugs of a target. Each bug has a name for `--inject` and a line that describes it.
 ///
-/// The macro defines the enum `Bug` with the function `Bug::from_name`, and the constant `DESCRIPTIONS` for
+/// The macro defines the enum `Bug` with the functions `Bug::from_name` and `Bug::from_options`, and the constant `DESCRIPTIONS` for
 /// [`Target::injected_bugs`](crate::Target::injected_bugs):
 ///
 /// ```
@@ -20,14 +20,24 @@
 #[macro_export]
 macro_rules! injected_bugs {
     ($target:literal, $($bug:ident($name:literal, $description:literal),)+) => {
+        /// An injected bug.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum Bug {
             $(#[doc = $description] $bug,)+
         }
 
+        /// The name and the description of each injected bug.
         pub const DESCRIPTIONS: &[(&str, &str)] = &[$(($name, $description)),+];
 
         impl Bug {
+            /// Returns the bug that `--inject` names, if the option is set.
+            pub fn from_options(
+                options: &$crate::Options,
+            ) -> Result<Option<Bug>, $crate::TargetError> {
+                options.injected_bug.as_deref().map(Bug::from_name).transpose()
+            }
+
+            /// Returns the bug with this name.
             pub fn from_name(name: &str) -> Result<Bug, $crate::TargetError> {
                 match name {
                     $($name => Ok(Bug::$bug),)+
@@ -47,7 +57,9 @@ macro_rules! injected_bugs {
                 assert!(!description.is_empty(), "{name}");
                 assert_eq!(Bug::from_name(name).map(|bug| bug as usize), Ok(index), "{name}");
             }
-            assert!(Bug::from_name("nonsense").unwrap_err().to_string().contains(DESCRIPTIONS[0].0));
+
+            let error = Bug::from_name("nonsense").unwrap_err();
+            assert!(error.to_string().contains(DESCRIPTIONS[0].0));
         }
     };
 }

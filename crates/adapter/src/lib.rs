@@ -41,7 +41,8 @@
 //!
 //!     fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
 //!         cx.disk.write(value);
-//!         cx.emit(Event::new("Write").with("i", Value::Node(self.0)).with("v", Value::uint(value)));
+//!         let event = Event::new("Write").with("i", Value::Node(self.0));
+//!         cx.emit(event.with("v", Value::uint(value)));
 //!     }
 //!
 //!     fn receive(&mut self, _: NodeId, _: (), _: &mut Context<'_, Self>) {}
@@ -68,8 +69,9 @@
 //!         "registers"
 //!     }
 //!
-//!     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
-//!         Ok(SpecFiles::new([("Register.tla", SPEC)], "Register.tla", ("Register.cfg", CONFIG)))
+//!     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
+//!         SpecFiles::new([("Register.tla", SPEC)], "Register.tla", ("Register.cfg", CONFIG))
+//!             .with_nodes("Node", options.nodes)
 //!     }
 //!
 //!     fn ignored_events(&self) -> &'static [&'static str] {
@@ -98,8 +100,10 @@ pub mod node;
 pub mod observation;
 pub mod oracle;
 pub mod schedule;
+mod spec_files;
 mod target;
 pub mod trace;
 
 pub use error::{CheckError, TargetError};
-pub use target::{Options, SpecFiles, Target, configuration, unused};
+pub use spec_files::SpecFiles;
+pub use target::{Options, Target, unused};

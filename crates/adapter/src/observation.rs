@@ -13,11 +13,15 @@ use crate::trace::{Event, Fields, OBSERVATION, Value};
 /// fn observe(event: &Event, observations: &mut Vec<Observation>) {
 ///     let fields = Fields(&event.fields);
 ///     if event.name == "BecomeLeader" {
-///         observations.push(Observation::Leader { node: fields.node("i"), term: fields.number("term") });
+///         let node = fields.node("i");
+///         observations.push(Observation::Leader { node, term: fields.number("term") });
 ///     }
 /// }
 ///
-/// let event = Event::new("BecomeLeader").with("i", Value::Node(NodeId(0))).with("term", Value::Int(2));
+/// let event = Event::new("BecomeLeader")
+///     .with("i", Value::Node(NodeId(0)))
+///     .with("term", Value::Int(2));
+///
 /// let mut observations = Vec::new();
 /// observe(&event, &mut observations);
 /// assert_eq!(observations, [Observation::Leader { node: NodeId(0), term: 2 }]);
@@ -178,8 +182,14 @@ impl ReadResult {
 /// The name of such an event is [`OBSERVATION`] followed by the name of a variant of [`Observation`], for example
 /// `observe Applied`. Its fields have the names of the variant's fields. A missing field counts as zero or empty.
 pub fn declared(event: &Event, observations: &mut Vec<Observation>) {
-    let name = event.name.strip_prefix(OBSERVATION);
-    observations.extend(name.and_then(|name| parse_observation(name, &Fields(&event.fields))));
+    if let Some(name) = event.name.strip_prefix(OBSERVATION) {
+        observations.extend(parse_observation(name, &Fields(&event.fields)));
+    }
+}
+
+/// Returns whether [`Observation`] has a variant with this name.
+pub(crate) fn exists(name: &str) -> bool {
+    parse_observation(name, &Fields(&[])).is_some()
 }
 
 fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
@@ -190,6 +200,7 @@ fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
         value: fields.number("value"),
     };
     let value = entry.value;
+
     Some(match name {
         "Stored" => Observation::Stored { node, index, entry },
         "Ends" => Observation::Ends {
@@ -225,30 +236,34 @@ fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
             read: fields.number("read"),
             seen: parse_read_result(fields),
         },
-        "Called" => {
-            let operation = match fields.get("operation") {
-                Some(Value::Str(name)) if name == "set" => StoreOperation::Set(value),
-                Some(Value::Str(name)) if name == "add" => StoreOperation::Add(value),
-                Some(Value::Str(name)) if name == "compare_and_set" => {
-                    StoreOperation::CompareAndSet {
-                        expected: fields.number("expected"),
-                        new: value,
-                    }
-                }
-                _ => StoreOperation::Get,
-            };
-            Observation::Called {
-                call: fields.number("call"),
-                key: fields.number("key"),
-                operation,
-            }
-        }
+        "Called" => Observation::Called {
+            call: fields.number("call"),
+            key: fields.number("key"),
+            operation: parse_operation(fields),
+        },
         "Returned" => Observation::Returned {
             call: fields.number("call"),
             result: fields.number("result"),
         },
         _ => return None,
     })
+}
+
+fn parse_operation(fields: &Fields<'_>) -> StoreOperation {
+    let Some(Value::Str(name)) = fields.get("operation") else {
+        return StoreOperation::Get;
+    };
+
+    let value = fields.number("value");
+    match name.as_ref() {
+        "set" => StoreOperation::Set(value),
+        "add" => StoreOperation::Add(value),
+        "compare_and_set" => StoreOperation::CompareAndSet {
+            expected: fields.number("expected"),
+            new: value,
+        },
+        _ => StoreOperation::Get,
+    }
 }
 
 fn parse_read_result(fields: &Fields<'_>) -> ReadResult {
@@ -272,11 +287,11 @@ mod tests {
     fn events_named_after_an_observation_are_translated() {
         let event = Event::new("observe Applied")
             .with("node", Value::Node(NodeId(1)))
-            .with("index", Value::Int(3));
-        let event = event
+            .with("index", Value::Int(3))
             .with("term", Value::Int(2))
             .with("value", Value::Int(7));
         let entry = Entry { term: 2, value: 7 };
+
         assert_eq!(
             observations(event),
             [Observation::Applied {
@@ -291,6 +306,7 @@ mod tests {
     #[test]
     fn a_read_returns_a_register_or_a_log() {
         let read = Event::new("observe ReadDone").with("read", Value::Int(4));
+
         let register = observations(read.clone().with("register", Value::Int(2)));
         assert_eq!(
             register,
@@ -299,6 +315,7 @@ mod tests {
                 seen: ReadResult::Register(2)
             }]
         );
+
         let log = observations(read.with("log", Value::Seq(vec![Value::Int(2), Value::Int(5)])));
         assert_eq!(
             log,

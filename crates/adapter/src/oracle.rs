@@ -94,15 +94,12 @@ impl Default for Selection {
 
 impl fmt::Display for Selection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if *self == Selection::NONE {
+            return f.write_str("none");
+        }
+
         let names: Vec<&str> = self.iter().map(Kind::name).collect();
-        f.write_str(
-            if names.is_empty() {
-                "none".to_owned()
-            } else {
-                names.join(",")
-            }
-            .as_str(),
-        )
+        f.write_str(&names.join(","))
     }
 }
 
@@ -159,6 +156,7 @@ mod tests {
         ] {
             assert_eq!(text.parse::<Selection>().unwrap().to_string(), text);
         }
+
         assert_eq!(
             "all".parse::<Selection>().unwrap().iter().count(),
             Kind::ALL.len()

@@ -1,117 +1,15 @@
 //! A target: an adapter to a system, together with the TLA+ spec of the system.
 
 use std::collections::BTreeMap;
-use std::path::Path;
-use std::{fs, io};
 
-use crate::TargetError;
 use crate::cluster::System;
 use crate::observation::Observe;
 use crate::oracle::Selection;
 use crate::schedule::{Kind, Schedule};
-
-/// The files of a spec. The binary of a target contains them.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SpecFiles {
-    /// The modules (`Protocol.tla`) and configurations (`Protocol.cfg`), as pairs of file name and text.
-    pub files: Vec<(String, String)>,
-    /// The file name of the root module: the mapping module if there is one, otherwise the spec.
-    pub root: String,
-    /// The file name of the configuration.
-    pub config: String,
-}
-
-impl SpecFiles {
-    /// Creates the files from modules and one configuration, which are pairs of file name and text.
-    ///
-    /// `root` is the file name of the root module.
-    ///
-    /// ```
-    /// use modelfuzz_adapter::SpecFiles;
-    ///
-    /// let module = ("Clock.tla", "---- MODULE Clock ----\nVARIABLE hour\n====");
-    /// let files = SpecFiles::new([module], "Clock.tla", ("Clock.cfg", "INIT Init\nNEXT Next"));
-    /// assert_eq!(files.config, "Clock.cfg");
-    /// ```
-    pub fn new<'a>(
-        modules: impl IntoIterator<Item = (&'a str, &'a str)>,
-        root: &str,
-        config: (&'a str, &'a str),
-    ) -> SpecFiles {
-        let all = modules.into_iter().chain([config]);
-        let files = all
-            .map(|(name, text)| (name.to_owned(), text.to_owned()))
-            .collect();
-        SpecFiles {
-            files,
-            root: root.to_owned(),
-            config: config.0.to_owned(),
-        }
-    }
-
-    /// Reads the root module, the other modules in its folder, and the configuration.
-    ///
-    /// # Errors
-    ///
-    /// Returns a message for the user if a file cannot be read.
-    pub fn read(root: &Path, config: &Path) -> Result<SpecFiles, TargetError> {
-        let (name, config_name) = (file_name(root)?, file_name(config)?);
-        let mut files = vec![
-            (name.clone(), read_text(root)?),
-            (config_name.clone(), read_text(config)?),
-        ];
-        let folder = root
-            .parent()
-            .filter(|folder| !folder.as_os_str().is_empty())
-            .unwrap_or(Path::new("."));
-        let entries = fs::read_dir(folder).map_err(|error| read_error(folder, &error))?;
-        let mut modules: Vec<_> = entries
-            .filter_map(|entry| entry.ok().map(|entry| entry.path()))
-            .collect();
-        modules.sort();
-        for path in modules
-            .iter()
-            .filter(|path| path.extension().is_some_and(|end| end == "tla") && path.is_file())
-        {
-            let module = file_name(path)?;
-            if module != name {
-                files.push((module, read_text(path)?));
-            }
-        }
-        Ok(SpecFiles {
-            files,
-            root: name,
-            config: config_name,
-        })
-    }
-}
-
-fn file_name(path: &Path) -> Result<String, TargetError> {
-    let name = path
-        .file_name()
-        .map(|name| name.to_string_lossy().into_owned());
-    name.ok_or_else(|| format!("{} is not a file", path.display()).into())
-}
-
-fn read_error(path: &Path, error: &io::Error) -> TargetError {
-    TargetError::Read {
-        path: path.to_owned(),
-        reason: error.to_string(),
-    }
-}
-
-fn read_text(path: &Path) -> Result<String, TargetError> {
-    if path.exists() && !path.is_file() {
-        return Err(format!("{} is not a file", path.display()).into());
-    }
-    fs::read_to_string(path).map_err(|error| read_error(path, &error))
-}
+use crate::{SpecFiles, TargetError};
 
 /// The default of [`Options::choices`].
-///
-/// With 240 choices, fuzzing finds rare bugs of a small consensus protocol 2 to 80 times as fast as with 60. Doubling the
-/// number again makes little difference (benches/guidance.md).
-const CHOICES: usize = 240;
+const DEFAULT_CHOICES: usize = 240;
 
 /// The options of an execution.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -143,7 +41,7 @@ impl Default for Options {
     fn default() -> Options {
         Options {
             nodes: 3,
-            choices: CHOICES,
+            choices: DEFAULT_CHOICES,
             model: true,
             oracles: Selection::default(),
             frontier: 16,
@@ -152,6 +50,26 @@ impl Default for Options {
             compare_evaluators: false,
             injected_bug: None,
             extra: BTreeMap::new(),
+        }
+    }
+}
+
+impl Options {
+    /// Returns the value of an option in [`Options::extra`], or `default` if the option is not set.
+    pub fn extra_or<'a>(&'a self, name: &str, default: &'a str) -> &'a str {
+        self.extra.get(name).map_or(default, String::as_str)
+    }
+
+    /// Returns whether an option in [`Options::extra`] has the value `on`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the option is set, but its value is neither `on` nor `off`.
+    pub fn is_on(&self, name: &str) -> Result<bool, TargetError> {
+        match self.extra_or(name, "off") {
+            "on" => Ok(true),
+            "off" => Ok(false),
+            value => Err(TargetError::invalid_value(name, value, "on or off")),
         }
     }
 }
@@ -184,7 +102,7 @@ pub trait Target {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if there is no spec for these options, for example for this number of nodes.
+    /// Fails if there is no spec for these options, for example for this number of nodes.
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError>;
 
     /// Lists the names of events that have no action in the spec. The model ignores them.
@@ -220,7 +138,7 @@ pub trait Target {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if there is no such script for this target.
+    /// Fails if there is no such script for this target.
     fn script(&self, _: &Options, _: &Schedule) -> Result<String, TargetError> {
         Err(format!(
             "the target {} runs inside modelfuzz, so no script can repeat a schedule",
@@ -241,7 +159,7 @@ pub trait Target {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if there is no system for these options.
+    /// Fails if there is no system for these options.
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError>;
 }
 
@@ -249,64 +167,12 @@ pub trait Target {
 pub fn unused(target: &dyn Target, options: &Options) -> Vec<Kind> {
     let mut kinds = target.unused_choices(options);
     kinds.extend(target.left_out_choices(options));
+
     let drawn = target.optional_choices(options);
-    kinds.extend(
-        Kind::OPTIONAL
-            .into_iter()
-            .filter(|kind| !drawn.contains(kind)),
-    );
+    for kind in Kind::OPTIONAL {
+        if !drawn.contains(&kind) {
+            kinds.push(kind);
+        }
+    }
     kinds
-}
-
-/// Selects the configuration of a spec for a number of nodes. `all` holds pairs of number of nodes and configuration.
-///
-/// ```
-/// let all = [(3, "CONSTANT Node = {n1, n2, n3}"), (4, "CONSTANT Node = {n1, n2, n3, n4}")];
-/// let config = modelfuzz_adapter::configuration("my_raft", 4, &all);
-/// assert_eq!(config, Ok("CONSTANT Node = {n1, n2, n3, n4}"));
-/// ```
-///
-/// # Errors
-///
-/// Returns a message for the user if there is no configuration for this number of nodes.
-pub fn configuration(
-    target: &str,
-    nodes: u8,
-    all: &[(u8, &'static str)],
-) -> Result<&'static str, TargetError> {
-    let found = all.iter().find(|(number, _)| *number == nodes);
-    found.map(|(_, text)| *text).ok_or_else(|| {
-        let numbers: Vec<String> = all.iter().map(|(number, _)| number.to_string()).collect();
-        format!(
-            "{target} has no configuration for {nodes} nodes: expected {}",
-            one_of(&numbers)
-        )
-        .into()
-    })
-}
-
-/// Lists the allowed values for an error message.
-pub(crate) fn one_of<S: AsRef<str>>(allowed: &[S]) -> String {
-    let names: Vec<&str> = allowed.iter().map(AsRef::as_ref).collect();
-    if names.len() > 1 {
-        format!("one of {}", names.join(", "))
-    } else {
-        names.concat()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_error_for_a_missing_configuration_lists_the_numbers_of_nodes() {
-        let message = configuration("toy", 6, &[(3, "three"), (4, "four")])
-            .unwrap_err()
-            .to_string();
-        assert_eq!(
-            message,
-            "toy has no configuration for 6 nodes: expected one of 3, 4"
-        );
-    }
 }

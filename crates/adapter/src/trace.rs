@@ -24,7 +24,9 @@ pub type Trace = Vec<Event>;
 /// use modelfuzz_adapter::node::NodeId;
 /// use modelfuzz_adapter::trace::{Event, Value};
 ///
-/// let event = Event::new("Timeout").with("i", Value::Node(NodeId(0))).with("term", Value::Int(2));
+/// let event = Event::new("Timeout")
+///     .with("i", Value::Node(NodeId(0)))
+///     .with("term", Value::Int(2));
 /// assert_eq!(event.to_string(), "Timeout(i = n1, term = 2)");
 /// assert_eq!(event.field("term"), Some(&Value::Int(2)));
 /// ```
@@ -58,10 +60,7 @@ impl Event {
 
     /// Returns the value of a field.
     pub fn field(&self, name: &str) -> Option<&Value> {
-        self.fields
-            .iter()
-            .find(|(field, _)| field == name)
-            .map(|(_, value)| value)
+        Fields(&self.fields).get(name)
     }
 }
 
@@ -75,7 +74,9 @@ impl PartialEq for Event {
 impl Hash for Event {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.name.hash(state);
-        self.fields.iter().for_each(|(_, value)| value.hash(state));
+        for (_, value) in &self.fields {
+            value.hash(state);
+        }
     }
 }
 
@@ -189,10 +190,11 @@ impl PartialEq for Value {
 
 /// Returns whether two lists have the same names and values in the same order.
 fn same_fields(a: &[(Text, Value)], b: &[(Text, Value)]) -> bool {
-    let same = |((name, value), (other, its)): (&(Text, Value), &(Text, Value))| {
-        value == its && same_text(name, other)
-    };
-    a.len() == b.len() && a.iter().zip(b).all(same)
+    if a.len() != b.len() {
+        return false;
+    }
+
+    std::iter::zip(a, b).all(|((name_a, a), (name_b, b))| a == b && same_text(name_a, name_b))
 }
 
 /// Leaves out the names of record fields: events with the same name have the same field names, and hashing each event
@@ -205,7 +207,11 @@ impl Hash for Value {
             Value::Str(text) | Value::Constant(text) => text.hash(state),
             Value::Node(node) => state.write_u8(node.0),
             Value::Seq(items) | Value::Set(items) => items.hash(state),
-            Value::Record(fields) => fields.iter().for_each(|(_, value)| value.hash(state)),
+            Value::Record(fields) => {
+                for (_, value) in fields {
+                    value.hash(state);
+                }
+            }
         }
     }
 }
@@ -316,6 +322,7 @@ mod tests {
             ),
         ];
         let fields = Fields(&fields);
+
         assert_eq!(
             (
                 fields.record("m").number("term"),
@@ -331,6 +338,7 @@ mod tests {
                 .collect::<Vec<_>>(),
             [0, 5]
         );
+
         assert_eq!(
             (fields.number("m"), fields.record("x").number("term")),
             (0, 0)

@@ -26,7 +26,7 @@ mod simulation;
 mod system;
 
 pub use node::{Boot, Context, Disk, Durable, Node};
-pub use simulation::{Cluster, NODES};
+pub use simulation::{Cluster, NODES, check_nodes};
 pub use system::{Applied, Moved, Movement, Pending, System};
 
 /// The names of the events that the cluster reports.

@@ -35,15 +35,15 @@ pub(super) struct Network<M> {
 
 impl<M> Network<M> {
     pub(super) fn new(nodes: u8) -> Network<M> {
-        let count = usize::from(nodes) * usize::from(nodes);
+        let mut links = Vec::new();
+        links.resize_with(usize::from(nodes).pow(2), || Link {
+            packets: VecDeque::new(),
+            cut: false,
+        });
+
         Network {
             nodes,
-            links: (0..count)
-                .map(|_| Link {
-                    packets: VecDeque::new(),
-                    cut: false,
-                })
-                .collect(),
+            links,
             sent: 0,
         }
     }
@@ -57,18 +57,18 @@ impl<M> Network<M> {
         }
     }
 
-    fn index(&self, route: Route) -> Option<usize> {
-        let exists = route.from != route.to && route.from.0 < self.nodes && route.to.0 < self.nodes;
-        exists.then(|| route.from.index() * usize::from(self.nodes) + route.to.index())
+    fn index(&self, route: Route) -> usize {
+        debug_assert!(route.from.0 < self.nodes && route.to.0 < self.nodes);
+        route.from.index() * usize::from(self.nodes) + route.to.index()
     }
 
-    fn link(&self, route: Route) -> Option<&Link<M>> {
-        self.index(route).and_then(|index| self.links.get(index))
+    fn link(&self, route: Route) -> &Link<M> {
+        &self.links[self.index(route)]
     }
 
-    fn link_mut(&mut self, route: Route) -> Option<&mut Link<M>> {
-        self.index(route)
-            .and_then(|index| self.links.get_mut(index))
+    fn link_mut(&mut self, route: Route) -> &mut Link<M> {
+        let index = self.index(route);
+        &mut self.links[index]
     }
 
     fn links_from(&mut self, from: NodeId) -> impl Iterator<Item = &mut Link<M>> {
@@ -78,29 +78,23 @@ impl<M> Network<M> {
 
     /// Appends a message to its link and returns its number. If there is no such link, the message is lost.
     pub(super) fn send(&mut self, route: Route, message: M, waiting: bool) -> Option<u64> {
-        let number = self.sent + 1;
-        self.link_mut(route)?.packets.push_back(Packet {
-            message,
-            number,
-            waiting,
-        });
-        self.sent = number;
-        Some(number)
-    }
+        if route.to == route.from || route.to.0 >= self.nodes {
+            return None;
+        }
 
-    /// Returns the number of the message at the head of a link.
-    pub(super) fn head(&self, route: Route) -> Option<u64> {
-        self.link(route)?
-            .packets
-            .front()
-            .map(|packet| packet.number)
+        self.sent += 1;
+        let packet = Packet {
+            message,
+            number: self.sent,
+            waiting,
+        };
+        self.link_mut(route).packets.push_back(packet);
+        Some(self.sent)
     }
 
     /// Returns the numbers of the messages in a link, starting at the head.
     pub(super) fn numbers(&self, route: Route) -> impl Iterator<Item = u64> {
-        self.link(route)
-            .into_iter()
-            .flat_map(|link| link.packets.iter().map(|packet| packet.number))
+        self.link(route).packets.iter().map(|packet| packet.number)
     }
 
     /// Returns the number of the message that was sent or copied last.
@@ -109,33 +103,31 @@ impl<M> Network<M> {
     }
 
     /// Returns the receivers and numbers of the messages that wait for the disk of `from`.
-    pub(super) fn waiting(&mut self, from: NodeId) -> Vec<(NodeId, u64)> {
-        let links = (0..self.nodes).map(NodeId).zip(self.links_from(from));
-        links
-            .flat_map(|(to, link)| {
-                link.packets
-                    .iter()
-                    .filter(|p| p.waiting)
-                    .map(move |p| (to, p.number))
-            })
-            .collect()
+    pub(super) fn waiting(&self, from: NodeId) -> Vec<(NodeId, u64)> {
+        let mut waiting = Vec::new();
+        for to in (0..self.nodes).map(NodeId) {
+            for packet in &self.link(Route { from, to }).packets {
+                if packet.waiting {
+                    waiting.push((to, packet.number));
+                }
+            }
+        }
+        waiting
     }
 
     /// Returns the number of messages in a link.
     pub(super) fn len(&self, route: Route) -> usize {
-        self.link(route).map_or(0, |link| link.packets.len())
+        self.link(route).packets.len()
     }
 
     /// Returns whether a partition cuts a link.
     pub(super) fn is_cut(&self, route: Route) -> bool {
-        self.link(route).is_some_and(|link| link.cut)
+        self.link(route).cut
     }
 
     /// Returns whether the message `depth` places behind the head of a link waits for its sender's disk.
     pub(super) fn is_waiting(&self, route: Route, depth: usize) -> bool {
-        self.link(route)
-            .and_then(|link| link.packets.get(depth))
-            .is_some_and(|packet| packet.waiting)
+        self.link(route).packets[depth].waiting
     }
 
     /// Releases the messages that wait for the disk of `from`.
@@ -152,52 +144,41 @@ impl<M> Network<M> {
         }
     }
 
-    /// Removes and returns the message at the head of a link.
-    pub(super) fn take(&mut self, route: Route) -> Option<M> {
-        self.link_mut(route)?
-            .packets
-            .pop_front()
-            .map(|packet| packet.message)
+    /// Removes the message at the head of a link and returns it with its number.
+    pub(super) fn take(&mut self, route: Route) -> (u64, M) {
+        let packets = &mut self.link_mut(route).packets;
+        let packet = packets.pop_front().expect("the link holds a message");
+        (packet.number, packet.message)
     }
 
     /// Moves the message `depth` places behind the head of a link to its head.
     pub(super) fn advance(&mut self, route: Route, depth: usize) {
-        let Some(link) = self.link_mut(route) else {
-            return;
-        };
-        if let Some(packet) = link.packets.remove(depth) {
-            link.packets.push_front(packet);
-        }
+        let packets = &mut self.link_mut(route).packets;
+        let packet = packets.remove(depth).expect("the link holds the message");
+        packets.push_front(packet);
     }
 
-    /// Appends a copy of the message at the head of a link to the link, and returns the message.
-    pub(super) fn duplicate(&mut self, route: Route) -> Option<&M>
+    /// Appends a copy of the message at the head of a link. Returns the original with its number.
+    pub(super) fn duplicate(&mut self, route: Route) -> (u64, &M)
     where
         M: Clone,
     {
-        let number = self.sent + 1;
-        let link = self.link_mut(route)?;
-        let message = link.packets.front()?.message.clone();
-        link.packets.push_back(Packet {
-            message,
-            number,
-            waiting: false,
-        });
-        self.sent = number;
-        self.link(route)?
-            .packets
-            .front()
-            .map(|packet| &packet.message)
+        let copy = self.link(route).packets[0].message.clone();
+        self.send(route, copy, false);
+
+        let original = &self.link(route).packets[0];
+        (original.number, &original.message)
     }
 
     /// Cuts the links between the two sides and heals all others. Returns whether this changed a link. If all nodes are on
     /// one side, it changes nothing.
     pub(super) fn partition(&mut self, sides: u8) -> bool {
-        let nodes = usize::from(self.nodes).max(1);
-        let side = |node: usize| sides >> (node % 8) & 1;
+        let nodes = usize::from(self.nodes);
+        let side = |node: usize| (sides >> (node % 8)) & 1;
         if (1..nodes).all(|node| side(node) == side(0)) {
             return false;
         }
+
         let mut changed = false;
         for (index, link) in self.links.iter_mut().enumerate() {
             let between = side(index / nodes) != side(index % nodes);
@@ -209,9 +190,12 @@ impl<M> Network<M> {
 
     /// Heals every link. Returns whether a link was cut.
     pub(super) fn heal(&mut self) -> bool {
-        let cut = self.links.iter().any(|link| link.cut);
-        self.links.iter_mut().for_each(|link| link.cut = false);
-        cut
+        let mut was_cut = false;
+        for link in &mut self.links {
+            was_cut |= link.cut;
+            link.cut = false;
+        }
+        was_cut
     }
 }
 
@@ -227,13 +211,15 @@ mod tests {
     fn filled(messages: &[(char, bool)]) -> Network<char> {
         let mut network = Network::new(3);
         for (message, waiting) in messages {
-            let _ = network.send(ROUTE, *message, *waiting);
+            network.send(ROUTE, *message, *waiting).unwrap();
         }
         network
     }
 
     fn drained(mut network: Network<char>) -> String {
-        std::iter::from_fn(|| network.take(ROUTE)).collect()
+        (0..network.len(ROUTE))
+            .map(|_| network.take(ROUTE).1)
+            .collect()
     }
 
     #[test]
@@ -247,15 +233,16 @@ mod tests {
     #[test]
     fn advance_moves_one_message_to_the_head() {
         let mut network = filled(&[('a', false), ('b', false), ('c', false)]);
+
         network.advance(ROUTE, 2);
-        network.advance(ROUTE, 7);
         assert_eq!(drained(network), "cab");
     }
 
     #[test]
     fn a_copy_goes_to_the_end() {
         let mut network = filled(&[('a', false), ('b', false)]);
-        assert_eq!(network.duplicate(ROUTE), Some(&'a'));
+
+        assert_eq!(network.duplicate(ROUTE), (1, &'a'));
         assert_eq!(drained(network), "aba");
     }
 
@@ -263,6 +250,7 @@ mod tests {
     fn only_waiting_messages_are_discarded() {
         let mut network = filled(&[('a', false), ('b', true), ('c', false), ('d', true)]);
         assert!(network.is_waiting(ROUTE, 1) && !network.is_waiting(ROUTE, 2));
+
         network.discard_waiting(ROUTE.to);
         assert_eq!(network.len(ROUTE), 4);
         network.discard_waiting(ROUTE.from);
@@ -274,11 +262,12 @@ mod tests {
         let mut network = filled(&[('a', false), ('b', true)]);
         assert_eq!(network.waiting(ROUTE.from), [(ROUTE.to, 2)]);
         network.duplicate(ROUTE);
-        assert_eq!((network.newest(), network.head(ROUTE)), (3, Some(1)));
-        network.take(ROUTE);
-        assert_eq!(network.head(ROUTE), Some(2));
+        assert_eq!(network.newest(), 3);
+        assert_eq!(network.take(ROUTE), (1, 'a'));
+        assert!(network.numbers(ROUTE).eq([2, 3]));
+
         network.reset();
-        assert_eq!((network.newest(), network.head(ROUTE)), (0, None));
+        assert_eq!((network.newest(), network.len(ROUTE)), (0, 0));
     }
 
     #[test]
@@ -302,6 +291,7 @@ mod tests {
                 && network.is_cut(between(2, 0))
                 && !network.is_cut(between(1, 2))
         );
+
         assert!(
             !network.partition(0b110),
             "the same partition changes nothing"
@@ -310,12 +300,14 @@ mod tests {
             !network.partition(0b111) && !network.partition(0b1000),
             "a partition with one side changes nothing"
         );
+
         assert!(network.partition(0b100));
         assert!(
             !network.is_cut(between(0, 1))
                 && network.is_cut(between(2, 0))
                 && network.is_cut(between(1, 2))
         );
+
         assert!(network.heal() && !network.heal());
         assert!(!network.is_cut(between(1, 2)));
     }
@@ -324,21 +316,13 @@ mod tests {
     fn a_message_without_a_link_is_lost() {
         let mut network = Network::new(2);
         for to in [0, 2, 255] {
-            assert_eq!(
-                network.send(
-                    Route {
-                        from: NodeId(0),
-                        to: NodeId(to)
-                    },
-                    'a',
-                    false
-                ),
-                None
-            );
+            let route = Route {
+                to: NodeId(to),
+                ..ROUTE
+            };
+            assert_eq!(network.send(route, 'a', false), None);
         }
-        assert!((0..=255).all(|to| network.len(Route {
-            from: NodeId(0),
-            to: NodeId(to)
-        }) == 0));
+
+        assert!(network.links.iter().all(|link| link.packets.is_empty()));
     }
 }

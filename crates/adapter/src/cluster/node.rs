@@ -219,7 +219,7 @@ pub trait Node: Sized {
     ///
     /// # Errors
     ///
-    /// Returns a description of the bug. Failures with the same first line count as the same bug.
+    /// Returns the bug that the node found.
     fn check(&mut self) -> Result<(), CheckError> {
         Ok(())
     }

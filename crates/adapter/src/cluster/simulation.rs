@@ -5,18 +5,36 @@ use std::ops::RangeInclusive;
 use super::network::{Network, Route};
 use super::node::{Boot, Context, Disk, Node, SendWhen};
 use super::system::{Applied, Moved, Movement, Pending, System};
-use crate::CheckError;
-use crate::TargetError;
 use crate::node::NodeId;
 use crate::schedule::{Choice, LinkRef, NodeRef, Unsynced};
 use crate::trace::{Event, Trace, Value};
+use crate::{CheckError, TargetError};
 
 /// The allowed numbers of nodes. A [`LinkRef`] can name sixteen nodes.
 pub const NODES: RangeInclusive<u8> = 1..=16;
 
 /// The maximum number of syncs in a row. Most systems need one or two. The limit prevents a hang if a node writes again
 /// after every sync.
-const SYNC_ROUNDS: usize = 16;
+const MAX_SYNCS: usize = 16;
+
+/// Checks the number of nodes, for a system that does not work with all of [`NODES`].
+///
+/// ```
+/// use modelfuzz_adapter::cluster::check_nodes;
+///
+/// let error = check_nodes(2, 3..=7).unwrap_err();
+/// assert_eq!(error.to_string(), "invalid number of nodes 2: expected 3 to 7");
+/// ```
+///
+/// # Errors
+///
+/// Fails if `nodes` is not within `supported`.
+pub fn check_nodes(nodes: u8, supported: RangeInclusive<u8>) -> Result<(), TargetError> {
+    if !supported.contains(&nodes) {
+        return Err(TargetError::Nodes { nodes, supported });
+    }
+    Ok(())
+}
 
 /// A machine with a disk.
 struct Host<N: Node> {
@@ -56,20 +74,14 @@ impl<N: Node> Cluster<N> {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if `nodes` is not within [`NODES`].
+    /// Fails if `nodes` is not within [`NODES`].
     pub fn new(nodes: u8, options: N::Options) -> Result<Cluster<N>, TargetError> {
-        if !NODES.contains(&nodes) {
-            return Err(TargetError::Nodes {
-                nodes,
-                supported: NODES,
-            });
-        }
-        let hosts = (0..nodes).map(|_| Host::default()).collect();
-        let network = Network::new(nodes);
+        check_nodes(nodes, NODES)?;
+
         let mut cluster = Cluster {
             options,
-            hosts,
-            network,
+            hosts: (0..nodes).map(|_| Host::default()).collect(),
+            network: Network::new(nodes),
             sent: Vec::new(),
             writes: 0,
             reads: 0,
@@ -88,7 +100,7 @@ impl<N: Node> Cluster<N> {
 
     /// Returns the number of nodes, including those that are down.
     fn size(&self) -> u8 {
-        u8::try_from(self.hosts.len()).unwrap_or(u8::MAX)
+        u8::try_from(self.hosts.len()).expect("`new` limits the number of nodes")
     }
 
     fn is_up(&self, id: NodeId) -> bool {
@@ -98,12 +110,18 @@ impl<N: Node> Cluster<N> {
     /// Empties all disks and the network, and starts every node for the first time.
     fn start_all(&mut self, trace: &mut Trace) {
         self.network.reset();
-        self.movements.iter_mut().for_each(Vec::clear);
-        (self.writes, self.reads) = (0, 0);
+        self.writes = 0;
+        self.reads = 0;
+        if let Some(movements) = &mut self.movements {
+            movements.clear();
+        }
+
+        // Dropping a node may release resources that a new node needs.
         for host in &mut self.hosts {
             host.node = None;
             host.disk.wipe();
         }
+
         for id in (0..self.size()).map(NodeId) {
             self.start(id, Boot::First, trace);
         }
@@ -112,53 +130,44 @@ impl<N: Node> Cluster<N> {
     /// Starts a node from its disk.
     fn start(&mut self, id: NodeId, boot: Boot, trace: &mut Trace) {
         let nodes = self.size();
-        let Some(host) = self.hosts.get_mut(id.index()) else {
-            return;
-        };
+        let host = &mut self.hosts[id.index()];
         let mut cx = Context {
             disk: &mut host.disk,
             sent: &mut self.sent,
             trace,
         };
+
         host.node = Some(N::start(id, nodes, &self.options, boot, &mut cx));
         self.send_messages(id);
     }
 
-    /// Checks the invariants of every running node.
-    fn check_nodes(&mut self) -> Result<(), CheckError> {
-        self.hosts
-            .iter_mut()
-            .filter_map(|host| host.node.as_mut())
-            .try_for_each(N::check)
-    }
-
     /// Crashes a node. Messages that wait for its disk are discarded, and its other messages stay in the network.
     fn crash(&mut self, id: NodeId, unsynced: Unsynced, trace: &mut Trace) {
-        let Some(host) = self.hosts.get_mut(id.index()) else {
-            return;
-        };
+        let host = &mut self.hosts[id.index()];
         match unsynced {
             Unsynced::Lost => host.disk.lose_unsynced(),
             Unsynced::Kept => host.disk.sync(),
         }
-        if let Some(node) = host.node.take() {
-            node.crash(
-                unsynced,
-                &mut Context {
-                    disk: &mut host.disk,
-                    sent: &mut self.sent,
-                    trace,
-                },
-            );
-            host.disk.lose_unsynced();
-            self.sent.clear();
-        }
+
+        let node = host.node.take().expect("only running nodes crash");
+        let mut cx = Context {
+            disk: &mut host.disk,
+            sent: &mut self.sent,
+            trace,
+        };
+        node.crash(unsynced, &mut cx);
+
+        // A node that crashes may still report events, but it cannot write or send.
+        host.disk.lose_unsynced();
+        self.sent.clear();
+
         if self.movements.is_some() {
             for (to, message) in self.network.waiting(id) {
                 self.record(Route { from: id, to }, message, Moved::Unsent);
             }
         }
         self.network.discard_waiting(id);
+
         let kept = Value::Bool(unsynced == Unsynced::Kept);
         trace.push(
             Event::new("Crash")
@@ -174,32 +183,31 @@ impl<N: Node> Cluster<N> {
         trace: &mut Trace,
         act: impl FnOnce(&mut N, &mut Context<'_, N>),
     ) {
-        for _ in 0..SYNC_ROUNDS {
+        for _ in 0..MAX_SYNCS {
             if !self.sync(id, trace) {
                 break;
             }
         }
+
         self.call(id, trace, act);
     }
 
     /// Syncs the disk of a node if it is dirty, and releases the messages that waited for it. Returns whether the disk was
     /// dirty.
     fn sync(&mut self, id: NodeId, trace: &mut Trace) -> bool {
-        let Some(host) = self
-            .hosts
-            .get_mut(id.index())
-            .filter(|host| host.disk.is_dirty())
-        else {
+        let disk = &mut self.hosts[id.index()].disk;
+        if !disk.is_dirty() {
             return false;
-        };
-        host.disk.sync();
+        }
+
+        disk.sync();
         self.network.release(id);
-        let first = trace.len();
+
+        let first_event = trace.len();
         self.call(id, trace, N::synced);
-        trace
-            .iter_mut()
-            .skip(first)
-            .for_each(|event| event.after_sync = true);
+        for event in &mut trace[first_event..] {
+            event.after_sync = true;
+        }
         true
     }
 
@@ -210,27 +218,22 @@ impl<N: Node> Cluster<N> {
         }
     }
 
+    /// Calls a running node and sends its messages.
     fn call(
         &mut self,
         id: NodeId,
         trace: &mut Trace,
         act: impl FnOnce(&mut N, &mut Context<'_, N>),
     ) {
-        let Some(Host {
-            node: Some(node),
-            disk,
-        }) = self.hosts.get_mut(id.index())
-        else {
-            return;
+        let host = &mut self.hosts[id.index()];
+        let node = host.node.as_mut().expect("only running nodes are called");
+        let mut cx = Context {
+            disk: &mut host.disk,
+            sent: &mut self.sent,
+            trace,
         };
-        act(
-            node,
-            &mut Context {
-                disk,
-                sent: &mut self.sent,
-                trace,
-            },
-        );
+
+        act(node, &mut cx);
         self.send_messages(id);
     }
 
@@ -238,11 +241,16 @@ impl<N: Node> Cluster<N> {
     fn send_messages(&mut self, from: NodeId) {
         for (to, message, when) in self.sent.drain(..) {
             let waits = when == SendWhen::AfterSync;
-            let content = self.movements.as_ref().map(|_| N::describe(&message));
-            let number = self.network.send(Route { from, to }, message, waits);
-            if let (Some(movements), Some(content), Some(message)) =
-                (&mut self.movements, content, number)
-            {
+            let route = Route { from, to };
+
+            // Describing a message takes time, so fuzz runs record nothing.
+            let Some(movements) = &mut self.movements else {
+                self.network.send(route, message, waits);
+                continue;
+            };
+
+            let content = N::describe(&message);
+            if let Some(message) = self.network.send(route, message, waits) {
                 movements.push(Movement {
                     message,
                     from,
@@ -276,24 +284,33 @@ impl<N: Node> System for Cluster<N> {
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
-        self.act(choice, trace)
-            .map_or(Applied::Skipped, Applied::Done)
+        match self.try_apply(choice, trace) {
+            Some(resolved) => Applied::Done(resolved),
+            None => Applied::Skipped,
+        }
     }
 
     fn pending(&self) -> Vec<Pending> {
-        let nodes = || (0..self.size()).map(NodeId);
-        let routes = nodes().flat_map(|from| nodes().map(move |to| Route { from, to }));
-        let open = routes.filter(|route| self.holds(*route, 1) && !self.network.is_cut(*route));
-        let pending = |route: Route| Pending {
-            from: route.from,
-            to: route.to,
-            messages: self.network.numbers(route).collect(),
-        };
-        open.map(pending).collect()
+        let mut pending = Vec::new();
+        for from in (0..self.size()).map(NodeId) {
+            for to in (0..self.size()).map(NodeId) {
+                let route = Route { from, to };
+                if self.can_deliver(route) {
+                    let messages = self.network.numbers(route).collect();
+                    pending.push(Pending { from, to, messages });
+                }
+            }
+        }
+        pending
     }
 
     fn check(&mut self) -> Result<(), CheckError> {
-        self.check_nodes()
+        for host in &mut self.hosts {
+            if let Some(node) = &mut host.node {
+                node.check()?;
+            }
+        }
+        Ok(())
     }
 
     fn watch_messages(&mut self, on: bool) {
@@ -301,16 +318,16 @@ impl<N: Node> System for Cluster<N> {
     }
 
     fn take_movements(&mut self) -> Vec<Movement> {
-        self.movements
-            .as_mut()
-            .map(std::mem::take)
-            .unwrap_or_default()
+        match &mut self.movements {
+            Some(movements) => std::mem::take(movements),
+            None => Vec::new(),
+        }
     }
 }
 
 impl<N: Node> Cluster<N> {
     /// Applies a choice. Returns the choice with its operands resolved, or `None` if it was not possible.
-    fn act(&mut self, choice: Choice, trace: &mut Trace) -> Option<Choice> {
+    fn try_apply(&mut self, choice: Choice, trace: &mut Trace) -> Option<Choice> {
         match choice.clamped() {
             Choice::Deliver { link, count } => self.deliver(link, count, trace),
             Choice::Reorder { link, depth } => self.reorder(link, depth, trace),
@@ -329,76 +346,88 @@ impl<N: Node> Cluster<N> {
     }
 
     fn deliver(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
-        let route = self.pick_link(link, |cluster, route| {
-            cluster.holds(route, 1) && !cluster.network.is_cut(route)
-        })?;
-        let count = repeat(count, || self.deliver_next(route, trace));
+        let route = self.pick_link(link, |route| self.can_deliver(route))?;
+
+        // The link can grow meanwhile, because the sender continues when its disk is synced.
+        let mut delivered = 0;
+        while delivered < count && self.holds(route, 1) {
+            self.deliver_next(route, trace);
+            delivered += 1;
+        }
+
         Some(Choice::Deliver {
             link: LinkRef::between(route.from, route.to),
-            count,
+            count: delivered,
         })
     }
 
-    fn deliver_next(&mut self, route: Route, trace: &mut Trace) -> bool {
-        self.release_message(route, 0, trace);
-        let Some((number, message)) = self.take(route) else {
-            return false;
-        };
-        if self.is_up(route.to) {
-            self.record(route, number, Moved::Delivered);
-            self.handle(route.to, trace, |node, cx| {
-                node.receive(route.from, message, cx)
-            });
-        } else {
-            self.record(route, number, Moved::Lost);
-            trace.push(about_message::<N>("DropMessage", route, &message));
+    fn deliver_next(&mut self, route: Route, trace: &mut Trace) {
+        if !self.is_up(route.to) {
+            self.drop_next(route, trace);
+            return;
         }
-        true
+
+        self.release_message(route, 0, trace);
+        let (number, message) = self.network.take(route);
+
+        self.record(route, number, Moved::Delivered);
+        self.handle(route.to, trace, |node, cx| {
+            node.receive(route.from, message, cx)
+        });
     }
 
     fn reorder(&mut self, link: LinkRef, depth: u8, trace: &mut Trace) -> Option<Choice> {
-        let route = self.pick_link(link, |cluster, route| {
-            !N::ORDERED_LINKS && cluster.holds(route, 2)
-        })?;
-        let behind = self.network.len(route).checked_sub(1)?;
-        let depth = usize::from(depth.saturating_sub(1)).checked_rem(behind)? + 1;
+        if N::ORDERED_LINKS {
+            return None;
+        }
+        let route = self.pick_link(link, |route| self.holds(route, 2))?;
+
+        // The depth wraps around, so that every depth names a message behind the head.
+        let behind_head = self.network.len(route) - 1;
+        let depth = usize::from(depth - 1) % behind_head + 1;
         self.release_message(route, depth, trace);
         self.network.advance(route, depth);
-        let depth = u8::try_from(depth).ok()?;
+
         Some(Choice::Reorder {
             link: LinkRef::between(route.from, route.to),
-            depth,
+            depth: u8::try_from(depth).expect("wrapping does not increase the depth"),
         })
     }
 
     fn drop_messages(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
-        let route = self.pick_link(link, |cluster, route| cluster.holds(route, 1))?;
-        let count = repeat(count, || self.drop_next(route, trace));
+        let route = self.pick_link(link, |route| self.holds(route, 1))?;
+
+        let mut dropped = 0;
+        while dropped < count && self.holds(route, 1) {
+            self.drop_next(route, trace);
+            dropped += 1;
+        }
+
         Some(Choice::Drop {
             link: LinkRef::between(route.from, route.to),
-            count,
+            count: dropped,
         })
     }
 
-    fn drop_next(&mut self, route: Route, trace: &mut Trace) -> bool {
+    fn drop_next(&mut self, route: Route, trace: &mut Trace) {
         self.release_message(route, 0, trace);
-        let Some((number, message)) = self.take(route) else {
-            return false;
-        };
+        let (number, message) = self.network.take(route);
+
         self.record(route, number, Moved::Lost);
-        trace.push(about_message::<N>("DropMessage", route, &message));
-        true
+        trace.push(message_event::<N>("DropMessage", route, &message));
     }
 
     fn duplicate(&mut self, link: LinkRef, trace: &mut Trace) -> Option<Choice> {
-        let route = self.pick_link(link, |cluster, route| {
-            !N::ORDERED_LINKS && cluster.holds(route, 1)
-        })?;
+        if N::ORDERED_LINKS {
+            return None;
+        }
+        let route = self.pick_link(link, |route| self.holds(route, 1))?;
+
         self.release_message(route, 0, trace);
-        let of = self.network.head(route)?;
-        let message = self.network.duplicate(route)?;
-        trace.push(about_message::<N>("DuplicateMessage", route, message));
-        self.record(route, self.network.newest(), Moved::Copied { of });
+        let (original, message) = self.network.duplicate(route);
+        trace.push(message_event::<N>("DuplicateMessage", route, message));
+        self.record(route, self.network.newest(), Moved::Copied { of: original });
+
         Some(Choice::Duplicate {
             link: LinkRef::between(route.from, route.to),
         })
@@ -407,6 +436,7 @@ impl<N: Node> Cluster<N> {
     fn time_out(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |_| true)?;
         self.handle(id, trace, N::timeout);
+
         Some(Choice::Timeout {
             node: NodeRef::to(id),
         })
@@ -414,43 +444,40 @@ impl<N: Node> Cluster<N> {
 
     fn tick(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, N::accepts_tick)?;
-        let tick_once = || {
+        for _ in 0..count {
             self.handle(id, trace, N::tick);
-            true
-        };
+        }
+
         Some(Choice::Tick {
             node: NodeRef::to(id),
-            count: repeat(count, tick_once),
+            count,
         })
     }
 
     fn write(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, N::accepts_write)?;
-        self.write_next(id, trace);
-        let more = repeat(count.saturating_sub(1), || {
-            let accepts = self.node(id).is_some_and(N::accepts_write);
-            if accepts {
-                self.write_next(id, trace);
-            }
-            accepts
-        });
+
+        let mut written = 0;
+        while written < count && self.node(id).is_some_and(N::accepts_write) {
+            self.writes += 1;
+            let value = self.writes;
+            self.handle(id, trace, |node, cx| node.write(value, cx));
+            written += 1;
+        }
+
         Some(Choice::Write {
             node: NodeRef::to(id),
-            count: more + 1,
+            count: written,
         })
-    }
-
-    fn write_next(&mut self, id: NodeId, trace: &mut Trace) {
-        self.writes += 1;
-        let value = self.writes;
-        self.handle(id, trace, |node, cx| node.write(value, cx));
     }
 
     fn read(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, N::accepts_read)?;
+
         self.reads += 1;
         let number = self.reads;
         self.handle(id, trace, |node, cx| node.read(number, cx));
+
         Some(Choice::Read {
             node: NodeRef::to(id),
         })
@@ -464,6 +491,7 @@ impl<N: Node> Cluster<N> {
     ) -> Option<Choice> {
         let id = self.pick_node(node, |_| true)?;
         self.crash(id, unsynced, trace);
+
         Some(Choice::Crash {
             node: NodeRef::to(id),
             unsynced,
@@ -473,15 +501,21 @@ impl<N: Node> Cluster<N> {
     fn restart(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = node.resolve(self.size(), |id| !self.is_up(id))?;
         self.start(id, Boot::Again, trace);
+
         Some(Choice::Restart {
             node: NodeRef::to(id),
         })
     }
 
     fn partition(&mut self, sides: u8) -> Option<Choice> {
-        let named = (0..self.size().min(8)).fold(0, |mask, node| mask | 1 << node);
-        self.network.partition(sides).then_some(Choice::Partition {
-            sides: sides & named,
+        if !self.network.partition(sides) {
+            return None;
+        }
+
+        // The resolved choice names only nodes that exist.
+        let existing = u8::MAX >> (8 - self.size().min(8));
+        Some(Choice::Partition {
+            sides: sides & existing,
         })
     }
 
@@ -491,30 +525,24 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Resolves an operand to a link that fulfils the condition.
-    fn pick_link(&self, named: LinkRef, condition: impl Fn(&Self, Route) -> bool) -> Option<Route> {
-        let found = named.resolve(self.size(), |from, to| condition(self, Route { from, to }));
-        found.map(|(from, to)| Route { from, to })
+    fn pick_link(&self, named: LinkRef, condition: impl Fn(Route) -> bool) -> Option<Route> {
+        let (from, to) = named.resolve(self.size(), |from, to| condition(Route { from, to }))?;
+        Some(Route { from, to })
     }
 
-    /// Removes the message at the head of a link and returns it with its number.
-    fn take(&mut self, route: Route) -> Option<(u64, N::Message)> {
-        let number = self.network.head(route)?;
-        self.network.take(route).map(|message| (number, message))
+    fn can_deliver(&self, route: Route) -> bool {
+        self.holds(route, 1) && !self.network.is_cut(route)
     }
 
-    fn holds(&self, route: Route, least: usize) -> bool {
-        self.network.len(route) >= least
+    /// Returns whether a link holds at least `count` messages.
+    fn holds(&self, route: Route, count: usize) -> bool {
+        self.network.len(route) >= count
     }
 }
 
-/// Calls `act` up to `count` times, until it returns `false`. Returns how often it returned `true`.
-fn repeat(count: u8, mut act: impl FnMut() -> bool) -> u8 {
-    (0..count).take_while(|_| act()).fold(0, |done, _| done + 1)
-}
-
-fn about_message<N: Node>(name: &'static str, route: Route, message: &N::Message) -> Event {
-    let event = Event::new(name)
+fn message_event<N: Node>(name: &'static str, route: Route, message: &N::Message) -> Event {
+    Event::new(name)
         .with("i", Value::Node(route.from))
-        .with("j", Value::Node(route.to));
-    event.with("m", N::describe(message))
+        .with("j", Value::Node(route.to))
+        .with("m", N::describe(message))
 }

@@ -35,7 +35,7 @@ pub struct Movement {
     pub from: NodeId,
     /// The receiver.
     pub to: NodeId,
-    /// What happened.
+    /// The thing that happened.
     pub what: Moved,
 }
 
@@ -85,7 +85,7 @@ pub trait System {
     ///
     /// # Errors
     ///
-    /// Returns a description of the bug. Failures with the same first line count as the same bug.
+    /// Returns the bug that the system found.
     fn check(&mut self) -> Result<(), CheckError> {
         Ok(())
     }

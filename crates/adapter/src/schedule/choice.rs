@@ -299,6 +299,8 @@ impl NodeRef {
         if possible(named) {
             return Some(named);
         }
+
+        // Two passes avoid an allocation for each choice.
         let candidates = || (0..nodes).map(NodeId).filter(|node| possible(*node));
         let index = usize::from(self.0).checked_rem(candidates().count())?;
         candidates().nth(index)
@@ -327,6 +329,8 @@ impl LinkRef {
         if from != to && possible(from, to) {
             return Some((from, to));
         }
+
+        // Two passes avoid an allocation for each choice.
         let candidates = || links(nodes).filter(|(from, to)| possible(*from, *to));
         let index = usize::from(self.0).checked_rem(candidates().count())?;
         candidates().nth(index)

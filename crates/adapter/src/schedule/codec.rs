@@ -53,7 +53,10 @@ const TABLE: [Kind; SLOTS] = table();
 
 const fn table() -> [Kind; SLOTS] {
     let mut table = [Kind::Deliver; SLOTS];
-    let (mut slot, mut kind) = (0, 0);
+    let mut slot = 0;
+    let mut kind = 0;
+
+    // A constant function cannot use `for`.
     while kind < Kind::ALL.len() {
         let end = slot + Kind::ALL[kind].slots() as usize;
         while slot < end {
@@ -62,6 +65,7 @@ const fn table() -> [Kind; SLOTS] {
         }
         kind += 1;
     }
+
     assert!(slot == SLOTS, "the slots of all kinds fill the table");
     table
 }
@@ -80,6 +84,8 @@ impl Choice {
     pub fn decode(bytes: [u8; CHOICE_BYTES]) -> Choice {
         let [head, operand] = bytes;
         let kind = TABLE[usize::from(head >> 3)];
+
+        // The optional kinds share the slot of `heal`, which has no use for its lower bits.
         match (kind, optional_kind(head & 7)) {
             (Kind::Heal, Some(kind)) => Choice::from_parts(kind, operand >> 4, operand),
             _ => Choice::from_parts(kind, head & 7, operand),
@@ -89,19 +95,26 @@ impl Choice {
     /// Encodes the choice. A count that is too small or too large is limited to the valid range.
     pub fn encode(self) -> [u8; CHOICE_BYTES] {
         let (low, operand) = self.clamped().parts();
-        match (1..)
-            .zip(Kind::OPTIONAL)
-            .find(|(_, kind)| *kind == self.kind())
-        {
-            Some((code, _)) => [first_slot(Kind::Heal) << 3 | code, low << 4 | operand & 15],
-            None => [first_slot(self.kind()) << 3 | low, operand],
+
+        for (code, kind) in (1..).zip(Kind::OPTIONAL) {
+            if kind == self.kind() {
+                return [
+                    (first_slot(Kind::Heal) << 3) | code,
+                    (low << 4) | (operand & 15),
+                ];
+            }
         }
+        [(first_slot(self.kind()) << 3) | low, operand]
     }
 
     /// Creates a choice from its kind, a number of three bits, and the operand.
     pub fn from_parts(kind: Kind, low: u8, operand: u8) -> Choice {
-        let (link, node, count) = (LinkRef(operand), NodeRef(operand), (low & 7) + 1);
+        let link = LinkRef(operand);
+        let node = NodeRef(operand);
+        let count = (low & 7) + 1;
+        // Optional kinds have only four bits for the node.
         let first_node = NodeRef(operand & 15);
+
         match kind {
             Kind::Deliver => Choice::Deliver { link, count },
             Kind::Reorder => Choice::Reorder { link, depth: count },
@@ -165,12 +178,12 @@ fn unsynced(low: u8) -> Unsynced {
     }
 }
 
-/// Decodes at most `most` choices.
-pub fn decode(bytes: &[u8], most: usize) -> Vec<Choice> {
+/// Decodes at most `max_choices` choices.
+pub fn decode(bytes: &[u8], max_choices: usize) -> Vec<Choice> {
     let (pairs, _odd) = bytes.as_chunks::<CHOICE_BYTES>();
     pairs
         .iter()
-        .take(most)
+        .take(max_choices)
         .map(|pair| Choice::decode(*pair))
         .collect()
 }
@@ -209,6 +222,7 @@ mod tests {
             .chunk_by(|left, right| left == right)
             .map(|run| (run.len(), run[0]))
             .collect();
+
         let expected = [
             (15, "deliver"),
             (1, "reorder"),
@@ -223,6 +237,7 @@ mod tests {
             (1, "partition"),
             (1, "heal"),
         ];
+
         assert_eq!(counted, expected);
     }
 
@@ -247,6 +262,7 @@ mod tests {
             ([0xf9, 0x10], "disk n1 full"),
             ([0xfa, 0x12], "late n3 2"),
         ];
+
         for (bytes, text) in cases {
             assert_eq!(Choice::decode(bytes).to_string(), text);
         }
@@ -267,9 +283,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn byte_strings_decode_and_encode_canonically(bytes in vec(any::<u8>(), 0..200), most in 0usize..120) {
-            let choices = decode(&bytes, most);
-            prop_assert_eq!(choices.len(), most.min(bytes.len() / 2));
+        fn byte_strings_decode_and_encode_canonically(
+            bytes in vec(any::<u8>(), 0..200),
+            max_choices in 0usize..120,
+        ) {
+            let choices = decode(&bytes, max_choices);
+            prop_assert_eq!(choices.len(), max_choices.min(bytes.len() / 2));
+
             let canonical = encode(&choices);
             prop_assert_eq!(decode(&canonical, usize::MAX), choices.clone());
             prop_assert_eq!(encode(&decode(&canonical, usize::MAX)), canonical);

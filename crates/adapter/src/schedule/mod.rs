@@ -85,7 +85,9 @@ mod tests {
             let mut input = Unstructured::new(&bytes);
             prop_assert_eq!(&Schedule::arbitrary(&mut input).unwrap(), &expected);
             prop_assert!(input.is_empty());
-            prop_assert_eq!(&Schedule::arbitrary_take_rest(Unstructured::new(&bytes)).unwrap(), &expected);
+
+            let rest = Schedule::arbitrary_take_rest(Unstructured::new(&bytes)).unwrap();
+            prop_assert_eq!(&rest, &expected);
             prop_assert_eq!(Schedule::from_bytes(&expected.to_bytes(), usize::MAX), expected);
         }
     }

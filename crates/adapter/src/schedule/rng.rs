@@ -42,13 +42,13 @@ impl Rng {
 
     /// Returns a number below `bound`, or 0 if `bound` is 0. Bounds above 2^32 count as 2^32.
     pub fn below(&mut self, bound: usize) -> usize {
-        let bound = u64::try_from(bound).unwrap_or(u64::MAX).min(1 << 32);
-        usize::try_from((u64::from(self.bits()) * bound) >> 32).unwrap_or(0)
+        let bound = (bound as u64).min(1 << 32);
+        ((u64::from(self.bits()) * bound) >> 32) as usize
     }
 
-    /// Returns a number from `least` to `most`, or `least` if `most` is smaller.
-    pub fn within(&mut self, least: usize, most: usize) -> usize {
-        least + self.below(most.saturating_sub(least).saturating_add(1))
+    /// Returns a number from `min` to `max`, or `min` if `max` is smaller.
+    pub fn within(&mut self, min: usize, max: usize) -> usize {
+        min + self.below(max.saturating_sub(min).saturating_add(1))
     }
 
     /// Returns `true` with a probability of `share` percent.
@@ -69,12 +69,15 @@ impl Rng {
             .into_iter()
             .map(|weight| weight as usize)
             .sum();
+
         let mut rest = self.below(total);
-        weights.into_iter().position(|weight| {
-            let found = rest < weight as usize;
-            rest = rest.saturating_sub(weight as usize);
-            found
-        })
+        for (index, weight) in weights.into_iter().enumerate() {
+            if rest < weight as usize {
+                return Some(index);
+            }
+            rest -= weight as usize;
+        }
+        None
     }
 }
 
@@ -98,11 +101,13 @@ mod tests {
         for _ in 0..10_000 {
             seen[rng.below(10)] += 1;
         }
+
         assert!(
             seen.iter().all(|count| (900..1100).contains(count)),
             "{seen:?}"
         );
         assert!((0..100).all(|_| (3..=5).contains(&rng.within(3, 5))));
+
         assert_eq!(
             (
                 rng.below(0),
@@ -120,6 +125,7 @@ mod tests {
         let mut firsts: Vec<u32> = (0..1000).map(|seed| Rng::new(seed).bits() >> 24).collect();
         firsts.sort_unstable();
         firsts.dedup();
+
         assert!(
             firsts.len() > 230,
             "1000 draws of 256 values show {} of them",
@@ -134,6 +140,7 @@ mod tests {
         for _ in 0..8_000 {
             seen[rng.weighted([1, 0, 5, 2]).unwrap()] += 1;
         }
+
         assert!(
             seen[1] == 0 && (900..1100).contains(&seen[0]) && (4800..5200).contains(&seen[2]),
             "{seen:?}"

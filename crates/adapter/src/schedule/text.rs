@@ -209,6 +209,7 @@ fn parse_choice(line: &mut Line<'_>) -> Result<Choice, TextError> {
             count: parse_count(line)?,
         },
     };
+
     let token = line.next();
     if token.text.is_empty() {
         Ok(choice)
@@ -219,26 +220,21 @@ fn parse_choice(line: &mut Line<'_>) -> Result<Choice, TextError> {
 
 fn parse_kind(line: &mut Line<'_>) -> Result<Kind, TextError> {
     let token = line.next();
-    let found = Kind::ALL.into_iter().find(|kind| kind.word() == token.text);
-    found.ok_or_else(|| {
-        line.error(
-            token,
-            format!("one of {}", Kind::ALL.map(Kind::word).join(", ")),
-        )
-    })
+    if let Some(kind) = Kind::ALL.into_iter().find(|kind| kind.word() == token.text) {
+        return Ok(kind);
+    }
+
+    let words = Kind::ALL.map(Kind::word).join(", ");
+    Err(line.error(token, format!("one of {words}")))
 }
 
 /// Parses one of the first `nodes` nodes and returns its number, which starts at 0.
 fn parse_node_number(line: &mut Line<'_>, nodes: u16) -> Result<u8, TextError> {
     let token = line.next();
-    let found = token
-        .text
-        .parse::<NodeId>()
-        .ok()
-        .filter(|node| u16::from(node.0) < nodes);
-    found
-        .map(|node| node.0)
-        .ok_or_else(|| line.error(token, format!("a node from n1 to n{nodes}")))
+    match token.text.parse() {
+        Ok(NodeId(number)) if u16::from(number) < nodes => Ok(number),
+        _ => Err(line.error(token, format!("a node from n1 to n{nodes}"))),
+    }
 }
 
 fn parse_node(line: &mut Line<'_>) -> Result<NodeRef, TextError> {
@@ -258,33 +254,33 @@ fn parse_link(line: &mut Line<'_>) -> Result<LinkRef, TextError> {
 }
 
 fn parse_count(line: &mut Line<'_>) -> Result<u8, TextError> {
-    let token = line.peek();
+    let token = line.next();
     if token.text.is_empty() {
         return Ok(1);
     }
-    line.next();
-    let found = token
-        .text
-        .parse()
-        .ok()
-        .filter(|count| (1..=Choice::MAX_COUNT).contains(count));
-    found.ok_or_else(|| line.error(token, format!("a count from 1 to {}", Choice::MAX_COUNT)))
+
+    match token.text.parse() {
+        Ok(count @ 1..=Choice::MAX_COUNT) => Ok(count),
+        _ => Err(line.error(token, format!("a count from 1 to {}", Choice::MAX_COUNT))),
+    }
 }
 
 fn parse_unsynced(line: &mut Line<'_>) -> Result<Unsynced, TextError> {
     let token = line.next();
-    let found = [Unsynced::Lost, Unsynced::Kept]
-        .into_iter()
-        .find(|unsynced| unsynced.to_string() == token.text);
-    found.ok_or_else(|| line.error(token, "`lose` or `keep`"))
+    match token.text {
+        "lose" => Ok(Unsynced::Lost),
+        "keep" => Ok(Unsynced::Kept),
+        _ => Err(line.error(token, "`lose` or `keep`")),
+    }
 }
 
 fn parse_fault(line: &mut Line<'_>) -> Result<DiskFault, TextError> {
     let token = line.next();
-    let found = [DiskFault::Fails, DiskFault::Full]
-        .into_iter()
-        .find(|fault| fault.to_string() == token.text);
-    found.ok_or_else(|| line.error(token, "`fails` or `full`"))
+    match token.text {
+        "fails" => Ok(DiskFault::Fails),
+        "full" => Ok(DiskFault::Full),
+        _ => Err(line.error(token, "`fails` or `full`")),
+    }
 }
 
 /// Parses a set of nodes and returns one bit for each node.
@@ -293,6 +289,7 @@ fn parse_sides(line: &mut Line<'_>) -> Result<u8, TextError> {
     if line.accept("}") {
         return Ok(0);
     }
+
     let mut sides = 0;
     loop {
         sides |= 1 << parse_node_number(line, 8)?;
@@ -336,12 +333,12 @@ impl<'a> Line<'a> {
 
     /// Consumes the next token.
     fn next(&mut self) -> Token<'a> {
-        self.advance(self.rest.len() - self.rest.trim_start().len());
+        let spaces = self.rest.len() - self.rest.trim_start().len();
+        self.advance(spaces);
+
         let column = self.column;
-        Token {
-            text: self.advance(token_length(self.rest)),
-            column,
-        }
+        let text = self.advance(token_length(self.rest));
+        Token { text, column }
     }
 
     fn peek(&self) -> Token<'a> {
@@ -350,7 +347,7 @@ impl<'a> Line<'a> {
 
     /// Consumes and returns a number of bytes.
     fn advance(&mut self, bytes: usize) -> &'a str {
-        let (consumed, rest) = self.rest.split_at_checked(bytes).unwrap_or((self.rest, ""));
+        let (consumed, rest) = self.rest.split_at(bytes);
         self.column += consumed.chars().count();
         self.rest = rest;
         consumed
@@ -380,6 +377,7 @@ impl<'a> Line<'a> {
         } else {
             format!("`{}`", token.text)
         };
+
         TextError {
             line: self.number,
             column: token.column,
@@ -394,6 +392,7 @@ fn token_length(text: &str) -> usize {
     let word = text
         .find(|character: char| !character.is_alphanumeric())
         .unwrap_or(text.len());
+
     if word > 0 {
         word
     } else if text.starts_with("->") {
@@ -410,8 +409,8 @@ mod tests {
 
     #[test]
     fn errors_have_a_place_and_the_expected_text() {
-        let kinds = "deliver, reorder, drop, duplicate, timeout, tick, write, read, crash, restart, partition, heal, \
-                     disk, late";
+        let kinds = "deliver, reorder, drop, duplicate, timeout, tick, write, read, crash, \
+                     restart, partition, heal, disk, late";
         let unknown = format!("1, column 1: expected one of {kinds}, found `delivr`");
         let cases = [
             ("delivr n1->n2", unknown.as_str()),
@@ -486,10 +485,12 @@ mod tests {
                 "1, column 6: expected the end of the line, found `é`",
             ),
         ];
+
         for (text, expected) in cases {
             let message = text.parse::<Schedule>().unwrap_err().to_string();
             assert_eq!(message, format!("line {expected}"), "{text}");
         }
+
         let message = "é\u{301}→".parse::<Schedule>().unwrap_err().to_string();
         assert!(message.ends_with("found `é`"), "{message}");
     }
@@ -534,14 +535,19 @@ mod tests {
         }
 
         #[test]
-        fn any_text_parses_or_fails_with_a_line(text in "[a-z0-9{},> #\\-\\n]{0,40}|\\PC{0,20}") {
+        fn any_text_parses_or_fails_with_a_line(
+            text in "[a-z0-9{},> #\\-\\n]{0,40}|\\PC{0,20}",
+        ) {
             if let Err(error) = text.parse::<Schedule>() {
                 prop_assert!(error.line <= text.lines().count());
             }
         }
 
         #[test]
-        fn any_line_that_parses_prints_and_parses_back(kind in 0usize..14, text in "[n0-9{},>lk #\\-]{0,20}") {
+        fn any_line_that_parses_prints_and_parses_back(
+            kind in 0usize..14,
+            text in "[n0-9{},>lk #\\-]{0,20}",
+        ) {
             let line = format!("{} {text}", Kind::ALL[kind].word());
             if let Ok(choice) = line.parse::<Choice>() {
                 prop_assert_eq!(choice.to_string().parse(), Ok(choice));

@@ -3,7 +3,7 @@
 use std::ffi::{CStr, CString, c_char};
 use std::ptr;
 
-use super::abi::{Accepts, Config, Opaque, Step};
+use super::abi::{Accepts, Config, Functions, Opaque, Step};
 use super::library::Library;
 use super::records::{Reader, Record};
 use crate::node::NodeId;
@@ -39,17 +39,24 @@ impl Instance {
         })
     }
 
+    fn functions(&self) -> &Functions {
+        &self.plan.library.functions
+    }
+
     /// Resets the cluster to its initial state. If the cluster has failed, it is replaced by a new one.
     pub(super) fn reset(&mut self) {
         if self.error.is_none() {
             // SAFETY: `system` is a valid cluster of this library.
-            return unsafe { (self.plan.library.functions.mf_reset)(self.system) };
+            unsafe { (self.functions().mf_reset)(self.system) };
+            return;
         }
+
         match create(&self.plan) {
             Ok(system) => {
                 // SAFETY: `system` is a valid cluster of this library and is not used again.
-                unsafe { (self.plan.library.functions.mf_destroy)(self.system) };
-                (self.system, self.error) = (system, None);
+                unsafe { (self.functions().mf_destroy)(self.system) };
+                self.system = system;
+                self.error = None;
             }
             Err(message) => self.error = Some(message),
         }
@@ -60,30 +67,36 @@ impl Instance {
         if self.error.is_some() {
             return;
         }
+
         // SAFETY: `system` is valid; `step` points to one step, and the bytes of its message outlive the call.
-        let failed = unsafe { (self.plan.library.functions.mf_apply)(self.system, step, 1) } != 0;
-        self.error = self
-            .take(NodeId(step.node), each)
-            .err()
-            .map(|message| format!("invalid output of the library: {message}"));
-        if failed && self.error.is_none() {
+        let failed = unsafe { (self.functions().mf_apply)(self.system, step, 1) } != 0;
+
+        // The records of a step that failed are read too, because they explain the failure.
+        if let Err(message) = self.read_records(NodeId(step.node), each) {
+            self.error = Some(format!("invalid output of the library: {message}"));
+        } else if failed {
             // SAFETY: `system` is valid; the text is read before any other call.
-            let text = unsafe { text((self.plan.library.functions.mf_error)(self.system)) };
-            self.error = Some(
-                text.unwrap_or_else(|| "mf_apply failed, but mf_error returned NULL".to_owned()),
-            );
+            let message = unsafe { text((self.functions().mf_error)(self.system)) };
+            let no_message = "mf_apply failed, but mf_error returned NULL";
+            self.error = Some(message.unwrap_or_else(|| no_message.to_owned()));
         }
     }
 
-    fn take(&mut self, node: NodeId, mut each: impl FnMut(Record<'_>)) -> Result<(), String> {
+    /// Checks the records of the last step of `node`, and calls `each` for them.
+    fn read_records(
+        &mut self,
+        node: NodeId,
+        mut each: impl FnMut(Record<'_>),
+    ) -> Result<(), String> {
         let mut length = 0;
         // SAFETY: `system` is valid, `length` is written by the call.
-        let at = unsafe { (self.plan.library.functions.mf_take)(self.system, &raw mut length) };
+        let at = unsafe { (self.functions().mf_take)(self.system, &raw mut length) };
         // SAFETY: the words are valid until the next call of the library, which happens after they are read.
         let words = unsafe { words(at, length) }?;
+
         let mut reader = Reader::new(words, &self.plan.library.names);
-        while let Some(record) = reader.record() {
-            let (about, record) = record?;
+        while !reader.is_empty() {
+            let (about, record) = reader.record()?;
             if about != node {
                 return Err(format!("a step of {node} has a record about {about}"));
             }
@@ -95,6 +108,7 @@ impl Instance {
                     self.plan.nodes
                 ));
             }
+
             each(record);
         }
         Ok(())
@@ -102,31 +116,39 @@ impl Instance {
 
     /// Returns whether a running node accepts something now.
     pub(super) fn accepts(&self, node: NodeId, what: Accepts) -> bool {
+        if self.error.is_some() {
+            return false;
+        }
+
         // SAFETY: `system` is valid.
-        self.error.is_none()
-            && unsafe { (self.plan.library.functions.mf_accepts)(self.system, node.0) }
-                & what as u32
-                != 0
+        let accepted = unsafe { (self.functions().mf_accepts)(self.system, node.0) };
+        accepted & what as u32 != 0
     }
 
     /// Returns a message as it appears in events.
     pub(super) fn describe(&self, message: &[u64], bytes: u32) -> Value {
-        let nothing = || Value::Str(format!("{bytes} bytes").into());
         let mut length = 0;
-        let describe = self.plan.library.functions.mf_describe;
+        let describe = self.functions().mf_describe;
         // SAFETY: `system` is valid; the message is at least `bytes` long and outlives the call, which writes `length`.
         let at = unsafe { describe(self.system, message.as_ptr().cast(), bytes, &raw mut length) };
         // SAFETY: the words are valid until the next call of the library, which happens after they are read.
-        let read = unsafe { words(at, length) };
-        let read = read.and_then(|words| Reader::new(words, &self.plan.library.names).value(0));
-        read.unwrap_or_else(|_| nothing())
+        let words = unsafe { words(at, length) };
+
+        // A library does not have to describe its messages.
+        match words.and_then(|words| Reader::new(words, &self.plan.library.names).value(0)) {
+            Ok(value) => value,
+            Err(_) => Value::Str(format!("{bytes} bytes").into()),
+        }
     }
 
     /// Returns a hash of the complete state, if the library supports it.
     pub(super) fn digest(&self) -> Option<u64> {
         // SAFETY: `system` is valid.
-        let digest = unsafe { (self.plan.library.functions.mf_digest)(self.system) };
-        (digest != 0 && self.error.is_none()).then_some(digest)
+        let digest = unsafe { (self.functions().mf_digest)(self.system) };
+        if digest == 0 || self.error.is_some() {
+            return None;
+        }
+        Some(digest)
     }
 
     /// Returns the error of the cluster, if there is one.
@@ -134,31 +156,36 @@ impl Instance {
         if let Some(error) = &self.error {
             return Err(error.clone());
         }
+
         // SAFETY: `system` is valid; the text is read before any other call.
-        let message = unsafe { text((self.plan.library.functions.mf_check)(self.system)) };
-        message.map_or(Ok(()), Err)
+        match unsafe { text((self.functions().mf_check)(self.system)) } {
+            Some(message) => Err(message),
+            None => Ok(()),
+        }
     }
 }
 
 impl Drop for Instance {
     fn drop(&mut self) {
         // SAFETY: `system` is valid and is not used again.
-        unsafe { (self.plan.library.functions.mf_destroy)(self.system) };
+        unsafe { (self.functions().mf_destroy)(self.system) };
     }
 }
 
 fn create(plan: &Plan) -> Result<*mut Opaque, String> {
     let config = Config {
-        size: u32::try_from(size_of::<Config>()).unwrap_or(u32::MAX),
+        size: size_of::<Config>() as u32,
         nodes: u32::from(plan.nodes),
         seed: plan.seed,
         options: plan.options.as_ptr(),
     };
+
     // SAFETY: `config` and its text outlive the call.
     let system = unsafe { (plan.library.functions.mf_create)(&raw const config) };
     if !system.is_null() {
         return Ok(system);
     }
+
     // SAFETY: `mf_error` accepts NULL after `mf_create` failed. The text is read before any other call.
     let message = unsafe { text((plan.library.functions.mf_error)(ptr::null_mut())) };
     Err(message
@@ -171,8 +198,13 @@ fn create(plan: &Plan) -> Result<*mut Opaque, String> {
 ///
 /// The pointer must be null, or point to a text that ends with a zero byte and stays valid during the call.
 unsafe fn text(at: *const c_char) -> Option<String> {
-    // SAFETY: the caller guarantees it.
-    (!at.is_null()).then(|| unsafe { CStr::from_ptr(at) }.to_string_lossy().into_owned())
+    if at.is_null() {
+        return None;
+    }
+
+    // SAFETY: the pointer is not null, so the caller guarantees a valid text.
+    let text = unsafe { CStr::from_ptr(at) };
+    Some(text.to_string_lossy().into_owned())
 }
 
 /// Returns a slice of words that the library wrote.
@@ -187,6 +219,7 @@ unsafe fn words<'a>(at: *const u64, length: usize) -> Result<&'a [u64], String> 
     if at.is_null() || !at.is_aligned() {
         return Err(format!("{length} words at an invalid address"));
     }
+
     // SAFETY: the caller guarantees the length. The address is aligned and not null.
     Ok(unsafe { std::slice::from_raw_parts(at, length) })
 }

@@ -1,6 +1,6 @@
 //! Libraries that export the C interface. They are linked into the program or loaded from a shared object.
 
-use std::ffi::{CStr, OsStr};
+use std::ffi::CStr;
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -42,9 +42,9 @@ impl fmt::Display for LibraryError {
             LibraryError::Version(found) => {
                 write!(
                     f,
-                    "the library uses version {found} of sdk/c/modelfuzz.h, but this program uses version {ABI}: "
-                )?;
-                f.write_str("compile the library with the header of this program")
+                    "the library uses version {found} of sdk/c/modelfuzz.h, but this program uses \
+                     version {ABI}: compile the library with the header of this program"
+                )
             }
             LibraryError::NoSchema => {
                 f.write_str("mf_schema returned NULL: it must return the names of events")
@@ -64,7 +64,10 @@ impl From<LibraryError> for TargetError {
 
 /// Returns the message of the operating system, which names the file.
 fn reason(error: &libloading::Error) -> String {
-    std::error::Error::source(error).map_or_else(|| error.to_string(), ToString::to_string)
+    match std::error::Error::source(error) {
+        Some(source) => source.to_string(),
+        None => error.to_string(),
+    }
 }
 
 impl Library {
@@ -83,11 +86,13 @@ impl Library {
         if version != ABI {
             return Err(LibraryError::Version(version));
         }
+
         // SAFETY: the caller guarantees it. The text is always valid.
         let text = unsafe { (functions.mf_schema)() };
         if text.is_null() {
             return Err(LibraryError::NoSchema);
         }
+
         // SAFETY: the text is not null, and the header requires a zero byte at its end.
         let text = unsafe { CStr::from_ptr(text) }.to_string_lossy();
         let names = records::parse_schema(&text).map_err(LibraryError::Schema)?;
@@ -104,22 +109,26 @@ impl Library {
     /// Fails if the library cannot be loaded or lacks a function, and in the cases of [`Library::linked`].
     pub fn open(path: &Path) -> Result<Library, LibraryError> {
         // The loader searches the system's folders for a name without a folder, but not the current folder.
-        let here = if path.components().count() == 1 {
+        let file = if path.components().count() == 1 {
             Path::new(".").join(path)
         } else {
             path.to_path_buf()
         };
+
         // SAFETY: the user asked to run the code of this library.
-        let library = unsafe { libloading::Library::new(AsRef::<OsStr>::as_ref(&here)) }
-            .map_err(LibraryError::Load)?;
+        let library = unsafe { libloading::Library::new(&file) }.map_err(LibraryError::Load)?;
         let library: &'static libloading::Library = Box::leak(Box::new(library));
-        // SAFETY: the header declares the function with this type.
-        let abi = unsafe { library.get::<unsafe extern "C" fn() -> u32>(b"mf_abi\0") };
-        // SAFETY: as above. The function is called first, because other versions may declare the other functions differently.
-        let version = abi.ok().map(|abi| unsafe { abi() });
-        if let Some(version) = version.filter(|version| *version != ABI) {
-            return Err(LibraryError::Version(version));
+
+        // The version comes first, because other versions may have other functions.
+        // SAFETY: every version of the header declares the function with this type.
+        if let Ok(mf_abi) = unsafe { library.get::<unsafe extern "C" fn() -> u32>(b"mf_abi\0") } {
+            // SAFETY: the function has no arguments.
+            let version = unsafe { mf_abi() };
+            if version != ABI {
+                return Err(LibraryError::Version(version));
+            }
         }
+
         let functions =
             find(library).map_err(|name| LibraryError::Missing(path.to_path_buf(), name))?;
         // SAFETY: a library that exports all functions of the header must follow its rules.
@@ -138,6 +147,7 @@ fn find(library: &'static libloading::Library) -> Result<Functions, &'static str
             }
         };
     }
+
     Ok(functions![
         mf_abi,
         mf_schema,

@@ -21,11 +21,10 @@ pub use abi::{ABI, Accepts, Config, Functions, Opaque, Step, StepKind};
 pub use library::{Library, LibraryError};
 pub use records::SchemaError;
 
-use super::{Applied, Cluster, Movement, Pending, System};
-use crate::CheckError;
-use crate::TargetError;
+use super::{Applied, Cluster, Movement, NODES, Pending, System, check_nodes};
 use crate::schedule::Choice;
 use crate::trace::Trace;
+use crate::{CheckError, TargetError};
 use instance::{Instance, Plan};
 use node::{LibraryNode, SharedInstance};
 
@@ -51,16 +50,13 @@ impl Foreign {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if an option is invalid, if the library cannot create the cluster, or if
+    /// Fails if an option is invalid, if the library cannot create the cluster, or if
     /// [`Cluster::new`] fails.
     pub fn new(nodes: u8, settings: Settings) -> Result<Foreign, TargetError> {
-        let options = settings
-            .options
-            .iter()
-            .map(option_line)
-            .collect::<Result<String, String>>()?;
-        let options =
-            CString::new(options).map_err(|_| "an option contains a zero byte".to_owned())?;
+        // Libraries keep their nodes in arrays of a fixed size, so they must not see other numbers.
+        check_nodes(nodes, NODES)?;
+
+        let options = option_lines(&settings.options)?;
         let instance = Instance::new(Plan {
             library: settings.library,
             nodes,
@@ -68,6 +64,7 @@ impl Foreign {
             options,
         })?;
         let instance = Rc::new(RefCell::new(instance));
+
         let cluster = Cluster::new(nodes, Rc::clone(&instance))?;
         Ok(Foreign { cluster, instance })
     }
@@ -108,11 +105,18 @@ impl System for Foreign {
     }
 }
 
-fn option_line((key, value): &(String, String)) -> Result<String, String> {
-    match key.contains(['=', '\n']) || value.contains('\n') {
-        true => Err(format!(
-            "invalid option {key:?} = {value:?}: the name contains `=`, or there is a line break"
-        )),
-        false => Ok(format!("{key}={value}\n")),
+/// Formats options for `mf_config`.
+fn option_lines(options: &[(String, String)]) -> Result<CString, TargetError> {
+    let mut lines = String::new();
+    for (key, value) in options {
+        if key.contains(['=', '\n']) || value.contains('\n') {
+            return Err(TargetError::Other(format!(
+                "invalid option {key:?} = {value:?}: \
+                 the name contains `=`, or there is a line break"
+            )));
+        }
+        lines += &format!("{key}={value}\n");
     }
+
+    CString::new(lines).map_err(|_| "an option contains a zero byte".into())
 }

@@ -48,29 +48,28 @@ impl LibraryNode {
     }
 
     fn apply(&self, step: &Step, cx: &mut Context<'_, LibraryNode>) {
-        self.instance
-            .borrow_mut()
-            .step(step, |record| match record {
-                Record::Event(event) => cx.emit(event),
-                Record::Wrote => cx.disk.write(()),
-                Record::Send {
-                    to,
-                    words,
+        let mut instance = self.instance.borrow_mut();
+        instance.step(step, |record| match record {
+            Record::Event(event) => cx.emit(event),
+            Record::Wrote => cx.disk.write(()),
+            Record::Send {
+                to,
+                words,
+                length,
+                synced,
+            } => {
+                let packet = Packet {
+                    words: words.into(),
                     length,
-                    synced,
-                } => {
-                    let packet = Packet {
-                        words: words.into(),
-                        length,
-                        instance: Rc::clone(&self.instance),
-                    };
-                    if synced {
-                        cx.send_after_sync(to, packet)
-                    } else {
-                        cx.send(to, packet)
-                    }
+                    instance: Rc::clone(&self.instance),
+                };
+                if synced {
+                    cx.send_after_sync(to, packet)
+                } else {
+                    cx.send(to, packet)
                 }
-            });
+            }
+        });
     }
 
     fn accepts(&self, what: Accepts) -> bool {
@@ -83,6 +82,8 @@ impl Node for LibraryNode {
     type Durable = DiskInLibrary;
     type Options = SharedInstance;
 
+    const HAS_TICKS: bool = true;
+
     fn start(
         id: NodeId,
         _: u8,
@@ -94,10 +95,10 @@ impl Node for LibraryNode {
             id,
             instance: Rc::clone(instance),
         };
-        let kind = if boot == Boot::First {
-            StepKind::Start
-        } else {
-            StepKind::Restart
+
+        let kind = match boot {
+            Boot::First => StepKind::Start,
+            Boot::Again => StepKind::Restart,
         };
         node.step(kind, 0, cx);
         node
@@ -121,8 +122,6 @@ impl Node for LibraryNode {
     fn tick(&mut self, cx: &mut Context<'_, LibraryNode>) {
         self.step(StepKind::Tick, 0, cx);
     }
-
-    const HAS_TICKS: bool = true;
 
     fn accepts_tick(&self) -> bool {
         self.accepts(Accepts::Ticks)
@@ -148,13 +147,11 @@ impl Node for LibraryNode {
         self.step(StepKind::Sync, 0, cx);
     }
 
-    // The records of this step are ignored, because the node is down.
     fn crash(self, unsynced: Unsynced, _: &mut Context<'_, LibraryNode>) {
-        let step = step(
-            StepKind::Crash,
-            self.id,
-            u64::from(unsynced == Unsynced::Kept),
-        );
+        let keeps_writes = unsynced == Unsynced::Kept;
+        let step = step(StepKind::Crash, self.id, u64::from(keeps_writes));
+
+        // The records of this step are ignored, because the node is down.
         self.instance.borrow_mut().step(&step, |_| {});
     }
 

@@ -5,10 +5,17 @@
 use std::fmt;
 
 use crate::node::NodeId;
+use crate::observation;
 use crate::trace::{Event, OBSERVATION, Text, Value};
 
 /// The maximum depth of nested values. Values in specs have only a few levels.
 const MAX_DEPTH: usize = 64;
+
+// The kinds of record.
+const EVENT: u16 = 1;
+const SEND: u16 = 2;
+const SEND_AFTER_SYNC: u16 = 3;
+const WROTE: u16 = 4;
 
 /// The kind of a line in a schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,41 +53,50 @@ impl fmt::Display for SchemaError {
             "invalid line {} of mf_schema `{}`: ",
             self.line, self.text
         )?;
+
+        if self.text.trim_start().starts_with(OBSERVATION) {
+            return f.write_str("expected the name of an observation, such as `Applied`");
+        }
         f.write_str("expected `event NAME FIELD ...`, `observe NAME FIELD ...` or `name NAME`")
     }
 }
 
-/// Parses a schema.
+impl std::error::Error for SchemaError {}
+
 pub(super) fn parse_schema(text: &str) -> Result<Vec<Line>, SchemaError> {
-    let text: &'static str = Box::leak(text.to_owned().into_boxed_str());
-    let lines = text.lines().enumerate();
-    lines
-        .map(|(index, line)| {
-            parse_line(line).ok_or_else(|| SchemaError {
+    let text: &'static str = text.to_owned().leak();
+
+    let mut lines = Vec::new();
+    for (index, text) in text.lines().enumerate() {
+        let Some(line) = parse_line(text) else {
+            return Err(SchemaError {
                 line: index + 1,
-                text: line.to_owned(),
-            })
-        })
-        .collect()
+                text: text.to_owned(),
+            });
+        };
+        lines.push(line);
+    }
+    Ok(lines)
 }
 
 fn parse_line(line: &'static str) -> Option<Line> {
     let mut words = line.split_ascii_whitespace();
-    let declares = match words.next()? {
+    let keyword = words.next()?;
+    let mut name = words.next()?;
+    let fields: Vec<&str> = words.collect();
+
+    let declares = match keyword {
         "event" => Declares::Event,
-        "observe" => Declares::Observation,
-        "name" => Declares::Name,
+        // No oracle would see a misspelled observation, so the run would miss failures.
+        "observe" if observation::exists(name) => Declares::Observation,
+        "name" if fields.is_empty() => Declares::Name,
         _ => return None,
     };
-    let name = match declares {
-        Declares::Observation => {
-            Box::leak(format!("{OBSERVATION}{}", words.next()?).into_boxed_str())
-        }
-        _ => words.next()?,
-    };
-    let fields: Vec<&str> = words.collect();
-    let is_valid = declares != Declares::Name || fields.is_empty();
-    is_valid.then_some(Line {
+    if declares == Declares::Observation {
+        name = format!("{OBSERVATION}{name}").leak();
+    }
+
+    Some(Line {
         declares,
         name,
         fields,
@@ -114,32 +130,33 @@ impl<'a> Reader<'a> {
         Reader { words, names }
     }
 
-    /// Decodes the next record and the node that wrote it. Returns `None` at the end.
-    pub(super) fn record(&mut self) -> Option<Result<(NodeId, Record<'a>), String>> {
-        (!self.words.is_empty()).then(|| self.read_record())
+    pub(super) fn is_empty(&self) -> bool {
+        self.words.is_empty()
     }
 
-    fn read_record(&mut self) -> Result<(NodeId, Record<'a>), String> {
+    /// Decodes the next record and the node that wrote it.
+    pub(super) fn record(&mut self) -> Result<(NodeId, Record<'a>), String> {
         let head = self.next()?;
         let [.., kind_low, kind_high, node, to] = head.to_le_bytes();
         let length = (head & 0xffff_ffff) as usize;
-        let body = self.words.get(..length).ok_or_else(|| {
-            format!(
-                "a record has {length} words, but only {} are left",
-                self.words.len()
-            )
-        })?;
-        self.words = self.words.get(length..).unwrap_or(&[]);
-        let mut inner = Reader {
-            words: body,
-            names: self.names,
+
+        let Some((body, rest)) = self.words.split_at_checked(length) else {
+            let left = self.words.len();
+            return Err(format!(
+                "a record has {length} words, but only {left} are left"
+            ));
         };
+        self.words = rest;
+
+        let mut inner = Reader::new(body, self.names);
         let record = match u16::from_le_bytes([kind_low, kind_high]) {
-            1 => Record::Event(inner.event()?),
-            kind @ (2 | 3) => inner.message(NodeId(to), kind == 3)?,
-            4 => Record::Wrote,
+            EVENT => Record::Event(inner.event()?),
+            SEND => inner.message(NodeId(to), false)?,
+            SEND_AFTER_SYNC => inner.message(NodeId(to), true)?,
+            WROTE => Record::Wrote,
             kind => return Err(format!("unknown record kind {kind}")),
         };
+
         match inner.words.len() {
             0 => Ok((NodeId(node), record)),
             left => Err(format!(
@@ -158,6 +175,7 @@ impl<'a> Reader<'a> {
                 line.name
             ));
         }
+
         let mut event = Event {
             fields: Vec::with_capacity(line.fields.len()),
             ..Event::new(line.name)
@@ -174,17 +192,19 @@ impl<'a> Reader<'a> {
     fn message(&mut self, to: NodeId, synced: bool) -> Result<Record<'a>, String> {
         let length = self.next()?;
         let words = std::mem::take(&mut self.words);
-        let valid = u32::try_from(length)
-            .ok()
-            .filter(|length| (*length as usize).div_ceil(8) == words.len());
-        let length = valid
-            .ok_or_else(|| format!("a message of {length} bytes has {} words", words.len()))?;
-        Ok(Record::Send {
-            to,
-            words,
-            length,
-            synced,
-        })
+
+        match u32::try_from(length) {
+            Ok(length) if (length as usize).div_ceil(8) == words.len() => Ok(Record::Send {
+                to,
+                words,
+                length,
+                synced,
+            }),
+            _ => Err(format!(
+                "a message of {length} bytes has {} words",
+                words.len()
+            )),
+        }
     }
 
     /// Decodes the next value, which is nested in `depth` others.
@@ -194,6 +214,8 @@ impl<'a> Reader<'a> {
                 "a value is nested more than {MAX_DEPTH} levels deep"
             ));
         }
+
+        // The lowest byte is the kind of the value. The other bytes hold a number.
         let tag = self.next()?;
         let number = tag >> 8;
         match tag & 0xff {
@@ -234,8 +256,12 @@ impl<'a> Reader<'a> {
     /// Checks a number of values. Each value has at least one word.
     fn count(&self, count: u64) -> Result<usize, String> {
         let left = self.words.len();
-        let valid = usize::try_from(count).ok().filter(|count| *count <= left);
-        valid.ok_or_else(|| format!("{count} values are announced, but only {left} words are left"))
+        if count > left as u64 {
+            return Err(format!(
+                "{count} values are announced, but only {left} words are left"
+            ));
+        }
+        Ok(count as usize)
     }
 
     fn name(&self, number: u64) -> Result<Text, String> {
@@ -243,22 +269,19 @@ impl<'a> Reader<'a> {
     }
 
     fn line(&self, number: u64) -> Result<&'a Line, String> {
-        let line = usize::try_from(number)
-            .ok()
-            .and_then(|index| self.names.get(index));
-        line.ok_or_else(|| {
-            format!(
-                "unknown name {number}: the schema has {} lines, starting at 0",
-                self.names.len()
-            )
-        })
+        let lines = self.names.len();
+        if number >= lines as u64 {
+            return Err(format!(
+                "unknown name {number}: the schema has {lines} lines, starting at 0"
+            ));
+        }
+        Ok(&self.names[number as usize])
     }
 
     fn next(&mut self) -> Result<u64, String> {
-        let (word, rest) = self
-            .words
-            .split_first()
-            .ok_or_else(|| "the record ends too early".to_owned())?;
+        let Some((word, rest)) = self.words.split_first() else {
+            return Err("the record ends too early".to_owned());
+        };
         self.words = rest;
         Ok(*word)
     }
@@ -280,6 +303,7 @@ mod tests {
     fn a_schema_declares_events_observations_and_names() {
         let lines =
             parse_schema("event Timeout i term\nobserve Applied node index\nname Nil\n").unwrap();
+
         assert_eq!(lines.len(), 3);
         assert_eq!(
             (lines[0].name, lines[0].fields.as_slice()),
@@ -294,22 +318,29 @@ mod tests {
 
     #[test]
     fn errors_name_the_invalid_line_of_a_schema() {
-        for text in ["event A\nevnt B", "event A\nname B c", "event A\nevent"] {
+        for text in [
+            "event A\nevnt B",
+            "event A\nname B c",
+            "event A\nevent",
+            "event A\nobserve Aplied node",
+        ] {
             let message = parse_schema(text).unwrap_err().to_string();
             assert!(
                 message.starts_with("invalid line 2 of mf_schema `"),
                 "{text}"
             );
         }
+
         assert!(parse_schema("event A\n").is_ok());
     }
 
     fn decode(words: &[u64]) -> Result<Vec<String>, String> {
         let names = parse_schema("event Timeout i log\nname Nil\nname term").unwrap();
         let mut reader = Reader::new(words, &names);
+
         let mut records = Vec::new();
-        while let Some(record) = reader.record() {
-            records.push(match record?.1 {
+        while !reader.is_empty() {
+            records.push(match reader.record()?.1 {
                 Record::Event(event) => event.to_string(),
                 Record::Send {
                     to,
@@ -342,6 +373,7 @@ mod tests {
             decode(&words).unwrap(),
             ["Timeout(i = n2, log = <<TRUE, [term |-> {3, Nil}]>>)"]
         );
+
         words[0] += 1;
         words.push(0);
         assert_eq!(
@@ -393,13 +425,16 @@ mod tests {
             ),
             (
                 &[1 << 32 | 2, 0, u64::MAX << 8 | 5],
-                "72057594037927935 values are announced, but only 0 words are left, in field i of Timeout",
+                "72057594037927935 values are announced, but only 0 words are left, \
+                 in field i of Timeout",
             ),
             (&[2 << 32 | 2, 99, 0], "a message of 99 bytes has 1 words"),
         ];
+
         for (words, message) in cases {
             assert_eq!(decode(words).unwrap_err(), message);
         }
+
         let deep: Vec<u64> = [1 << 32 | 101, 0]
             .into_iter()
             .chain([1 << 8 | 5; 100])
