@@ -151,10 +151,10 @@ fn print_result(
         )?;
     }
     if !outline.guessed.is_empty() {
-        let (guessed, nodes) = (outline.guessed.join(", "), outline.node_count);
+        let guessed = outline.guessed.join(", ");
         writeln!(
             out,
-            "note: modelfuzz guessed the values of these constants; check Nodes{nodes}.cfg: {guessed}"
+            "note: modelfuzz guessed the values of these constants; check Fuzz.cfg: {guessed}"
         )?;
     }
     if let Some(note) = mapping::crash_note(outline) {

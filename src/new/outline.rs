@@ -39,6 +39,8 @@ pub struct Outline {
     /// Whether the nodes are the numbers 1, 2 and so on.
     pub integer_nodes: bool,
     pub node_count: u8,
+    /// The constant that the option `--nodes` can change, if there is one.
+    pub resizable_nodes: Option<String>,
     /// The configuration for fuzzing.
     pub config: String,
     /// The constants whose values in the configuration are guesses.
@@ -111,6 +113,7 @@ impl Outline {
             .for_each(|next| finder.find(next));
         let (actions, unnamed) = (finder.actions, finder.unnamed);
         Ok(Outline {
+            resizable_nodes: constants.resizable_nodes(),
             module: modules
                 .last()
                 .map(|root| root.name.name.to_string())

@@ -99,11 +99,13 @@ mod injected_bug;
 pub mod node;
 pub mod observation;
 pub mod oracle;
+mod owner;
 pub mod schedule;
 mod spec_files;
 mod target;
 pub mod trace;
 
 pub use error::{CheckError, TargetError};
+pub use owner::{Owner, OwnerScope};
 pub use spec_files::SpecFiles;
 pub use target::{Options, Target, unused};

@@ -1,6 +1,6 @@
 //! A small implementation of Raft with injected bugs, which shows what modelfuzz finds.
 //!
-//! README.md describes how it works and lists measurements.
+//! README.md describes how it works.
 
 mod election;
 mod follower;
@@ -15,7 +15,7 @@ mod report;
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 
 use injected_bugs::Bug;
 use node::{MicroRaft as Node, Settings};
@@ -24,12 +24,7 @@ use node::{MicroRaft as Node, Settings};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MicroRaft;
 
-/// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] = [
-    (3, include_str!("../Nodes3.cfg")),
-    (4, include_str!("../Nodes4.cfg")),
-    (5, include_str!("../Nodes5.cfg")),
-];
+const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
 /// The modules of the spec, except those that all Raft targets share.
 const MODULES: [(&str, &str); 4] = [
@@ -58,13 +53,8 @@ impl Target for MicroRaft {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let file = format!("Nodes{}.cfg", options.nodes);
         let modules = raft_spec::SHARED.into_iter().chain(MODULES);
-        Ok(SpecFiles::new(
-            modules,
-            "MicroRaft.tla",
-            (&file, configuration(options.nodes)?),
-        ))
+        SpecFiles::new(modules, "MicroRaft.tla", CONFIG).with_nodes("Server", options.nodes)
     }
 
     /// In the spec, messages can be lost or duplicated at any time. A request of a client takes effect only when a
@@ -83,19 +73,10 @@ impl Target for MicroRaft {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        configuration(options.nodes)?;
-        let bug = options
-            .injected_bug
-            .as_deref()
-            .map(Bug::from_name)
-            .transpose()?;
+        let bug = Bug::from_options(options)?;
         Ok(Box::new(Cluster::<Node>::new(
             options.nodes,
             Settings { bug },
         )?))
     }
-}
-
-fn configuration(nodes: u8) -> Result<&'static str, TargetError> {
-    target::configuration("micro_raft", nodes, &CONFIGURATIONS)
 }

@@ -13,7 +13,7 @@ mod storage;
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 
 use node::{Server, Settings};
 
@@ -21,10 +21,7 @@ use node::{Server, Settings};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct AsyncRaft;
 
-const CONFIGURATIONS: [(u8, &str); 2] = [
-    (3, include_str!("../../omnipaxos_early/Nodes3.cfg")),
-    (5, include_str!("../../omnipaxos_early/Nodes5.cfg")),
-];
+const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../../omnipaxos_early/Fuzz.cfg"));
 
 impl Target for AsyncRaft {
     fn name(&self) -> &'static str {
@@ -32,16 +29,8 @@ impl Target for AsyncRaft {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let file = format!("Nodes{}.cfg", options.nodes);
-        let module = (
-            "ReplicatedLog.tla",
-            include_str!("../../omnipaxos_early/ReplicatedLog.tla"),
-        );
-        Ok(SpecFiles::new(
-            [module],
-            module.0,
-            (&file, configuration(options)?),
-        ))
+let module = ("ReplicatedLog.tla", include_str!("../../omnipaxos_early/ReplicatedLog.tla"));
+SpecFiles::new([module], module.0, CONFIG).with_nodes("Server", options.nodes)
     }
 
     /// Only the checks without a spec use these events.
@@ -67,15 +56,10 @@ impl Target for AsyncRaft {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        configuration(options)?;
         let settings = Settings {
             config: server::configuration()?,
             calls: Default::default(),
         };
         Ok(Box::new(Cluster::<Server>::new(options.nodes, settings)?))
     }
-}
-
-fn configuration(options: &Options) -> Result<&'static str, TargetError> {
-    target::configuration("async_raft", options.nodes, &CONFIGURATIONS)
 }

@@ -24,7 +24,7 @@ impl Settings {
     ///
     /// Returns an error if a value is neither `on` nor `off`.
     pub fn of(options: &Options) -> Result<Settings, TargetError> {
-        let [pre_vote, forwards, leases] = SWITCHES.map(|name| is_on(options, name));
+        let [pre_vote, forwards, leases] = SWITCHES.map(|name| options.is_on(name));
         let mut settings = Settings {
             pre_vote: pre_vote?,
             forwards: forwards?,
@@ -32,13 +32,5 @@ impl Settings {
         };
         settings.leases &= config(NodeId(0), &settings).validate().is_ok();
         Ok(settings)
-    }
-}
-
-fn is_on(options: &Options, name: &str) -> Result<bool, TargetError> {
-    match options.extra.get(name).map_or("off", String::as_str) {
-        "on" => Ok(true),
-        "off" => Ok(false),
-        other => Err(TargetError::invalid_value(name, other, "on or off")),
     }
 }

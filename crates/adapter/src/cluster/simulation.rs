@@ -8,7 +8,7 @@ use super::system::{Applied, Moved, Movement, Pending, System};
 use crate::node::NodeId;
 use crate::schedule::{Choice, LinkRef, NodeRef, Unsynced};
 use crate::trace::{Event, Trace, Value};
-use crate::{CheckError, TargetError};
+use crate::{CheckError, Owner, TargetError};
 
 /// The allowed numbers of nodes. A [`LinkRef`] can name sixteen nodes.
 pub const NODES: RangeInclusive<u8> = 1..=16;
@@ -109,7 +109,9 @@ impl<N: Node> Cluster<N> {
 
     /// Empties all disks and the network, and starts every node for the first time.
     fn start_all(&mut self, trace: &mut Trace) {
-        self.network.reset();
+        let _scope = Owner::Modelfuzz.enter();
+
+        N::OWNER.run(|| self.network.reset());
         self.writes = 0;
         self.reads = 0;
         if let Some(movements) = &mut self.movements {
@@ -118,8 +120,8 @@ impl<N: Node> Cluster<N> {
 
         // Dropping a node may release resources that a new node needs.
         for host in &mut self.hosts {
-            host.node = None;
-            host.disk.wipe();
+            N::OWNER.run(|| host.node = None);
+            N::OWNER.run(|| host.disk.wipe());
         }
 
         for id in (0..self.size()).map(NodeId) {
@@ -137,7 +139,7 @@ impl<N: Node> Cluster<N> {
             trace,
         };
 
-        host.node = Some(N::start(id, nodes, &self.options, boot, &mut cx));
+        host.node = Some(N::OWNER.run(|| N::start(id, nodes, &self.options, boot, &mut cx)));
         self.send_messages(id);
     }
 
@@ -146,7 +148,7 @@ impl<N: Node> Cluster<N> {
         let host = &mut self.hosts[id.index()];
         match unsynced {
             Unsynced::Lost => host.disk.lose_unsynced(),
-            Unsynced::Kept => host.disk.sync(),
+            Unsynced::Kept => N::OWNER.run(|| host.disk.sync()),
         }
 
         let node = host.node.take().expect("only running nodes crash");
@@ -155,7 +157,7 @@ impl<N: Node> Cluster<N> {
             sent: &mut self.sent,
             trace,
         };
-        node.crash(unsynced, &mut cx);
+        N::OWNER.run(|| node.crash(unsynced, &mut cx));
 
         // A node that crashes may still report events, but it cannot write or send.
         host.disk.lose_unsynced();
@@ -200,7 +202,7 @@ impl<N: Node> Cluster<N> {
             return false;
         }
 
-        disk.sync();
+        N::OWNER.run(|| disk.sync());
         self.network.release(id);
 
         let first_event = trace.len();
@@ -233,7 +235,7 @@ impl<N: Node> Cluster<N> {
             trace,
         };
 
-        act(node, &mut cx);
+        N::OWNER.run(|| act(node, &mut cx));
         self.send_messages(id);
     }
 
@@ -249,7 +251,7 @@ impl<N: Node> Cluster<N> {
                 continue;
             };
 
-            let content = N::describe(&message);
+            let content = N::OWNER.run(|| N::describe(&message));
             if let Some(message) = self.network.send(route, message, waits) {
                 movements.push(Movement {
                     message,
@@ -284,6 +286,8 @@ impl<N: Node> System for Cluster<N> {
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
+        let _scope = Owner::Modelfuzz.enter();
+
         match self.try_apply(choice, trace) {
             Some(resolved) => Applied::Done(resolved),
             None => Applied::Skipped,
@@ -291,6 +295,8 @@ impl<N: Node> System for Cluster<N> {
     }
 
     fn pending(&self) -> Vec<Pending> {
+        let _scope = Owner::Modelfuzz.enter();
+
         let mut pending = Vec::new();
         for from in (0..self.size()).map(NodeId) {
             for to in (0..self.size()).map(NodeId) {
@@ -307,7 +313,7 @@ impl<N: Node> System for Cluster<N> {
     fn check(&mut self) -> Result<(), CheckError> {
         for host in &mut self.hosts {
             if let Some(node) = &mut host.node {
-                node.check()?;
+                N::OWNER.run(|| node.check())?;
             }
         }
         Ok(())
@@ -424,7 +430,7 @@ impl<N: Node> Cluster<N> {
         let route = self.pick_link(link, |route| self.holds(route, 1))?;
 
         self.release_message(route, 0, trace);
-        let (original, message) = self.network.duplicate(route);
+        let (original, message) = N::OWNER.run(|| self.network.duplicate(route));
         trace.push(message_event::<N>("DuplicateMessage", route, message));
         self.record(route, self.network.newest(), Moved::Copied { of: original });
 
@@ -458,7 +464,7 @@ impl<N: Node> Cluster<N> {
         let id = self.pick_node(node, N::accepts_write)?;
 
         let mut written = 0;
-        while written < count && self.node(id).is_some_and(N::accepts_write) {
+        while written < count && self.fulfils(id, N::accepts_write) {
             self.writes += 1;
             let value = self.writes;
             self.handle(id, trace, |node, cx| node.write(value, cx));
@@ -519,9 +525,14 @@ impl<N: Node> Cluster<N> {
         })
     }
 
+    /// Returns whether a node is running and fulfils the condition.
+    fn fulfils(&self, id: NodeId, condition: impl Fn(&N) -> bool) -> bool {
+        N::OWNER.run(|| self.node(id).is_some_and(condition))
+    }
+
     /// Resolves an operand to a running node that fulfils the condition.
     fn pick_node(&self, named: NodeRef, condition: impl Fn(&N) -> bool) -> Option<NodeId> {
-        named.resolve(self.size(), |id| self.node(id).is_some_and(&condition))
+        named.resolve(self.size(), |id| self.fulfils(id, &condition))
     }
 
     /// Resolves an operand to a link that fulfils the condition.
@@ -544,5 +555,5 @@ fn message_event<N: Node>(name: &'static str, route: Route, message: &N::Message
     Event::new(name)
         .with("i", Value::Node(route.from))
         .with("j", Value::Node(route.to))
-        .with("m", N::describe(message))
+        .with("m", N::OWNER.run(|| N::describe(message)))
 }

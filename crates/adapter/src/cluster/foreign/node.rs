@@ -7,6 +7,7 @@ use std::rc::Rc;
 use super::abi::{Accepts, Step, StepKind};
 use super::instance::Instance;
 use super::records::Record;
+use crate::Owner;
 use crate::cluster::node::{Boot, Context, Durable, Node};
 use crate::node::NodeId;
 use crate::schedule::Unsynced;
@@ -83,6 +84,7 @@ impl Node for LibraryNode {
     type Options = SharedInstance;
 
     const HAS_TICKS: bool = true;
+    const OWNER: Owner = Owner::Modelfuzz;
 
     fn start(
         id: NodeId,
