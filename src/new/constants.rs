@@ -145,6 +145,26 @@ impl Constants {
         }
     }
 
+    /// Returns the constant that is the set of all nodes, unless another constant names a node.
+    ///
+    /// For example, `Quorum = {{n1, n2}, {n1, n3}, {n2, n3}}` is wrong for five nodes.
+    pub fn resizable_nodes(&self) -> Option<String> {
+        let constant = self.nodes.as_ref()?;
+        let all_nodes = format!("{constant} = {}", node_set(self.node_count));
+        if !self.lines.contains(&all_nodes) {
+            return None;
+        }
+
+        let names: Vec<String> = NODES.map(|node| format!("n{node}")).collect();
+        for line in self.lines.iter().filter(|line| **line != all_nodes) {
+            let mut words = line.split(|c: char| !c.is_alphanumeric());
+            if words.any(|word| names.iter().any(|name| name == word)) {
+                return None;
+            }
+        }
+        Some(constant.clone())
+    }
+
     /// Counts the nodes if they are integers, because their number depends on the values of the constants.
     pub fn count_integer_nodes(&mut self, spec: &Spec) {
         let set = self
@@ -369,6 +389,24 @@ mod tests {
     use super::*;
     use modelfuzz_tla::parse_config;
     use modelfuzz_tla::source::SourceMap;
+
+    #[test]
+    fn the_number_of_nodes_can_change_only_if_one_constant_names_nodes() {
+        for (lines, expected) in [
+            (["Node = {n1, n2, n3}", "Max = 3"], Some("Node")),
+            (["Node = {n1, n2, n3}", "Quorum = {{n1, n2}}"], None),
+            (["Node <- Numbers", "Max = 3"], None),
+        ] {
+            let constants = Constants {
+                nodes: Some("Node".to_owned()),
+                integer_nodes: false,
+                node_count: 3,
+                lines: lines.map(str::to_owned).to_vec(),
+                guessed: Vec::new(),
+            };
+            assert_eq!(constants.resizable_nodes().as_deref(), expected);
+        }
+    }
 
     fn configured_lines(config: &str) -> (Option<String>, u8, Vec<String>) {
         let mut sources = SourceMap::default();

@@ -11,6 +11,8 @@ use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct CRegister;
 
+const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
+
 impl Target for CRegister {
     fn name(&self) -> &'static str {
         "c_register"
@@ -34,19 +36,8 @@ impl Target for CRegister {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let config = match options.nodes {
-            3 => include_str!("../Nodes3.cfg"),
-            4 => include_str!("../Nodes4.cfg"),
-            5 => include_str!("../Nodes5.cfg"),
-            nodes => {
-                return Err(TargetError::Other(format!(
-                    "c_register has no configuration for {nodes} nodes: expected one of 3, 4, 5"
-                )));
-            }
-        };
-        let file = format!("Nodes{}.cfg", options.nodes);
         let module = ("Register.tla", include_str!("../Register.tla"));
-        Ok(SpecFiles::new([module], module.0, (&file, config)))
+        SpecFiles::new([module], module.0, CONFIG).with_nodes("Node", options.nodes)
     }
 
     /// In the spec, messages can be lost or duplicated at any time.
@@ -63,16 +54,15 @@ impl Target for CRegister {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        let library = linked_library!()?;
-        let bug = options
-            .injected_bug
-            .iter()
-            .map(|bug| ("bug".to_owned(), bug.clone()));
-        let settings = Settings {
-            library,
+        let mut settings = Settings {
+            library: linked_library!()?,
             seed: 0,
-            options: bug.collect(),
+            options: Vec::new(),
         };
+        if let Some(bug) = &options.injected_bug {
+            settings.options.push(("bug".to_owned(), bug.clone()));
+        }
+
         Ok(Box::new(Foreign::new(options.nodes, settings)?))
     }
 }

@@ -12,7 +12,7 @@ mod storage;
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 
 use injected_bugs::Bug;
 use node::{Server, Settings};
@@ -21,12 +21,7 @@ use node::{Server, Settings};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OmniPaxos;
 
-/// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] = [
-    (3, include_str!("../Nodes3.cfg")),
-    (4, include_str!("../Nodes4.cfg")),
-    (5, include_str!("../Nodes5.cfg")),
-];
+const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
 const MODULES: [(&str, &str); 6] = [
     ("OmniPaxosLinks.tla", include_str!("../OmniPaxosLinks.tla")),
@@ -53,12 +48,7 @@ impl Target for OmniPaxos {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let file = format!("Nodes{}.cfg", options.nodes);
-        Ok(SpecFiles::new(
-            MODULES,
-            "OmniPaxos.tla",
-            (&file, configuration(options.nodes)?),
-        ))
+        SpecFiles::new(MODULES, "OmniPaxos.tla", CONFIG).with_nodes("Server", options.nodes)
     }
 
     /// These events are only for the oracles that need no spec.
@@ -77,19 +67,10 @@ impl Target for OmniPaxos {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        configuration(options.nodes)?;
-        let bug = options
-            .injected_bug
-            .as_deref()
-            .map(Bug::from_name)
-            .transpose()?;
+        let bug = Bug::from_options(options)?;
         Ok(Box::new(Cluster::<Server>::new(
             options.nodes,
             Settings { bug },
         )?))
     }
-}
-
-fn configuration(nodes: u8) -> Result<&'static str, TargetError> {
-    target::configuration("omnipaxos", nodes, &CONFIGURATIONS)
 }

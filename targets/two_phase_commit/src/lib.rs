@@ -14,7 +14,7 @@ mod resource;
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 
 use injected_bugs::Bug;
 use node::{Settings, TwoPhaseCommit as Node};
@@ -23,12 +23,7 @@ use node::{Settings, TwoPhaseCommit as Node};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct TwoPhaseCommit;
 
-/// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] = [
-    (3, include_str!("../Nodes3.cfg")),
-    (4, include_str!("../Nodes4.cfg")),
-    (5, include_str!("../Nodes5.cfg")),
-];
+const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
 impl Target for TwoPhaseCommit {
     fn name(&self) -> &'static str {
@@ -40,13 +35,8 @@ impl Target for TwoPhaseCommit {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let file = format!("Nodes{}.cfg", options.nodes);
         let module = ("TwoPhaseCommit.tla", include_str!("../TwoPhaseCommit.tla"));
-        Ok(SpecFiles::new(
-            [module],
-            module.0,
-            (&file, configuration(options.nodes)?),
-        ))
+        SpecFiles::new([module], module.0, CONFIG).with_nodes("RM", options.nodes)
     }
 
     /// In the spec, messages can be lost or duplicated at any time.
@@ -64,20 +54,10 @@ impl Target for TwoPhaseCommit {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        configuration(options.nodes)?;
-        let bug = options
-            .injected_bug
-            .as_deref()
-            .map(Bug::from_name)
-            .transpose()?;
+        let bug = Bug::from_options(options)?;
         Ok(Box::new(Cluster::<Node>::new(
             options.nodes,
             Settings { bug },
         )?))
     }
-}
-
-/// Selects the configuration of the spec. One of the nodes is the transaction manager.
-fn configuration(nodes: u8) -> Result<&'static str, TargetError> {
-    target::configuration("two_phase_commit", nodes, &CONFIGURATIONS)
 }
