@@ -1,22 +1,30 @@
 //! Searches for an order of the lines of several logs that the spec allows.
 //!
-//! Each log keeps its own order, and a message is sent before it is received. The search is depth first. It remembers
-//! which states of the spec it reached after which lines, so that it never continues twice from the same situation.
+//! Each log keeps its own order, and a message is sent before it is received. The search is depth
+//! first. It remembers which states of the spec it reached after which lines, so that it never
+//! continues twice from the same situation.
 
-use modelfuzz_engine::oracle::{Class, Failure};
+use modelfuzz_engine::oracle::{self, Class, Failure};
 use modelfuzz_tla::State;
 use modelfuzz_tla::hash::{Map, Set};
 
 use crate::lines::InputError;
 use crate::report::{LogReport, Verdict};
 use crate::source::{LogReader, Record, Source};
-use crate::validator::{Follower, Refusal, Step, spec_error};
+use crate::validator::{Follower, MAX_CONTEXT, Refusal, Step, spec_error};
 
 /// The maximum number of situations that the search remembers.
-const SITUATIONS: usize = 300_000;
+const MAX_SITUATIONS: usize = 300_000;
 
 /// The class of lines that receive a message too early.
 const ORDER: &str = "order";
+
+/// The place of an event: the index of its log, and its index among the events of this log.
+#[derive(Clone, Copy)]
+struct Position {
+    log: usize,
+    index: usize,
+}
 
 /// A point of the search: the lines that are done, and the states of the spec after them.
 struct Frame {
@@ -30,19 +38,23 @@ struct Frame {
 }
 
 /// The point with the most lines, and the reasons why no further line was possible.
-#[derive(Default)]
 struct Furthest {
     lines: usize,
-    refusals: Vec<(usize, usize, Refusal)>,
-    before: Option<State>,
+    /// At most one line for each log.
+    refusals: Vec<(Position, Refusal)>,
+    before: State,
     recent: Vec<Step>,
 }
 
 struct Search {
+    /// The names of all logs, for errors.
+    name: String,
     logs: Vec<Vec<Record>>,
-    /// For each message the lines that send it, as log and index.
-    sent: Map<String, Vec<(usize, usize)>>,
-    furthest: Furthest,
+    /// The lines that send each message.
+    sent: Map<String, Vec<Position>>,
+    furthest: Option<Furthest>,
+    /// An error for a line that matched too many states. The search left out the orders after it.
+    incomplete: Option<InputError>,
 }
 
 /// Checks several logs of one run.
@@ -51,39 +63,30 @@ pub(crate) fn check(
     readers: Vec<LogReader<'_, '_>>,
     report: &mut LogReport,
     progress: &mut dyn FnMut(u64),
-) -> Verdict {
+) -> Result<Verdict, InputError> {
     let mut logs = Vec::new();
     for mut reader in readers {
-        match read_all(&mut reader) {
-            Ok(records) => logs.push(records),
-            Err(error) => return Verdict::Invalid(error),
-        }
+        logs.push(read_all(&mut reader)?);
         report.events += reader.count().events;
         report.ignored += reader.count().ignored;
     }
-    if let Err(failure) = follower.model.begin(&mut ()) {
-        return Verdict::Invalid(spec_error(&report.log, None, &failure));
-    }
+
+    follower.begin(&report.log)?;
     let mut search = Search {
+        name: report.log.clone(),
         sent: sent_messages(&logs),
         logs,
-        furthest: Furthest::default(),
+        furthest: None,
+        incomplete: None,
     };
-    match search.run(follower, progress) {
-        Ok(true) => {
-            search
-                .logs
-                .into_iter()
-                .flatten()
-                .for_each(|record| follower.count(&record, report));
-            Verdict::Accepted
-        }
-        Ok(false) => search.reject(follower),
-        Err(error) => Verdict::Invalid(InputError {
-            log: report.log.clone(),
-            ..error
-        }),
+    if !search.run(follower, progress)? {
+        return search.reject(follower);
     }
+
+    for record in search.logs.iter().flatten() {
+        follower.count(record, report);
+    }
+    Ok(Verdict::Accepted)
 }
 
 fn read_all(reader: &mut LogReader<'_, '_>) -> Result<Vec<Record>, InputError> {
@@ -94,120 +97,124 @@ fn read_all(reader: &mut LogReader<'_, '_>) -> Result<Vec<Record>, InputError> {
     Ok(records)
 }
 
-fn sent_messages(logs: &[Vec<Record>]) -> Map<String, Vec<(usize, usize)>> {
-    let mut sent: Map<String, Vec<(usize, usize)>> = Map::default();
+fn sent_messages(logs: &[Vec<Record>]) -> Map<String, Vec<Position>> {
+    let mut sent: Map<String, Vec<Position>> = Map::default();
     for (log, records) in logs.iter().enumerate() {
         for (index, record) in records.iter().enumerate() {
-            record
-                .sent
-                .iter()
-                .for_each(|message| sent.entry(message.clone()).or_default().push((log, index)));
+            for message in &record.sent {
+                let senders = sent.entry(message.clone()).or_default();
+                senders.push(Position { log, index });
+            }
         }
     }
     sent
 }
 
+impl Frame {
+    fn next_line(&self, log: usize) -> Position {
+        let index = self.done[log];
+        Position { log, index }
+    }
+
+    fn is_done(&self, line: Position) -> bool {
+        line.index < self.done[line.log]
+    }
+}
+
 impl Search {
+    fn record(&self, line: Position) -> &Record {
+        &self.logs[line.log][line.index]
+    }
+
     /// Returns whether the spec allows an order of all lines.
     fn run(
         &mut self,
         follower: &mut Follower<'_>,
         progress: &mut dyn FnMut(u64),
     ) -> Result<bool, InputError> {
-        let mut seen: Map<Vec<usize>, Set<State>> = Map::default();
-        let (mut situations, mut most) = (0, 0);
-        let mut stack = vec![self.frame(
-            vec![0; self.logs.len()],
-            follower.model.frontier().collect(),
-            0,
-        )];
+        let mut visited: Map<Vec<usize>, Set<State>> = Map::default();
+        let mut situations = 0;
+        let mut most_lines = 0;
+
+        let initial = follower.model.frontier().collect();
+        let mut stack = vec![self.frame(vec![0; self.logs.len()], initial, 0)];
+
         while let Some(frame) = stack.last_mut() {
             let Some(log) = frame.untried.pop() else {
                 stack.pop();
                 continue;
             };
-            let index = frame.done.get(log).copied().unwrap_or(0);
-            if let Err(refusal) = self.step(follower, frame, log, index) {
-                self.refuse(&stack, (log, index, refusal));
+
+            let line = frame.next_line(log);
+            if let Err(refusal) = self.step(follower, frame, line) {
+                self.refuse(&stack, line, refusal);
                 continue;
             }
             let mut done = frame.done.clone();
-            done.iter_mut()
-                .skip(log)
-                .take(1)
-                .for_each(|count| *count += 1);
-            let known = seen.entry(done.clone()).or_default();
-            let states: Vec<State> = follower
-                .model
-                .frontier()
-                .filter(|state| known.insert(state.clone()))
-                .collect();
+            done[log] += 1;
+
+            // Another order of the same lines may have reached the same states.
+            let known = visited.entry(done.clone()).or_default();
+            let mut states: Vec<State> = follower.model.frontier().collect();
+            states.retain(|state| known.insert(state.clone()));
             if states.is_empty() {
                 continue;
             }
+
             situations += states.len();
-            if situations > SITUATIONS {
+            if situations > MAX_SITUATIONS {
                 return Err(self.exhausted());
             }
-            let lines = done.iter().sum::<usize>();
-            if lines > most {
-                most = lines;
+
+            let lines: usize = done.iter().sum();
+            if lines > most_lines {
+                most_lines = lines;
                 progress(lines as u64);
             }
-            stack.push(self.frame(done, states, log));
-            if stack.last().is_some_and(|frame| frame.untried.is_empty()) {
+
+            let next = self.frame(done, states, log);
+            if next.untried.is_empty() {
                 return Ok(true);
             }
+            stack.push(next);
         }
         Ok(false)
     }
 
     /// Creates a frame. The search prefers the lines that are first by time.
     fn frame(&self, done: Vec<usize>, states: Vec<State>, last: usize) -> Frame {
-        let next = self.logs.iter().zip(&done).enumerate();
-        let mut next: Vec<_> = next
-            .filter_map(|(log, (records, done))| Some((records.get(*done)?.time, log)))
+        let mut untried: Vec<usize> = (0..self.logs.len())
+            .filter(|&log| done[log] < self.logs[log].len())
             .collect();
-        next.sort_unstable();
+        untried.sort_by_key(|&log| self.logs[log][done[log]].time);
+        untried.reverse();
+
         Frame {
             done,
             states,
-            untried: next.into_iter().rev().map(|(_, log)| log).collect(),
+            untried,
             last,
         }
     }
 
-    /// Takes the step of the next line of a log.
+    /// Takes the step of a line from the states of a frame.
     fn step(
         &self,
         follower: &mut Follower<'_>,
         frame: &Frame,
-        log: usize,
-        index: usize,
+        line: Position,
     ) -> Result<(), Refusal> {
-        let Some(record) = self.logs.get(log).and_then(|records| records.get(index)) else {
-            return Ok(());
-        };
-        let is_done =
-            |(log, index): &(usize, usize)| frame.done.get(*log).is_some_and(|done| index < done);
+        let record = self.record(line);
         for message in &record.received {
-            if self
-                .sent
-                .get(message)
-                .is_some_and(|lines| !lines.iter().any(is_done))
-            {
-                let class = Class {
-                    oracle: ORDER,
-                    detail: "a message is received before it is sent".to_owned(),
-                };
-                let reason = format!("the message {message} is sent only after this line");
-                return Err(Refusal::new(Failure::new(
-                    class,
-                    record.entry.event.to_string(),
-                    reason,
-                )));
+            // The sender may have no log, for example if it is a client.
+            let Some(senders) = self.sent.get(message) else {
+                continue;
+            };
+            if !senders.iter().any(|sender| frame.is_done(*sender)) {
+                return Err(received_too_early(record, message));
             }
         }
+
         follower
             .model
             .set_frontier(&frame.states)
@@ -215,108 +222,108 @@ impl Search {
         follower.step(record)
     }
 
-    /// Remembers why a line is not possible after the most lines.
-    fn refuse(&mut self, stack: &[Frame], refused: (usize, usize, Refusal)) {
-        let Some(frame) = stack.last() else { return };
+    /// Remembers why a line is not possible, if no other order got further.
+    fn refuse(&mut self, stack: &[Frame], line: Position, refusal: Refusal) {
+        if oracle::is_ambiguous(&refusal.failure) {
+            let record = self.record(line);
+            self.incomplete = Some(spec_error(&record.log, Some(record.line), &refusal.failure));
+        }
+
+        let frame = stack.last().expect("the line follows a frame");
         let lines = frame.done.iter().sum();
-        if lines > self.furthest.lines || self.furthest.refusals.is_empty() {
-            let path = stack
-                .iter()
-                .zip(stack.iter().skip(1))
-                .rev()
-                .take(crate::validator::CONTEXT);
-            let step = |(before, after): (&Frame, &Frame)| {
-                let index = before.done.get(after.last)?;
-                let record = self.logs.get(after.last)?.get(*index)?.clone();
-                Some(Step {
-                    record,
-                    before: before.states.first().cloned()?,
-                    after: after.states.first().cloned()?,
-                })
-            };
-            let mut recent: Vec<Step> = path.filter_map(step).collect();
-            recent.reverse();
-            self.furthest = Furthest {
-                lines,
-                refusals: Vec::new(),
-                before: frame.states.first().cloned(),
-                recent,
-            };
+        if let Some(furthest) = &mut self.furthest
+            && lines <= furthest.lines
+        {
+            let refusals = &mut furthest.refusals;
+            let is_new_log = refusals.iter().all(|(other, _)| other.log != line.log);
+            if lines == furthest.lines && is_new_log {
+                refusals.push((line, refusal));
+            }
+            return;
         }
-        let is_new = !self
-            .furthest
-            .refusals
-            .iter()
-            .any(|(log, ..)| *log == refused.0);
-        if lines == self.furthest.lines && is_new {
-            self.furthest.refusals.push(refused);
+
+        self.furthest = Some(Furthest {
+            lines,
+            refusals: vec![(line, refusal)],
+            before: frame.states[0].clone(),
+            recent: self.recent_steps(stack),
+        });
+    }
+
+    /// Returns the last steps that led to the top of the stack.
+    fn recent_steps(&self, stack: &[Frame]) -> Vec<Step> {
+        let mut steps = Vec::new();
+        for pair in stack.windows(2).rev().take(MAX_CONTEXT) {
+            let (before, after) = (&pair[0], &pair[1]);
+            steps.push(Step {
+                record: self.record(before.next_line(after.last)).clone(),
+                before: before.states[0].clone(),
+                after: after.states[0].clone(),
+            });
         }
+
+        steps.reverse();
+        steps
     }
 
     /// Describes the first line that is not possible after the most lines, and mentions the others.
-    fn reject(self, follower: &mut Follower<'_>) -> Verdict {
-        let Search {
-            logs,
-            furthest:
-                Furthest {
-                    mut refusals,
-                    before,
-                    recent,
-                    ..
-                },
-            ..
-        } = self;
-        // A wrong value explains more than a step that is not possible yet, which may only wait for another log.
-        refusals.sort_by_key(|(_, _, refusal)| {
-            (
-                refusal.notes.is_empty(),
-                refusal.failure.class.oracle == ORDER,
-            )
-        });
-        let mut refusals = refusals
-            .into_iter()
-            .filter_map(|(log, index, refusal)| Some((logs.get(log)?.get(index)?, refusal)));
-        let Some((record, mut refusal)) = refusals.next() else {
-            return Verdict::Accepted;
-        };
-        for (number, (other, refused)) in refusals.enumerate() {
-            let title = if number == 0 {
-                "\nthe next lines of the other logs are not possible either:"
-            } else {
-                ""
-            };
-            let Record { log, line, .. } = other;
-            refusal.notes.push(format!(
-                "{title}\n    {log}:{line}: {}",
-                refused.failure.class
-            ));
+    fn reject(mut self, follower: &mut Follower<'_>) -> Result<Verdict, InputError> {
+        // One of the orders that the search left out may be correct.
+        if let Some(error) = self.incomplete {
+            return Err(error);
         }
-        follower.recent = recent.into();
-        let _ = before.map(|state| follower.model.set_frontier(&[state]));
-        let before = follower.current_state();
-        follower.reject(record, refusal, before)
+
+        let furthest = self.furthest.take().expect("the search refused a line");
+        let mut refusals = furthest.refusals;
+
+        // A wrong value explains more than a step that may only wait for another log.
+        refusals.sort_by_key(|(_, refusal)| {
+            let has_wrong_value = !refusal.notes.is_empty();
+            let waits_for_message = refusal.failure.class.oracle == ORDER;
+            (!has_wrong_value, waits_for_message)
+        });
+        let (line, mut refusal) = refusals.remove(0);
+
+        if !refusals.is_empty() {
+            let title = "\nthe next lines of the other logs are not possible either:";
+            refusal.notes.push(title.to_owned());
+        }
+        for (position, other) in refusals {
+            let Record { log, line, .. } = self.record(position);
+            let class = other.failure.class;
+            refusal.notes.push(format!("\n    {log}:{line}: {class}"));
+        }
+
+        follower.recent = furthest.recent.into();
+        follower
+            .model
+            .set_frontier(std::slice::from_ref(&furthest.before))
+            .map_err(|failure| spec_error(&self.name, None, &failure))?;
+        follower.reject(self.record(line), refusal, &furthest.before)
     }
 
+    /// Reports that the search reached its limit.
     fn exhausted(&self) -> InputError {
-        let message = format!(
-            "no order of the lines was found in {SITUATIONS} situations; the search is incomplete"
+        let mut message = format!(
+            "no order of the lines was found in {MAX_SITUATIONS} situations; the search is \
+             incomplete"
         );
-        let reached = self
-            .furthest
-            .refusals
-            .first()
-            .and_then(|(log, index, _)| self.logs.get(*log)?.get(*index));
-        let reached = reached.map_or(String::new(), |record| {
-            format!("; it got as far as {}:{}", record.log, record.line)
-        });
-        let help =
-            "use --order=time, or log the name of each message in the fields `sent` and `received`"
-                .to_owned();
-        InputError {
-            log: String::new(),
-            line: None,
-            message: message + &reached,
-            help,
+        if let Some(furthest) = &self.furthest {
+            let record = self.record(furthest.refusals[0].0);
+            message += &format!("; it got as far as {}:{}", record.log, record.line);
         }
+
+        let help =
+            "use --order=time, or log the name of each message in the fields `sent` and `received`";
+        InputError::new(&self.name, &message, help)
     }
+}
+
+fn received_too_early(record: &Record, message: &str) -> Refusal {
+    let class = Class {
+        oracle: ORDER,
+        detail: "a message is received before it is sent".to_owned(),
+    };
+    let reason = format!("the message {message} is sent only after this line");
+    Refusal::new(Failure::new(class, record.entry.event.to_string(), reason))
 }

@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 
 use crate::fields::Fields;
 use crate::format::LogFormat;
-use crate::lines::Problem;
+use crate::lines::LineError;
 use crate::values::Values;
 
 /// The meaning of a line.
@@ -43,12 +43,14 @@ pub(crate) struct Observable {
 }
 
 /// The source of a value in a state.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(crate) enum Observed {
     /// The index of a variable.
     Variable(usize),
     /// An operator.
     Operator(ExprId),
+    /// An operator that cannot be compiled, for this reason. It matters only if a line mentions it.
+    Invalid(String),
 }
 
 /// A parameter of an action and the fields that can contain its value.
@@ -60,65 +62,8 @@ struct Parameter {
 
 impl Interpreter {
     pub fn new(spec: &mut Spec, format: Rc<LogFormat>) -> Interpreter {
-        let renamed = |name: &str| -> Vec<String> {
-            format
-                .fields
-                .iter()
-                .filter(|(_, other)| *other == name)
-                .map(|(field, _)| field.clone())
-                .collect()
-        };
-        let fields = |name: &str| {
-            renamed(name)
-                .into_iter()
-                .chain([name.to_owned()])
-                .collect::<Vec<String>>()
-        };
-        let definitions = spec.definitions();
-        let parameter = |name: &Rc<str>| Parameter {
-            name: name.to_string().into(),
-            fields: fields(name),
-        };
-        let actions = definitions
-            .iter()
-            .filter(|definition| definition.level == Level::Action);
-        let actions = actions.map(|action| {
-            (
-                action.name.to_string(),
-                action.params.iter().map(parameter).collect(),
-            )
-        });
-        let inside = |name: &str| {
-            fields(name)
-                .into_iter()
-                .map(|field| format!("{}.{field}", format.state))
-        };
-        let variables = spec
-            .variables()
-            .iter()
-            .enumerate()
-            .map(|(index, name)| Observable {
-                name: Rc::from(name.as_str()),
-                value: Observed::Variable(index),
-                fields: inside(name.as_str()).chain(fields(name.as_str())).collect(),
-            });
-        let mut observables: Vec<Observable> = variables.collect();
-        for definition in &definitions {
-            if definition.level == Level::State && definition.params.is_empty() {
-                // A field outside of the state can have the same name by accident, so it must be in the description.
-                let fields = inside(&definition.name)
-                    .chain(renamed(&definition.name))
-                    .collect();
-                let expression = spec.expression(&definition.name).ok();
-                let observable = |id| Observable {
-                    name: definition.name.clone(),
-                    value: Observed::Operator(id),
-                    fields,
-                };
-                observables.extend(expression.map(observable));
-            }
-        }
-        let actions = actions.collect();
+        let actions = find_actions(spec, &format);
+        let observables = find_observables(spec, &format);
         Interpreter {
             values: Values::new(spec, format.clone()),
             format,
@@ -128,29 +73,26 @@ impl Interpreter {
     }
 
     /// Returns the variable or operator with an index of [`Entry::state`].
-    pub fn observable(&self, index: usize) -> Option<&Observable> {
-        self.observables.get(index)
+    pub fn observable(&self, index: usize) -> &Observable {
+        &self.observables[index]
     }
 
-    /// Converts the fields of a line. Returns `None` if the line is to be ignored. `node` is the node of the whole log.
+    /// Converts the fields of a line. Returns `None` if the line is to be ignored. `node` is the
+    /// node of the whole log.
     ///
     /// # Errors
     ///
     /// Fails if the event has no action, or if a parameter of the action has no field.
-    pub fn entry(&self, fields: &Fields, node: Option<&str>) -> Result<Option<Entry>, Problem> {
+    pub fn entry(&self, fields: &Fields, node: Option<&str>) -> Result<Option<Entry>, LineError> {
         let format = &self.format;
         let name = match find(fields, &format.event) {
             Some(Json::String(name)) => name,
             _ if format.ignore_unknown => return Ok(None),
             Some(other) => {
-                let help = "name another field in the description of the log: event = \"FIELD\""
-                    .to_owned();
-                return Err((
-                    format!(
-                        "the field `{}` is {other}, expected the name of an event",
-                        format.event
-                    ),
-                    help,
+                let field = &format.event;
+                return Err(LineError::new(
+                    format!("the field `{field}` is {other}, expected the name of an event"),
+                    "name another field in the description of the log: event = \"FIELD\"",
                 ));
             }
             None => return Err(self.without_event(fields)),
@@ -158,24 +100,23 @@ impl Interpreter {
         if format.is_ignored(name) {
             return Ok(None);
         }
+
         let action = format.events.get(name).unwrap_or(name);
         let Some(parameters) = self.actions.get(action) else {
-            return if format.ignore_unknown {
-                Ok(None)
-            } else {
-                Err(self.unknown(name, action))
-            };
+            if format.ignore_unknown {
+                return Ok(None);
+            }
+            return Err(self.unknown(name, action));
         };
+
         let logged = find(fields, &format.node);
         let node_name = logged
             .and_then(|node| self.values.node_name(node))
             .or(node.map(str::to_owned));
+
         let mut event = Event::new(action.clone());
         for (position, parameter) in parameters.iter().enumerate() {
-            let found = parameter
-                .fields
-                .iter()
-                .find_map(|field| Some((field, find(fields, field)?)));
+            let found = find_first(fields, &parameter.fields);
             let value = match (found, &node_name) {
                 (Some((field, value)), _) => self.values.argument(field, value)?,
                 // Most actions of a node have the node as their first parameter.
@@ -184,6 +125,7 @@ impl Interpreter {
             };
             event.fields.push((parameter.name.clone(), value));
         }
+
         Ok(Some(Entry {
             event,
             node: node_name,
@@ -195,14 +137,12 @@ impl Interpreter {
     fn state(&self, fields: &Fields) -> Vec<(usize, Json)> {
         let mut state = Vec::new();
         for (index, observable) in self.observables.iter().enumerate() {
-            let Some(value) = observable
-                .fields
-                .iter()
-                .find_map(|field| find(fields, field))
-            else {
+            let Some((_, value)) = find_first(fields, &observable.fields) else {
                 continue;
             };
-            // A spec can have a variable with the name of the object that contains the other variables.
+
+            // A spec can have a variable with the name of the object that contains the other
+            // variables.
             if *observable.name != *self.format.state || !self.has_variables(value) {
                 state.push((index, value.clone()));
             }
@@ -210,56 +150,124 @@ impl Interpreter {
         state
     }
 
+    /// Returns whether a value is an object that contains a part of the state.
     fn has_variables(&self, value: &Json) -> bool {
         let Json::Object(fields) = value else {
             return false;
         };
-        self.observables.iter().any(|observable| {
-            observable
-                .fields
-                .iter()
-                .any(|field| fields.contains_key(field))
-        })
+
+        self.observables
+            .iter()
+            .flat_map(|observable| &observable.fields)
+            .any(|field| fields.contains_key(field))
     }
 
-    fn without_event(&self, fields: &Fields) -> Problem {
-        let names: Vec<&str> = fields.keys().map(String::as_str).collect();
-        let help = "name the field with the event in a description (--log-format=FILE): event = \"FIELD\"\n      or skip \
-                    all lines without an action: ignore_unknown = true";
-        (
-            format!(
-                "the line has no field `{}`; its fields are {}",
-                self.format.event,
-                names.join(", ")
-            ),
-            help.to_owned(),
-        )
-    }
-
-    fn unknown(&self, name: &str, action: &str) -> Problem {
-        let similar = nearest(action, self.actions.keys().map(String::as_str));
-        let similar = similar.map_or(String::new(), |near| {
-            format!("; a similar action is `{near}`")
-        });
-        let help = format!(
-            "skip this event with --ignore='{name}', or give it the name of an action in a description \
-             (--log-format=FILE): events.\"{name}\" = \"ACTION\""
+    fn without_event(&self, fields: &Fields) -> LineError {
+        let message = format!(
+            "the line has no field `{}`; its fields are {}",
+            self.format.event,
+            field_names(fields)
         );
-        (format!("the spec has no action `{action}`{similar}"), help)
+        let help = "name the field with the event in a description (--log-format=FILE): \
+                    event = \"FIELD\"\n      or skip all lines without an action: \
+                    ignore_unknown = true";
+        LineError::new(message, help)
+    }
+
+    fn unknown(&self, name: &str, action: &str) -> LineError {
+        let mut message = format!("the spec has no action `{action}`");
+        if let Some(similar) = nearest(action, self.actions.keys().map(String::as_str)) {
+            message += &format!("; a similar action is `{similar}`");
+        }
+
+        // The name comes from the log, and the user may paste this option into a shell.
+        let quoted = name.replace('\'', r"'\''");
+        let help = format!(
+            "skip this event with --ignore='{quoted}', or give it the name of an action in a \
+             description (--log-format=FILE): events.{name:?} = \"ACTION\""
+        );
+        LineError::new(message, help)
     }
 }
 
-fn missing(event: &str, action: &str, parameter: &Parameter, fields: &Fields) -> Problem {
-    let names: Vec<&str> = fields.keys().map(String::as_str).collect();
+/// Returns the parameters of each action of the spec.
+fn find_actions(spec: &Spec, format: &LogFormat) -> BTreeMap<String, Vec<Parameter>> {
+    let mut actions = BTreeMap::new();
+    for definition in spec.definitions() {
+        if definition.level != Level::Action {
+            continue;
+        }
+
+        let parameters = definition.params.iter().map(|name| Parameter {
+            name: name.to_string().into(),
+            fields: format.fields_for(name),
+        });
+        actions.insert(definition.name.to_string(), parameters.collect());
+    }
+    actions
+}
+
+/// Returns the variables of the spec, and its state functions without parameters.
+fn find_observables(spec: &mut Spec, format: &LogFormat) -> Vec<Observable> {
+    let mut observables = Vec::new();
+    for (index, variable) in spec.variables().iter().enumerate() {
+        let name = variable.as_str();
+        observables.push(Observable {
+            name: name.into(),
+            value: Observed::Variable(index),
+            fields: [format.state_fields_for(name), format.fields_for(name)].concat(),
+        });
+    }
+
+    for definition in spec.definitions() {
+        if definition.level != Level::State || !definition.params.is_empty() {
+            continue;
+        }
+
+        let name = definition.name;
+        let value = match spec.expression(&name) {
+            Ok(id) => Observed::Operator(id),
+            Err(error) => Observed::Invalid(error.message),
+        };
+
+        // A field outside of the state can have the same name by accident, so only aliases count.
+        let fields = [format.state_fields_for(&name), format.aliases(&name)].concat();
+        observables.push(Observable {
+            name,
+            value,
+            fields,
+        });
+    }
+    observables
+}
+
+fn missing(event: &str, action: &str, parameter: &Parameter, fields: &Fields) -> LineError {
     let name = &parameter.name;
-    let help = format!(
-        "log the field, or name the field that contains it in a description (--log-format=FILE): fields.FIELD = \"{name}\""
-    );
     let message = format!(
-        "the action `{action}` has a parameter `{name}`, but the event `{event}` has no such field; the fields are {}",
-        names.join(", ")
+        "the action `{action}` has a parameter `{name}`, but the event `{event}` has no such \
+         field; the fields are {}",
+        field_names(fields)
     );
-    (message, help)
+    let help = format!(
+        "log the field, or name the field that contains it in a description (--log-format=FILE): \
+         fields.FIELD = \"{name}\""
+    );
+    LineError::new(message, help)
+}
+
+fn field_names(fields: &Fields) -> String {
+    let names: Vec<&str> = fields.keys().map(String::as_str).collect();
+    names.join(", ")
+}
+
+/// Returns the first of the names that is a field of the line, with its value.
+fn find_first<'a>(fields: &'a Fields, names: &'a [String]) -> Option<(&'a str, &'a Json)> {
+    for name in names {
+        if let Some(value) = find(fields, name) {
+            return Some((name, value));
+        }
+    }
+    None
 }
 
 /// Finds a field. A dotted name such as `msg.term` can also be a field of an object.
@@ -267,6 +275,7 @@ pub(crate) fn find<'v>(fields: &'v Fields, name: &str) -> Option<&'v Json> {
     if let Some(value) = fields.get(name) {
         return Some(value);
     }
+
     let (outer, inner) = name.split_once('.')?;
     match fields.get(outer)? {
         Json::Object(fields) => find(fields, inner),

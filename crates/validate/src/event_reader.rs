@@ -7,7 +7,7 @@ use modelfuzz_tla::Spec;
 
 use crate::entry::Interpreter;
 use crate::format::LogFormat;
-use crate::lines::Line;
+use crate::lines::{Line, LineError};
 
 /// Converts lines of a log to events, as [`Validator`](crate::Validator) does.
 ///
@@ -23,13 +23,13 @@ use crate::lines::Line;
 /// ====";
 /// let files = [("Vote.tla", module), ("Vote.cfg", "INIT Init NEXT Init")];
 /// let files = files.map(|(name, text)| (name.to_owned(), text.to_owned()));
-/// let mut spec = Spec::load(&Memory::new(files.to_vec()), "Vote.tla", "Vote.cfg").map_err(|error| error.render())?;
+/// let mut spec = Spec::load(&Memory::new(files.to_vec()), "Vote.tla", "Vote.cfg")?;
 ///
-/// let format = LogFormat::parse("syntax = 'text'\nignore_unknown = true\npatterns.Vote = 'votes in (?<e>[0-9]+)'")?;
+/// let format = LogFormat::parse("patterns.Vote = 'votes in (?<e>[0-9]+)'")?;
 /// let reader = EventReader::new(&mut spec, format);
 /// let event = reader.event("12:00 votes in 7", "n1")?.ok_or("no event")?;
 /// assert_eq!(event.to_string(), "Vote(i = \"n1\", e = 7)");
-/// # Ok::<(), String>(())
+/// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 #[derive(Debug)]
 pub struct EventReader(Interpreter);
@@ -44,30 +44,17 @@ impl EventReader {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if the line has an event that the spec does not know, or lacks one of its arguments.
-    pub fn event(&self, line: &str, node: &str) -> Result<Option<Event>, String> {
-        let format = &self.0.format;
-        if format
-            .ignore_lines
-            .iter()
-            .any(|pattern| pattern.is_match(line))
-        {
+    /// Fails if the spec does not know the event of the line, or if the line lacks an argument.
+    pub fn event(&self, line: &str, node: &str) -> Result<Option<Event>, LineError> {
+        let line = Line {
+            text: line,
+            is_complete: true,
+        };
+        let Some(fields) = self.0.format.split(line)? else {
             return Ok(None);
-        }
-        let fields = format.syntax.parse(
-            Line {
-                text: line,
-                is_complete: true,
-            },
-            &format.event,
-        );
-        let entry = fields.and_then(|fields| match fields {
-            Some(fields) => self.0.entry(&fields, Some(node)),
-            None => Ok(None),
-        });
-        match entry {
-            Ok(entry) => Ok(entry.map(|entry| entry.event)),
-            Err((message, help)) => Err(format!("{message}\nhelp: {help}")),
-        }
+        };
+
+        let entry = self.0.entry(&fields, Some(node))?;
+        Ok(entry.map(|entry| entry.event))
     }
 }

@@ -3,7 +3,7 @@
 use regex_lite::Regex;
 use serde_json::{Map, Value as Json};
 
-use crate::lines::{Line, Problem};
+use crate::lines::{Line, LineError};
 
 /// The fields of a line.
 pub(crate) type Fields = Map<String, Json>;
@@ -33,10 +33,27 @@ impl Pattern {
         let literal = find_literal(regex.as_str());
         Pattern { regex, literal }
     }
+
+    /// Returns the named groups as fields, or `None` if the text does not match.
+    fn captures(&self, text: &str) -> Option<Fields> {
+        if !text.contains(&self.literal) {
+            return None;
+        }
+        let groups = self.regex.captures(text)?;
+
+        let mut fields = Fields::new();
+        for name in self.regex.capture_names().flatten() {
+            // An optional group may be missing.
+            if let Some(group) = groups.name(name) {
+                fields.insert(name.to_owned(), parse_scalar(group.as_str()));
+            }
+        }
+        Some(fields)
+    }
 }
 
-/// Returns a text that each match of a regular expression contains: the longest one outside of groups and before the first
-/// class of characters. It can be empty.
+/// Returns a text that each match of a regular expression contains: the longest one outside of
+/// groups and before the first class of characters. It can be empty.
 fn find_literal(regex: &str) -> String {
     // With alternatives, no text is necessary. Flags such as `(?i)` change the meaning of a text.
     let has_flags = regex
@@ -46,13 +63,19 @@ fn find_literal(regex: &str) -> String {
     if regex.contains('|') || has_flags {
         return String::new();
     }
-    let (mut longest, mut text, mut depth, mut is_escaped) =
-        (String::new(), String::new(), 0_usize, false);
+
+    let mut longest = String::new();
+    let mut text = String::new();
+    let mut depth = 0_usize;
+    let mut is_escaped = false;
+
+    // The added `$` ends the last text.
     for c in regex.chars().take_while(|c| *c != '[').chain(['$']) {
         if depth == 0 && !is_escaped && !r"\.+*?(){}^$".contains(c) {
             text.push(c);
             continue;
         }
+
         if !is_escaped && "*?{".contains(c) {
             text.pop(); // This character can be missing.
         }
@@ -60,6 +83,7 @@ fn find_literal(regex: &str) -> String {
             longest.clone_from(&text);
         }
         text.clear();
+
         match c {
             '(' | '{' if !is_escaped => depth += 1,
             ')' | '}' if !is_escaped => depth = depth.saturating_sub(1),
@@ -71,92 +95,81 @@ fn find_literal(regex: &str) -> String {
 }
 
 impl Syntax {
-    /// Returns the fields of a line, or `None` if no pattern matches the line. `event` is the name of the field with the
-    /// name of the event.
+    /// Returns the fields of a line, or `None` if no pattern matches the line. `event` is the name
+    /// of the field with the name of the event.
     ///
     /// # Errors
     ///
     /// Fails if the line has another syntax.
-    pub fn parse(&self, line: Line<'_>, event: &str) -> Result<Option<Fields>, Problem> {
+    pub fn parse(&self, line: Line<'_>, event: &str) -> Result<Option<Fields>, LineError> {
         match self {
             Syntax::Json => parse_json(line).map(Some),
             Syntax::Logfmt => parse_logfmt(line.text).map(Some),
-            Syntax::Patterns(patterns) => Ok(patterns.iter().find_map(|(name, pattern)| {
-                if !line.text.contains(&pattern.literal) {
-                    return None;
+            Syntax::Patterns(patterns) => {
+                for (name, pattern) in patterns {
+                    let Some(mut fields) = pattern.captures(line.text) else {
+                        continue;
+                    };
+                    if let Some(name) = name {
+                        fields.insert(event.to_owned(), Json::String(name.clone()));
+                    }
+                    return Ok(Some(fields));
                 }
-                let groups = pattern.regex.captures(line.text)?;
-                let named = pattern.regex.capture_names().flatten();
-                let mut fields: Fields = named
-                    .filter_map(|group| {
-                        Some((group.to_owned(), parse_scalar(groups.name(group)?.as_str())))
-                    })
-                    .collect();
-                if let Some(name) = name {
-                    fields.insert(event.to_owned(), Json::String(name.clone()));
-                }
-                Some(fields)
-            })),
-        }
-    }
-}
-
-fn parse_json(line: Line<'_>) -> Result<Fields, Problem> {
-    let error = match serde_json::from_str::<Json>(line.text) {
-        Ok(Json::Object(fields)) => return Ok(fields),
-        Ok(Json::Array(_)) => {
-            let help = "write each object on its own line: jq -c '.[]' FILE > NEW_FILE";
-            return Err((
-                "expected a JSON object, found an array".to_owned(),
-                help.to_owned(),
-            ));
-        }
-        Ok(other) => {
-            let help = "if the log is not JSON, describe its lines with --log-format=FILE (see docs/logs.md)";
-            return Err((
-                format!("expected a JSON object, found {other}"),
-                help.to_owned(),
-            ));
-        }
-        Err(error) => error,
-    };
-    if error.is_eof() {
-        let help = match line.is_complete {
-            true => "write each JSON object on one line: jq -c . FILE > NEW_FILE",
-            false => {
-                "the program was probably stopped while it wrote this line: delete the line and try again"
+                Ok(None)
             }
-        };
-        return Err((
-            "the line ends in the middle of a JSON object".to_owned(),
-            help.to_owned(),
-        ));
+        }
     }
-    let message = match line.text.trim_start().starts_with('{') {
-        true => format!(
-            "invalid JSON at column {}: {}",
-            error.column(),
-            without_place(&error)
-        ),
-        false => "expected a JSON object, found other text".to_owned(),
-    };
-    let help = "if the log has other lines, skip them with `ignore_lines`; if it is not JSON, describe its lines \
-                (--log-format=FILE, see docs/logs.md)";
-    Err((message, help.to_owned()))
 }
 
-/// Returns the message of a JSON error without its line and column, which would be those of a single line.
+fn parse_json(line: Line<'_>) -> Result<Fields, LineError> {
+    match serde_json::from_str(line.text) {
+        Ok(Json::Object(fields)) => Ok(fields),
+        Ok(Json::Array(_)) => Err(LineError::new(
+            "expected a JSON object, found an array",
+            "write each object on its own line: jq -c '.[]' FILE > NEW_FILE",
+        )),
+        Ok(other) => Err(LineError::new(
+            format!("expected a JSON object, found {other}"),
+            "if the log is not JSON, describe its lines with --log-format=FILE (see docs/logs.md)",
+        )),
+        Err(error) => Err(explain_json_error(line, &error)),
+    }
+}
+
+fn explain_json_error(line: Line<'_>, error: &serde_json::Error) -> LineError {
+    if error.is_eof() {
+        let help = if line.is_complete {
+            "write each JSON object on one line: jq -c . FILE > NEW_FILE"
+        } else {
+            "the program was probably stopped while it wrote this line: delete the line and try \
+             again"
+        };
+        return LineError::new("the line ends in the middle of a JSON object", help);
+    }
+
+    let message = if line.text.trim_start().starts_with('{') {
+        let column = error.column();
+        format!("invalid JSON at column {column}: {}", without_place(error))
+    } else {
+        "expected a JSON object, found other text".to_owned()
+    };
+    let help = "if the log has other lines, skip them with `ignore_lines`; if it is not JSON, \
+                describe its lines (--log-format=FILE, see docs/logs.md)";
+    LineError::new(message, help)
+}
+
+/// Returns the message of a JSON error without its line and column, which would be those of a
+/// single line.
 fn without_place(error: &serde_json::Error) -> String {
     let message = error.to_string();
-    message
-        .split(" at line ")
-        .next()
-        .unwrap_or(&message)
-        .to_owned()
+    match message.split_once(" at line ") {
+        Some((reason, _)) => reason.to_owned(),
+        None => message,
+    }
 }
 
 /// Parses `key=value` pairs. Values with spaces are in quotes. A key without a value is true.
-fn parse_logfmt(text: &str) -> Result<Fields, Problem> {
+fn parse_logfmt(text: &str) -> Result<Fields, LineError> {
     let mut fields = Fields::new();
     let mut rest = text.trim();
     while !rest.is_empty() {
@@ -164,6 +177,7 @@ fn parse_logfmt(text: &str) -> Result<Fields, Problem> {
             .find(|c: char| c == '=' || c.is_whitespace())
             .unwrap_or(rest.len());
         let (key, after) = rest.split_at(end);
+
         let (value, after) = match after.strip_prefix('=') {
             None => (Json::Bool(true), after),
             Some(quoted) if quoted.starts_with('"') => parse_quoted(quoted)?,
@@ -173,6 +187,7 @@ fn parse_logfmt(text: &str) -> Result<Fields, Problem> {
                 (parse_scalar(value), after)
             }
         };
+
         fields.insert(key.to_owned(), value);
         rest = after.trim_start();
     }
@@ -180,21 +195,16 @@ fn parse_logfmt(text: &str) -> Result<Fields, Problem> {
 }
 
 /// Parses the string in quotes at the start of a text, and returns the rest of the text.
-fn parse_quoted(text: &str) -> Result<(Json, &str), Problem> {
+fn parse_quoted(text: &str) -> Result<(Json, &str), LineError> {
     let mut strings = serde_json::Deserializer::from_str(text).into_iter::<String>();
-    match strings.next() {
-        Some(Ok(value)) => Ok((
-            Json::String(value),
-            text.get(strings.byte_offset()..).unwrap_or_default(),
-        )),
-        _ => {
-            let help = "end the value with a quote, and write quotes inside as \\\"";
-            Err((
-                format!("a value in quotes has no end: {text}"),
-                help.to_owned(),
-            ))
-        }
-    }
+    let Some(Ok(value)) = strings.next() else {
+        return Err(LineError::new(
+            format!("a value in quotes has no end: {text}"),
+            "end the value with a quote, and write quotes inside as \\\"",
+        ));
+    };
+
+    Ok((Json::String(value), &text[strings.byte_offset()..]))
 }
 
 /// Parses the value of a field in text. Integers and `true` and `false` have their own types.
@@ -229,9 +239,13 @@ mod tests {
     #[test]
     fn logfmt_has_pairs_quotes_and_flags() {
         let fields = parse_logfmt(r#"event=Store v=3 who="n 1\"" id=007 slow all=[1,2]"#).unwrap();
-        let expected = json!({"event": "Store", "v": 3, "who": "n 1\"", "id": "007", "slow": true, "all": [1, 2]});
+        let expected = json!({
+            "event": "Store", "v": 3, "who": "n 1\"", "id": "007", "slow": true, "all": [1, 2]
+        });
         assert_eq!(Json::Object(fields), expected);
-        assert!(parse_logfmt("a=\"b").unwrap_err().0.contains("has no end"));
+
+        let error = parse_logfmt("a=\"b").unwrap_err();
+        assert!(error.message.contains("has no end"));
     }
 
     #[test]
@@ -244,6 +258,7 @@ mod tests {
             ("yes|no", ""),
             ("(?i)vote", ""),
         ];
+
         for (regex, literal) in cases {
             assert_eq!(find_literal(regex), literal, "{regex}");
         }
@@ -260,6 +275,7 @@ mod tests {
             (None, pattern(r"(?<i>n\d): (?<event>\w+)")),
         ]);
         let parse = |text| syntax.parse(line(text), "event").unwrap().map(Json::Object);
+
         assert_eq!(
             parse("12:00 n1 leads in term 3"),
             Some(json!({"event": "Lead", "i": "n1", "term": 3}))

@@ -1,15 +1,49 @@
-//! The description of a log: which fields have the name of the event, the node and the time, and which names differ from
-//! those of the spec.
+//! The description of a log: which fields have the name of the event, the node and the time, and
+//! which names differ from those of the spec.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use modelfuzz_tla::nearest;
 use regex_lite::Regex;
 use toml_edit::{DocumentMut, Item, Table};
 
-use crate::fields::{Pattern, Syntax};
+use crate::fields::{Fields, Pattern, Syntax};
+use crate::lines::{Line, LineError};
 
-/// The description of a log. The default describes lines such as `{"event": "Store", "node": "n1", "v": 3}`.
+/// An error in the description of a log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FormatError {
+    /// The text is not TOML, for this reason.
+    Toml(String),
+    /// Descriptions have no key with this name.
+    UnknownKey(String),
+    /// A regular expression is invalid, for this reason.
+    Pattern(String),
+    /// A key has a wrong value. The message names the key.
+    Value(String),
+}
+
+impl fmt::Display for FormatError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            FormatError::Toml(message) | FormatError::Value(message) => f.write_str(message),
+            FormatError::Pattern(reason) => write!(f, "invalid pattern: {reason}"),
+            FormatError::UnknownKey(key) => {
+                write!(f, "unknown key `{key}`")?;
+                if let Some(similar) = nearest(key, KEYS) {
+                    write!(f, ": did you mean `{similar}`?")?;
+                }
+                write!(f, "\nhelp: the keys are {}", KEYS.join(", "))
+            }
+        }
+    }
+}
+
+impl std::error::Error for FormatError {}
+
+/// The description of a log. The default describes lines such as
+/// `{"event": "Store", "node": "n1", "v": 3}`.
 ///
 /// ```
 /// let format = modelfuzz_validate::LogFormat::parse(r#"
@@ -24,7 +58,8 @@ use crate::fields::{Pattern, Syntax};
 #[derive(Clone, Debug)]
 pub struct LogFormat {
     pub(crate) syntax: Syntax,
-    /// The fields with the name of the event, the node, the time, and an object with variables of the spec.
+    /// The fields with the name of the event, the node, the time, and an object with variables of
+    /// the spec.
     pub(crate) event: String,
     pub(crate) node: String,
     pub(crate) time: String,
@@ -107,37 +142,33 @@ impl LogFormat {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if the text is not TOML, or if a key or value is wrong.
-    pub fn parse(text: &str) -> Result<LogFormat, String> {
-        let document: DocumentMut = text
-            .parse()
-            .map_err(|error: toml_edit::TomlError| error.to_string())?;
+    /// Fails if the text is not TOML, or if a key or value is wrong.
+    pub fn parse(text: &str) -> Result<LogFormat, FormatError> {
+        let document = text
+            .parse::<DocumentMut>()
+            .map_err(|error| FormatError::Toml(error.to_string()))?;
         let table = document.as_table();
         if let Some((key, _)) = table.iter().find(|(key, _)| !KEYS.contains(key)) {
-            let similar = nearest(key, KEYS)
-                .map_or(String::new(), |near| format!(": did you mean `{near}`?"));
-            return Err(format!(
-                "unknown key `{key}`{similar}\nhelp: the keys are {}",
-                KEYS.join(", ")
-            ));
+            return Err(FormatError::UnknownKey(key.to_owned()));
         }
+
+        let mut ignore_lines = Vec::new();
+        for text in strings(table, "ignore_lines")? {
+            ignore_lines.push(pattern(&text)?);
+        }
+
         let default = LogFormat::default();
-        let name =
-            |key: &str, default: String| string(table, key).map(|given| given.unwrap_or(default));
         Ok(LogFormat {
             syntax: syntax(table)?,
-            event: name("event", default.event)?,
-            node: name("node", default.node)?,
-            time: name("time", default.time)?,
-            state: name("state", default.state)?,
-            sent: name("sent", default.sent)?,
-            received: name("received", default.received)?,
+            event: string(table, "event")?.unwrap_or(default.event),
+            node: string(table, "node")?.unwrap_or(default.node),
+            time: string(table, "time")?.unwrap_or(default.time),
+            state: string(table, "state")?.unwrap_or(default.state),
+            sent: string(table, "sent")?.unwrap_or(default.sent),
+            received: string(table, "received")?.unwrap_or(default.received),
             ignore: strings(table, "ignore")?,
             ignore_unknown: boolean(table, "ignore_unknown")?,
-            ignore_lines: strings(table, "ignore_lines")?
-                .iter()
-                .map(|text| pattern(text))
-                .collect::<Result<_, _>>()?,
+            ignore_lines,
             events: names(table, "events")?,
             fields: names(table, "fields")?,
             values: names(table, "values")?,
@@ -154,23 +185,65 @@ impl LogFormat {
     pub(crate) fn is_ignored(&self, event: &str) -> bool {
         self.ignore.iter().any(|pattern| matches(pattern, event))
     }
+
+    /// Splits a line into fields. Returns `None` if the format ignores the line.
+    pub(crate) fn split(&self, line: Line<'_>) -> Result<Option<Fields>, LineError> {
+        if self
+            .ignore_lines
+            .iter()
+            .any(|regex| regex.is_match(line.text))
+        {
+            return Ok(None);
+        }
+        self.syntax.parse(line, &self.event)
+    }
+
+    /// Returns the fields of the log that the description renames to `name`.
+    pub(crate) fn aliases(&self, name: &str) -> Vec<String> {
+        self.fields
+            .iter()
+            .filter(|(_, renamed)| *renamed == name)
+            .map(|(field, _)| field.clone())
+            .collect()
+    }
+
+    /// Returns all fields that can contain the value for a name of the spec, the aliases first.
+    pub(crate) fn fields_for(&self, name: &str) -> Vec<String> {
+        let mut fields = self.aliases(name);
+        fields.push(name.to_owned());
+        fields
+    }
+
+    /// Returns the same fields inside the object with the state, such as `state.term`.
+    pub(crate) fn state_fields_for(&self, name: &str) -> Vec<String> {
+        self.fields_for(name)
+            .iter()
+            .map(|field| format!("{}.{field}", self.state))
+            .collect()
+    }
 }
 
 /// Returns whether a text matches a pattern in which `*` stands for any text.
 fn matches(pattern: &str, text: &str) -> bool {
-    let Some((start, rest)) = pattern.split_once('*') else {
+    let Some((start, mut pattern)) = pattern.split_once('*') else {
         return pattern == text;
     };
-    let Some(text) = text.strip_prefix(start) else {
+    let Some(mut text) = text.strip_prefix(start) else {
         return false;
     };
-    text.char_indices()
-        .map(|(at, _)| at)
-        .chain([text.len()])
-        .any(|at| matches(rest, text.get(at..).unwrap_or_default()))
+
+    // The first occurrence of a part leaves the most text for the other parts.
+    while let Some((part, other_parts)) = pattern.split_once('*') {
+        let Some((_, rest)) = text.split_once(part) else {
+            return false;
+        };
+        text = rest;
+        pattern = other_parts;
+    }
+    text.ends_with(pattern)
 }
 
-fn syntax(table: &Table) -> Result<Syntax, String> {
+fn syntax(table: &Table) -> Result<Syntax, FormatError> {
     let mut patterns = Vec::new();
     for (name, text) in names(table, "patterns")? {
         patterns.push((Some(name), Pattern::new(pattern(&text)?)));
@@ -178,93 +251,103 @@ fn syntax(table: &Table) -> Result<Syntax, String> {
     if let Some(text) = string(table, "pattern")? {
         patterns.push((None, Pattern::new(pattern(&text)?)));
     }
+
     match string(table, "syntax")?.as_deref() {
         None | Some("text") if !patterns.is_empty() => Ok(Syntax::Patterns(patterns)),
-        Some(_) if !patterns.is_empty() => {
-            Err("`pattern` and `patterns` need `syntax = \"text\"`".to_owned())
-        }
-        Some("text") => Err("`syntax = \"text\"` needs a `pattern` with named groups".to_owned()),
+        Some(_) if !patterns.is_empty() => Err(FormatError::Value(
+            "`pattern` and `patterns` need `syntax = \"text\"`".to_owned(),
+        )),
+        Some("text") => Err(FormatError::Value(
+            "`syntax = \"text\"` needs a `pattern` with named groups".to_owned(),
+        )),
         None | Some("json") => Ok(Syntax::Json),
         Some("logfmt") => Ok(Syntax::Logfmt),
-        Some(other) => Err(format!(
+        Some(other) => Err(FormatError::Value(format!(
             "invalid value `{other}` for `syntax`: expected json, logfmt or text"
-        )),
+        ))),
     }
 }
 
-fn pattern(text: &str) -> Result<Regex, String> {
-    Regex::new(text).map_err(|error| format!("invalid pattern: {error}"))
+fn pattern(text: &str) -> Result<Regex, FormatError> {
+    Regex::new(text).map_err(|error| FormatError::Pattern(error.to_string()))
 }
 
-fn wrong(key: &str, expected: &str, item: &Item) -> String {
-    format!(
-        "invalid value for `{key}`: expected {expected}, found {}",
-        item.type_name()
-    )
+fn wrong_type(key: &str, expected: &str, item: &Item) -> FormatError {
+    let found = item.type_name();
+    FormatError::Value(format!(
+        "invalid value for `{key}`: expected {expected}, found {found}"
+    ))
 }
 
-fn string(table: &Table, key: &str) -> Result<Option<String>, String> {
+fn string(table: &Table, key: &str) -> Result<Option<String>, FormatError> {
     let Some(item) = table.get(key) else {
         return Ok(None);
     };
-    item.as_str()
-        .map(|text| Some(text.to_owned()))
-        .ok_or_else(|| wrong(key, "a string", item))
+
+    match item.as_str() {
+        Some(text) => Ok(Some(text.to_owned())),
+        None => Err(wrong_type(key, "a string", item)),
+    }
 }
 
-fn boolean(table: &Table, key: &str) -> Result<bool, String> {
+fn boolean(table: &Table, key: &str) -> Result<bool, FormatError> {
     let Some(item) = table.get(key) else {
         return Ok(false);
     };
+
     item.as_bool()
-        .ok_or_else(|| wrong(key, "true or false", item))
+        .ok_or_else(|| wrong_type(key, "true or false", item))
 }
 
-fn strings(table: &Table, key: &str) -> Result<Vec<String>, String> {
+fn strings(table: &Table, key: &str) -> Result<Vec<String>, FormatError> {
     let Some(item) = table.get(key) else {
         return Ok(Vec::new());
     };
-    let all = item.as_array().map(|array| {
-        array
-            .iter()
-            .map(|text| text.as_str().map(str::to_owned))
-            .collect()
-    });
-    all.flatten()
-        .ok_or_else(|| wrong(key, "an array of strings", item))
+
+    let error = || wrong_type(key, "an array of strings", item);
+    let mut strings = Vec::new();
+    for value in item.as_array().ok_or_else(error)? {
+        strings.push(value.as_str().ok_or_else(error)?.to_owned());
+    }
+    Ok(strings)
 }
 
 /// Reads a table of strings.
-fn names(table: &Table, key: &str) -> Result<BTreeMap<String, String>, String> {
+fn names(table: &Table, key: &str) -> Result<BTreeMap<String, String>, FormatError> {
     let Some(item) = table.get(key) else {
         return Ok(BTreeMap::new());
     };
     let Some(inner) = item.as_table_like() else {
-        return Err(wrong(key, "a table", item));
+        return Err(wrong_type(key, "a table", item));
     };
-    let pair = |(name, item): (&str, &Item)| match item.as_str() {
-        Some(text) => Ok((name.to_owned(), text.to_owned())),
-        None => Err(wrong(&format!("{key}.{name}"), "a string", item)),
-    };
-    inner.iter().map(pair).collect()
+
+    let mut names = BTreeMap::new();
+    for (name, item) in inner.iter() {
+        let Some(text) = item.as_str() else {
+            return Err(wrong_type(&format!("{key}.{name}"), "a string", item));
+        };
+        names.insert(name.to_owned(), text.to_owned());
+    }
+    Ok(names)
 }
 
-fn types(table: &Table) -> Result<BTreeMap<String, FieldType>, String> {
-    let of = |(field, name): (String, String)| {
-        let found = match name.as_str() {
+fn types(table: &Table) -> Result<BTreeMap<String, FieldType>, FormatError> {
+    let mut types = BTreeMap::new();
+    for (field, name) in names(table, "types")? {
+        let field_type = match name.as_str() {
             "set" => FieldType::Set,
             "number" => FieldType::Number,
             "text" => FieldType::Text,
             "node" => FieldType::Node,
             _ => {
-                return Err(format!(
+                return Err(FormatError::Value(format!(
                     "invalid type `{name}` for `{field}`: expected set, number, text or node"
-                ));
+                )));
             }
         };
-        Ok((field, found))
-    };
-    names(table, "types")?.into_iter().map(of).collect()
+        types.insert(field, field_type);
+    }
+    Ok(types)
 }
 
 #[cfg(test)]
@@ -279,6 +362,10 @@ mod tests {
             ("a*", "ab", true),
             ("*b*", "abc", true),
             ("*b", "abc", false),
+            ("a**a", "a", false),
+            ("a**a", "aa", true),
+            // A search with backtracking does not finish this case.
+            ("*a*a*a*a*a*a*a*a*b", &"a".repeat(1000), false),
         ] {
             assert_eq!(matches(pattern, text), expected, "{pattern} {text}");
         }
@@ -308,8 +395,9 @@ mod tests {
             ),
             ("event = ", "TOML parse error at line 1"),
         ];
+
         for (text, expected) in cases {
-            let error = LogFormat::parse(text).unwrap_err();
+            let error = LogFormat::parse(text).unwrap_err().to_string();
             assert!(error.contains(expected), "{text}: {error}");
         }
     }

@@ -1,7 +1,7 @@
 //! Checks the logs of running systems against a TLA+ spec.
 //!
-//! Each line of a log is an event. The event must be a step of the action with its name, and variables in the line must
-//! have the same values in the spec:
+//! Each line of a log is an event. The event must be a step of the action with its name, and
+//! variables in the line must have the same values in the spec:
 //!
 //! ```
 //! use modelfuzz_tla::Spec;
@@ -43,13 +43,14 @@ mod report;
 mod source;
 #[cfg(test)]
 mod tests;
+mod time;
 mod trace_spec;
 mod validator;
 mod values;
 
 pub use event_reader::EventReader;
-pub use format::LogFormat;
-pub use lines::InputError;
+pub use format::{FormatError, LogFormat};
+pub use lines::{InputError, LineError};
 pub use report::{AcceptedLine, LogReport, Rejection, Verdict};
 pub use trace_spec::check_log;
 pub use validator::{Log, Order, Settings, Validator};

@@ -7,6 +7,15 @@ use std::rc::Rc;
 /// The longest line, in bytes. It limits the memory for input that has no line breaks.
 const MAX_LINE: u64 = 16 << 20;
 
+/// The first bytes of files from gzip, zstd, bzip2 and xz.
+const COMPRESSED: [&[u8]; 4] = [b"\x1f\x8b", b"\x28\xb5\x2f\xfd", b"BZh", b"\xfd7zXZ"];
+
+/// The byte order marks of UTF-16.
+const UTF16_MARKS: [&[u8]; 2] = [b"\xff\xfe", b"\xfe\xff"];
+
+/// The byte order mark of UTF-8.
+const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
+
 /// An error in a log, such as a line that is not JSON.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InputError {
@@ -16,8 +25,26 @@ pub struct InputError {
     pub line: Option<u64>,
     /// The problem.
     pub message: String,
-    /// What the user can do.
+    /// Advice for the user.
     pub help: String,
+}
+
+impl InputError {
+    /// Creates an error that concerns a whole log.
+    pub(crate) fn new(log: &str, message: &str, help: &str) -> InputError {
+        InputError {
+            log: log.to_owned(),
+            line: None,
+            message: message.to_owned(),
+            help: help.to_owned(),
+        }
+    }
+
+    pub(crate) fn unreadable(log: &str, error: &io::Error) -> InputError {
+        let message = format!("could not read the log: {error}");
+        let help = "check that the path names a file that you may read";
+        InputError::new(log, &message, help)
+    }
 }
 
 impl fmt::Display for InputError {
@@ -32,8 +59,31 @@ impl fmt::Display for InputError {
 
 impl std::error::Error for InputError {}
 
-/// A problem of a line, and what the user can do. The reader of the log adds the place.
-pub(crate) type Problem = (String, String);
+/// An error in one line of a log, without the place of the line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LineError {
+    /// The problem.
+    pub message: String,
+    /// Advice for the user.
+    pub help: String,
+}
+
+impl LineError {
+    pub(crate) fn new(message: impl Into<String>, help: impl Into<String>) -> LineError {
+        LineError {
+            message: message.into(),
+            help: help.into(),
+        }
+    }
+}
+
+impl fmt::Display for LineError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}\nhelp: {}", self.message, self.help)
+    }
+}
+
+impl std::error::Error for LineError {}
 
 /// A log, read line by line.
 pub(crate) struct Lines<'r> {
@@ -76,79 +126,69 @@ impl<'r> Lines<'r> {
             match read {
                 Ok(0) => return Ok(None),
                 Ok(_) => self.number += 1,
-                Err(error) => return Err(self.unreadable(&error)),
+                Err(error) => return Err(InputError::unreadable(&self.log, &error)),
             }
+
             if !self.buffer.trim_ascii().is_empty() {
                 break;
             }
         }
-        self.check()?;
-        let is_complete = self.buffer.last() == Some(&b'\n');
-        let bytes = self
-            .buffer
-            .strip_prefix(b"\xef\xbb\xbf")
-            .unwrap_or(&self.buffer);
+
+        self.check().map_err(|error| self.error(error))?;
+
+        let is_complete = self.buffer.ends_with(b"\n");
+        let bytes = self.buffer.strip_prefix(UTF8_MARK).unwrap_or(&self.buffer);
         match std::str::from_utf8(bytes) {
             Ok(text) => Ok(Some(Line {
                 text: text.trim_end_matches(['\n', '\r']),
                 is_complete,
             })),
             Err(error) => {
-                let message = format!(
-                    "byte {} of this line is not valid UTF-8",
-                    error.valid_up_to() + 1
-                );
-                let help = "write the log as UTF-8, or convert it: iconv -f LATIN1 -t UTF-8 FILE > NEW_FILE";
-                Err(self.error((message, help.to_owned())))
+                let byte = error.valid_up_to() + 1;
+                let message = format!("byte {byte} of this line is not valid UTF-8");
+                let help = "write the log as UTF-8, or convert it: \
+                            iconv -f LATIN1 -t UTF-8 FILE > NEW_FILE";
+                Err(self.error(LineError::new(message, help)))
             }
         }
     }
 
     /// Reports lines that are too long, and the first bytes of files that are not text.
-    fn check(&self) -> Result<(), InputError> {
+    fn check(&self) -> Result<(), LineError> {
         if self.buffer.len() as u64 >= MAX_LINE {
             let message = format!("this line is longer than {} MiB", MAX_LINE >> 20);
-            return Err(self.error((message, "write one event on each line".to_owned())));
+            return Err(LineError::new(message, "write one event on each line"));
         }
-        let starts_with = |magic: &[&[u8]]| {
-            self.number == 1 && magic.iter().any(|magic| self.buffer.starts_with(magic))
-        };
-        let (message, help) =
-            if starts_with(&[b"\x1f\x8b", b"\x28\xb5\x2f\xfd", b"BZh", b"\xfd7zXZ"]) {
-                (
-                    "the file is compressed",
-                    "decompress it first, for example: zcat FILE | modelfuzz validate SPEC.tla -",
-                )
-            } else if starts_with(&[b"\xff\xfe", b"\xfe\xff"])
-                || self.buffer.iter().take(64).any(|byte| *byte == 0)
-            {
-                (
-                    "the file is not UTF-8 but probably UTF-16",
-                    "convert it: iconv -f UTF-16 -t UTF-8 FILE > NEW_FILE",
-                )
-            } else {
-                return Ok(());
-            };
-        Err(self.error((message.to_owned(), help.to_owned())))
+
+        if self.file_starts_with(&COMPRESSED) {
+            return Err(LineError::new(
+                "the file is compressed",
+                "decompress it first, for example: zcat FILE | modelfuzz validate SPEC.tla -",
+            ));
+        }
+
+        // In UTF-16, each ASCII character has a zero byte.
+        let has_zero = self.buffer.iter().take(64).any(|byte| *byte == 0);
+        if has_zero || self.file_starts_with(&UTF16_MARKS) {
+            return Err(LineError::new(
+                "the file is not UTF-8 but probably UTF-16",
+                "convert it: iconv -f UTF-16 -t UTF-8 FILE > NEW_FILE",
+            ));
+        }
+        Ok(())
     }
 
-    fn unreadable(&self, error: &io::Error) -> InputError {
-        let help = "check that the path names a file that you may read".to_owned();
-        InputError {
-            log: self.log.to_string(),
-            line: None,
-            message: format!("could not read the log: {error}"),
-            help,
-        }
+    fn file_starts_with(&self, marks: &[&[u8]]) -> bool {
+        self.number == 1 && marks.iter().any(|mark| self.buffer.starts_with(mark))
     }
 
-    /// Creates an error for the last line.
-    pub fn error(&self, (message, help): Problem) -> InputError {
+    /// Adds the place of the last line to an error.
+    pub fn error(&self, error: LineError) -> InputError {
         InputError {
             log: self.log.to_string(),
             line: Some(self.number),
-            message,
-            help,
+            message: error.message,
+            help: error.help,
         }
     }
 }
@@ -201,6 +241,7 @@ mod tests {
                 "one event on each line",
             ),
         ];
+
         for (bytes, message, help) in cases {
             let error = read(bytes).unwrap_err();
             assert!(

@@ -51,7 +51,8 @@ pub struct Rejection {
     pub cause: String,
     /// An explanation in one or more lines, with values.
     pub reason: String,
-    /// The names and values of the variables before the line. If several states match the log, this is one of them.
+    /// The names and values of the variables before the line. If several states match the log, this
+    /// is one of them.
     pub state: Vec<(String, String)>,
     /// The actions that the spec allows instead.
     pub possible: Vec<String>,
@@ -76,14 +77,13 @@ pub struct AcceptedLine {
 
 impl LogReport {
     pub(crate) fn new(log: String) -> LogReport {
-        let (actions, compared) = (BTreeMap::new(), BTreeMap::new());
         LogReport {
             log,
             verdict: Verdict::Accepted,
             events: 0,
             ignored: 0,
-            actions,
-            compared,
+            actions: BTreeMap::new(),
+            compared: BTreeMap::new(),
         }
     }
 
@@ -92,19 +92,15 @@ impl LogReport {
         match &self.verdict {
             Verdict::Accepted => format!("accepted ({})", self.lines()),
             Verdict::Rejected(rejection) => {
-                let Rejection {
-                    log, line, cause, ..
-                } = &**rejection;
-                format!("rejected at {log}:{line}: {}", shorten(cause))
+                let cause = shorten(&rejection.cause);
+                format!("rejected at {}:{}: {cause}", rejection.log, rejection.line)
             }
             Verdict::Invalid(error) => {
-                let place = error
-                    .line
-                    .map_or(String::new(), |line| format!(" at line {line}"));
-                format!(
-                    "not checked: error{place}: {}",
-                    shorten(error.message.lines().next().unwrap_or_default())
-                )
+                let message = shorten(error.message.lines().next().unwrap_or_default());
+                match error.line {
+                    Some(line) => format!("not checked: error at line {line}: {message}"),
+                    None => format!("not checked: error: {message}"),
+                }
             }
         }
     }
@@ -121,22 +117,23 @@ impl LogReport {
         }
     }
 
-    /// Returns the result as JSON, with the fields of this type. `verdict` is `accepted`, `rejected` or `invalid`.
+    /// Returns the result as JSON, with the fields of this type. `verdict` is `accepted`,
+    /// `rejected` or `invalid`.
     pub fn to_json(&self) -> Json {
         let (verdict, rejection, error) = match &self.verdict {
             Verdict::Accepted => ("accepted", Json::Null, Json::Null),
             Verdict::Rejected(rejection) => ("rejected", rejection.to_json(), Json::Null),
-            Verdict::Invalid(InputError {
-                log,
-                line,
-                message,
-                help,
-            }) => (
-                "invalid",
-                Json::Null,
-                json!({"log": log, "line": line, "message": message, "help": help}),
-            ),
+            Verdict::Invalid(error) => {
+                let error = json!({
+                    "log": error.log,
+                    "line": error.line,
+                    "message": error.message,
+                    "help": error.help,
+                });
+                ("invalid", Json::Null, error)
+            }
         };
+
         json!({
             "log": self.log,
             "verdict": verdict,
@@ -150,17 +147,15 @@ impl LogReport {
     }
 }
 
+impl AcceptedLine {
+    fn to_json(&self) -> Json {
+        json!({"log": self.log, "line": self.line, "text": self.text, "changes": self.changes})
+    }
+}
+
 impl Rejection {
     fn to_json(&self) -> Json {
-        let accepted = self.accepted.iter();
-        let accepted = accepted.map(
-            |AcceptedLine {
-                 log,
-                 line,
-                 text,
-                 changes,
-             }| { json!({"log": log, "line": line, "text": text, "changes": changes}) },
-        );
+        let accepted = self.accepted.iter().map(AcceptedLine::to_json);
         json!({
             "log": self.log,
             "line": self.line,
@@ -175,45 +170,32 @@ impl Rejection {
     }
 }
 
-/// The maximum number of accepted lines in the text of a [`Rejection`], and of changes for each of them.
-const SHOWN: usize = 3;
+/// The maximum number of accepted lines in the text of a [`Rejection`], and of changes for each of
+/// them.
+const MAX_SHOWN: usize = 3;
 
 impl Rejection {
-    /// Returns the last accepted lines with their changes, then the rejected line with the reason. `most` is the maximum
-    /// number of accepted lines, and of changes for each of them.
-    pub fn explain(&self, most: usize) -> String {
+    /// Returns the last accepted lines with their changes, then the rejected line with the reason.
+    /// `limit` is the maximum number of accepted lines, and of changes for each of them.
+    pub fn explain(&self, limit: usize) -> String {
         let mut text = String::new();
-        let shown = self
-            .accepted
-            .iter()
-            .skip(self.accepted.len().saturating_sub(most));
-        for AcceptedLine {
-            log,
-            line,
-            text: accepted,
-            changes,
-        } in shown
-        {
-            text.push_str(&format!("  {log}:{line}: {}\n", shorten(accepted)));
-            changes
-                .iter()
-                .take(most)
-                .for_each(|change| text.push_str(&format!("      {}\n", shorten(change))));
+
+        let first = self.accepted.len().saturating_sub(limit);
+        for line in &self.accepted[first..] {
+            text += &format!("  {}:{}: {}\n", line.log, line.line, shorten(&line.text));
+            for change in line.changes.iter().take(limit) {
+                text += &format!("      {}\n", shorten(change));
+            }
         }
-        text.push_str(&format!(
-            "> {}:{}: {}\n",
-            self.log,
-            self.line,
-            shorten(&self.text)
-        ));
-        shorten(&self.reason)
-            .lines()
-            .for_each(|line| text.push_str(&format!("  {line}\n")));
+
+        text += &format!("> {}:{}: {}\n", self.log, self.line, shorten(&self.text));
+        for line in shorten(&self.reason).lines() {
+            text += &format!("  {line}\n");
+        }
+
         if !self.possible.is_empty() {
-            text.push_str(&format!(
-                "  the spec allows here: {}\n",
-                shorten(&self.possible.join(", "))
-            ));
+            let actions = self.possible.join(", ");
+            text += &format!("  the spec allows here: {}\n", shorten(&actions));
         }
         text + &format!("help: {}\n", self.help)
     }
@@ -221,6 +203,6 @@ impl Rejection {
 
 impl fmt::Display for Rejection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.explain(SHOWN))
+        f.write_str(&self.explain(MAX_SHOWN))
     }
 }

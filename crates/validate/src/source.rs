@@ -5,7 +5,9 @@ use std::rc::Rc;
 use serde_json::Value as Json;
 
 use crate::entry::{Entry, Interpreter, find};
-use crate::lines::{InputError, Lines, Problem};
+use crate::fields::Fields;
+use crate::lines::{InputError, LineError, Lines};
+use crate::time::parse_time;
 
 /// A line with an event.
 #[derive(Clone, Debug)]
@@ -54,12 +56,18 @@ impl<'r, 'i> LogReader<'r, 'i> {
         interpreter: &'i Interpreter,
         is_merged: bool,
     ) -> LogReader<'r, 'i> {
-        let file = lines.log.rsplit(['/', '\\']).next().unwrap_or_default();
-        let stem = Json::from(file.split('.').next().unwrap_or_default());
-        let node = interpreter
-            .values
-            .node_name(&stem)
-            .filter(|node| interpreter.values.is_constant(node));
+        // The log `logs/n1.2024.log` belongs to the node n1.
+        let file = lines
+            .log
+            .rsplit(['/', '\\'])
+            .next()
+            .expect("a split has a part");
+        let stem = file.split('.').next().expect("a split has a part");
+        let values = &interpreter.values;
+        let node = values
+            .node_name(&Json::from(stem))
+            .filter(|node| values.is_constant(node));
+
         LogReader {
             lines,
             interpreter,
@@ -69,93 +77,68 @@ impl<'r, 'i> LogReader<'r, 'i> {
         }
     }
 
-    /// Returns the meaning of the next line: `None` at the end, `Some(None)` if the line is to be ignored.
-    fn read(&mut self) -> Result<Option<Option<Record>>, InputError> {
-        let Some(line) = self.lines.next()? else {
+    /// Converts the last line. Returns `None` if the format ignores its event.
+    fn record(&self, text: String, fields: &Fields) -> Result<Option<Record>, LineError> {
+        let Some(entry) = self.interpreter.entry(fields, self.node.as_deref())? else {
             return Ok(None);
         };
-        let format = &self.interpreter.format;
-        if format
-            .ignore_lines
-            .iter()
-            .any(|pattern| pattern.is_match(line.text))
-        {
-            return Ok(Some(None));
+
+        let mut record = Record {
+            log: self.lines.log.clone(),
+            line: self.lines.number,
+            text,
+            entry,
+            time: None,
+            sent: Vec::new(),
+            received: Vec::new(),
+        };
+
+        // A single log has an order already, so its times may have any format.
+        if self.is_merged {
+            let format = &self.interpreter.format;
+            record.time = find(fields, &format.time).map(parse_time).transpose()?;
+            record.sent = messages(find(fields, &format.sent));
+            record.received = messages(find(fields, &format.received));
         }
-        let parsed = format.syntax.parse(line, &format.event);
-        let entry = parsed.and_then(|fields| {
-            let Some(fields) = fields else {
-                return Ok(None);
-            };
-            let Some(entry) = self.interpreter.entry(&fields, self.node.as_deref())? else {
-                return Ok(None);
-            };
-            let (mut time, mut sent, mut received) = (None, Vec::new(), Vec::new());
-            if self.is_merged {
-                time = find(&fields, &format.time).map(parse_time).transpose()?;
-                sent = messages(find(&fields, &format.sent));
-                received = messages(find(&fields, &format.received));
-            }
-            let text = line.text.to_owned();
-            Ok(Some(Record {
-                log: Rc::from(""),
-                line: 0,
-                text,
-                entry,
-                time,
-                sent,
-                received,
-            }))
-        });
-        match entry {
-            Ok(Some(record)) => Ok(Some(Some(Record {
-                log: self.lines.log.clone(),
-                line: self.lines.number,
-                ..record
-            }))),
-            Ok(None) => Ok(Some(None)),
-            Err(problem) => Err(self.lines.error(problem)),
-        }
+        Ok(Some(record))
     }
 
-    /// Reports a log without events.
+    /// Reports a log without events. Every spec would accept this log.
     fn check_end(&self) -> Result<(), InputError> {
-        let (message, help) = match self.count {
-            LineCount {
-                events: 0,
-                ignored: 0,
-            } => (
-                "the log is empty",
-                "check that the system writes its events to this log",
-            ),
-            LineCount { events: 0, .. } => (
-                "all lines are ignored",
-                "check the patterns and the ignored names in the description of the log",
-            ),
-            _ => return Ok(()),
-        };
-        let log = self.lines.log.to_string();
-        Err(InputError {
-            log,
-            line: None,
-            message: message.to_owned(),
-            help: help.to_owned(),
-        })
+        if self.count.events > 0 {
+            return Ok(());
+        }
+
+        let log = &self.lines.log;
+        if self.count.ignored == 0 {
+            let help = "check that the system writes its events to this log";
+            Err(InputError::new(log, "the log is empty", help))
+        } else {
+            let help = "check the patterns and the ignored names in the description of the log";
+            Err(InputError::new(log, "all lines are ignored", help))
+        }
     }
 }
 
 impl Source for LogReader<'_, '_> {
     fn next(&mut self) -> Result<Option<Record>, InputError> {
-        loop {
-            match self.read()? {
-                Some(Some(record)) => {
-                    self.count.events += 1;
-                    return Ok(Some(record));
-                }
-                Some(None) => self.count.ignored += 1,
-                None => return self.check_end().map(|()| None),
+        while let Some(line) = self.lines.next()? {
+            let text = line.text.to_owned();
+            let record = match self.interpreter.format.split(line) {
+                Ok(Some(fields)) => self.record(text, &fields),
+                Ok(None) => Ok(None),
+                Err(error) => Err(error),
+            };
+
+            if let Some(record) = record.map_err(|error| self.lines.error(error))? {
+                self.count.events += 1;
+                return Ok(Some(record));
             }
+            self.count.ignored += 1;
         }
+
+        self.check_end()?;
+        Ok(None)
     }
 
     fn count(&self) -> LineCount {
@@ -181,6 +164,7 @@ impl<'r, 'i> ByTime<'r, 'i> {
             heads: vec![None; logs.len()],
             logs,
         };
+
         for position in 0..merged.logs.len() {
             merged.advance(position)?;
         }
@@ -189,18 +173,19 @@ impl<'r, 'i> ByTime<'r, 'i> {
 
     /// Replaces the next event of a log, and returns the old one.
     fn advance(&mut self, position: usize) -> Result<Option<Record>, InputError> {
-        let (Some(log), Some(head)) = (self.logs.get_mut(position), self.heads.get_mut(position))
-        else {
-            return Ok(None);
-        };
+        let log = &mut self.logs[position];
         let next = log.next()?;
-        if next.as_ref().is_some_and(|next| next.time.is_none()) {
+
+        if let Some(record) = &next
+            && record.time.is_none()
+        {
             let message = format!("the line has no field `{}`", log.interpreter.format.time);
-            let help = "name the field with the time in a description (--log-format=FILE): time = \"FIELD\"\n      or use \
-                        --order=causal, which needs no time";
-            return Err(log.lines.error((message, help.to_owned())));
+            let help = "name the field with the time in a description (--log-format=FILE): \
+                        time = \"FIELD\"\n      or use --order=causal, which needs no time";
+            return Err(log.lines.error(LineError::new(message, help)));
         }
-        Ok(std::mem::replace(head, next))
+
+        Ok(std::mem::replace(&mut self.heads[position], next))
     }
 }
 
@@ -211,6 +196,8 @@ impl Source for ByTime<'_, '_> {
             .iter()
             .enumerate()
             .filter_map(|(position, head)| Some((head.as_ref()?.time, position)));
+
+        // If two times are equal, the order of the logs decides.
         match times.min() {
             Some((_, position)) => self.advance(position),
             None => Ok(None),
@@ -218,11 +205,10 @@ impl Source for ByTime<'_, '_> {
     }
 
     fn count(&self) -> LineCount {
-        let add = |sum: LineCount, log: &LogReader<'_, '_>| LineCount {
-            events: sum.events + log.count.events,
-            ignored: sum.ignored + log.count.ignored,
-        };
-        self.logs.iter().fold(LineCount::default(), add)
+        LineCount {
+            events: self.logs.iter().map(|log| log.count.events).sum(),
+            ignored: self.logs.iter().map(|log| log.count.ignored).sum(),
+        }
     }
 }
 
@@ -232,103 +218,5 @@ fn messages(value: Option<&Json>) -> Vec<String> {
         None | Some(Json::Null) => Vec::new(),
         Some(Json::Array(items)) => items.iter().map(ToString::to_string).collect(),
         Some(other) => vec![other.to_string()],
-    }
-}
-
-/// The number of parts of a second, or of another unit of time.
-const PARTS: i128 = 1_000_000_000;
-
-/// Parses a number, or a date with a time such as `2024-05-01T12:00:00.123Z` or `2024/05/01 12:00:00,123`.
-fn parse_time(value: &Json) -> Result<i128, Problem> {
-    let time = match value {
-        Json::Number(number) => match number.as_i64() {
-            Some(number) => Some(i128::from(number) * PARTS),
-            None => number
-                .as_f64()
-                .map(|number| (number * PARTS as f64) as i128),
-        },
-        Json::String(text) => {
-            parse_date(text).or_else(|| Some((text.parse::<f64>().ok()? * PARTS as f64) as i128))
-        }
-        _ => None,
-    };
-    time.ok_or_else(|| {
-        let help =
-            "log a number or a time such as 2024-05-01T12:00:00.123Z, or use --order=causal, which needs no time";
-        (format!("the time is {value}, which is not supported"), help.to_owned())
-    })
-}
-
-fn parse_date(text: &str) -> Option<i128> {
-    let number = |range: std::ops::Range<usize>| text.get(range)?.parse::<i64>().ok();
-    let (year, month, day) = (number(0..4)?, number(5..7)?, number(8..10)?);
-    let (hour, minute, second) = (number(11..13)?, number(14..16)?, number(17..19)?);
-    let rest = text.get(19..)?;
-    let digits = rest.strip_prefix(['.', ',']).unwrap_or_default();
-    let digits = digits.get(
-        ..digits
-            .find(|c: char| !c.is_ascii_digit())
-            .unwrap_or(digits.len()),
-    )?;
-    let fraction = format!("{digits:0<9}").get(..9)?.parse::<i128>().ok()?;
-    // The offset to UTC, as in +02:00 or +0200.
-    let zone = rest
-        .find(['+', '-'])
-        .and_then(|at| rest.get(at..))
-        .unwrap_or_default();
-    let offset = match (
-        zone.get(..1),
-        zone.get(1..3),
-        zone.get(zone.len().saturating_sub(2)..),
-    ) {
-        (Some(sign), Some(hours), Some(minutes)) => {
-            let seconds = hours.parse::<i64>().ok()? * 3600 + minutes.parse::<i64>().ok()? * 60;
-            if sign == "-" { -seconds } else { seconds }
-        }
-        _ => 0,
-    };
-    let seconds = days(year, month, day) * 86_400 + hour * 3600 + minute * 60 + second - offset;
-    Some(i128::from(seconds) * PARTS + fraction)
-}
-
-/// Returns the number of days since 1 March of the year 0 (Gregorian calendar).
-fn days(year: i64, month: i64, day: i64) -> i64 {
-    // The year starts in March, so that the leap day is the last day.
-    let (year, month) = if month > 2 {
-        (year, month - 3)
-    } else {
-        (year - 1, month + 9)
-    };
-    year * 365 + year / 4 - year / 100 + year / 400 + (month * 153 + 2) / 5 + day - 1
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn times_have_the_order_of_the_clock() {
-        let times = [
-            "2023-12-31T23:59:59Z",
-            "2024-01-01T00:00:00+00:00",
-            "2024-02-29 12:00:00,5",
-            "2024-03-01T01:00:00.25+02:00",
-            "2024/03/01 00:00:00.1",
-            "2024-03-01T00:00:00.10001Z",
-            "2024-03-01T00:00:00-0030",
-        ];
-        let parsed: Vec<i128> = times
-            .iter()
-            .map(|time| parse_time(&Json::from(*time)).unwrap())
-            .collect();
-        assert!(
-            parsed.is_sorted() && parsed.windows(2).all(|pair| pair[0] < pair[1]),
-            "{parsed:?}"
-        );
-        assert_eq!(
-            parse_time(&Json::from(3)).unwrap(),
-            parse_time(&Json::from("3.0")).unwrap()
-        );
-        assert!(parse_time(&Json::from("noon")).is_err());
     }
 }

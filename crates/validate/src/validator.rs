@@ -8,26 +8,28 @@ use modelfuzz_adapter::Options;
 use modelfuzz_engine::model::{Model, Violations};
 use modelfuzz_engine::oracle::{self, Failure};
 use modelfuzz_tla::value::{Symbol, Value};
-use modelfuzz_tla::{
-    Comparison, EvalError, Evaluator, LoadError, Spec, State, shorten, state_changes,
-};
+use modelfuzz_tla::{Comparison, Evaluator, LoadError, Spec, State, shorten, state_changes};
 
 use crate::causal;
-use crate::entry::{Interpreter, Observable, Observed};
+use crate::entry::{Entry, Interpreter, Observed};
 use crate::format::LogFormat;
 use crate::lines::{InputError, Lines};
 use crate::report::{AcceptedLine, LogReport, Rejection, Verdict};
 use crate::source::{ByTime, LogReader, Record, Source};
 
 /// The number of accepted lines that a report shows before a rejected line.
-pub(crate) const CONTEXT: usize = 10;
+pub(crate) const MAX_CONTEXT: usize = 10;
+
+/// The maximum length of a value in a report, in bytes.
+pub(crate) const MAX_VALUE: usize = 10_000;
 
 /// The order of the events in several logs of one run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Order {
     /// The order of the time field.
     Time,
-    /// Any order in which the lines of each log keep their order and each message is sent before it is received.
+    /// Any order in which the lines of each log keep their order and each message is sent before it
+    /// is received.
     Causal,
 }
 
@@ -81,6 +83,7 @@ impl Validator {
         let interpreter = Interpreter::new(&mut spec, Rc::new(format.clone()));
         let actions = modelfuzz_tla::checker::next_actions(&spec);
         let variables = spec.variables().to_vec();
+
         let options = Options {
             frontier: settings.max_matching_states,
             ..Options::default()
@@ -90,6 +93,7 @@ impl Validator {
         if settings.unlogged > 0 {
             model.allow_unreported_steps(settings.unlogged);
         }
+
         Ok(Validator {
             model,
             interpreter,
@@ -114,63 +118,67 @@ impl Validator {
             .into_iter()
             .flat_map(|report| report.actions.keys())
             .collect();
+
         for name in seen {
+            // An action of a mapping module covers the actions that it uses.
             let used = self.model.spec().uses(name);
             missing.retain(|action| action != name && !used.contains(action.as_str()));
         }
         missing
     }
 
-    /// Checks a log. With an `order`, several logs are merged first; otherwise only the first one is read.
+    /// Checks one log, or several logs of one run. Several logs need an `order`.
     ///
-    /// The function reads the text line by line and returns at the first line that is rejected. It calls `progress` with
-    /// the number of events so far after each line.
+    /// The function reads the text line by line and returns at the first line that is rejected. It
+    /// calls `progress` with the number of events so far after each line.
     pub fn check(
         &mut self,
         logs: Vec<Log<'_>>,
         order: Option<Order>,
         progress: &mut dyn FnMut(u64),
     ) -> LogReport {
-        let name = logs
-            .iter()
-            .map(|log| log.name.as_str())
-            .collect::<Vec<_>>()
-            .join(", ");
-        let mut report = LogReport::new(name);
-        let Validator {
-            model,
-            interpreter,
-            settings,
-            variables,
-            ..
-        } = self;
-        let interpreter = &*interpreter;
+        let names: Vec<&str> = logs.iter().map(|log| log.name.as_str()).collect();
+        let mut report = LogReport::new(names.join(", "));
+
+        let verdict = self.find_verdict(logs, order, &mut report, progress);
+        report.verdict = verdict.unwrap_or_else(Verdict::Invalid);
+        report
+    }
+
+    fn find_verdict(
+        &mut self,
+        logs: Vec<Log<'_>>,
+        order: Option<Order>,
+        report: &mut LogReport,
+        progress: &mut dyn FnMut(u64),
+    ) -> Result<Verdict, InputError> {
+        let is_merged = logs.len() > 1;
+        let mut readers = Vec::new();
+        for log in logs {
+            let lines = Lines::new(&log.name, log.text);
+            readers.push(LogReader::new(lines, &self.interpreter, is_merged));
+        }
+
         let mut follower = Follower {
-            model,
-            interpreter,
-            settings,
-            variables,
+            model: &mut self.model,
+            interpreter: &self.interpreter,
+            settings: &self.settings,
+            variables: &self.variables,
             recent: VecDeque::new(),
         };
-        let merged = order.is_some() && logs.len() > 1;
-        let mut readers = logs
-            .into_iter()
-            .map(|log| LogReader::new(Lines::new(&log.name, log.text), interpreter, merged));
-        let verdict = match order {
-            Some(Order::Time) if merged => match ByTime::new(readers.collect()) {
-                Ok(mut source) => follower.follow(&mut source, &mut report, progress),
-                Err(error) => Verdict::Invalid(error),
-            },
-            Some(Order::Causal) if merged => {
-                causal::check(&mut follower, readers.collect(), &mut report, progress)
+
+        match (readers.len(), order) {
+            (1, _) => follower.follow(&mut readers[0], report, progress),
+            (2.., Some(Order::Time)) => {
+                follower.follow(&mut ByTime::new(readers)?, report, progress)
             }
-            _ => match readers.next() {
-                Some(mut source) => follower.follow(&mut source, &mut report, progress),
-                None => Verdict::Accepted,
-            },
-        };
-        report.verdict = verdict;
-        report
+            (2.., Some(Order::Causal)) => causal::check(&mut follower, readers, report, progress),
+            (count, _) => Err(InputError::new(
+                &report.log,
+                &format!("cannot check {count} logs as one run"),
+                "pass one log, or several logs with an order",
+            )),
+        }
     }
 }
 
@@ -194,7 +202,8 @@ pub(crate) struct Step {
 /// The reason why a line is not accepted.
 pub(crate) struct Refusal {
     pub failure: Box<Failure>,
-    /// More lines of the reason, such as differences between the logged state and the most similar state of the spec.
+    /// More lines of the reason, such as differences between the logged state and the most similar
+    /// state of the spec.
     pub notes: Vec<String>,
 }
 
@@ -214,146 +223,178 @@ impl Follower<'_> {
         source: &mut dyn Source,
         report: &mut LogReport,
         progress: &mut dyn FnMut(u64),
-    ) -> Verdict {
-        if let Err(failure) = self.model.begin(&mut ()) {
-            return Verdict::Invalid(spec_error(&report.log, None, &failure));
-        }
+    ) -> Result<Verdict, InputError> {
+        self.begin(&report.log)?;
+
         loop {
+            // The report needs the counts even if the line is wrong.
             let next = source.next();
-            let count = source.count();
-            (report.events, report.ignored) = (count.events, count.ignored);
-            let record = match next {
-                Ok(Some(record)) => record,
-                Ok(None) => return Verdict::Accepted,
-                Err(error) => return Verdict::Invalid(error),
+            report.events = source.count().events;
+            report.ignored = source.count().ignored;
+            let Some(record) = next? else {
+                return Ok(Verdict::Accepted);
             };
+
             let before = self.current_state();
             if let Err(refusal) = self.step(&record) {
-                return self.reject(&record, refusal, before);
+                return self.reject(&record, refusal, &before);
             }
+
             self.accept(record, before, report);
             progress(report.events);
         }
     }
 
+    /// Goes to the initial states of the spec.
+    pub fn begin(&mut self, log: &str) -> Result<(), InputError> {
+        if let Err(failure) = self.model.begin(&mut ()) {
+            return Err(spec_error(log, None, &failure));
+        }
+
+        if self.model.frontier().next().is_none() {
+            return Err(InputError::new(
+                log,
+                "no state satisfies the initial predicate",
+                "correct the spec or its configuration",
+            ));
+        }
+        Ok(())
+    }
+
     /// Returns a state that matches the lines so far.
-    pub fn current_state(&self) -> Option<State> {
-        self.model.frontier().next()
+    fn current_state(&self) -> State {
+        self.model
+            .frontier()
+            .next()
+            .expect("a state matches the accepted lines")
     }
 
     /// Takes the step of a line.
     pub fn step(&mut self, record: &Record) -> Result<(), Refusal> {
         let entry = &record.entry;
-        let mut closest: Option<Vec<Comparison>> = None;
-        let Follower {
-            model, interpreter, ..
-        } = self;
+
+        // If no state matches, the report shows the state with the fewest differences.
+        let mut closest: Vec<Comparison> = Vec::new();
         let mut matches = |spec: &Spec, evaluator: &mut Evaluator, state: &State| {
-            let compared = entry.state.iter().filter_map(|(index, logged)| {
-                let Observable { name, value, .. } = interpreter.observable(*index)?;
-                let value = match value {
-                    Observed::Variable(index) => state.get(*index)?.clone(),
-                    Observed::Operator(id) => evaluator
-                        .eval(spec, *id, state)
-                        .unwrap_or_else(|error| undefined(&error)),
-                };
-                interpreter
-                    .values
-                    .compare(name, &value, logged, entry.node.as_deref())
-            });
-            let differences: Vec<Comparison> = compared.collect();
-            let is_equal = differences.is_empty();
-            if !is_equal
-                && closest
-                    .as_ref()
-                    .is_none_or(|closest| differences.len() < closest.len())
-            {
-                closest = Some(differences);
+            let differences = compare_state(self.interpreter, entry, spec, evaluator, state);
+            if differences.is_empty() {
+                return true;
             }
-            is_equal
+            if closest.is_empty() || differences.len() < closest.len() {
+                closest = differences;
+            }
+            false
         };
-        let taken = model.step_to(entry.event.clone(), &mut matches, &mut ());
-        let taken = taken.map_err(|failure| {
-            // Other failures do not depend on the logged state.
-            let differences = closest.iter().flatten().flat_map(Comparison::differences);
-            Refusal {
-                failure: Box::new(failure),
-                notes: differences.map(|line| format!("\n    {line}")).collect(),
+
+        let event = entry.event.clone();
+        if let Err(failure) = self.model.step_to(event, &mut matches, &mut ()) {
+            let mut refusal = Refusal::new(failure);
+            for difference in closest.iter().flat_map(Comparison::differences) {
+                refusal.notes.push(format!("\n    {difference}"));
             }
-        });
-        taken?;
-        model.trim().map_err(Refusal::new)
+            return Err(refusal);
+        }
+
+        self.model.trim().map_err(Refusal::new)
     }
 
     /// Counts an accepted line and keeps it as context for later lines.
-    fn accept(&mut self, record: Record, before: Option<State>, report: &mut LogReport) {
+    fn accept(&mut self, record: Record, before: State, report: &mut LogReport) {
         self.count(&record, report);
-        if self.recent.len() >= CONTEXT {
+
+        if self.recent.len() >= MAX_CONTEXT {
             self.recent.pop_front();
         }
-        if let (Some(before), Some(after)) = (before, self.current_state()) {
-            self.recent.push_back(Step {
-                record,
-                before,
-                after,
-            });
-        }
+        self.recent.push_back(Step {
+            record,
+            before,
+            after: self.current_state(),
+        });
     }
 
     /// Counts the action of a line, and the variables that were compared.
     pub fn count(&self, record: &Record, report: &mut LogReport) {
         count(&mut report.actions, &record.entry.event.name);
-        for (variable, _) in &record.entry.state {
-            self.interpreter
-                .observable(*variable)
-                .iter()
-                .for_each(|found| count(&mut report.compared, &found.name));
+        for (index, _) in &record.entry.state {
+            let observable = self.interpreter.observable(*index);
+            count(&mut report.compared, &observable.name);
         }
     }
 
-    /// Describes a line that the spec does not allow. `before` is a state of the spec before the line.
-    pub fn reject(&mut self, record: &Record, refusal: Refusal, before: Option<State>) -> Verdict {
-        let Refusal { failure, notes } = refusal;
-        let failure = *failure;
+    /// Describes a line that the spec does not allow. `before` is a state of the spec before the
+    /// line.
+    pub fn reject(
+        &mut self,
+        record: &Record,
+        refusal: Refusal,
+        before: &State,
+    ) -> Result<Verdict, InputError> {
+        // An error of the spec or a limit of the check says nothing about the system.
+        let failure = *refusal.failure;
         if failure.class.oracle == oracle::SPEC || oracle::is_ambiguous(&failure) {
-            return Verdict::Invalid(spec_error(&record.log, Some(record.line), &failure));
+            return Err(spec_error(&record.log, Some(record.line), &failure));
         }
-        let reason = failure.reason.trim_end().to_owned() + &notes.concat();
-        let state = before
-            .iter()
-            .flat_map(|state| self.variables.iter().zip(state.values()));
-        let accepted = self.recent.iter().map(
-            |Step {
-                 record,
-                 before,
-                 after,
-             }| AcceptedLine {
-                log: record.log.to_string(),
-                line: record.line,
-                text: record.text.clone(),
-                changes: state_changes(self.variables, before, after),
-            },
-        );
-        Verdict::Rejected(Box::new(Rejection {
+
+        let accepted = self.recent.iter().map(|step| AcceptedLine {
+            log: step.record.log.to_string(),
+            line: step.record.line,
+            text: step.record.text.clone(),
+            changes: state_changes(self.variables, &step.before, &step.after),
+        });
+
+        Ok(Verdict::Rejected(Box::new(Rejection {
             log: record.log.to_string(),
             line: record.line,
             text: record.text.clone(),
             event: failure.event,
             cause: failure.class.to_string(),
-            reason,
-            state: state
-                .map(|(name, value)| (name.to_string(), value.brief(10_000).to_string()))
-                .collect(),
+            reason: failure.reason.trim_end().to_owned() + &refusal.notes.concat(),
+            state: describe_state(self.variables, before),
             possible: self.model.enabled().into_iter().collect(),
             accepted: accepted.collect(),
             help: unlogged_help(self.settings.unlogged),
-        }))
+        })))
     }
 }
 
-/// Returns the value that reports show if an operator cannot be evaluated. No value of a log equals it.
-fn undefined(error: &EvalError) -> Value {
-    Value::model(&format!("(an error: {})", error.message))
+/// Returns the differences between a state of the spec and the values in a line.
+fn compare_state(
+    interpreter: &Interpreter,
+    entry: &Entry,
+    spec: &Spec,
+    evaluator: &mut Evaluator,
+    state: &State,
+) -> Vec<Comparison> {
+    let values = &interpreter.values;
+    let node = entry.node.as_deref();
+
+    let mut differences = Vec::new();
+    for (index, logged) in &entry.state {
+        let observable = interpreter.observable(*index);
+        let value = match &observable.value {
+            Observed::Variable(index) => state.values()[*index].clone(),
+            Observed::Operator(id) => evaluator
+                .eval(spec, *id, state)
+                .unwrap_or_else(|error| undefined(&error.message)),
+            Observed::Invalid(reason) => undefined(reason),
+        };
+        differences.extend(values.compare(&observable.name, &value, logged, node));
+    }
+    differences
+}
+
+/// Returns the name and the value of each variable, as text.
+pub(crate) fn describe_state(variables: &[Symbol], state: &State) -> Vec<(String, String)> {
+    variables
+        .iter()
+        .zip(state.values())
+        .map(|(name, value)| (name.to_string(), value.brief(MAX_VALUE).to_string()))
+        .collect()
+}
+
+/// Returns the value that reports show if an operator cannot be evaluated.
+fn undefined(reason: &str) -> Value {
+    Value::model(&format!("(an error: {reason})"))
 }
 
 /// Returns advice for logs of correct systems.
@@ -370,24 +411,28 @@ fn unlogged_help(allowed: usize) -> String {
 }
 
 fn count(counts: &mut BTreeMap<String, u64>, name: &str) {
-    match counts.get_mut(name) {
-        Some(count) => *count += 1,
-        None => drop(counts.insert(name.to_owned(), 1)),
+    // `entry` would copy the name for each line.
+    if let Some(count) = counts.get_mut(name) {
+        *count += 1;
+    } else {
+        counts.insert(name.to_owned(), 1);
     }
 }
 
 /// Converts a failure that says nothing about the system.
 pub(crate) fn spec_error(log: &str, line: Option<u64>, failure: &Failure) -> InputError {
-    let help = match oracle::is_ambiguous(failure) {
-        true => "log more values of the state, or use a smaller number for --unlogged",
-        false => "correct the spec or its configuration, or the value in the log",
-    };
-    let event = if line.is_some() {
-        format!("{}: ", shorten(&failure.event))
+    let help = if oracle::is_ambiguous(failure) {
+        "log more values of the state, or use a smaller number for --unlogged"
     } else {
-        String::new()
+        "correct the spec or its configuration, or the value in the log"
     };
-    let message = event + failure.reason.trim_end();
+
+    let reason = failure.reason.trim_end();
+    let message = match line {
+        Some(_) => format!("{}: {reason}", shorten(&failure.event)),
+        None => reason.to_owned(),
+    };
+
     InputError {
         log: log.to_owned(),
         line,

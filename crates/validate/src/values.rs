@@ -1,8 +1,8 @@
 //! Converts the values of a log to values of events, and compares them with values of the spec.
 //!
-//! JSON has fewer types than TLA+. A string can be a string or a constant of the configuration, and an array can be a
-//! sequence or a set. For the arguments of actions, the names of the constants and the description of the log decide. For
-//! variables, the value in the spec decides.
+//! JSON has fewer types than TLA+. A string can be a string or a constant of the configuration, and
+//! an array can be a sequence or a set. For the arguments of actions, the names of the constants
+//! and the description of the log decide. For variables, the value in the spec decides.
 
 use std::borrow::Cow;
 use std::rc::Rc;
@@ -14,8 +14,9 @@ use modelfuzz_tla::value::{Set, Symbol, Value as Tla};
 use modelfuzz_tla::{Comparison, Spec};
 use serde_json::Value as Json;
 
+use crate::fields::Fields;
 use crate::format::{FieldType, LogFormat};
-use crate::lines::Problem;
+use crate::lines::LineError;
 
 /// Names of constants that `null` can mean.
 const NULLS: [&str; 9] = [
@@ -36,23 +37,28 @@ impl Values {
     pub fn new(spec: &Spec, format: Rc<LogFormat>) -> Values {
         let mut names = Vec::new();
         for assignment in &spec.config().assignments {
-            if assignment.args.is_empty() && !matches!(assignment.value.kind, ConstantKind::Set(_))
-            {
+            let is_set = matches!(assignment.value.kind, ConstantKind::Set(_));
+            if assignment.args.is_empty() && !is_set {
                 names.push(assignment.name.name.to_string());
             }
             add_model_values(&assignment.value, &mut names);
         }
-        let constants: Map<String, Tla> = names
-            .into_iter()
-            .filter_map(|name| spec.constant(&name).map(|value| (name, value)))
-            .collect();
-        let null = format.values.get("null").cloned();
-        let null = null.or_else(|| {
-            NULLS
-                .iter()
-                .find(|name| constants.contains_key(**name))
-                .map(|name| (*name).to_owned())
-        });
+
+        let mut constants = Map::default();
+        for name in names {
+            if let Some(value) = spec.constant(&name) {
+                constants.insert(name, value);
+            }
+        }
+
+        let null = match format.values.get("null") {
+            Some(name) => Some(name.clone()),
+            None => NULLS
+                .into_iter()
+                .find(|name| constants.contains_key(*name))
+                .map(str::to_owned),
+        };
+
         Values {
             format,
             constants,
@@ -67,12 +73,11 @@ impl Values {
 
     /// Returns the name in the spec for a string of the log.
     fn renamed<'t>(&'t self, text: &'t str) -> &'t str {
-        let format = &self.format;
-        format
-            .values
-            .get(text)
-            .or_else(|| format.nodes.get(text))
-            .map_or(text, String::as_str)
+        let LogFormat { values, nodes, .. } = &*self.format;
+        match values.get(text).or_else(|| nodes.get(text)) {
+            Some(name) => name,
+            None => text,
+        }
     }
 
     /// Returns the name of a node in the spec, or `None` if the value is not a name or a number.
@@ -81,10 +86,15 @@ impl Values {
         Some(self.renamed(&text).to_owned())
     }
 
-    /// Returns the value of a node. `name` is its name in the spec, and `logged` is its value in the log.
+    /// Returns the value of a node. `name` is its name in the spec, and `logged` is its value in
+    /// the log.
     pub fn node(&self, name: &str, logged: Option<&Json>) -> Value {
+        if self.is_constant(name) {
+            return Value::Constant(name.to_owned().into());
+        }
+
+        // A number stays a number, unless the description renames it.
         match logged.and_then(Json::as_i64) {
-            _ if self.is_constant(name) => Value::Constant(name.to_owned().into()),
             Some(number) if number.to_string() == name => Value::Int(number),
             _ => Value::Str(name.to_owned().into()),
         }
@@ -95,7 +105,7 @@ impl Values {
     /// # Errors
     ///
     /// Fails if the value has no equivalent in TLA+, such as a number with a fraction.
-    pub fn argument(&self, field: &str, value: &Json) -> Result<Value, Problem> {
+    pub fn argument(&self, field: &str, value: &Json) -> Result<Value, LineError> {
         self.convert(field, value, self.format.types.get(field).copied())
     }
 
@@ -104,70 +114,102 @@ impl Values {
         field: &str,
         value: &Json,
         wanted: Option<FieldType>,
-    ) -> Result<Value, Problem> {
-        Ok(match value {
-            Json::Null => match &self.null {
-                Some(name) => Value::Constant(name.clone().into()),
-                None => {
-                    let help = "name the constant of the spec in the description of the log: values.null = \"NAME\"";
-                    return Err((format!("the field `{field}` is null"), help.to_owned()));
-                }
-            },
-            Json::Bool(bool) => Value::Bool(*bool),
-            Json::Number(number) => match (wanted, number.as_i64()) {
-                (Some(FieldType::Text | FieldType::Node), _) => {
-                    self.text(&number.to_string(), wanted)?
-                }
-                (_, Some(number)) => Value::Int(number),
-                (_, None) => {
-                    let help = "TLA+ has integers only: log an integer, or set the type of the field to \"text\"";
-                    return Err((
-                        format!("the field `{field}` is {number}, expected an integer"),
-                        help.to_owned(),
-                    ));
-                }
-            },
-            Json::String(text) => self.text(text, wanted)?,
-            Json::Array(items) => {
-                let inner = wanted.filter(|wanted| *wanted != FieldType::Set);
-                let items = items
-                    .iter()
-                    .map(|item| self.convert(field, item, inner))
-                    .collect::<Result<_, _>>()?;
-                if wanted == Some(FieldType::Set) {
-                    Value::Set(items)
-                } else {
-                    Value::Seq(items)
-                }
-            }
-            Json::Object(fields) => {
-                let pair = |(name, value): (&String, &Json)| {
-                    let renamed = self.format.fields.get(name).unwrap_or(name);
-                    self.argument(name, value)
-                        .map(|value| (renamed.clone().into(), value))
-                };
-                Value::Record(fields.iter().map(pair).collect::<Result<_, _>>()?)
-            }
-        })
+    ) -> Result<Value, LineError> {
+        match value {
+            Json::Null => self.convert_null(field),
+            Json::Bool(bool) => Ok(Value::Bool(*bool)),
+            Json::Number(number) => self.convert_number(field, number, wanted),
+            Json::String(text) => self.convert_text(text, wanted),
+            Json::Array(items) => self.convert_array(field, items, wanted),
+            Json::Object(fields) => self.convert_object(fields),
+        }
     }
 
-    fn text(&self, text: &str, wanted: Option<FieldType>) -> Result<Value, Problem> {
+    fn convert_null(&self, field: &str) -> Result<Value, LineError> {
+        match &self.null {
+            Some(name) => Ok(Value::Constant(name.clone().into())),
+            None => Err(LineError::new(
+                format!("the field `{field}` is null"),
+                "name the constant of the spec in the description of the log: \
+                 values.null = \"NAME\"",
+            )),
+        }
+    }
+
+    fn convert_number(
+        &self,
+        field: &str,
+        number: &serde_json::Number,
+        wanted: Option<FieldType>,
+    ) -> Result<Value, LineError> {
+        if matches!(wanted, Some(FieldType::Text | FieldType::Node)) {
+            return self.convert_text(&number.to_string(), wanted);
+        }
+
+        match number.as_i64() {
+            Some(number) => Ok(Value::Int(number)),
+            None => Err(LineError::new(
+                format!("the field `{field}` is {number}, expected an integer"),
+                "TLA+ has integers only: log an integer, or set the type of the field to \"text\"",
+            )),
+        }
+    }
+
+    fn convert_text(&self, text: &str, wanted: Option<FieldType>) -> Result<Value, LineError> {
         let name = self.renamed(text);
         if wanted == Some(FieldType::Number) {
-            return name.parse().map(Value::Int).map_err(|_| {
-                let help = "correct the value, or change the type of the field in the description of the log";
-                (format!("expected a number, found \"{text}\""), help.to_owned())
-            });
+            let Ok(number) = name.parse() else {
+                return Err(LineError::new(
+                    format!("expected a number, found \"{text}\""),
+                    "correct the value, or change the type of the field in the description of \
+                     the log",
+                ));
+            };
+            return Ok(Value::Int(number));
         }
-        Ok(match self.is_constant(name) {
-            true => Value::Constant(name.to_owned().into()),
-            false => Value::Str(name.to_owned().into()),
-        })
+
+        if self.is_constant(name) {
+            Ok(Value::Constant(name.to_owned().into()))
+        } else {
+            Ok(Value::Str(name.to_owned().into()))
+        }
+    }
+
+    fn convert_array(
+        &self,
+        field: &str,
+        items: &[Json],
+        wanted: Option<FieldType>,
+    ) -> Result<Value, LineError> {
+        // The type `set` describes the array. All other types describe its items.
+        let is_set = wanted == Some(FieldType::Set);
+        let item_type = if is_set { None } else { wanted };
+
+        let mut converted = Vec::new();
+        for item in items {
+            converted.push(self.convert(field, item, item_type)?);
+        }
+
+        if is_set {
+            Ok(Value::Set(converted))
+        } else {
+            Ok(Value::Seq(converted))
+        }
+    }
+
+    fn convert_object(&self, fields: &Fields) -> Result<Value, LineError> {
+        let mut converted = Vec::new();
+        for (name, value) in fields {
+            let renamed = self.format.fields.get(name).unwrap_or(name);
+            converted.push((renamed.clone().into(), self.argument(name, value)?));
+        }
+        Ok(Value::Record(converted))
     }
 
     /// Compares a variable of the spec with its value in the log. Returns `None` if they are equal.
     ///
-    /// If the variable is a function of nodes, a log usually has the value of one node. `node` is its name in the spec.
+    /// If the variable is a function of nodes, a log usually has the value of one node. `node` is
+    /// its name in the spec.
     pub fn compare(
         &self,
         variable: &str,
@@ -175,15 +217,24 @@ impl Values {
         logged: &Json,
         node: Option<&str>,
     ) -> Option<Comparison> {
-        let own = node
-            .filter(|_| !self.is_whole(value, logged))
-            .and_then(|node| entry(value, node));
-        let (key, expected) = own.map_or((None, value), |(key, value)| (Some(key), value));
-        let seen = self.like(logged, Some(expected));
+        let node_entry = match node {
+            Some(node) if !self.is_whole(value, logged) => entry(value, node),
+            _ => None,
+        };
+        let expected = match &node_entry {
+            Some((_, node_value)) => node_value,
+            None => value,
+        };
+
+        let seen = self.coerce(logged, Some(expected));
         if seen == *expected {
             return None;
         }
-        let place = key.map_or_else(|| variable.to_owned(), |key| format!("{variable}[{key}]"));
+
+        let place = match &node_entry {
+            Some((key, _)) => format!("{variable}[{key}]"),
+            None => variable.to_owned(),
+        };
         Some(Comparison {
             place,
             first: ("the spec has", expected.clone()),
@@ -196,99 +247,97 @@ impl Values {
         let (Json::Object(fields), Some(domain)) = (logged, function.domain()) else {
             return false;
         };
-        fields.len() == domain.len()
-            && fields.keys().all(|key| {
-                domain
-                    .iter()
-                    .any(|known| tla_text(known).as_deref() == Some(self.renamed(key)))
-            })
+
+        let is_key = |name: &str| domain.iter().any(|key| has_text(key, self.renamed(name)));
+        fields.len() == domain.len() && fields.keys().all(|name| is_key(name))
     }
 
-    /// Converts a value to the types of a similar value of the spec.
-    fn like(&self, value: &Json, model: Option<&Tla>) -> Tla {
+    /// Converts a value to the types of the value that the spec expects.
+    fn coerce(&self, value: &Json, expected: Option<&Tla>) -> Tla {
         match value {
-            Json::Array(items) => match model {
-                Some(Tla::Set(set)) => Tla::set(
-                    items
-                        .iter()
-                        .map(|item| self.like(item, set.iter().next()))
-                        .collect(),
-                ),
-                Some(Tla::Lazy(_)) => {
-                    Tla::set(items.iter().map(|item| self.like(item, None)).collect())
-                }
-                _ => {
-                    let model = |at: usize| {
-                        model
-                            .and_then(|seq| seq.range())
-                            .and_then(|range| range.get(at))
-                    };
-                    Tla::seq(
-                        items
-                            .iter()
-                            .enumerate()
-                            .map(|(at, item)| self.like(item, model(at)))
-                            .collect(),
-                    )
-                }
-            },
+            Json::Array(items) => self.coerce_array(items, expected),
+            // In TLA+, the empty record, function and sequence are the same value.
             Json::Object(fields) if fields.is_empty() => Tla::seq(Vec::new()),
-            Json::Object(fields) => match model {
+            Json::Object(fields) => match expected {
                 Some(function @ (Tla::Function(_) | Tla::Seq(_))) => {
-                    self.function(fields, function)
+                    self.coerce_function(fields, function)
                 }
-                _ => {
-                    let field = |(name, value): (&String, &Json)| {
-                        let symbol = Symbol::new(self.format.fields.get(name).unwrap_or(name));
-                        let model = match model {
-                            Some(Tla::Record(record)) => record.get(&symbol),
-                            _ => None,
-                        };
-                        let value = self.like(value, model);
-                        (symbol, value)
-                    };
-                    Tla::record(fields.iter().map(field).collect())
-                }
+                _ => self.coerce_record(fields, expected),
             },
-            scalar => self.scalar(scalar, model),
+            scalar => self.coerce_scalar(scalar, expected),
         }
     }
 
-    /// Converts an object to a function with the same kind of keys as `model`.
-    fn function(&self, fields: &serde_json::Map<String, Json>, model: &Tla) -> Tla {
-        let mut pairs: Vec<(Tla, Tla)> = Vec::with_capacity(fields.len());
+    /// Converts an array to a set if the spec expects a set, and otherwise to a sequence.
+    fn coerce_array(&self, items: &[Json], expected: Option<&Tla>) -> Tla {
+        let mut converted = Vec::with_capacity(items.len());
+        for (index, item) in items.iter().enumerate() {
+            let expected_item = match expected {
+                // Elements have no position, so the first element decides the types for all.
+                Some(Tla::Set(set)) => set.iter().next(),
+                Some(other) => other.range().and_then(|values| values.get(index)),
+                None => None,
+            };
+            converted.push(self.coerce(item, expected_item));
+        }
+
+        match expected {
+            Some(Tla::Set(_) | Tla::Lazy(_)) => Tla::set(converted),
+            _ => Tla::seq(converted),
+        }
+    }
+
+    fn coerce_record(&self, fields: &Fields, expected: Option<&Tla>) -> Tla {
+        let mut converted = Vec::with_capacity(fields.len());
+        for (name, value) in fields {
+            let symbol = Symbol::new(self.format.fields.get(name).unwrap_or(name));
+            let expected_field = match expected {
+                Some(Tla::Record(record)) => record.get(&symbol),
+                _ => None,
+            };
+            converted.push((symbol, self.coerce(value, expected_field)));
+        }
+        Tla::record(converted)
+    }
+
+    /// Converts an object to a function with the same kind of keys as `expected`.
+    fn coerce_function(&self, fields: &Fields, expected: &Tla) -> Tla {
+        let mut pairs = Vec::with_capacity(fields.len());
         for (name, value) in fields {
             let name = self.renamed(name);
-            let known = entry(model, name);
-            let key = known
-                .as_ref()
-                .map_or_else(|| self.name(name), |(key, _)| key.clone());
-            pairs.push((key, self.like(value, known.map(|(_, value)| value))));
+            pairs.push(match entry(expected, name) {
+                Some((key, expected_value)) => (key, self.coerce(value, Some(expected_value))),
+                None => (self.name(name), self.coerce(value, None)),
+            });
         }
+
+        // The values of a function are in the order of its domain.
         let domain = Set::new(pairs.iter().map(|(key, _)| key.clone()).collect());
-        let value = |key| {
-            pairs
-                .iter()
-                .find(|(other, _)| other == key)
-                .map(|(_, value)| value.clone())
-        };
-        let values: Vec<Tla> = domain.iter().filter_map(value).collect();
+        let mut values = Vec::with_capacity(pairs.len());
+        for key in domain.iter() {
+            let pair = pairs.iter().find(|(other, _)| other == key);
+            let (_, value) = pair.expect("the domain consists of the keys");
+            values.push(value.clone());
+        }
         Tla::function(domain, values)
     }
 
-    /// Converts a value without parts. It equals `model` if both have the same text, such as `3` and `"3"`.
-    fn scalar(&self, value: &Json, model: Option<&Tla>) -> Tla {
+    /// Converts a value without parts. The result equals `expected` if both have the same text,
+    /// such as `3` and `"3"`.
+    fn coerce_scalar(&self, value: &Json, expected: Option<&Tla>) -> Tla {
         let text = match value {
             Json::Null => Cow::Borrowed(self.null.as_deref().unwrap_or("null")),
             Json::String(text) => Cow::Borrowed(self.renamed(text)),
             Json::Bool(bool) => return Tla::Bool(*bool),
             other => Cow::Owned(other.to_string()),
         };
-        if let Some(model) =
-            model.filter(|model| tla_text(model).is_some_and(|known| known == text))
+
+        if let Some(expected) = expected
+            && has_text(expected, &text)
         {
-            return model.clone();
+            return expected.clone();
         }
+
         match value.as_i64() {
             Some(number) => Tla::Int(number),
             None => self.name(&text),
@@ -307,9 +356,11 @@ impl Values {
 fn add_model_values(constant: &Constant, names: &mut Vec<String>) {
     match &constant.kind {
         ConstantKind::ModelValue(name) => names.push(name.to_string()),
-        ConstantKind::Set(elements) => elements
-            .iter()
-            .for_each(|element| add_model_values(element, names)),
+        ConstantKind::Set(elements) => {
+            for element in elements {
+                add_model_values(element, names);
+            }
+        }
         ConstantKind::Number(_) | ConstantKind::String(_) | ConstantKind::Bool(_) => {}
     }
 }
@@ -323,12 +374,12 @@ fn scalar_text(value: &Json) -> Option<Cow<'_, str>> {
     }
 }
 
-/// Returns the text of a string, model value or number of the spec.
-fn tla_text(value: &Tla) -> Option<Cow<'_, str>> {
+/// Returns whether a value is a string, model value or number with this text.
+fn has_text(value: &Tla, text: &str) -> bool {
     match value {
-        Tla::Str(symbol) | Tla::Model(symbol) => Some(Cow::Borrowed(symbol.as_str())),
-        Tla::Int(number) => Some(Cow::Owned(number.to_string())),
-        _ => None,
+        Tla::Str(symbol) | Tla::Model(symbol) => symbol.as_str() == text,
+        Tla::Int(number) => number.to_string() == text,
+        _ => false,
     }
 }
 
@@ -336,15 +387,14 @@ fn tla_text(value: &Tla) -> Option<Cow<'_, str>> {
 fn entry<'v>(function: &'v Tla, text: &str) -> Option<(Tla, &'v Tla)> {
     let key = match function {
         Tla::Function(function) => {
-            return function
-                .entries()
-                .find(|(key, _)| tla_text(key).is_some_and(|key| key == text))
-                .map(|(key, value)| (key.clone(), value));
+            let (key, value) = function.entries().find(|(key, _)| has_text(key, text))?;
+            return Some((key.clone(), value));
         }
         Tla::Seq(_) => Tla::Int(text.parse().ok()?),
         Tla::Record(_) => Tla::string(text),
         _ => return None,
     };
+
     let value = function.apply(&key)?;
     Some((key, value))
 }

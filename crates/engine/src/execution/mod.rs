@@ -9,7 +9,7 @@ use std::fmt;
 pub use novelty_filter::{CheckMode, NoveltyFilter};
 pub use crate::observer::{ModelState, Observer, Visit};
 
-use crate::model::{Model, SYMMETRIC_NODES_MAX};
+use crate::model::{Model, MAX_SYMMETRIC_NODES};
 use crate::oracle::{Failure, Oracles, wrong};
 use crate::scheduler::{Chooser, choose_effective};
 use modelfuzz_adapter::cluster::{Applied, Movement, System};
@@ -125,7 +125,7 @@ impl Execution {
     /// Fails if the options do not fit the target or the spec has errors.
     pub fn new(target: &dyn Target, options: &Options) -> Result<Execution, SetUpError> {
         let system = target.system(options).map_err(SetUpError::Options)?;
-        let (nodes, most) = (options.nodes, SYMMETRIC_NODES_MAX);
+        let (nodes, most) = (options.nodes, MAX_SYMMETRIC_NODES);
         if options.symmetry && nodes > most {
             let message =
                 format!("'--symmetry' supports at most {most} nodes, but the cluster has {nodes}");

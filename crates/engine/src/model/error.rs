@@ -26,8 +26,14 @@ pub enum MappingError {
 impl fmt::Display for MappingError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            MappingError::NoAction { hint } => write!(f, "no action of the spec matches this event: {hint}"),
-            MappingError::MissingField { action, parameter, fields } => write!(
+            MappingError::NoAction { hint } => {
+                write!(f, "no action of the spec matches this event: {hint}")
+            }
+            MappingError::MissingField {
+                action,
+                parameter,
+                fields,
+            } => write!(
                 f,
                 "the action {action} has a parameter {parameter}, but the event's fields are {}",
                 fields.join(", ")

@@ -1,12 +1,12 @@
 //! The frontier: all model states that match the events so far.
 //!
-//! Some steps of a system have no event. If the root module defines an action [`ACTION`] without parameters, the model
-//! may take this action up to [`BOUND`] times before each event. [`Model::allow_unreported_steps`] does the same with the
-//! whole next-state relation.
+//! Some steps of a system have no event. If the root module defines an action [`INTERNAL_ACTION`]
+//! without parameters, the model may take this action up to [`BOUND`] times before each event.
+//! [`Model::allow_unreported_steps`] does the same with the whole next-state relation.
 
 use super::Model;
-use super::invariant_checker::Aspect;
-use crate::observer::{ModelState, Observer, Visit};
+use super::invariant_checker::StateCoverage;
+use crate::observer::Observer;
 use crate::oracle::{self, Failure};
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
@@ -16,21 +16,21 @@ use modelfuzz_tla::{ActionId, Spec};
 
 /// A checked state with its coverage.
 #[derive(Clone, Debug)]
-pub struct Known {
+pub struct CheckedState {
     pub state: StateRef,
-    pub aspect: Aspect,
+    pub coverage: StateCoverage,
 }
 
 /// A set of states that keeps their order.
 #[derive(Debug, Default)]
 pub struct Frontier {
-    states: Vec<Known>,
-    /// The fingerprints of the states. They are only used if there are more than [`FEW`] states, because a short list is
-    /// faster to search.
+    states: Vec<CheckedState>,
+    /// The fingerprints of the states. They are only used if there are more than
+    /// [`MAX_LINEAR_SEARCH`] states, because a short list is faster to search.
     fingerprints: Set<u64>,
 }
 
-const FEW: usize = 32;
+const MAX_LINEAR_SEARCH: usize = 32;
 
 impl Frontier {
     pub fn clear(&mut self) {
@@ -39,97 +39,105 @@ impl Frontier {
     }
 
     /// Returns the states in the order in which they were added.
-    pub fn states(&self) -> &[Known] {
+    pub fn states(&self) -> &[CheckedState] {
         &self.states
     }
 
-    /// Returns whether a state is in the set.
-    fn contains(&mut self, evaluator: &FastEvaluator, state: StateRef) -> bool {
-        if self.states.len() >= FEW {
+    /// Returns whether a state is not in the set. The caller must then add the state.
+    fn is_new(&mut self, evaluator: &FastEvaluator, state: StateRef) -> bool {
+        if self.states.len() >= MAX_LINEAR_SEARCH {
             if self.fingerprints.is_empty() {
-                self.fingerprints.extend(
-                    self.states
-                        .iter()
-                        .map(|known| evaluator.state_fingerprint(known.state)),
-                );
+                for checked in &self.states {
+                    self.fingerprints
+                        .insert(evaluator.state_fingerprint(checked.state));
+                }
             }
             if self.fingerprints.insert(evaluator.state_fingerprint(state)) {
-                return false;
+                return true;
             }
         }
-        self.states
+
+        // Different states can have the same fingerprint, so compare the states themselves.
+        !self
+            .states
             .iter()
-            .any(|known| evaluator.is_same_state(known.state, state))
+            .any(|checked| evaluator.is_same_state(checked.state, state))
     }
 
     /// Adds a state. Returns false if the set contained it.
-    pub fn add(&mut self, evaluator: &FastEvaluator, known: Known) -> bool {
-        let is_new = !self.contains(evaluator, known.state);
+    pub fn add(&mut self, evaluator: &FastEvaluator, checked: CheckedState) -> bool {
+        let is_new = self.is_new(evaluator, checked.state);
         if is_new {
-            self.states.push(known);
+            self.states.push(checked);
         }
         is_new
     }
 
     /// Removes the states that `keep` does not accept.
     pub fn retain(&mut self, mut keep: impl FnMut(StateRef) -> bool) {
-        self.states.retain(|known| keep(known.state));
+        self.states.retain(|checked| keep(checked.state));
         self.fingerprints.clear();
     }
 }
 
 /// The name of the action for steps without an event.
-pub const ACTION: &str = "InternalStep";
+pub const INTERNAL_ACTION: &str = "InternalStep";
 
 /// The name of the constant operator with the maximum number of internal steps in a row.
 const BOUND: &str = "InternalSteps";
 
 /// The maximum number of internal steps in a row if the module does not define [`BOUND`].
-const DEFAULT: usize = 4;
+const DEFAULT_BOUND: usize = 4;
 
 /// The internal steps of a spec.
 #[derive(Debug, Default)]
-pub struct Internal {
+pub struct InternalSteps {
     /// The maximum number in a row, or `None` if the spec has no internal steps.
     bound: Option<usize>,
-    /// The next-state relation, if it replaces the operator [`ACTION`].
+    /// The next-state relation, if it replaces the operator [`INTERNAL_ACTION`].
     next: Option<ActionId>,
     /// Whether the last event might need more internal steps than the maximum.
     may_need_more: bool,
 }
 
-impl Internal {
+impl InternalSteps {
     /// Reads the settings from a spec.
-    pub fn new(spec: &Spec) -> Internal {
+    pub fn new(spec: &Spec) -> InternalSteps {
         let defined = spec
-            .definition(ACTION)
+            .definition(INTERNAL_ACTION)
             .is_some_and(|definition| definition.params.is_empty());
         let bound = match spec.constant(BOUND) {
+            // A negative bound allows no steps.
             Some(Value::Int(bound)) => usize::try_from(bound).unwrap_or(0),
-            _ => DEFAULT,
+            _ => DEFAULT_BOUND,
         };
-        Internal {
+
+        InternalSteps {
             bound: defined.then_some(bound),
-            ..Internal::default()
+            ..InternalSteps::default()
         }
     }
 
     /// Returns a hint for failures if more internal steps might help.
     pub fn hint(&self) -> Option<String> {
-        self.bound.filter(|_| self.may_need_more && self.next.is_none()).map(|bound| {
-            format!(
-                "the model tried up to {bound} internal steps ({ACTION}) before this event, but more may be needed: \
-                 define {BOUND} in the mapping module to raise the limit"
-            )
-        })
+        // The constant does not limit the steps of the next-state relation.
+        if !self.may_need_more || self.next.is_some() {
+            return None;
+        }
+
+        let bound = self.bound?;
+        Some(format!(
+            "the model tried up to {bound} internal steps ({INTERNAL_ACTION}) before this event, \
+             but more may be needed: define {BOUND} in the mapping module to raise the limit"
+        ))
     }
 }
 
 impl Model {
-    /// Allows up to `bound` steps of the next-state relation before each event. They replace the internal steps that the
-    /// spec defines.
+    /// Allows up to `bound` steps of the next-state relation before each event. They replace the
+    /// internal steps that the spec defines.
     pub fn allow_unreported_steps(&mut self, bound: usize) {
-        self.internal = Internal {
+        self.internal = InternalSteps {
             bound: Some(bound),
             next: self.spec.next(),
             may_need_more: false,
@@ -138,9 +146,11 @@ impl Model {
 
     /// Returns the action for internal steps.
     fn internal_action(&self) -> Option<ActionId> {
-        self.internal
-            .next
-            .or_else(|| self.mapping.action_of(ACTION).map(|action| action.id))
+        self.internal.next.or_else(|| {
+            self.mapping
+                .action_of(INTERNAL_ACTION)
+                .map(|action| action.id)
+        })
     }
 
     /// Adds all states that internal steps can reach to the frontier.
@@ -158,47 +168,41 @@ impl Model {
         let Some(action) = self.internal_action() else {
             return Ok(());
         };
-        let event = Event::new(ACTION);
-        let mut from = 0;
+
+        let event = Event::new(INTERNAL_ACTION);
+        self.args.clear();
+
+        // The search is breadth first. Each round expands the states that the last round added.
+        let mut expanded = 0;
         for _ in 0..bound {
             let end = self.frontier.states().len();
-            for position in from..end {
-                let Some(known) = self.frontier.states().get(position).cloned() else {
-                    break;
-                };
-                self.add_internal_successors(&known, action, &event, observer)?;
+            for position in expanded..end {
+                let checked = self.frontier.states()[position].clone();
+                self.add_internal_successors(&checked, action, &event, observer)?;
             }
-            if self.frontier.states().len() > self.frontier_max {
-                return Err(oracle::ambiguous(
-                    &event,
-                    self.frontier.states().len(),
-                    self.frontier_max,
-                ));
+            expanded = end;
+
+            let count = self.frontier.states().len();
+            if count > self.max_frontier {
+                return Err(oracle::ambiguous(&event, count, self.max_frontier));
             }
-            from = end;
         }
-        self.internal.may_need_more = from < self.frontier.states().len();
+
+        self.internal.may_need_more = expanded < self.frontier.states().len();
         Ok(())
     }
 
     /// Adds the successors of a state by one internal step.
     fn add_internal_successors(
         &mut self,
-        from: &Known,
+        from: &CheckedState,
         action: ActionId,
         event: &Event,
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         for to in self.successors(from, action, event)? {
             if self.frontier.add(&self.evaluator, to.clone()) {
-                observer.visit(Visit {
-                    action: ACTION,
-                    from: from.aspect.view,
-                    to: to.aspect.view,
-                    coverage_keys: &to.aspect.coverage_keys,
-                    before: Some(ModelState::new(&self.evaluator, from.state)),
-                    after: ModelState::new(&self.evaluator, to.state),
-                });
+                observer.visit(self.visit(INTERNAL_ACTION, from, &to));
             }
         }
         Ok(())

@@ -1,14 +1,16 @@
 //! Checks the invariants of new states and computes their coverage.
 //!
-//! The value of an expression depends only on the variables that it reads. If a step does not change these variables,
-//! the expression is not evaluated again.
+//! The value of an expression depends only on the variables that it reads. If a step does not
+//! change these variables, the expression is not evaluated again.
 
 use std::rc::Rc;
 
-use super::frontier::Known;
+use super::frontier::CheckedState;
 use super::view;
 use crate::oracle::{self, Failure};
-use modelfuzz_tla::fast::{self, FastEvaluator, StateRef, Word};
+use modelfuzz_adapter::Options;
+use modelfuzz_tla::diagnostic::Diagnostic;
+use modelfuzz_tla::fast::{self, FastEvaluator, StateRef};
 use modelfuzz_tla::value::Permutation;
 use modelfuzz_tla::{EvalError, ExprId, Spec};
 
@@ -19,6 +21,7 @@ pub struct InvariantChecker {
     /// `None` means that the view is the whole state.
     view: Option<Condition>,
     coverage_keys: Option<Condition>,
+    /// An empty list that all states share, which saves an allocation in each step.
     no_parts: Rc<[u64]>,
     /// The permutations of nodes. Views that differ only by a permutation count as equal.
     permutations: Vec<Permutation>,
@@ -26,17 +29,18 @@ pub struct InvariantChecker {
 
 /// The coverage of a state.
 #[derive(Clone, Debug)]
-pub struct Aspect {
+pub struct StateCoverage {
     /// The fingerprint of the view.
     pub view: u64,
-    /// The hashes of the coverage keys: first the parts of the view, then the keys that the spec defines.
+    /// The hashes of the coverage keys: first the parts of the view, then the keys that the spec
+    /// defines.
     pub coverage_keys: Rc<[u64]>,
     /// The number of parts of the view.
     parts: usize,
 }
 
 /// The fingerprint of a view and the hashes of its parts.
-type Seen = (u64, Rc<[u64]>);
+type ViewHashes = (u64, Rc<[u64]>);
 
 /// An expression with the variables that it reads.
 #[derive(Debug)]
@@ -51,10 +55,11 @@ struct Condition {
 
 impl Condition {
     fn new(spec: &Spec, name: &str, expr: ExprId) -> Condition {
-        let reads = spec
-            .reads(expr)
-            .iter()
-            .fold(0, |bits, variable| bits | fast::bit(*variable));
+        let mut reads = 0;
+        for variable in spec.reads(expr).iter() {
+            reads |= fast::bit(*variable);
+        }
+
         Condition {
             name: name.into(),
             expr,
@@ -62,45 +67,50 @@ impl Condition {
             evaluated: 0,
         }
     }
+
+    /// Returns whether the expression reads one of the changed variables.
+    fn depends_on(&self, changes: u64) -> bool {
+        self.reads & changes != 0
+    }
 }
 
 impl InvariantChecker {
-    /// Creates a checker for the invariants and coverage keys of a spec. Without a view, the whole state counts.
-    pub fn new(
-        spec: &mut Spec,
-        view: Option<ExprId>,
-        permutations: Vec<Permutation>,
-    ) -> InvariantChecker {
-        let coverage_keys = view::coverage_keys_expression(spec);
-        let coverage_keys =
-            coverage_keys.map(|expr| Condition::new(spec, view::COVERAGE_KEYS, expr));
-        let invariants = spec
-            .invariants()
-            .iter()
-            .map(|(name, expr)| Condition::new(spec, name, *expr))
-            .collect();
-        let view = view.map(|expr| Condition::new(spec, "VIEW", expr));
-        InvariantChecker {
+    /// Creates a checker for the invariants and coverage keys of a spec. Without a view, the whole
+    /// state counts.
+    pub fn new(spec: &mut Spec, options: &Options) -> Result<InvariantChecker, Diagnostic> {
+        let view = match &options.view {
+            Some(name) => Some(spec.expression(name)?),
+            None => spec.view(),
+        };
+        let keys = view::coverage_keys_expression(spec)?;
+
+        let permutations = if options.symmetry {
+            view::node_permutations(spec, options.nodes)
+        } else {
+            Vec::new()
+        };
+
+        let mut invariants = Vec::new();
+        for (name, expr) in spec.invariants() {
+            invariants.push(Condition::new(spec, name, *expr));
+        }
+
+        Ok(InvariantChecker {
             invariants,
-            view,
-            coverage_keys,
+            view: view.map(|expr| Condition::new(spec, "VIEW", expr)),
+            coverage_keys: keys.map(|expr| Condition::new(spec, view::COVERAGE_KEYS, expr)),
             no_parts: Rc::from([]),
             permutations,
-        }
+        })
     }
 
     /// Returns all expressions that the checker evaluates.
     pub fn expressions(&self) -> impl Iterator<Item = ExprId> {
-        let view = self.view.iter().map(|view| view.expr);
-        let coverage_keys = self
-            .coverage_keys
-            .iter()
-            .map(|coverage_keys| coverage_keys.expr);
         self.invariants
             .iter()
-            .map(|invariant| invariant.expr)
-            .chain(view)
-            .chain(coverage_keys)
+            .chain(&self.view)
+            .chain(&self.coverage_keys)
+            .map(|condition| condition.expr)
     }
 
     /// Returns the name of each invariant and the number of its evaluations.
@@ -110,7 +120,8 @@ impl InvariantChecker {
             .map(|invariant| (&*invariant.name, invariant.evaluated))
     }
 
-    /// Checks all invariants of a new state and returns its coverage. `parent` is a checked state that leads to it.
+    /// Checks all invariants of a new state and returns its coverage. `parent` is a checked state
+    /// that leads to it.
     ///
     /// # Errors
     ///
@@ -120,95 +131,101 @@ impl InvariantChecker {
         spec: &Spec,
         evaluator: &mut FastEvaluator,
         state: StateRef,
-        parent: Option<&Known>,
+        parent: Option<&CheckedState>,
         event: &str,
-    ) -> Result<Aspect, Failure> {
-        let changes = parent.map_or(u64::MAX, |parent| {
-            evaluator.changed_variables(parent.state, state)
-        });
+    ) -> Result<StateCoverage, Failure> {
+        let faulty = |error| oracle::faulty(event, &error, spec.sources());
+        let changes = match parent {
+            Some(parent) => evaluator.changed_variables(parent.state, state),
+            None => u64::MAX,
+        };
+
         for invariant in &mut self.invariants {
-            if invariant.reads & changes == 0 && parent.is_some() {
+            // Without a parent, even an invariant that reads no variable needs a check.
+            if parent.is_some() && !invariant.depends_on(changes) {
                 continue;
             }
+
             invariant.evaluated += 1;
-            match evaluator.holds(spec, invariant.expr, state) {
-                Ok(true) => {}
-                Ok(false) => {
-                    return Err(oracle::broken(
-                        &invariant.name,
-                        event,
-                        &describe(spec, evaluator, state),
-                    ));
-                }
-                Err(error) => return Err(oracle::faulty(event, &error, spec.sources())),
+            let holds = evaluator.holds(spec, invariant.expr, state);
+            if !holds.map_err(faulty)? {
+                let state = describe(spec, evaluator, state);
+                return Err(oracle::broken(&invariant.name, event, &state));
             }
         }
-        let faulty = |error| oracle::faulty(event, &error, spec.sources());
+
         let (view, parts) = self
-            .view(spec, evaluator, state, (parent, changes))
+            .view(spec, evaluator, state, parent, changes)
             .map_err(faulty)?;
         let named = self
-            .coverage_keys(spec, evaluator, state, (parent, changes))
+            .coverage_keys(spec, evaluator, state, parent, changes)
             .map_err(faulty)?;
-        Ok(Aspect {
+        Ok(StateCoverage {
             view,
             parts: parts.len(),
             coverage_keys: joined(parts, &named),
         })
     }
 
+    /// Hashes the view of a state, or reuses the hashes of the parent.
     fn view(
-        &mut self,
+        &self,
         spec: &Spec,
         evaluator: &mut FastEvaluator,
         state: StateRef,
-        (parent, changes): (Option<&Known>, u64),
-    ) -> Result<Seen, EvalError> {
-        let Some(view) = &mut self.view else {
+        parent: Option<&CheckedState>,
+        changes: u64,
+    ) -> Result<ViewHashes, EvalError> {
+        let Some(view) = &self.view else {
             return Ok((evaluator.state_fingerprint(state), self.no_parts.clone()));
         };
-        if let Some(parent) = parent.filter(|_| view.reads & changes == 0) {
-            return Ok((parent.aspect.view, parent.aspect.parts()));
+        if let Some(parent) = parent
+            && !view.depends_on(changes)
+        {
+            return Ok((parent.coverage.view, parent.coverage.parts()));
         }
-        let permutations = &self.permutations;
-        let seen = |evaluator: &FastEvaluator, value: Word| {
-            (
-                view::symmetric_fingerprint(evaluator, value, permutations),
-                view::view_parts(evaluator, value),
-            )
-        };
-        evaluator.eval(spec, view.expr, state, seen)
+
+        evaluator.eval(spec, view.expr, state, |evaluator, value| {
+            let fingerprint = view::symmetric_fingerprint(evaluator, value, &self.permutations);
+            (fingerprint, view::view_parts(evaluator, value))
+        })
     }
 
+    /// Hashes the coverage keys that the spec defines, or reuses the hashes of the parent.
     fn coverage_keys(
-        &mut self,
+        &self,
         spec: &Spec,
         evaluator: &mut FastEvaluator,
         state: StateRef,
-        (parent, changes): (Option<&Known>, u64),
+        parent: Option<&CheckedState>,
+        changes: u64,
     ) -> Result<Rc<[u64]>, EvalError> {
-        let Some(coverage_keys) = &mut self.coverage_keys else {
+        let Some(keys) = &self.coverage_keys else {
             return Ok(self.no_parts.clone());
         };
-        if let Some(parent) = parent.filter(|_| coverage_keys.reads & changes == 0) {
-            return Ok(parent.aspect.named().into());
+        if let Some(parent) = parent
+            && !keys.depends_on(changes)
+        {
+            return Ok(parent.coverage.named().into());
         }
-        evaluator.eval(spec, coverage_keys.expr, state, view::parts)
+
+        evaluator.eval(spec, keys.expr, state, view::parts)
     }
 }
 
-impl Aspect {
+impl StateCoverage {
     /// Returns the hashes of the parts of the view.
     fn parts(&self) -> Rc<[u64]> {
-        match self.coverage_keys.get(..self.parts) {
-            Some(parts) if parts.len() < self.coverage_keys.len() => parts.into(),
-            _ => self.coverage_keys.clone(),
+        if self.named().is_empty() {
+            Rc::clone(&self.coverage_keys)
+        } else {
+            self.coverage_keys[..self.parts].into()
         }
     }
 
     /// Returns the hashes of the coverage keys that the spec defines.
     fn named(&self) -> &[u64] {
-        self.coverage_keys.get(self.parts..).unwrap_or_default()
+        &self.coverage_keys[self.parts..]
     }
 }
 

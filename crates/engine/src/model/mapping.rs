@@ -2,13 +2,14 @@
 
 use std::rc::Rc;
 
+use super::MappingError;
 use modelfuzz_adapter::trace::{Event, OBSERVATION, Text, Value};
 use modelfuzz_tla::fast::{FastEvaluator, Word};
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::value::{Symbol, Value as Tla};
 use modelfuzz_tla::{ActionId, Spec};
-use super::MappingError;
+
 /// An action that matches the events with its name.
 #[derive(Clone, Debug)]
 pub struct Action {
@@ -33,6 +34,7 @@ pub enum Mapped {
 pub struct Mapping {
     actions: Vec<Action>,
     by_name: Map<String, usize>,
+    /// The reason why each other definition of the root module cannot match an event.
     unusable: Map<String, String>,
     ignored: Vec<&'static str>,
 }
@@ -44,15 +46,18 @@ impl Mapping {
             ignored: ignored.to_vec(),
             ..Mapping::default()
         };
+
         for definition in spec.definitions() {
             let name = definition.name.to_string();
             if definition.level != Level::Action {
                 let hint = format!(
-                    "the spec defines {name}, but {name} is not an action: it has no primed variables"
+                    "the spec defines {name}, but {name} is not an action: it has no primed \
+                     variables"
                 );
                 mapping.unusable.insert(name, hint);
                 continue;
             }
+
             match spec.action(&name) {
                 Ok(id) => {
                     mapping.by_name.insert(name, mapping.actions.len());
@@ -62,9 +67,8 @@ impl Mapping {
                     });
                 }
                 Err(diagnostic) => {
-                    mapping
-                        .unusable
-                        .insert(name, diagnostic.render(spec.sources()));
+                    let hint = diagnostic.render(spec.sources());
+                    mapping.unusable.insert(name, hint);
                 }
             }
         }
@@ -76,11 +80,13 @@ impl Mapping {
         if let Some(action) = self.by_name.get(event.name.as_ref()) {
             return Mapped::Action(*action);
         }
+
         if event.name.starts_with(OBSERVATION)
             || self.ignored.iter().any(|name| *name == event.name)
         {
             return Mapped::Ignored;
         }
+
         Mapped::Unmapped(self.hint(&event.name))
     }
 
@@ -91,22 +97,23 @@ impl Mapping {
 
     /// Returns the action with this name.
     pub fn action_of(&self, name: &str) -> Option<&Action> {
-        self.by_name
-            .get(name)
-            .and_then(|number| self.actions.get(*number))
+        let index = *self.by_name.get(name)?;
+        Some(&self.actions[index])
     }
 
     /// Returns all actions with their names, in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &Action)> {
         self.by_name
             .iter()
-            .filter_map(|(name, number)| Some((name.as_str(), self.actions.get(*number)?)))
+            .map(|(name, index)| (name.as_str(), &self.actions[*index]))
     }
 
+    /// Explains why no action has this name.
     fn hint(&self, name: &str) -> String {
         if let Some(reason) = self.unusable.get(name) {
             return reason.clone();
         }
+
         let mut names: Vec<&str> = self.by_name.keys().map(String::as_str).collect();
         names.sort_unstable();
         format!("the spec's actions are {}", names.join(", "))
@@ -125,6 +132,7 @@ pub struct Converter {
     constants: Map<Text, Word>,
     nodes: Vec<Option<Word>>,
     shapes: Vec<RecordNames>,
+    /// A stack with the parts of all values whose conversion is not finished.
     items: Vec<Word>,
 }
 
@@ -194,7 +202,8 @@ impl Converter {
                     let item = self.convert(item, spec, evaluator)?;
                     self.items.push(item);
                 }
-                let parts = self.items.get(first..).unwrap_or_default();
+
+                let parts = &self.items[first..];
                 let word = match value {
                     Value::Set(_) => evaluator.add_set(parts.to_vec()),
                     _ => evaluator.add_seq(parts),
@@ -203,34 +212,34 @@ impl Converter {
                 word
             }
         };
+
         match word {
             Some(word) => Ok(word),
+            // The value has no compact form. For example, a number may be too large for a word.
             None => Ok(evaluator.add(&convert(value, spec)?)),
         }
     }
 
+    /// Converts a record. Returns `None` if the record has no compact form.
     fn record(
         &mut self,
         fields: &[(Text, Value)],
         spec: &Spec,
         evaluator: &mut FastEvaluator,
     ) -> Result<Option<Word>, MappingError> {
-        let at = match self.shapes.iter().position(|known| known.is_of(fields)) {
-            Some(at) => at,
-            None => match self.add_shape(fields, spec, evaluator) {
-                Some(at) => at,
-                None => return Ok(None),
-            },
+        let cached = self.shapes.iter().position(|names| names.is_of(fields));
+        let Some(shape) = cached.or_else(|| self.add_shape(fields, spec, evaluator)) else {
+            return Ok(None);
         };
+
         let first = self.items.len();
-        for place in 0..fields.len() {
-            let value = self.convert(&fields[self.shapes[at].order[place]].1, spec, evaluator)?;
-            self.items.push(value);
+        for position in 0..fields.len() {
+            let (_, value) = &fields[self.shapes[shape].order[position]];
+            let word = self.convert(value, spec, evaluator)?;
+            self.items.push(word);
         }
-        let record = evaluator.add_record(
-            self.shapes[at].shape,
-            self.items.get(first..).unwrap_or_default(),
-        );
+
+        let record = evaluator.add_record(self.shapes[shape].shape, &self.items[first..]);
         self.items.truncate(first);
         Ok(record)
     }
@@ -247,8 +256,11 @@ impl Converter {
         if shape.len() < fields.len() {
             return None;
         }
+
+        // The fields of a TLA+ record are sorted by name.
         let mut order: Vec<usize> = (0..names.len()).collect();
         order.sort_by(|a, b| names[*a].cmp(&names[*b]));
+
         let names = fields.iter().map(|(name, _)| name.clone()).collect();
         self.shapes.push(RecordNames {
             names,
@@ -262,21 +274,25 @@ impl Converter {
         let Text::Borrowed(literal) = text else {
             return self.any_string(text, spec, evaluator);
         };
-        let at = (literal.as_ptr().addr() ^ literal.len()) % LITERALS;
-        match self.literals[at] {
-            Some((known, word)) if std::ptr::eq(known, *literal) => word,
-            _ => {
-                let word = self.any_string(text, spec, evaluator);
-                self.literals[at] = Some((literal, word));
-                word
-            }
+
+        // The address of a literal never changes, so its text needs no hash.
+        let slot = (literal.as_ptr().addr() ^ literal.len()) % LITERALS;
+        if let Some((cached, word)) = self.literals[slot]
+            && std::ptr::eq(cached, *literal)
+        {
+            return word;
         }
+
+        let word = self.any_string(text, spec, evaluator);
+        self.literals[slot] = Some((literal, word));
+        word
     }
 
     fn any_string(&mut self, text: &Text, spec: &Spec, evaluator: &mut FastEvaluator) -> Word {
         if let Some(word) = self.strings.get(text) {
             return *word;
         }
+
         let word = evaluator.string(&spec.symbol(text));
         self.strings.insert(text.clone(), word);
         word
@@ -291,8 +307,11 @@ impl Converter {
         if let Some(Some(word)) = self.nodes.get(index) {
             return Ok(*word);
         }
+
         let value = lookup(&format!("n{}", index + 1), spec)?;
         let word = evaluator.add(&value);
+
+        // Other values are only valid until the evaluator forgets them.
         if matches!(value, Tla::Model(_)) {
             self.nodes.resize(self.nodes.len().max(index + 1), None);
             self.nodes[index] = Some(word);
@@ -309,8 +328,10 @@ impl Converter {
         if let Some(word) = self.constants.get(name) {
             return Ok(*word);
         }
+
         let value = lookup(name, spec)?;
         let word = evaluator.add(&value);
+
         // Other values are only valid until the evaluator forgets them.
         if matches!(value, Tla::Model(_) | Tla::Str(_)) {
             self.constants.insert(name.clone(), word);
@@ -325,30 +346,29 @@ impl Converter {
 ///
 /// Fails if the configuration does not define a node or a constant that the value uses.
 pub fn convert(value: &Value, spec: &Spec) -> Result<Tla, MappingError> {
-    let all = |items: &[Value]| {
-        items
-            .iter()
-            .map(|item| convert(item, spec))
-            .collect::<Result<Vec<Tla>, MappingError>>()
-    };
     Ok(match value {
         Value::Bool(bool) => Tla::Bool(*bool),
         Value::Int(number) => Tla::Int(*number),
         Value::Str(text) => Tla::Str(spec.symbol(text)),
         Value::Node(node) => lookup(&format!("n{}", node.index() + 1), spec)?,
         Value::Constant(name) => lookup(name, spec)?,
-        Value::Seq(items) => Tla::seq(all(items)?),
-        Value::Set(items) => Tla::set(all(items)?),
+        Value::Seq(items) => Tla::seq(convert_all(items, spec)?),
+        Value::Set(items) => Tla::set(convert_all(items, spec)?),
         Value::Record(fields) => {
-            let field =
-                |(name, value): &(Text, Value)| Ok((spec.symbol(name), convert(value, spec)?));
-            Tla::record(fields.iter().map(field).collect::<Result<_, MappingError>>()?)
+            let mut converted = Vec::new();
+            for (name, value) in fields {
+                converted.push((spec.symbol(name), convert(value, spec)?));
+            }
+            Tla::record(converted)
         }
     })
 }
 
+fn convert_all(items: &[Value], spec: &Spec) -> Result<Vec<Tla>, MappingError> {
+    items.iter().map(|item| convert(item, spec)).collect()
+}
+
 fn lookup(name: &str, spec: &Spec) -> Result<Tla, MappingError> {
-    spec.constant(name).ok_or_else(|| {
-MappingError::UnknownConstant(name.to_owned())
-    })
+    spec.constant(name)
+        .ok_or_else(|| MappingError::UnknownConstant(name.to_owned()))
 }

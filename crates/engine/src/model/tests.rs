@@ -1,4 +1,5 @@
-//! Tests with a small spec: nodes pass on a token, and a coin shows sides that events do not mention.
+//! Tests with a small spec: nodes pass on a token, and a coin shows sides that events do not
+//! mention.
 
 use super::*;
 use modelfuzz_adapter::node::NodeId;
@@ -33,16 +34,19 @@ Helper(x) == x + 1
 const CONFIG: &str =
     "CONSTANTS Server = {n1, n2} Nil = Nil\nINIT Init\nNEXT Next\nINVARIANT FewPasses\nVIEW View\n";
 
-fn model(frontier: usize) -> Model {
-    let files = SpecFiles {
+fn files(name: &str, module: &str, config: &str) -> SpecFiles {
+    SpecFiles {
         files: vec![
-            ("Token.tla".into(), SPEC.into()),
-            ("Token.cfg".into(), CONFIG.into()),
+            (format!("{name}.tla"), module.into()),
+            (format!("{name}.cfg"), config.into()),
         ],
-        root: "Token.tla".into(),
-        config: "Token.cfg".into(),
-    };
-    load(&files, frontier)
+        root: format!("{name}.tla"),
+        config: format!("{name}.cfg"),
+    }
+}
+
+fn model(frontier: usize) -> Model {
+    load(&files("Token", SPEC, CONFIG), frontier)
 }
 
 fn load(files: &SpecFiles, frontier: usize) -> Model {
@@ -51,6 +55,7 @@ fn load(files: &SpecFiles, frontier: usize) -> Model {
         compare_evaluators: true,
         ..Options::default()
     };
+
     let mut model = match Model::load(files, &["Noise"], &options) {
         Ok(model) => model,
         Err(error) => panic!("{}", error.render()),
@@ -60,26 +65,26 @@ fn load(files: &SpecFiles, frontier: usize) -> Model {
 }
 
 #[test]
-fn an_action_is_the_one_that_the_configuration_puts_in_its_place() {
-    let body = SPEC.replace(
-        "Helper(x)",
-        "Grab(who) == holder' = who /\\ UNCHANGED <<passes, coin>>\nHelper(x)",
+fn the_configuration_can_replace_an_action() {
+    let module = SPEC.replace(
+        "====",
+        "Grab(who) == holder' = who /\\ UNCHANGED <<passes, coin>>\n====",
     );
-    let files = SpecFiles {
-        files: vec![
-            ("Token.tla".into(), body),
-            (
-                "Token.cfg".into(),
-                format!("{CONFIG}CONSTANT Take <- Grab\n"),
-            ),
-        ],
-        root: "Token.tla".into(),
-        config: "Token.cfg".into(),
-    };
-    let mut model = load(&files, 16);
+    let config = format!("{CONFIG}CONSTANT Take <- Grab\n");
+    let mut model = load(&files("Token", &module, &config), 16);
+
     let grab = |node: u8| Event::new("Take").with("who", Value::Node(NodeId(node)));
     model.step(grab(0), &mut ()).unwrap();
     model.step(grab(1), &mut ()).unwrap();
+}
+
+#[test]
+fn invalid_coverage_keys_are_an_error() {
+    let module = SPEC.replace("====", "CoverageKeys == passes'\n====");
+    let files = files("Token", &module, CONFIG);
+
+    let error = Model::load(&files, &[], &Options::default()).err().unwrap();
+    assert!(error.render().contains("CoverageKeys"));
 }
 
 fn take(node: u8) -> Event {
@@ -107,6 +112,7 @@ fn follows_events_by_name_and_field() {
     let mut model = model(8);
     model.step(take(0), &mut ()).unwrap();
     model.step(pass(0, 1), &mut ()).unwrap();
+
     let states: Vec<String> = model
         .frontier()
         .map(|state| state.values()[0].to_string())
@@ -118,6 +124,7 @@ fn follows_events_by_name_and_field() {
 fn a_forbidden_event_names_the_conjunct_that_was_false() {
     let mut model = model(8);
     model.step(take(0), &mut ()).unwrap();
+
     let failure = model.step(pass(1, 0), &mut ()).unwrap_err();
     assert_eq!(
         failure.class.to_string(),
@@ -133,8 +140,10 @@ fn a_broken_invariant_is_named() {
     model.step(take(0), &mut ()).unwrap();
     model.step(pass(0, 1), &mut ()).unwrap();
     model.step(pass(1, 0), &mut ()).unwrap();
+
     let failure = model.step(pass(0, 1), &mut ()).unwrap_err();
     assert_eq!(failure.class.to_string(), "invariant: FewPasses");
+
     // The next execution has the same results.
     model.begin(&mut ()).unwrap();
     for event in [take(0), pass(0, 1), pass(1, 0)] {
@@ -147,9 +156,11 @@ fn a_broken_invariant_is_named() {
 fn events_without_an_action_are_failures_unless_ignored() {
     let mut model = model(8);
     model.step(Event::new("Noise"), &mut ()).unwrap();
+
     let failure = model.step(Event::new("Tkae"), &mut ()).unwrap_err();
     assert_eq!(failure.class.to_string(), "conformance: Tkae has no action");
     assert!(failure.reason.contains("Take"), "{}", failure.reason);
+
     let failure = model.step(Event::new("Helper"), &mut ()).unwrap_err();
     assert!(
         failure.reason.contains("is not an action"),
@@ -179,12 +190,14 @@ fn a_node_that_the_configuration_lacks_is_reported() {
 }
 
 #[test]
-fn what_events_leave_open_is_kept_as_a_frontier() {
+fn the_frontier_has_all_states_that_match() {
     let mut model = model(8);
     model.step(Event::new("Flip"), &mut ()).unwrap();
     assert_eq!(model.frontier().count(), 2);
+
     model.step(Event::new("Flip"), &mut ()).unwrap();
     assert_eq!(model.frontier().count(), 3);
+
     let sides = Value::Set(vec![Value::str("tails")]);
     model
         .step(Event::new("Show").with("sides", sides), &mut ())
@@ -230,8 +243,10 @@ fn views_are_visited_alike_with_new_memory() {
             model.renew_memory().unwrap();
         }
     }
+
     assert_eq!(runs[0], runs[1]);
     assert_eq!(runs[0], runs[2]);
+
     // Init, Take, Pass, and Flip twice. Flip does not change the view.
     assert_eq!(runs[0].len(), 5);
     assert_eq!(runs[0][3].1, runs[0][3].2);
@@ -259,7 +274,7 @@ mod missing_information {
     \\* One step with two events. The second event changes nothing.
     Begin(n) == n = waiting + 1 /\\ Arrive
     End(n) == n = waiting /\\ UNCHANGED vars
-    \\* What is seen of the state.
+    \\* The event reports a part of the state.
     Count(d) == d = done /\\ UNCHANGED vars
     ";
 
@@ -268,15 +283,7 @@ mod missing_information {
     /// Returns a model of the worker with more definitions.
     fn worker(mapping: &str, frontier: usize) -> Model {
         let spec = format!("{SPEC}{mapping}\n====\n");
-        let files = SpecFiles {
-            files: vec![
-                ("Worker.tla".into(), spec),
-                ("Worker.cfg".into(), CONFIG.into()),
-            ],
-            root: "Worker.tla".into(),
-            config: "Worker.cfg".into(),
-        };
-        load(&files, frontier)
+        load(&files("Worker", &spec, CONFIG), frontier)
     }
 
     fn number(name: &'static str, field: &'static str, number: i64) -> Event {
@@ -284,17 +291,12 @@ mod missing_information {
     }
 
     fn states(model: &Model) -> Vec<String> {
-        let mut states: Vec<String> = model
-            .frontier()
-            .map(|state| {
-                state
-                    .values()
-                    .iter()
-                    .map(ToString::to_string)
-                    .collect::<Vec<_>>()
-                    .join(" ")
-            })
-            .collect();
+        let mut states = Vec::new();
+        for state in model.frontier() {
+            let values: Vec<String> = state.values().iter().map(Tla::to_string).collect();
+            states.push(values.join(" "));
+        }
+
         states.sort();
         states
     }
@@ -304,6 +306,7 @@ mod missing_information {
         let mut model = worker("", 8);
         model.step(Event::new("Some"), &mut ()).unwrap();
         assert_eq!(states(&model), ["1 0 0", "2 0 0", "3 0 0"]);
+
         model.step(number("End", "n", 2), &mut ()).unwrap();
         assert_eq!(states(&model), ["2 0 0"]);
     }
@@ -320,6 +323,7 @@ mod missing_information {
             model.step(event, &mut ()).unwrap();
         }
         assert_eq!(states(&model), ["2 0 0"]);
+
         let failure = model.step(number("End", "n", 3), &mut ()).unwrap_err();
         assert!(
             failure.reason.contains("\n    n = 3\n    waiting = 2\n"),
@@ -330,11 +334,13 @@ mod missing_information {
 
     #[test]
     fn several_steps_for_one_event() {
-        // The event reports three finished jobs. The steps that finished them come before the event.
+        // The event reports three finished jobs. The steps that finished them come before the
+        // event.
         let mut model = worker("InternalStep == Work", 8);
         for _ in 0..3 {
             model.step(Event::new("Arrive"), &mut ()).unwrap();
         }
+
         model.step(number("Count", "d", 3), &mut ()).unwrap();
         assert_eq!(states(&model), ["0 3 0"]);
     }
@@ -351,6 +357,7 @@ mod missing_information {
             assert_eq!(states(&model), ["0 1 0", "0 1 1", "0 1 2"]);
             runs.push(views.0);
         }
+
         assert_eq!(runs[0], runs[1]);
         assert!(
             runs[0]
@@ -363,30 +370,20 @@ mod missing_information {
     fn a_state_that_violates_an_invariant_is_a_failure_or_no_match() {
         let jump = "Jump == \\E n \\in {1, 9} : done' = n /\\ UNCHANGED <<waiting, rested>>";
         let mut model = worker(jump, 8);
-        assert_eq!(
-            model
-                .step(Event::new("Jump"), &mut ())
-                .unwrap_err()
-                .class
-                .to_string(),
-            "invariant: Few"
-        );
+        let failure = model.step(Event::new("Jump"), &mut ()).unwrap_err();
+        assert_eq!(failure.class.to_string(), "invariant: Few");
+
         model.set_violations(Violations::Skip);
         for _ in 0..2 {
             model.begin(&mut ()).unwrap();
             model.step(Event::new("Jump"), &mut ()).unwrap();
             assert_eq!(states(&model), ["0 1 0"]);
         }
+
         let mut model = worker("Jump == done' = 9 /\\ UNCHANGED <<waiting, rested>>", 8);
         model.set_violations(Violations::Skip);
-        assert_eq!(
-            model
-                .step(Event::new("Jump"), &mut ())
-                .unwrap_err()
-                .class
-                .to_string(),
-            "invariant: Few"
-        );
+        let failure = model.step(Event::new("Jump"), &mut ()).unwrap_err();
+        assert_eq!(failure.class.to_string(), "invariant: Few");
     }
 
     #[test]
@@ -395,6 +392,7 @@ mod missing_information {
         model.allow_unreported_steps(2);
         model.step(number("Count", "d", 1), &mut ()).unwrap();
         assert_eq!(states(&model), ["0 1 0"]);
+
         let frontier: Vec<State> = model.frontier().collect();
         model.step(number("Count", "d", 2), &mut ()).unwrap();
         model.set_frontier(&frontier).unwrap();
@@ -406,10 +404,12 @@ mod missing_information {
         let mut model = worker("", 8);
         let mut is_two =
             |_: &Spec, _: &mut Evaluator, state: &State| state.get(0) == Some(&Tla::Int(2));
+
         model
             .step_to(Event::new("Some"), &mut is_two, &mut ())
             .unwrap();
         assert_eq!(states(&model), ["2 0 0"]);
+
         let failure = model
             .step_to(Event::new("Some"), &mut is_two, &mut ())
             .unwrap_err();
@@ -426,9 +426,11 @@ mod missing_information {
             "nothing more is possible: {}",
             failure.reason
         );
+
         let mut model = worker("InternalStep == Rest\nInternalSteps == 2", 32);
         let failure = model.step(number("Count", "d", 1), &mut ()).unwrap_err();
-        let hint = "tried up to 2 internal steps (InternalStep) before this event, but more may be needed: define InternalSteps";
+        let hint = "tried up to 2 internal steps (InternalStep) before this event, but more may be \
+                    needed: define InternalSteps";
         assert!(failure.reason.contains(hint), "{}", failure.reason);
     }
 
@@ -450,6 +452,7 @@ mod missing_information {
         for _ in 0..9 {
             model.step(Event::new("Arrive"), &mut ()).unwrap();
         }
+
         let mut failure = None;
         for _ in 0..4 {
             failure = failure.or(model.step(Event::new("Arrive"), &mut ()).err());

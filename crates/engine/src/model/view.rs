@@ -1,13 +1,15 @@
 //! Views and coverage keys: the parts of a state that count for coverage.
 //!
-//! The view of a state counts as a whole. Coverage keys count one by one, so there are far fewer of them. Each part of
-//! the view is a coverage key. The spec can define more with the operator [`COVERAGE_KEYS`]: each field of a record,
-//! value of a function, item of a sequence and element of a set is one.
+//! The view of a state counts as a whole. Coverage keys count one by one, so there are far fewer of
+//! them. Each part of the view is a coverage key. The spec can define more with the operator
+//! [`COVERAGE_KEYS`]: each field of a record, value of a function, item of a sequence and element
+//! of a set is one.
 //!
 //! With `--symmetry`, views that differ only in the names of nodes count as equal.
 
 use std::rc::Rc;
 
+use modelfuzz_tla::diagnostic::Diagnostic;
 use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::value::{Permutation, Set, Value};
@@ -17,34 +19,30 @@ use modelfuzz_tla::{ExprId, Spec};
 pub const COVERAGE_KEYS: &str = "CoverageKeys";
 
 /// Returns the expression of the coverage keys, if the spec defines any.
-pub fn coverage_keys_expression(spec: &mut Spec) -> Option<ExprId> {
-    let defined = spec
-        .definition(COVERAGE_KEYS)
-        .is_some_and(|definition| definition.params.is_empty());
-    defined
-        .then(|| spec.expression(COVERAGE_KEYS).ok())
-        .flatten()
+pub fn coverage_keys_expression(spec: &mut Spec) -> Result<Option<ExprId>, Diagnostic> {
+    let definition = spec.definition(COVERAGE_KEYS);
+    if definition.is_some_and(|definition| definition.params.is_empty()) {
+        Ok(Some(spec.expression(COVERAGE_KEYS)?))
+    } else {
+        Ok(None)
+    }
 }
 
-/// Returns the hash of each part of a view. Values of functions of nodes have no name, because all nodes are alike: a
-/// value counts once for all nodes.
+/// Returns the hash of each part of a view. Values of functions of nodes have no name, because all
+/// nodes are alike: a value counts once for all nodes.
 pub fn view_parts(evaluator: &FastEvaluator, view: Word) -> Rc<[u64]> {
     let items = evaluator.parts(view);
     match evaluator.kind(view) {
         Kind::Function => items
             .iter()
             .enumerate()
-            .map(|(at, value)| seen(evaluator, view, at, *value))
+            .map(|(at, value)| hash_entry(evaluator, view, at, *value))
             .collect(),
         Kind::Record | Kind::Seq => {
             let mut parts = Vec::with_capacity(items.len());
             for (at, value) in items.iter().enumerate() {
-                add_within(
-                    evaluator,
-                    evaluator.fingerprint(evaluator.key(view, at)),
-                    *value,
-                    &mut parts,
-                );
+                let name = evaluator.fingerprint(evaluator.key(view, at));
+                add_field(evaluator, name, *value, &mut parts);
             }
             parts.into()
         }
@@ -52,74 +50,82 @@ pub fn view_parts(evaluator: &FastEvaluator, view: Word) -> Rc<[u64]> {
     }
 }
 
-/// Adds the hash of a part of a view. If the part is a function of nodes, adds one hash for each value.
-fn add_within(evaluator: &FastEvaluator, name: u64, value: Word, parts: &mut Vec<u64>) {
-    let items = evaluator.parts(value);
-    let is_of_nodes =
-        || (0..items.len()).all(|at| evaluator.kind(evaluator.key(value, at)) == Kind::Model);
-    if evaluator.kind(value) == Kind::Function && is_of_nodes() {
-        parts.extend(
-            items
-                .iter()
-                .map(|item| part(name, evaluator.fingerprint(*item))),
-        );
+/// Adds the hash of a part of a view. If the part is a function of nodes, adds one hash for each
+/// value.
+fn add_field(evaluator: &FastEvaluator, name: u64, value: Word, parts: &mut Vec<u64>) {
+    if is_function_of_nodes(evaluator, value) {
+        for item in evaluator.parts(value) {
+            parts.push(hash_part(name, evaluator.fingerprint(*item)));
+        }
     } else {
-        parts.push(part(name, evaluator.fingerprint(value)));
+        parts.push(hash_part(name, evaluator.fingerprint(value)));
     }
 }
 
-fn seen(evaluator: &FastEvaluator, function: Word, at: usize, value: Word) -> u64 {
+fn is_function_of_nodes(evaluator: &FastEvaluator, value: Word) -> bool {
+    if evaluator.kind(value) != Kind::Function {
+        return false;
+    }
+
+    let size = evaluator.parts(value).len();
+    (0..size).all(|at| evaluator.kind(evaluator.key(value, at)) == Kind::Model)
+}
+
+/// Hashes an entry of a function. All nodes count as the same key.
+fn hash_entry(evaluator: &FastEvaluator, function: Word, at: usize, value: Word) -> u64 {
     let key = evaluator.key(function, at);
     let name = if evaluator.kind(key) == Kind::Model {
         Word::bool(false)
     } else {
         key
     };
-    part(evaluator.fingerprint(name), evaluator.fingerprint(value))
+    hash_part(evaluator.fingerprint(name), evaluator.fingerprint(value))
 }
 
-/// Returns the hash of each part of a value: the XXH3-64 of the fingerprints of its name and its value. Elements of
-/// sets, and values without parts, have the name `TRUE`.
+/// Returns the hash of each part of a value: the XXH3-64 of the fingerprints of its name and its
+/// value. Elements of sets, and values without parts, have the name `TRUE`.
 pub fn parts(evaluator: &FastEvaluator, value: Word) -> Rc<[u64]> {
     let unnamed = evaluator.fingerprint(Word::bool(true));
     let items = evaluator.parts(value);
+
     match evaluator.kind(value) {
         Kind::Set => items
             .iter()
-            .map(|item| part(unnamed, evaluator.fingerprint(*item)))
+            .map(|item| hash_part(unnamed, evaluator.fingerprint(*item)))
             .collect(),
         Kind::Record | Kind::Function | Kind::Seq => {
-            let each = items.iter().enumerate();
-            each.map(|(at, item)| {
-                part(
-                    evaluator.fingerprint(evaluator.key(value, at)),
-                    evaluator.fingerprint(*item),
-                )
-            })
-            .collect()
+            let hashes = items.iter().enumerate().map(|(at, item)| {
+                let name = evaluator.fingerprint(evaluator.key(value, at));
+                hash_part(name, evaluator.fingerprint(*item))
+            });
+            hashes.collect()
         }
-        _ => Rc::from([part(unnamed, evaluator.fingerprint(value))]),
+        _ => Rc::from([hash_part(unnamed, evaluator.fingerprint(value))]),
     }
 }
 
-fn part(name: u64, value: u64) -> u64 {
+fn hash_part(name: u64, value: u64) -> u64 {
     stable64(&[name, value].map(u64::to_le_bytes).concat())
 }
 
 /// The maximum number of nodes with symmetry. Five nodes have 120 permutations.
-pub const NODES_MAX: u8 = 5;
+pub const MAX_SYMMETRIC_NODES: u8 = 5;
 
-/// Returns all permutations of the nodes `n1`, `n2`, ... except the identity. Returns none if the configuration does
-/// not define all nodes.
+/// Returns all permutations of the nodes `n1`, `n2`, ... except the identity. Returns none if the
+/// configuration does not define all nodes.
 pub fn node_permutations(spec: &Spec, nodes: u8) -> Vec<Permutation> {
-    let names: Option<Vec<Value>> = (1..=nodes.min(NODES_MAX))
-        .map(|number| spec.constant(&format!("n{number}")))
-        .collect();
-    let names = names.unwrap_or_default();
-    let all = orders(&names)
+    let mut names = Vec::new();
+    for number in 1..=nodes.min(MAX_SYMMETRIC_NODES) {
+        let Some(name) = spec.constant(&format!("n{number}")) else {
+            return Vec::new();
+        };
+        names.push(name);
+    }
+
+    orders(&names)
         .into_iter()
-        .filter_map(|order| permutation(&names, order));
-    all.filter(|permutation| !permutation.is_identity())
+        .filter_map(|order| permutation(&names, order))
+        .filter(|permutation| !permutation.is_identity())
         .collect()
 }
 
@@ -129,47 +135,47 @@ pub fn symmetric_fingerprint(
     value: Word,
     permutations: &[Permutation],
 ) -> u64 {
-    let print = evaluator.fingerprint(value);
+    let fingerprint = evaluator.fingerprint(value);
     if permutations.is_empty() {
-        return print;
+        return fingerprint;
     }
+
     let value = evaluator.value(value);
     permutations
         .iter()
         .map(|permutation| permutation.apply(&value).fingerprint())
-        .fold(print, u64::min)
+        .fold(fingerprint, u64::min)
 }
 
-/// Returns the permutation that replaces each name by the one at the same position of `order`.
+/// Returns the permutation that replaces each name by the name at the same position of `order`.
+/// Returns `None` if the names are not distinct model values.
 fn permutation(names: &[Value], order: Vec<Value>) -> Option<Permutation> {
     let domain = Set::new(names.to_vec());
+
     // The values of a function are in the order of its domain.
-    let values = domain.iter().map(|name| {
-        names
-            .iter()
-            .position(|other| other == name)
-            .and_then(|at| order.get(at))
-    });
-    let values: Option<Vec<Value>> = values.map(|value| value.cloned()).collect();
-    Permutation::of(&Value::function(domain, values?)).ok()
+    let mut values = Vec::new();
+    for name in domain.iter() {
+        let position = names.iter().position(|other| other == name);
+        values.push(order[position.expect("the domain consists of the names")].clone());
+    }
+
+    Permutation::of(&Value::function(domain, values)).ok()
 }
 
+/// Returns the names in all possible orders.
 fn orders(names: &[Value]) -> Vec<Vec<Value>> {
     if names.is_empty() {
         return vec![Vec::new()];
     }
+
     let mut all = Vec::new();
-    for (at, first) in names.iter().enumerate() {
-        let rest: Vec<Value> = names
-            .iter()
-            .enumerate()
-            .filter(|(other, _)| *other != at)
-            .map(|(_, name)| name.clone())
-            .collect();
-        all.extend(orders(&rest).into_iter().map(|mut order| {
+    for position in 0..names.len() {
+        let mut rest = names.to_vec();
+        let first = rest.remove(position);
+        for mut order in orders(&rest) {
             order.insert(0, first.clone());
-            order
-        }));
+            all.push(order);
+        }
     }
     all
 }
@@ -216,12 +222,15 @@ mod tests {
                 vec![Value::Int(a), Value::Int(b)],
             ))
         };
+
         let (here, there) = (view(1, 2), view(2, 1));
         assert_eq!((here[0], here[1]), (there[1], there[0]));
+
         assert_eq!(
             view_parts_of(&sequence(&[1, 2])),
             parts_of(&sequence(&[1, 2]))
         );
+
         let inner = |a: i64, b: i64| {
             let function = Value::function(nodes(), vec![Value::Int(a), Value::Int(b)]);
             view_parts_of(&Value::seq(vec![Value::Int(9), function]))
@@ -240,6 +249,7 @@ mod tests {
                 numbers.iter().map(|number| Value::Int(*number)).collect(),
             ))
         };
+
         assert_eq!(set(&[2, 1]), set(&[1, 2]));
         assert_eq!(set(&[1, 2])[0], set(&[1])[0]);
         assert_eq!(parts_of(&Value::interval(1, 2)), set(&[1, 2]));
@@ -267,14 +277,16 @@ mod tests {
             .filter_map(|order| permutation(&names, order))
             .collect();
         assert_eq!(all.len(), 6);
-        let print = |numbers: [i64; 3]| {
+
+        let fingerprint = |numbers: [i64; 3]| {
             let values = numbers.iter().map(|number| Value::Int(*number)).collect();
             let mut evaluator = evaluator();
             let view = evaluator.add(&Value::function(Set::new(names.clone()), values));
             symmetric_fingerprint(&evaluator, view, &all)
         };
-        assert_eq!(print([1, 2, 2]), print([2, 1, 2]));
-        assert_eq!(print([1, 2, 3]), print([3, 1, 2]));
-        assert_ne!(print([1, 2, 2]), print([1, 1, 2]));
+
+        assert_eq!(fingerprint([1, 2, 2]), fingerprint([2, 1, 2]));
+        assert_eq!(fingerprint([1, 2, 3]), fingerprint([3, 1, 2]));
+        assert_ne!(fingerprint([1, 2, 2]), fingerprint([1, 1, 2]));
     }
 }

@@ -1,11 +1,9 @@
-//! Failures that the model reports: events that the spec forbids, false invariants and errors of the spec.
-
-use std::fmt::Write;
+//! Failures that the model reports: events that the spec forbids, false invariants and errors of
+//! the spec.
 
 use super::{Class, Failure};
 use modelfuzz_adapter::trace::Event;
-use modelfuzz_tla::source::SourceMap;
-use modelfuzz_tla::value::Value;
+use modelfuzz_tla::source::{SourceMap, Span};
 use modelfuzz_tla::{EvalError, FailedCondition};
 
 const ORACLE: &str = "conformance";
@@ -13,55 +11,57 @@ const ORACLE: &str = "conformance";
 /// The name of the oracle for errors of the spec itself.
 pub const SPEC: &str = "spec";
 
-/// Reports an event that the spec does not allow. `blames` has one explanation for each possible model state.
-pub fn forbidden(event: &Event, blames: &[FailedCondition], sources: &SourceMap) -> Failure {
-    let furthest = blames.iter().max_by_key(|blame| blame.progress);
-    let Some(blame) = furthest else {
-        let reason =
-            "the spec does not allow this step, but the condition that fails is unknown".to_owned();
-        return Failure::new(
-            class(format!("{} is not allowed", event.name)),
-            event.to_string(),
-            reason,
-        );
+/// Reports an event that the spec does not allow. `conditions` has one false condition for each
+/// possible model state.
+pub fn forbidden(event: &Event, conditions: &[FailedCondition], sources: &SourceMap) -> Failure {
+    let name = &event.name;
+
+    // The state in which the action got furthest is most likely the state of the system.
+    let Some(closest) = conditions.iter().max_by_key(|failed| failed.progress) else {
+        let class = class(format!("{name} is not allowed"));
+        let reason = "the spec does not allow this step, but the condition that fails is unknown";
+        return Failure::new(class, event.to_string(), reason.to_owned());
     };
-    let mut reason = format!(
-        "the spec does not allow this step of {}: this is false\n",
-        event.name
-    );
-    let _ = writeln!(reason, "    {}", blame.text);
-    let _ = writeln!(reason, "  at {}", place(blame, sources));
-    // The list of values below is enough for numbers and other values without parts.
-    let compared = blame
-        .compared
-        .as_ref()
-        .filter(|compared| compared.has_parts());
-    for difference in compared.iter().flat_map(|compared| compared.differences()) {
-        let _ = writeln!(reason, "    {difference}");
+
+    let mut reason = format!("the spec does not allow this step of {name}: this is false\n");
+    reason += &describe(closest, sources);
+    if conditions.len() > 1 {
+        let count = conditions.len();
+        reason += &format!("in the closest of {count} possible model states\n");
     }
-    let is_shown = |value: &Value| compared.is_some_and(|compared| compared.covers(value));
-    for (expression, value) in blame.values.iter().filter(|(_, value)| !is_shown(value)) {
-        let _ = writeln!(reason, "    {expression} = {value}");
+
+    let class = class(format!("{name} needs {}", closest.text));
+    Failure::new(class, event.to_string(), reason)
+}
+
+/// Returns the text of a false condition, its place and its values.
+fn describe(condition: &FailedCondition, sources: &SourceMap) -> String {
+    let place = place(condition.span, sources);
+    let mut text = format!("    {}\n  at {place}\n", condition.text);
+
+    // Values with parts can be large, so show only how they differ.
+    let compared = condition.compared.as_ref().filter(|pair| pair.has_parts());
+    if let Some(compared) = compared {
+        for difference in compared.differences() {
+            text += &format!("    {difference}\n");
+        }
     }
-    if blames.len() > 1 {
-        let _ = writeln!(
-            reason,
-            "in the closest of {} possible model states",
-            blames.len()
-        );
+
+    for (expression, value) in &condition.values {
+        let is_shown = compared.is_some_and(|compared| compared.covers(value));
+        if !is_shown {
+            text += &format!("    {expression} = {value}\n");
+        }
     }
-    Failure::new(
-        class(format!("{} needs {}", event.name, blame.text)),
-        event.to_string(),
-        reason,
-    )
+    text
 }
 
 /// Reports an event without an action. `hint` explains the problem.
 pub fn unmapped(event: &Event, hint: &str) -> Failure {
     let reason = format!(
         "no action of the spec or of its mapping module matches this event: {hint}\n\
-         define an operator with this name whose parameters are fields of the event, or ignore the event in the target"
+         define an operator with this name whose parameters are fields of the event, or ignore the \
+         event in the target"
     );
     Failure::new(
         class(format!("{} has no action", event.name)),
@@ -94,7 +94,8 @@ const AMBIGUOUS: &str = "matches too many states";
 pub fn ambiguous(event: &Event, states: usize, limit: usize) -> Failure {
     let reason = format!(
         "{states} model states match the events so far, but at most {limit} are allowed\n\
-         add fields to the event, restrict the mapping, or raise the limit with --max-matching-states=N"
+         add fields to the event, restrict the mapping, or raise the limit with \
+         --max-matching-states=N"
     );
     Failure::new(
         class(format!("{} {AMBIGUOUS}", event.name)),
@@ -123,15 +124,17 @@ fn class(detail: String) -> Class {
     }
 }
 
-fn one_line(text: &str) -> String {
+pub(crate) fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-fn place(blame: &FailedCondition, sources: &SourceMap) -> String {
-    let Some(file) = sources.file(blame.span.file) else {
+/// Returns the file, line and column of a part of the spec.
+pub(crate) fn place(span: Span, sources: &SourceMap) -> String {
+    let Some(file) = sources.file(span.file) else {
         return "an unknown position".to_owned();
     };
-    let (line, column) = file.position(blame.span.start);
+
+    let (line, column) = file.position(span.start);
     format!("{}:{line}:{column}", file.path.display())
 }
 

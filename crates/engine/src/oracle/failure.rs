@@ -25,7 +25,8 @@ impl fmt::Display for Class {
 pub struct Failure {
     /// The class of the failure.
     pub class: Class,
-    /// The index of the choice that caused the failure. `None` means that the failure happened at the start.
+    /// The index of the choice that caused the failure. `None` means that the failure happened at
+    /// the start.
     pub choice: Option<usize>,
     /// The event that the check rejected, as text.
     pub event: String,
@@ -70,6 +71,7 @@ impl fmt::Display for Failure {
             Some(index) => writeln!(f, "  at choice {} of the schedule", index + 1)?,
             None => writeln!(f, "  when the system started")?,
         }
+
         writeln!(f, "  event: {}", shorten(&self.event))?;
         for line in shorten(&self.reason).lines() {
             writeln!(f, "  {line}")?;
@@ -81,8 +83,8 @@ impl fmt::Display for Failure {
 /// The name of the oracle for panics.
 pub const CRASH: &str = "crash";
 
-/// Converts a panic to a failure. The class contains the name of the file without its folder, so that it is the same
-/// on every machine.
+/// Converts a panic to a failure. The class contains the name of the file without its folder, so
+/// that it is the same on every machine.
 pub fn panicked(info: &PanicHookInfo<'_>) -> Failure {
     let payload = info.payload();
     let message = payload
@@ -90,11 +92,13 @@ pub fn panicked(info: &PanicHookInfo<'_>) -> Failure {
         .map(String::as_str)
         .or(payload.downcast_ref::<&str>().copied());
     let message = message.unwrap_or("the panic has no message");
+
     let place = info.location().map(|at| (at.file(), at.line()));
     let class = Class {
         oracle: CRASH,
         detail: panic_class(message, place),
     };
+
     let place = place.map_or_else(String::new, |(file, line)| format!(" at {file}:{line}"));
     let thread = std::thread::current();
     let name = thread.name().unwrap_or("without a name");
@@ -110,6 +114,7 @@ fn panic_class(message: &str, place: Option<(&str, u32)>) -> String {
     let Some((file, line)) = place else {
         return format!("panic: {first}");
     };
+
     let name = file.rsplit(['/', '\\']).next().unwrap_or(file);
     format!("panic at {name}:{line}: {first}")
 }
@@ -117,18 +122,16 @@ fn panic_class(message: &str, place: Option<(&str, u32)>) -> String {
 /// The name of the oracle for checks inside the system.
 pub const CHECK: &str = "check";
 
-/// Converts a message of [`System::check`](modelfuzz_adapter::cluster::System::check) to a failure. The first line is
-/// the class.
+/// Converts a message of [`System::check`](modelfuzz_adapter::cluster::System::check) to a failure.
+/// The first line is the class.
 pub fn wrong(message: &str) -> Failure {
     let detail = message.lines().next().unwrap_or("no message").to_owned();
-    Failure::new(
-        Class {
-            oracle: CHECK,
-            detail,
-        },
-        "the system's own check".to_owned(),
-        message.to_owned(),
-    )
+    let class = Class {
+        oracle: CHECK,
+        detail,
+    };
+    let event = "the system's own check".to_owned();
+    Failure::new(class, event, message.to_owned())
 }
 
 #[cfg(test)]
@@ -142,6 +145,7 @@ mod tests {
             oracle: "conformance",
             detail: "Add".to_owned(),
         };
+
         let text = Failure::new(class, event.clone(), format!("{event}\nis no step")).to_string();
         assert!(
             text.len() < 2_000 && text.ends_with("\n  is no step\n"),

@@ -1,8 +1,8 @@
 //! Oracles decide whether an execution is correct.
 //!
-//! Conformance and invariants need a spec: the [model](crate::model) checks them and reports failures with the
-//! functions of this module. The other oracles check [`Observation`]s, which a target derives from its events. A
-//! [`Selection`] switches oracles on.
+//! Conformance and invariants need a spec: the [model](crate::model) checks them and reports
+//! failures with the functions of this module. The other oracles check [`Observation`]s, which a
+//! target derives from its events. A [`Selection`] switches oracles on.
 
 mod conformance;
 mod failure;
@@ -12,6 +12,7 @@ mod replication;
 pub use conformance::{
     INVARIANT, SPEC, ambiguous, broken, faulty, forbidden, is_ambiguous, unmapped, unmatched,
 };
+pub(crate) use conformance::{one_line, place};
 pub use failure::{CHECK, CRASH, Class, Failure, panicked, wrong};
 
 use modelfuzz_adapter::observation::Observation;
@@ -24,8 +25,8 @@ use replication::{Agreement, Commit, Durability, Leaders, Quorum};
 /// A violation that an oracle without a spec found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Violation {
-    /// The name of the violation. It must not contain numbers of nodes, indices or terms, so that equal bugs have
-    /// equal names.
+    /// The name of the violation. It must not contain numbers of nodes, indices or terms, so that
+    /// equal bugs have equal names.
     pub name: &'static str,
     /// An explanation for the user.
     pub reason: String,
@@ -39,8 +40,10 @@ impl Violation {
 
 /// Checks the observations of one execution after the other.
 pub(super) trait Oracle {
+    /// Forgets the last execution.
     fn begin(&mut self, nodes: u8);
 
+    /// Checks the next observation.
     fn observe(&mut self, observation: &Observation) -> Result<(), Violation>;
 }
 
@@ -53,12 +56,13 @@ pub struct Oracles {
 impl Oracles {
     /// Creates the oracles of a selection.
     pub fn new(selection: Selection) -> Oracles {
-        Oracles {
-            all: selection
-                .iter()
-                .filter_map(|kind| Some((kind, oracle(kind)?)))
-                .collect(),
+        let mut all = Vec::new();
+        for kind in selection.iter() {
+            if let Some(oracle) = create_oracle(kind) {
+                all.push((kind, oracle));
+            }
         }
+        Oracles { all }
     }
 
     /// Returns whether no oracle is selected.
@@ -80,22 +84,21 @@ impl Oracles {
     /// Returns the violation that the first oracle reports.
     pub fn observe(&mut self, observation: &Observation, event: &Event) -> Result<(), Failure> {
         for (kind, oracle) in &mut self.all {
-            oracle
-                .observe(observation)
-                .map_err(|Violation { name, reason }| {
-                    let class = Class {
-                        oracle: kind.name(),
-                        detail: name.to_owned(),
-                    };
-                    Failure::new(class, event.to_string(), reason)
-                })?;
+            if let Err(violation) = oracle.observe(observation) {
+                let class = Class {
+                    oracle: kind.name(),
+                    detail: violation.name.to_owned(),
+                };
+                return Err(Failure::new(class, event.to_string(), violation.reason));
+            }
         }
         Ok(())
     }
 }
 
-fn oracle(kind: Kind) -> Option<Box<dyn Oracle>> {
+fn create_oracle(kind: Kind) -> Option<Box<dyn Oracle>> {
     Some(match kind {
+        // The model and the execution make these checks.
         Kind::Conformance | Kind::Progress => return None,
         Kind::Agreement => Box::new(Agreement::default()),
         Kind::Quorum => Box::new(Quorum::default()),

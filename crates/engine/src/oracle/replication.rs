@@ -5,6 +5,9 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::observation::{Entry, Observation};
 use modelfuzz_tla::hash::Map;
 
+/// A limit far above real logs, so that a wrong index does not use up the memory.
+const MAX_LOG_LENGTH: u64 = 1 << 20;
+
 /// At most one node leads in each term.
 #[derive(Debug, Default)]
 pub(super) struct Leaders(Map<u64, NodeId>);
@@ -18,16 +21,15 @@ impl Oracle for Leaders {
         let Observation::Leader { node, term } = observation else {
             return Ok(());
         };
+
         let first = *self.0.entry(*term).or_insert(*node);
-        match first == *node {
-            true => Ok(()),
-            false => Err(Violation::new(
-                "two nodes lead in a term",
-                format!(
-                    "{node} becomes the leader of term {term}, but {first} was the leader before"
-                ),
-            )),
+        if first == *node {
+            return Ok(());
         }
+
+        let reason =
+            format!("{node} becomes the leader of term {term}, but {first} was the leader before");
+        Err(Violation::new("two nodes lead in a term", reason))
     }
 }
 
@@ -43,21 +45,20 @@ impl Oracle for Commit {
     fn observe(&mut self, observation: &Observation) -> Result<(), Violation> {
         match observation {
             Observation::Committed { node, index } => {
-                let before = self.0.insert(*node, *index).unwrap_or(0);
-                match before > *index {
-                    true => Err(Violation::new(
-                        "a commit index decreases",
-                        format!("the commit index of {node} changes from {before} to {index}"),
-                    )),
-                    false => Ok(()),
+                if let Some(before) = self.0.insert(*node, *index)
+                    && before > *index
+                {
+                    let reason =
+                        format!("the commit index of {node} changes from {before} to {index}");
+                    return Err(Violation::new("a commit index decreases", reason));
                 }
             }
             Observation::Restarted { node } => {
                 self.0.remove(node);
-                Ok(())
             }
-            _ => Ok(()),
+            _ => {}
         }
+        Ok(())
     }
 }
 
@@ -66,7 +67,8 @@ impl Oracle for Commit {
 pub(super) struct Agreement {
     /// The entry that was applied first at each index, and the node that applied it.
     agreed: Map<u64, (Entry, NodeId)>,
-    /// The last index that each node applied since its start. Nodes without an index may continue anywhere.
+    /// The last index that each node applied since its start. Nodes without an index may continue
+    /// anywhere.
     applied: Map<NodeId, u64>,
 }
 
@@ -96,10 +98,8 @@ impl Oracle for Agreement {
 
 impl Agreement {
     fn check_applied(&mut self, node: NodeId, index: u64, entry: Entry) -> Result<(), Violation> {
-        if let Some(before) = self
-            .applied
-            .insert(node, index)
-            .filter(|before| before + 1 != index)
+        if let Some(before) = self.applied.insert(node, index)
+            && before.checked_add(1) != Some(index)
         {
             let reason = format!("{node} applies entry {index} after entry {before}");
             return Err(Violation::new(
@@ -107,12 +107,15 @@ impl Agreement {
                 reason,
             ));
         }
+
         let (agreed, by) = *self.agreed.entry(index).or_insert((entry, node));
         if agreed == entry {
             return Ok(());
         }
+
         let reason = format!(
-            "{node} applies the value {} of term {} as entry {index}, but {by} applied the value {} of term {}",
+            "{node} applies the value {} of term {} as entry {index}, but {by} applied the value \
+             {} of term {}",
             entry.value, entry.term, agreed.value, agreed.term
         );
         Err(Violation::new(
@@ -126,6 +129,7 @@ impl Agreement {
 #[derive(Debug, Default)]
 pub(super) struct Quorum {
     logs: Logs,
+    /// The highest index that any node committed.
     decided: u64,
 }
 
@@ -137,6 +141,7 @@ impl Oracle for Quorum {
 
     fn observe(&mut self, observation: &Observation) -> Result<(), Violation> {
         self.logs.observe(observation);
+
         match observation {
             Observation::Decided {
                 node,
@@ -159,6 +164,7 @@ impl Oracle for Quorum {
 }
 
 impl Quorum {
+    /// Checks that a majority stores each newly committed entry, up to the index `last`.
     fn check_commit(
         &mut self,
         node: NodeId,
@@ -166,25 +172,28 @@ impl Quorum {
         voters: &[NodeId],
     ) -> Result<(), Violation> {
         for index in self.decided + 1..=last {
-            let entry = self.logs.entry(node, index);
-            let has = |voter: &&NodeId| entry.is_some() && self.logs.entry(**voter, index) == entry;
-            let holders: Vec<String> = voters.iter().filter(has).map(NodeId::to_string).collect();
-            if holders.len() * 2 <= voters.len() {
-                let holders = if holders.is_empty() {
-                    "nobody".to_owned()
-                } else {
-                    holders.join(", ")
-                };
-                let reason = format!(
-                    "{node} commits entry {index}, but a majority of {} voters does not have it (only {holders})",
-                    voters.len()
-                );
-                return Err(Violation::new(
-                    "a node commits an entry that no quorum stores",
-                    reason,
-                ));
+            let holders = self.logs.holders(node, index, voters);
+            if holders.len() * 2 > voters.len() {
+                continue;
             }
+
+            let names: Vec<String> = holders.iter().map(NodeId::to_string).collect();
+            let names = if names.is_empty() {
+                "nobody".to_owned()
+            } else {
+                names.join(", ")
+            };
+            let reason = format!(
+                "{node} commits entry {index}, but a majority of {} voters does not have it \
+                 (only {names})",
+                voters.len()
+            );
+            return Err(Violation::new(
+                "a node commits an entry that no quorum stores",
+                reason,
+            ));
         }
+
         self.decided = self.decided.max(last);
         Ok(())
     }
@@ -209,13 +218,15 @@ impl Oracle for Durability {
 
     fn observe(&mut self, observation: &Observation) -> Result<(), Violation> {
         self.logs.observe(observation);
+
         match observation {
             Observation::WriteDone { value } => {
                 self.acknowledged.push(*value);
                 self.check_nodes()
             }
             Observation::Ends { .. } | Observation::Stored { .. } => self.check_nodes(),
-            // A leader of an older term may lack writes that the leader of a newer term acknowledged.
+            // A leader of an older term may lack writes that the leader of a newer term
+            // acknowledged.
             Observation::Leader { node, term } if *term > self.newest_term => {
                 self.newest_term = *term;
                 self.check_leader(*node, *term)
@@ -227,35 +238,35 @@ impl Oracle for Durability {
 
 impl Durability {
     fn check_nodes(&self) -> Result<(), Violation> {
-        let stored =
-            |value: &u64| (0..self.nodes).any(|node| self.logs.has_value(NodeId(node), *value));
-        match self.acknowledged.iter().find(|value| !stored(value)) {
-            Some(value) => Err(Violation::new(
-                "no node has an acknowledged write",
-                format!("no node has the acknowledged write of {value} any more"),
-            )),
-            None => Ok(()),
+        for &value in &self.acknowledged {
+            let is_stored = (0..self.nodes).any(|node| self.logs.has_value(NodeId(node), value));
+            if !is_stored {
+                let reason = format!("no node has the acknowledged write of {value} any more");
+                return Err(Violation::new("no node has an acknowledged write", reason));
+            }
         }
+        Ok(())
     }
 
     fn check_leader(&self, node: NodeId, term: u64) -> Result<(), Violation> {
-        match self
-            .acknowledged
-            .iter()
-            .find(|value| !self.logs.has_value(node, **value))
-        {
-            Some(value) => Err(Violation::new(
-                "a new leader lacks an acknowledged write",
-                format!(
-                    "{node} becomes the leader of term {term} without the write of {value}, which was acknowledged"
-                ),
-            )),
-            None => Ok(()),
+        for &value in &self.acknowledged {
+            if !self.logs.has_value(node, value) {
+                let reason = format!(
+                    "{node} becomes the leader of term {term} without the write of {value}, \
+                     which was acknowledged"
+                );
+                return Err(Violation::new(
+                    "a new leader lacks an acknowledged write",
+                    reason,
+                ));
+            }
         }
+        Ok(())
     }
 }
 
-/// The logs of all nodes, as far as the observations describe them. Entries in a snapshot count as stored.
+/// The logs of all nodes, as far as the observations describe them. Entries in a snapshot count as
+/// stored.
 #[derive(Debug, Default)]
 struct Logs {
     nodes: Map<NodeId, Vec<Option<Entry>>>,
@@ -287,13 +298,24 @@ impl Logs {
     }
 
     /// Adds the entries of a snapshot. The node that made the snapshot has applied all of them.
-    fn install(&mut self, node: NodeId, index: u64) {
+    fn install(&mut self, node: NodeId, last: u64) {
         let log = self.nodes.entry(node).or_default();
-        for index in 1..=index {
-            if let Some(entry) = get(&self.applied, index) {
-                set(log, index, entry);
+        for (index, applied) in (1..=last).zip(&self.applied) {
+            if let Some(entry) = applied {
+                set(log, index, *entry);
             }
         }
+    }
+
+    /// Returns the voters that have the same entry at an index as `node`.
+    fn holders(&self, node: NodeId, index: u64, voters: &[NodeId]) -> Vec<NodeId> {
+        let Some(entry) = self.entry(node, index) else {
+            return Vec::new();
+        };
+
+        let mut holders = voters.to_vec();
+        holders.retain(|voter| self.entry(*voter, index) == Some(entry));
+        holders
     }
 
     /// Returns the entry of a node at an index.
@@ -309,24 +331,25 @@ impl Logs {
     }
 }
 
-fn place(index: u64) -> Option<usize> {
-    index
-        .checked_sub(1)
-        .and_then(|place| usize::try_from(place).ok())
+/// Converts an index, which starts at 1. The system reports the index, so it can be any number.
+fn position(index: u64) -> Option<usize> {
+    match index {
+        1..=MAX_LOG_LENGTH => Some(index as usize - 1),
+        _ => None,
+    }
 }
 
 fn get(log: &[Option<Entry>], index: u64) -> Option<Entry> {
-    log.get(place(index)?).copied().flatten()
+    *log.get(position(index)?)?
 }
 
 fn set(log: &mut Vec<Option<Entry>>, index: u64, entry: Entry) {
-    /// A limit far above real logs, so that a wrong index does not use up the memory.
-    const MOST: usize = 1 << 20;
-    let Some(place) = place(index).filter(|place| *place < MOST) else {
+    let Some(position) = position(index) else {
         return;
     };
-    log.resize(log.len().max(place + 1), None);
-    if let Some(slot) = log.get_mut(place) {
-        *slot = Some(entry);
+
+    if log.len() <= position {
+        log.resize(position + 1, None);
     }
+    log[position] = Some(entry);
 }

@@ -1,12 +1,12 @@
 //! Checks operations on the keys of a store.
 //!
-//! Each key is an object of its own, and a history is linearizable if the operations on each object are (Herlihy and
-//! Wing, 1990). So the operations on other keys do not matter.
+//! Each key is an object of its own, and a history is linearizable if the operations on each object
+//! are (Herlihy and Wing, 1990). So the operations on other keys do not matter.
 
 use modelfuzz_adapter::observation::StoreOperation;
 
 use super::super::Violation;
-use super::search::{CONFIGURATIONS, Operation, Sequential, Verdict, search};
+use super::search::{MAX_CONFIGURATIONS, Operation, Sequential, Verdict, search};
 
 /// A call on one key, with its result. The result is only meaningful if the call has returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,14 +26,14 @@ pub(super) struct KeyValueStore {
 impl KeyValueStore {
     /// Records a call.
     pub fn call(&mut self, now: usize, number: u64, key: u64, operation: StoreOperation) {
-        let what = Call {
+        let request = Call {
             number,
             key,
             operation,
             result: None,
         };
         self.operations.push(Operation {
-            what,
+            request,
             called: now,
             returned: None,
         });
@@ -41,41 +41,39 @@ impl KeyValueStore {
 
     /// Records the result of a call, and checks all operations on its key.
     pub fn finish(&mut self, now: usize, number: u64, result: u64) -> Result<(), Violation> {
+        // Only the first answer to a call counts.
         let is_open = |operation: &&mut Operation<Call>| {
-            operation.what.number == number && operation.returned.is_none()
+            operation.request.number == number && operation.returned.is_none()
         };
         let Some(operation) = self.operations.iter_mut().find(is_open) else {
             return Ok(());
         };
         operation.returned = Some(now);
-        operation.what.result = Some(result);
-        let key = operation.what.key;
+        operation.request.result = Some(result);
+
+        let key = operation.request.key;
         let history: Vec<&Operation<Call>> = self
             .operations
             .iter()
-            .filter(|other| other.what.key == key)
+            .filter(|other| other.request.key == key)
             .collect();
-        match search(&Key, &history, CONFIGURATIONS) {
-            Verdict::Linearizable | Verdict::Unknown => Ok(()),
-            Verdict::Not => {
-                let lines: String = history
-                    .iter()
-                    .map(|operation| describe(operation))
-                    .collect();
-                let reason = format!(
-                    "no order of the operations on key {key} explains their results:\n{lines}"
-                );
-                Err(Violation::new(
-                    "the result of an operation contradicts earlier results",
-                    reason,
-                ))
-            }
+
+        if search(&Key, &history, MAX_CONFIGURATIONS) != Verdict::NotLinearizable {
+            return Ok(());
         }
+
+        let lines: String = history.into_iter().map(describe).collect();
+        let reason =
+            format!("no order of the operations on key {key} explains their results:\n{lines}");
+        Err(Violation::new(
+            "the result of an operation contradicts earlier results",
+            reason,
+        ))
     }
 }
 
 fn describe(operation: &Operation<Call>) -> String {
-    let what = match operation.what.operation {
+    let request = match operation.request.operation {
         StoreOperation::Set(value) => format!("set {value}"),
         StoreOperation::Get => "get".to_owned(),
         StoreOperation::CompareAndSet { expected, new } => {
@@ -83,19 +81,10 @@ fn describe(operation: &Operation<Call>) -> String {
         }
         StoreOperation::Add(number) => format!("add {number}"),
     };
-    let result = match operation.what.result {
-        Some(result) => format!(" = {result}"),
-        None => String::new(),
-    };
-    match operation.returned {
-        Some(returned) => format!(
-            "  {what}{result}, from {} to {returned}\n",
-            operation.called
-        ),
-        None => format!(
-            "  {what}, from {} on, without an answer\n",
-            operation.called
-        ),
+
+    match operation.request.result {
+        Some(result) => operation.describe(&format!("{request} = {result}")),
+        None => operation.describe(&request),
     }
 }
 
@@ -120,97 +109,81 @@ impl Sequential for Key {
                 (state.saturating_add(number), state.saturating_add(number))
             }
         };
-        call.result
-            .is_none_or(|seen| seen == result)
-            .then_some(after)
+
+        // A call without an answer can have any result.
+        match call.result {
+            Some(seen) if seen != result => None,
+            _ => Some(after),
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use Step::{Called, Returned};
+    use StoreOperation::{Add, Get, Set};
 
-    /// The call of an operation on a key, or its result.
-    type Step = Result<(u64, StoreOperation), u64>;
+    #[derive(Clone, Copy)]
+    enum Step {
+        /// The number of a call, its key and its operation.
+        Called(u64, u64, StoreOperation),
+        /// The number of a call and its result.
+        Returned(u64, u64),
+    }
 
-    /// Checks a history of numbered operations.
-    fn accepts(history: &[(u64, Step)]) -> bool {
+    /// Checks a history that consists of two parts.
+    fn accepts(start: &[Step], end: &[Step]) -> bool {
         let mut store = KeyValueStore::default();
-        (1..).zip(history).all(|(now, (number, what))| match what {
-            Ok((key, operation)) => {
-                store.call(now, *number, *key, *operation);
-                true
+        for (now, step) in start.iter().chain(end).enumerate() {
+            match *step {
+                Called(number, key, operation) => store.call(now, number, key, operation),
+                Returned(number, result) => {
+                    if store.finish(now, number, result).is_err() {
+                        return false;
+                    }
+                }
             }
-            Err(result) => store.finish(now, *number, *result).is_ok(),
-        })
+        }
+        true
     }
 
     #[test]
-    fn results_must_have_an_order() {
-        let (set, get, add) = (
-            StoreOperation::Set,
-            StoreOperation::Get,
-            StoreOperation::Add(1),
-        );
-        let swap = |expected, new| StoreOperation::CompareAndSet { expected, new };
-        assert!(accepts(&[
-            (1, Ok((1, set(5)))),
-            (1, Err(0)),
-            (2, Ok((1, get))),
-            (2, Err(5))
-        ]));
-        assert!(!accepts(&[
-            (1, Ok((1, set(5)))),
-            (1, Err(0)),
-            (2, Ok((1, get))),
-            (2, Err(0))
-        ]));
-        assert!(
-            accepts(&[
-                (1, Ok((1, set(5)))),
-                (1, Err(0)),
-                (2, Ok((2, get))),
-                (2, Err(0))
-            ]),
-            "another key"
-        );
-        assert!(
-            !accepts(&[
-                (1, Ok((1, add))),
-                (2, Ok((1, add))),
-                (1, Err(1)),
-                (2, Err(1))
-            ]),
-            "a lost update"
-        );
-        assert!(accepts(&[
-            (1, Ok((1, add))),
-            (2, Ok((1, add))),
-            (1, Err(2)),
-            (2, Err(1))
-        ]));
+    fn a_get_returns_the_last_value_of_its_key() {
+        let set = [Called(1, 1, Set(5)), Returned(1, 0)];
+
+        assert!(accepts(&set, &[Called(2, 1, Get), Returned(2, 5)]));
+        assert!(!accepts(&set, &[Called(2, 1, Get), Returned(2, 0)]));
+        assert!(accepts(&set, &[Called(2, 2, Get), Returned(2, 0)]));
+    }
+
+    #[test]
+    fn a_lost_update_is_rejected() {
+        let adds = [Called(1, 1, Add(1)), Called(2, 1, Add(1))];
+
+        assert!(accepts(&adds, &[Returned(1, 2), Returned(2, 1)]));
+        assert!(!accepts(&adds, &[Returned(1, 1), Returned(2, 1)]));
+    }
+
+    #[test]
+    fn only_one_of_two_swaps_succeeds() {
+        let swap = |new| StoreOperation::CompareAndSet { expected: 1, new };
         let swaps = [
-            (1, Ok((1, set(1)))),
-            (1, Err(0)),
-            (2, Ok((1, swap(1, 2)))),
-            (3, Ok((1, swap(1, 3)))),
+            Called(1, 1, Set(1)),
+            Returned(1, 0),
+            Called(2, 1, swap(2)),
+            Called(3, 1, swap(3)),
         ];
-        assert!(accepts(&[&swaps[..], &[(2, Err(1)), (3, Err(0))]].concat()));
-        assert!(
-            !accepts(&[&swaps[..], &[(2, Err(1)), (3, Err(1))]].concat()),
-            "both succeed"
-        );
+
+        assert!(accepts(&swaps, &[Returned(2, 1), Returned(3, 0)]));
+        assert!(!accepts(&swaps, &[Returned(2, 1), Returned(3, 1)]));
     }
 
     #[test]
     fn a_call_without_an_answer_may_or_may_not_have_happened() {
-        let (set, get) = (StoreOperation::Set(5), StoreOperation::Get);
-        for result in [0, 5] {
-            assert!(accepts(&[
-                (1, Ok((1, set))),
-                (2, Ok((1, get))),
-                (2, Err(result))
-            ]));
-        }
+        let calls = [Called(1, 1, Set(5)), Called(2, 1, Get)];
+
+        assert!(accepts(&calls, &[Returned(2, 0)]));
+        assert!(accepts(&calls, &[Returned(2, 5)]));
     }
 }

@@ -1,8 +1,9 @@
-//! Linearizability: clients see the results of a single copy of the data, and each operation takes effect at some time
-//! between its call and its return (Herlihy and Wing, 1990).
+//! Linearizability: clients see the results of a single copy of the data, and each operation takes
+//! effect at some time between its call and its return (Herlihy and Wing, 1990).
 //!
-//! [`search`](search()) looks for an order of the operations that explains all results. Only the return of a read can make a
-//! correct history of reads and writes wrong, so the oracle searches then. [`key_value`] checks operations on several keys.
+//! [`search`](search()) looks for an order of the operations that explains all results. Only the
+//! return of a read can make a correct history of reads and writes wrong, so the oracle searches
+//! then. [`key_value`] checks operations on several keys.
 
 mod key_value;
 mod search;
@@ -10,10 +11,11 @@ mod search;
 use super::{Oracle, Violation};
 use key_value::KeyValueStore;
 use modelfuzz_adapter::observation::{Observation, ReadResult};
-use search::{CONFIGURATIONS, Operation, Sequential, Verdict, search};
+use search::{MAX_CONFIGURATIONS, Operation, Sequential, Verdict, search};
 
+/// A request of a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum What {
+enum Request {
     /// Writes a value.
     Write(u64),
     /// Reads: the number of the read, and its result after the return.
@@ -23,7 +25,7 @@ enum What {
 /// Checks the operations of an execution. They are in the order of their calls.
 #[derive(Debug, Default)]
 pub(super) struct Linearizability {
-    operations: Vec<Operation<What>>,
+    operations: Vec<Operation<Request>>,
     now: usize,
     store: KeyValueStore,
 }
@@ -35,16 +37,18 @@ impl Oracle for Linearizability {
 
     fn observe(&mut self, observation: &Observation) -> Result<(), Violation> {
         self.now += 1;
+
         match observation {
-            Observation::WriteAsked { value } => self.call(What::Write(*value)),
-            Observation::ReadAsked { read } => self.call(What::Read(*read, None)),
+            Observation::WriteAsked { value } => self.call(Request::Write(*value)),
+            Observation::ReadAsked { read } => self.call(Request::Read(*read, None)),
             Observation::WriteDone { value } => {
-                self.finish(|what| *what == What::Write(*value));
+                self.finish(|request| *request == Request::Write(*value));
             }
             Observation::ReadDone { read, seen } => {
-                let asked =
-                    self.finish(|what| matches!(what, What::Read(number, _) if number == read));
-                if let Some(What::Read(_, result)) = asked {
+                let asked = self.finish(
+                    |request| matches!(request, Request::Read(number, _) if number == read),
+                );
+                if let Some(Request::Read(_, result)) = asked {
                     *result = Some(seen.clone());
                     return self.check(*read, seen);
                 }
@@ -64,55 +68,56 @@ impl Oracle for Linearizability {
 }
 
 impl Linearizability {
-    fn call(&mut self, what: What) {
+    fn call(&mut self, request: Request) {
         self.operations.push(Operation {
-            what,
+            request,
             called: self.now,
             returned: None,
         });
     }
 
     /// Records the first return of an operation.
-    fn finish(&mut self, is_it: impl Fn(&What) -> bool) -> Option<&mut What> {
-        let found = self
-            .operations
-            .iter_mut()
-            .find(|operation| operation.returned.is_none() && is_it(&operation.what));
-        found.map(|operation| {
-            operation.returned = Some(self.now);
-            &mut operation.what
-        })
+    fn finish(&mut self, matches: impl Fn(&Request) -> bool) -> Option<&mut Request> {
+        for operation in &mut self.operations {
+            if operation.returned.is_none() && matches(&operation.request) {
+                operation.returned = Some(self.now);
+                return Some(&mut operation.request);
+            }
+        }
+        None
     }
 
+    /// Checks the history after a read has returned.
     fn check(&self, read: u64, seen: &ReadResult) -> Result<(), Violation> {
         let history = self.relevant();
         let verdict = match seen {
-            ReadResult::Register(_) => search(&Register, &history, CONFIGURATIONS),
-            ReadResult::Log(_) => search(&Log::new(&history), &history, CONFIGURATIONS),
+            ReadResult::Register(_) => search(&Register, &history, MAX_CONFIGURATIONS),
+            ReadResult::Log(_) => search(&Log::new(&history), &history, MAX_CONFIGURATIONS),
         };
-        match verdict {
-            Verdict::Linearizable | Verdict::Unknown => Ok(()),
-            Verdict::Not => Err(Violation::new(
-                "a read contradicts earlier results",
-                format!(
-                    "read {read} returns {}, which no order of these operations explains:\n{}",
-                    text(seen),
-                    list(&history)
-                ),
-            )),
+        if verdict != Verdict::NotLinearizable {
+            return Ok(());
         }
+
+        let lines: String = history.into_iter().map(describe).collect();
+        let reason = format!(
+            "read {read} returns {}, which no order of these operations explains:\n{lines}",
+            text(seen)
+        );
+        Err(Violation::new("a read contradicts earlier results", reason))
     }
 
-    /// Returns the operations that matter. A write that did not return matters only if a read saw its value.
-    fn relevant(&self) -> Vec<&Operation<What>> {
+    /// Returns the operations that matter. A write that did not return matters only if a read saw
+    /// its value.
+    fn relevant(&self) -> Vec<&Operation<Request>> {
         let seen: Vec<&ReadResult> = self
             .operations
             .iter()
-            .filter_map(|operation| operation.what.seen())
+            .filter_map(|operation| operation.request.seen())
             .collect();
-        let matters = |operation: &&Operation<What>| match &operation.what {
-            What::Read(_, seen) => seen.is_some(),
-            What::Write(value) => {
+
+        let matters = |operation: &&Operation<Request>| match &operation.request {
+            Request::Read(_, seen) => seen.is_some(),
+            Request::Write(value) => {
                 operation.returned.is_some() || seen.iter().any(|seen| seen.shows(*value))
             }
         };
@@ -120,11 +125,11 @@ impl Linearizability {
     }
 }
 
-impl What {
+impl Request {
     fn seen(&self) -> Option<&ReadResult> {
         match self {
-            What::Read(_, seen) => seen.as_ref(),
-            What::Write(_) => None,
+            Request::Read(_, seen) => seen.as_ref(),
+            Request::Write(_) => None,
         }
     }
 }
@@ -136,24 +141,13 @@ fn text(seen: &ReadResult) -> String {
     }
 }
 
-fn list(history: &[&Operation<What>]) -> String {
-    let line = |operation: &&Operation<What>| {
-        let what = match &operation.what {
-            What::Write(value) => format!("write {value}"),
-            What::Read(read, seen) => format!(
-                "read {read} = {}",
-                seen.as_ref().map_or_else(String::new, text)
-            ),
-        };
-        match operation.returned {
-            Some(returned) => format!("  {what}, from {} to {returned}\n", operation.called),
-            None => format!(
-                "  {what}, from {} on, without an answer\n",
-                operation.called
-            ),
-        }
+fn describe(operation: &Operation<Request>) -> String {
+    let request = match &operation.request {
+        Request::Write(value) => format!("write {value}"),
+        Request::Read(read, Some(seen)) => format!("read {read} = {}", text(seen)),
+        Request::Read(read, None) => format!("read {read}"),
     };
-    history.iter().map(line).collect()
+    operation.describe(&request)
 }
 
 /// A register with the initial value 0. A read returns the last written value.
@@ -161,26 +155,26 @@ fn list(history: &[&Operation<What>]) -> String {
 struct Register;
 
 impl Sequential for Register {
-    type Call = What;
+    type Call = Request;
     type State = u64;
 
     fn initial(&self) -> u64 {
         0
     }
 
-    fn step(&self, state: &u64, what: &What) -> Option<u64> {
-        match what {
-            What::Write(value) => Some(*value),
-            What::Read(_, Some(ReadResult::Register(seen))) if seen != state => None,
-            What::Read(..) => Some(*state),
+    fn step(&self, state: &u64, request: &Request) -> Option<u64> {
+        match request {
+            Request::Write(value) => Some(*value),
+            Request::Read(_, Some(ReadResult::Register(seen))) if seen != state => None,
+            Request::Read(..) => Some(*state),
         }
     }
 }
 
 /// A log. A write appends its value, and a read returns all values.
 ///
-/// The longest read determines the order of its values. The order of later values is unknown. So the length of the log
-/// is enough as a state.
+/// The longest read determines the order of its values. The order of later values is unknown. So
+/// the length of the log is enough as a state.
 #[derive(Clone, Debug)]
 struct Log {
     longest: Vec<u64>,
@@ -188,42 +182,46 @@ struct Log {
 
 impl Log {
     /// Creates the log for a history.
-    fn new(history: &[&Operation<What>]) -> Log {
-        let reads = history
-            .iter()
-            .filter_map(|operation| match operation.what.seen() {
-                Some(ReadResult::Log(values)) => Some(values),
-                _ => None,
-            });
+    fn new(history: &[&Operation<Request>]) -> Log {
+        let mut longest: &[u64] = &[];
+        for operation in history {
+            if let Some(ReadResult::Log(values)) = operation.request.seen()
+                && values.len() >= longest.len()
+            {
+                longest = values;
+            }
+        }
+
         Log {
-            longest: reads
-                .max_by_key(|values| values.len())
-                .cloned()
-                .unwrap_or_default(),
+            longest: longest.to_vec(),
         }
     }
 }
 
 impl Sequential for Log {
-    type Call = What;
+    type Call = Request;
     type State = usize;
 
     fn initial(&self) -> usize {
         0
     }
 
-    fn step(&self, length: &usize, what: &What) -> Option<usize> {
-        let possible = match what {
-            What::Write(value) => match self.longest.get(*length) {
-                Some(next) => next == value,
-                None => !self.longest.contains(value),
-            },
-            What::Read(_, Some(ReadResult::Log(values))) => {
-                self.longest.get(..*length) == Some(values.as_slice())
+    fn step(&self, length: &usize, request: &Request) -> Option<usize> {
+        match request {
+            Request::Write(value) => {
+                let is_next = match self.longest.get(*length) {
+                    Some(next) => next == value,
+                    // No read saw this position, so any new value fits.
+                    None => !self.longest.contains(value),
+                };
+                is_next.then_some(length + 1)
             }
-            What::Read(..) => true,
-        };
-        possible.then(|| length + usize::from(matches!(what, What::Write(_))))
+            Request::Read(_, Some(ReadResult::Log(values))) => {
+                let is_whole_log = self.longest.get(..*length) == Some(values.as_slice());
+                is_whole_log.then_some(*length)
+            }
+            Request::Read(..) => Some(*length),
+        }
     }
 }
 
@@ -302,6 +300,7 @@ mod tests {
             reads(1),
             register(1, 1)
         ]));
+
         let late = [
             asked(1),
             asked(2),
@@ -365,54 +364,59 @@ mod tests {
         history.extend((1..=40).map(done));
         history.extend([reads(1), log(1, &(1..=40).rev().collect::<Vec<_>>())]);
         assert!(accepts(&history));
+
         history.extend([reads(2), log(2, &(1..=40).collect::<Vec<_>>())]);
         assert!(!accepts(&history));
     }
 
     /// Tries all orders of the operations.
-    fn by_force<M: Sequential<Call = What>>(
+    fn by_force<M: Sequential<Call = Request>>(
         model: &M,
         state: &M::State,
-        left: &[&Operation<What>],
+        left: &[&Operation<Request>],
     ) -> bool {
         if left.iter().all(|operation| operation.returned.is_none()) {
             return true;
         }
+
         let deadline = left
             .iter()
             .filter_map(|operation| operation.returned)
             .min()
             .unwrap_or(usize::MAX);
+
         (0..left.len())
             .filter(|index| left[*index].called < deadline)
             .any(|index| {
-                let rest: Vec<&Operation<What>> = [&left[..index], &left[index + 1..]].concat();
+                let rest: Vec<&Operation<Request>> = [&left[..index], &left[index + 1..]].concat();
                 model
-                    .step(state, &left[index].what)
+                    .step(state, &left[index].request)
                     .is_some_and(|next| by_force(model, &next, &rest))
             })
     }
 
     /// Generates up to six operations on a register with random calls and returns.
-    fn history() -> impl Strategy<Value = Vec<Operation<What>>> {
+    fn history() -> impl Strategy<Value = Vec<Operation<Request>>> {
         let operation = (any::<bool>(), 0..4_u64, 0..20_usize, 1..8_usize, 0..5_u8);
         prop::collection::vec(operation, 0..7).prop_map(|drawn| {
-            let mut operations: Vec<Operation<What>> = drawn
-                .into_iter()
-                .enumerate()
-                .map(
-                    |(index, (writes, value, called, length, answered))| Operation {
-                        what: match writes {
-                            true => What::Write(index as u64 % 4 + 1),
-                            false => What::Read(index as u64, Some(ReadResult::Register(value))),
-                        },
-                        // All times are different.
-                        called: 100 * called + 2 * index,
-                        returned: (!writes || answered > 0)
-                            .then_some(100 * (called + length) + 2 * index + 1),
-                    },
-                )
-                .collect();
+            let mut operations = Vec::new();
+            for (index, (writes, value, start, length, answer)) in drawn.into_iter().enumerate() {
+                let request = if writes {
+                    Request::Write(index as u64 % 4 + 1)
+                } else {
+                    Request::Read(index as u64, Some(ReadResult::Register(value)))
+                };
+
+                // The index makes all times different.
+                let called = 100 * start + 2 * index;
+                let has_returned = !writes || answer > 0;
+                operations.push(Operation {
+                    request,
+                    called,
+                    returned: has_returned.then_some(called + 100 * length + 1),
+                });
+            }
+
             operations.sort_by_key(|operation| operation.called);
             operations
         })
@@ -421,9 +425,13 @@ mod tests {
     proptest! {
         #[test]
         fn the_search_agrees_with_trying_every_order(history in history()) {
-            let history: Vec<&Operation<What>> = history.iter().collect();
-            let expected = if by_force(&Register, &0, &history) { Verdict::Linearizable } else { Verdict::Not };
-            prop_assert_eq!(search(&Register, &history, CONFIGURATIONS), expected);
+            let history: Vec<&Operation<Request>> = history.iter().collect();
+            let expected = if by_force(&Register, &0, &history) {
+                Verdict::Linearizable
+            } else {
+                Verdict::NotLinearizable
+            };
+            prop_assert_eq!(search(&Register, &history, MAX_CONFIGURATIONS), expected);
         }
     }
 }

@@ -7,17 +7,29 @@ use std::hash::Hash;
 use modelfuzz_tla::hash::Set;
 
 /// The maximum number of configurations in a search. The oracle accepts histories that need more.
-pub(super) const CONFIGURATIONS: usize = 20_000;
+pub(super) const MAX_CONFIGURATIONS: usize = 20_000;
 
 /// An operation of a client. Times are numbers of observations.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Operation<C> {
     /// The call, with its result.
-    pub what: C,
+    pub request: C,
     /// The time of the call.
     pub called: usize,
-    /// The time of the return. Without one, the operation may take effect at any time after the call, or never.
+    /// The time of the return. Without one, the operation may take effect at any time after the
+    /// call, or never.
     pub returned: Option<usize>,
+}
+
+impl<C> Operation<C> {
+    /// Returns a line for a report: the text of the call, and the times.
+    pub fn describe(&self, call: &str) -> String {
+        let called = self.called;
+        match self.returned {
+            Some(returned) => format!("  {call}, from {called} to {returned}\n"),
+            None => format!("  {call}, from {called} on, without an answer\n"),
+        }
+    }
 }
 
 /// The sequential behaviour of the data.
@@ -31,7 +43,7 @@ pub(super) trait Sequential {
     fn initial(&self) -> Self::State;
 
     /// Returns the state after an operation, or `None` if the operation cannot have this result.
-    fn step(&self, state: &Self::State, what: &Self::Call) -> Option<Self::State>;
+    fn step(&self, state: &Self::State, request: &Self::Call) -> Option<Self::State>;
 }
 
 /// The result of a search.
@@ -40,7 +52,7 @@ pub(super) enum Verdict {
     /// An order of the operations explains all results.
     Linearizable,
     /// No order explains the results.
-    Not,
+    NotLinearizable,
     /// The search reached its limit.
     Unknown,
 }
@@ -57,20 +69,22 @@ struct Frame<S> {
 
 /// Searches for an order of the operations that explains all results.
 ///
-/// An operation may take effect next if no other pending operation returned before its call. The search skips
-/// configurations that it has seen before. It succeeds when all operations that returned have taken effect.
+/// An operation may take effect next if no other pending operation returned before its call. The
+/// search skips configurations that it has seen before. It succeeds when all operations that
+/// returned have taken effect.
 pub(super) fn search<M: Sequential>(
     model: &M,
     history: &[&Operation<M::Call>],
-    most: usize,
+    max_configurations: usize,
 ) -> Verdict {
     let words = history.len().div_ceil(64);
-    let mut met = Set::default();
+    let mut visited = Set::default();
     let mut stack = vec![Frame {
         state: model.initial(),
         done: vec![0; words],
         next: 0,
     }];
+
     while let Some(frame) = stack.last_mut() {
         let Some(deadline) = deadline(history, &frame.done) else {
             return Verdict::Linearizable;
@@ -79,23 +93,28 @@ pub(super) fn search<M: Sequential>(
             stack.pop();
             continue;
         };
+
         let mut done = frame.done.clone();
         set(&mut done, index);
-        if met.insert((done.clone(), state.clone())) {
-            if met.len() > most {
-                return Verdict::Unknown;
-            }
-            stack.push(Frame {
-                state,
-                done,
-                next: 0,
-            });
+        if !visited.insert((done.clone(), state.clone())) {
+            continue;
         }
+        if visited.len() > max_configurations {
+            return Verdict::Unknown;
+        }
+
+        stack.push(Frame {
+            state,
+            done,
+            next: 0,
+        });
     }
-    Verdict::Not
+
+    Verdict::NotLinearizable
 }
 
-/// Returns the first return among the pending operations, or `None` if all operations that returned have taken effect.
+/// Returns the first return among the pending operations, or `None` if all operations that returned
+/// have taken effect.
 fn deadline<C>(history: &[&Operation<C>], done: &Done) -> Option<usize> {
     let open = history
         .iter()
@@ -114,10 +133,11 @@ fn advance<M: Sequential>(
     while let Some(operation) = history.get(frame.next) {
         let index = frame.next;
         frame.next += 1;
+
         if has(&frame.done, index) || operation.called > deadline {
             continue;
         }
-        if let Some(state) = model.step(&frame.state, &operation.what) {
+        if let Some(state) = model.step(&frame.state, &operation.request) {
             return Some((index, state));
         }
     }
@@ -125,12 +145,9 @@ fn advance<M: Sequential>(
 }
 
 fn has(done: &Done, index: usize) -> bool {
-    done.get(index / 64)
-        .is_some_and(|word| word >> (index % 64) & 1 != 0)
+    (done[index / 64] >> (index % 64)) & 1 != 0
 }
 
 fn set(done: &mut Done, index: usize) {
-    if let Some(word) = done.get_mut(index / 64) {
-        *word |= 1 << (index % 64);
-    }
+    done[index / 64] |= 1 << (index % 64);
 }

@@ -1,5 +1,7 @@
 //! Tests with the logs of a lock server, and of nodes that pass on a token.
 
+mod hostile_input;
+
 use super::*;
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::loader::Memory;
@@ -57,11 +59,25 @@ fn lock(text: &[u8], format: &str, settings: Settings) -> LogReport {
     validator.check(vec![log("a.log", text)], None, &mut |_| ())
 }
 
-fn rejection(report: LogReport) -> Rejection {
+#[track_caller]
+pub(crate) fn rejection(report: LogReport) -> Rejection {
     match report.verdict {
         Verdict::Rejected(rejection) => *rejection,
-        other => panic!("{other:?}"),
+        other => panic!("expected a rejection, found {other:?}"),
     }
+}
+
+#[track_caller]
+pub(crate) fn invalid(report: LogReport) -> InputError {
+    match report.verdict {
+        Verdict::Invalid(error) => error,
+        other => panic!("expected an error, found {other:?}"),
+    }
+}
+
+fn validator(body: &str, config: &str) -> Validator {
+    let format = LogFormat::default();
+    Validator::new(spec(body, config), &format, Settings::default()).unwrap()
 }
 
 #[test]
@@ -69,6 +85,7 @@ fn a_log_that_the_spec_allows_is_accepted_with_its_coverage() {
     let report = lock(ACCEPTED.as_bytes(), "", Settings::default());
     assert_eq!(report.verdict, Verdict::Accepted, "{report:?}");
     assert_eq!(report.summary(), "accepted (4 events)");
+
     let counts = |counts: &std::collections::BTreeMap<String, u64>| format!("{counts:?}");
     assert_eq!(
         counts(&report.actions),
@@ -78,8 +95,8 @@ fn a_log_that_the_spec_allows_is_accepted_with_its_coverage() {
         counts(&report.compared),
         r#"{"grants": 2, "holder": 3, "tenfold": 1, "waiting": 2}"#
     );
-    let format = LogFormat::default();
-    let validator = Validator::new(spec(LOCK, LOCK_CONFIG), &format, Settings::default()).unwrap();
+
+    let validator = validator(LOCK, LOCK_CONFIG);
     assert!(validator.missing_actions([&report]).is_empty());
     assert_eq!(
         validator.missing_actions([]),
@@ -93,6 +110,7 @@ fn a_removed_line_is_found_at_the_next_line() {
         "{\"event\": \"Release\", \"client\": \"c1\", \"time\": 3, \"holder\": null}\n",
         "",
     );
+
     let rejection = rejection(lock(text.as_bytes(), "", Settings::default()));
     assert_eq!((rejection.log.as_str(), rejection.line), ("a.log", 3));
     assert_eq!(rejection.cause, "conformance: Acquire needs holder = None");
@@ -109,6 +127,7 @@ fn a_removed_line_is_found_at_the_next_line() {
             .contains("> a.log:3: {\"event\": \"Acquire\", \"client\": \"c2\""),
         "{rejection}"
     );
+
     // The spec can take the missing step itself.
     let unlogged = Settings {
         unlogged: 1,
@@ -144,16 +163,9 @@ fn a_changed_value_is_shown_next_to_the_value_of_the_spec() {
             "holder: the spec has None, the log has c2",
         ),
     ] {
-        let rejection = rejection(lock(
-            ACCEPTED.replacen(old, new, 1).as_bytes(),
-            "",
-            Settings::default(),
-        ));
-        assert!(
-            rejection.reason.contains(difference),
-            "{}",
-            rejection.reason
-        );
+        let text = ACCEPTED.replacen(old, new, 1);
+        let rejection = rejection(lock(text.as_bytes(), "", Settings::default()));
+        assert!(rejection.reason.contains(difference), "{rejection}");
     }
 }
 
@@ -162,6 +174,7 @@ fn a_violated_invariant_rejects_the_log() {
     let text =
         "{\"event\":\"Acquire\",\"client\":\"c1\"}\n{\"event\":\"Release\",\"client\":\"c1\"}\n"
             .repeat(3);
+
     let rejection = rejection(lock(text.as_bytes(), "", Settings::default()));
     assert_eq!(
         (rejection.line, rejection.cause.as_str()),
@@ -243,11 +256,9 @@ fn malformed_logs_are_reported_with_their_line_and_advice() {
             "event = \"FIELD\"",
         ),
     ];
+
     for (text, message, help) in cases {
-        let Verdict::Invalid(error) = lock(text, "", Settings::default()).verdict else {
-            panic!("{message}")
-        };
-        let error = error.to_string();
+        let error = invalid(lock(text, "", Settings::default())).to_string();
         assert!(
             error.starts_with(message) && error.contains("\nhelp: ") && error.contains(help),
             "{error}"
@@ -257,7 +268,10 @@ fn malformed_logs_are_reported_with_their_line_and_advice() {
 
 #[test]
 fn a_description_adapts_the_names_of_a_log() {
-    let text = "START\nmsg=lock.wait id=1 all=[1]\nmsg=heartbeat\nmsg=lock.clear clients=[1] held=nobody\n";
+    let text = r#"START
+        msg=lock.wait id=1 all=["1"]
+        msg=heartbeat
+        msg=lock.clear clients=["1"] held=nobody"#;
     let format = r#"
         syntax = "logfmt"
         event = "msg"
@@ -269,10 +283,7 @@ fn a_description_adapts_the_names_of_a_log() {
         nodes = { 1 = "c1" }
         types = { id = "node", clients = "set" }
     "#;
-    // The elements of `clients` are numbers, but the spec has names.
-    let text = text
-        .replace("clients=[1]", "clients=[\"1\"]")
-        .replace("all=[1]", "all=[\"1\"]");
+
     let report = lock(text.as_bytes(), format, Settings::default());
     assert_eq!(report.verdict, Verdict::Accepted, "{report:?}");
     assert_eq!(
@@ -286,6 +297,7 @@ fn text_is_read_with_patterns() {
     let text = "12:00 c1 got the lock\n12:01 debug\n12:02 c1 is done\n";
     let format =
         "[patterns]\nAcquire = '(?<client>c\\d) got the lock'\nRelease = '(?<client>c\\d) is done'";
+
     let report = lock(text.as_bytes(), format, Settings::default());
     assert_eq!(
         report.summary(),
@@ -318,9 +330,8 @@ mod several_nodes {
 "#;
 
     fn check(first: &str, second: &str, order: Order) -> LogReport {
-        let format = LogFormat::default();
-        let spec = spec(TOKEN, "CONSTANT Node = {n1, n2} INIT Init NEXT Next");
-        let mut validator = Validator::new(spec, &format, Settings::default()).unwrap();
+        let mut validator = validator(TOKEN, "CONSTANT Node = {n1, n2} INIT Init NEXT Next");
+
         // The names of the files are the names of the nodes.
         let logs = vec![
             log("logs/n2.log", second.as_bytes()),
@@ -353,11 +364,12 @@ mod several_nodes {
 
     #[test]
     fn logs_without_a_possible_order_are_rejected() {
-        let second = SECOND.lines().nth(1).unwrap_or_default();
+        let second = SECOND.lines().nth(1).unwrap();
         let rejection = rejection(check(FIRST, second, Order::Causal));
         assert_eq!((rejection.log.as_str(), rejection.line), ("logs/n2.log", 1));
         assert_eq!(rejection.cause, "conformance: Send needs has[i]");
         assert_eq!(rejection.accepted.len(), 1);
+
         let other = "logs/n1.log:2: order: a message is received before it is sent";
         assert!(rejection.reason.contains(other), "{}", rejection.reason);
     }
@@ -365,9 +377,7 @@ mod several_nodes {
     #[test]
     fn merging_by_time_needs_a_time() {
         let second = SECOND.replace("time", "clock");
-        let Verdict::Invalid(error) = check(FIRST, &second, Order::Time).verdict else {
-            panic!()
-        };
+        let error = invalid(check(FIRST, &second, Order::Time));
         assert_eq!(
             error.to_string().lines().next(),
             Some("logs/n2.log:1: the line has no field `time`")
@@ -377,22 +387,58 @@ mod several_nodes {
 
 #[test]
 fn memory_does_not_grow_with_the_log() {
-    let body = "EXTENDS Naturals\nVARIABLE x\nInit == x = 0\nAdd(id) == x' = x + 1\nNext == Add(1)";
-    let format = LogFormat::default();
-    let mut validator = Validator::new(
-        spec(body, "INIT Init NEXT Next"),
-        &format,
-        Settings::default(),
-    )
-    .unwrap();
-    let text: String = (1..=30_000)
-        .map(|x| format!("{{\"event\":\"Add\",\"id\":\"r{x}\",\"x\":{x}}}\n"))
-        .collect();
+    let body = "EXTENDS Naturals
+        VARIABLE x
+        Init == x = [i \\in 1..4000 |-> 0]
+        Add == x' = [x EXCEPT ![1] = @ + 1]";
+    let mut validator = validator(body, "INIT Init NEXT Add");
+
+    // All states together need 12 MiB. The model starts with new memory at 8 MiB.
+    let text = "{\"event\": \"Add\"}\n".repeat(400);
     let report = validator.check(vec![log("a.log", text.as_bytes())], None, &mut |_| ());
     assert_eq!(report.verdict, Verdict::Accepted);
-    assert!(
-        validator.model.memory() < 20 << 20,
-        "{} bytes",
-        validator.model.memory()
-    );
+
+    let memory = validator.model.memory();
+    assert!(((1 << 20)..(8 << 20)).contains(&memory), "{memory} bytes");
+}
+
+const STEP: &[u8] = br#"{"event": "Step"}"#;
+
+#[test]
+fn logs_that_are_not_read_are_not_accepted() {
+    let mut validator = validator(LOCK, LOCK_CONFIG);
+    invalid(validator.check(Vec::new(), None, &mut |_| ()));
+
+    let logs = vec![log("a.log", ACCEPTED.as_bytes()), log("b.log", STEP)];
+    let error = invalid(validator.check(logs, None, &mut |_| ()));
+    assert_eq!(error.message, "cannot check 2 logs as one run");
+}
+
+#[test]
+fn a_spec_without_initial_states_does_not_blame_the_log() {
+    let body = "VARIABLE x\nInit == x \\in {}\nStep == x' = x";
+    let mut validator = validator(body, "INIT Init NEXT Step");
+
+    let error = invalid(validator.check(vec![log("a.log", STEP)], None, &mut |_| ()));
+    assert_eq!(error.message, "no state satisfies the initial predicate");
+}
+
+#[test]
+fn an_incomplete_search_for_an_order_does_not_blame_the_logs() {
+    // The only correct order starts with Step, which matches three states.
+    let body = "VARIABLE x\nInit == x = 0\nStep == x = 0 /\\ x' \\in {1, 2, 3}\nStop == x' = 4";
+    let check = |max_matching_states| {
+        let settings = Settings {
+            max_matching_states,
+            ..Settings::default()
+        };
+        let spec = spec(body, "INIT Init NEXT Step");
+        let mut validator = Validator::new(spec, &LogFormat::default(), settings).unwrap();
+
+        let logs = vec![log("a.log", STEP), log("b.log", br#"{"event": "Stop"}"#)];
+        validator.check(logs, Some(Order::Causal), &mut |_| ())
+    };
+
+    assert_eq!(check(3).verdict, Verdict::Accepted);
+    assert!(invalid(check(2)).message.contains("3 model states match"));
 }
