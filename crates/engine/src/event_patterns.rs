@@ -7,19 +7,19 @@ use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_tla::hash::{Set, stable64};
 
 /// The largest difference between two numbers that patterns distinguish: equal, adjacent, or further apart.
-const APART: i64 = 2;
+const MAX_DIFFERENCE: i64 = 2;
 
 /// The maximum number of numbers in a pattern. Further numbers of an event are ignored.
-const NUMBERS: usize = 24;
+const MAX_NUMBERS: usize = 24;
 
 /// The maximum number of known comparisons, about ten bytes each. When it is reached, all are forgotten.
-const MOST: usize = 1 << 20;
+const MAX_COMPARISONS: usize = 1 << 20;
 
 /// The size of the cache for whole patterns.
 const RECENT: usize = 1 << 14;
 
 /// A comparison: the hash of the words, the positions of two numbers, and their difference.
-type Part = (u64, u8, u8, i8);
+type Comparison = (u64, u8, u8, i8);
 
 /// The known patterns.
 #[derive(Clone, Debug)]
@@ -27,7 +27,7 @@ pub struct EventPatterns {
     /// Hashes of recent whole patterns. All their comparisons are known.
     recent: Vec<u64>,
     /// All known comparisons. Whole patterns would be too many: most executions have a new one.
-    parts: Set<Part>,
+    comparisons: Set<Comparison>,
     event: Parts,
 }
 
@@ -36,25 +36,32 @@ impl EventPatterns {
     pub fn add(&mut self, event: &Event) -> bool {
         self.event.read(event);
         let whole = self.event.hash();
-        let Some(known) = self.recent.get_mut(whole as usize % RECENT) else {
-            return false;
-        };
-        std::mem::replace(known, whole) != whole && self.add_parts()
+
+let recent = &mut self.recent[whole as usize % RECENT];
+if *recent == whole {
+    return false;
+}
+
+*recent = whole;
+self.add_comparisons()
     }
 
-    fn add_parts(&mut self) -> bool {
-        if self.parts.len() >= MOST {
-            self.parts.clear();
+/// Adds the comparisons of the current event. Returns whether one of them is new.
+fn add_comparisons(&mut self) -> bool {
+        if self.comparisons.len() >= MAX_COMPARISONS {
+            self.comparisons.clear();
         }
+
         let Parts { words, numbers, .. } = &self.event;
         let words = stable64(words);
-        let mut is_new = self.parts.insert((words, 0, 0, 0));
-        for (place, number) in numbers.iter().enumerate() {
-            for (other, its) in numbers.iter().enumerate().take(place) {
-                let apart = (number - its).clamp(-APART, APART);
-                is_new |= self
-                    .parts
-                    .insert((words, place as u8, other as u8, apart as i8));
+
+        // The words also count alone, because an event may have no numbers.
+        let mut is_new = self.comparisons.insert((words, 0, 0, 0));
+for (second, number) in numbers.iter().enumerate() {
+for (first, earlier) in numbers[..second].iter().enumerate() {
+let difference = (number - earlier).clamp(-MAX_DIFFERENCE, MAX_DIFFERENCE);
+let comparison = (words, second as u8, first as u8, difference as i8);
+is_new |= self.comparisons.insert(comparison);
             }
         }
         is_new
@@ -65,7 +72,7 @@ impl Default for EventPatterns {
     fn default() -> EventPatterns {
         EventPatterns {
             recent: vec![0; RECENT],
-            parts: Set::default(),
+            comparisons: Set::default(),
             event: Parts::default(),
         }
     }
@@ -83,12 +90,14 @@ pub fn words(value: &Value) -> u64 {
 struct Parts {
     /// Everything except numbers.
     words: Vec<u8>,
-    /// The numbers and lengths. Large differences are reduced to [`APART`].
+    /// The numbers and lengths. Large differences are reduced to [`MAX_DIFFERENCE`].
     numbers: Vec<i64>,
     /// The nodes, in the order in which the event names them.
     nodes: Vec<u8>,
-    sorted: Vec<i64>,
-    bytes: Vec<u8>,
+/// A buffer for [`Parts::compress`].
+sorted: Vec<i64>,
+/// A buffer for [`Parts::hash`].
+bytes: Vec<u8>,
 }
 
 impl Parts {
@@ -96,12 +105,13 @@ impl Parts {
         self.words.clear();
         self.numbers.clear();
         self.nodes.clear();
-        self.word(event.name.as_bytes());
-        event.fields.iter().for_each(|(_, value)| self.add(value));
+
+        self.add_word(event.name.as_bytes());
+for (_, value) in &event.fields { self.add(value); }
         self.compress();
     }
 
-    fn word(&mut self, word: &[u8]) {
+    fn add_word(&mut self, word: &[u8]) {
         self.words.extend_from_slice(word);
         self.words.push(0);
     }
@@ -110,27 +120,27 @@ impl Parts {
     fn add(&mut self, value: &Value) {
         match value {
             Value::Bool(bool) => self.words.push(u8::from(*bool)),
-            Value::Int(number) => self.number(*number),
-            Value::Str(text) | Value::Constant(text) => self.word(text.as_bytes()),
-            Value::Node(node) => self.name(node.0),
+            Value::Int(number) => self.add_number(*number),
+            Value::Str(text) | Value::Constant(text) => self.add_word(text.as_bytes()),
+            Value::Node(node) => self.add_node(node.0),
             Value::Seq(items) => {
-                self.number(items.len() as i64);
+                self.add_number(items.len() as i64);
                 self.words.push(u8::from(items.is_empty()));
-                items.last().into_iter().for_each(|last| self.add(last));
+if let Some(last) = items.last() { self.add(last); }
             }
-            Value::Set(items) => self.number(items.len() as i64),
-            Value::Record(fields) => fields.iter().for_each(|(_, value)| self.add(value)),
+            Value::Set(items) => self.add_number(items.len() as i64),
+Value::Record(fields) => { for (_, value) in fields { self.add(value); } }
         }
     }
 
-    fn number(&mut self, number: i64) {
-        if self.numbers.len() < NUMBERS {
+    fn add_number(&mut self, number: i64) {
+        if self.numbers.len() < MAX_NUMBERS {
             self.numbers.push(number);
         }
     }
 
     /// Adds a node as the position at which the event names it first.
-    fn name(&mut self, node: u8) {
+    fn add_node(&mut self, node: u8) {
         let known = self.nodes.iter().position(|named| *named == node);
         self.words.push(known.unwrap_or(self.nodes.len()) as u8);
         if known.is_none() {
@@ -138,19 +148,19 @@ impl Parts {
         }
     }
 
-    /// Replaces the numbers by smaller ones in the same order, whose neighbours differ by at most [`APART`].
+    /// Replaces the numbers by smaller ones in the same order, whose neighbours differ by at most [`MAX_DIFFERENCE`].
     fn compress(&mut self) {
         self.sorted.clone_from(&self.numbers);
         self.sorted.sort_unstable();
+
         for number in &mut self.numbers {
-            let below = self
-                .sorted
-                .iter()
-                .zip(self.sorted.iter().skip(1))
-                .take_while(|(_, next)| *next <= number);
-            *number = below
-                .map(|(one, next)| next.saturating_sub(*one).min(APART))
-                .sum();
+// The new number is the sum of the limited gaps below the old number.
+let mut compressed = 0;
+for pair in self.sorted.windows(2) {
+    if pair[1] > *number { break; }
+    compressed += pair[1].saturating_sub(pair[0]).min(MAX_DIFFERENCE);
+}
+*number = compressed;
         }
     }
 
@@ -186,6 +196,7 @@ mod tests {
             !patterns.add(&event(2, 0, 100, 700)),
             "other nodes and numbers, as far apart as matters"
         );
+
         assert!(patterns.add(&event(0, 1, 8, 9)), "next to each other");
         assert!(patterns.add(&event(0, 1, 9, 9)), "equal");
         assert!(patterns.add(&event(0, 1, 9, 3)), "the other way round");
@@ -194,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn any_two_numbers_count_and_not_all_at_a_time() {
+fn numbers_are_compared_in_pairs() {
         let mut patterns = EventPatterns::default();
         let of = |numbers: [i64; 3]| {
             let named = ["a", "b", "c"].into_iter().zip(numbers);
@@ -202,6 +213,7 @@ mod tests {
                 event.with(name, Value::Int(number))
             })
         };
+
         for numbers in [[1, 1, 5], [5, 1, 1], [1, 5, 1]] {
             assert!(patterns.add(&of(numbers)), "{numbers:?}");
         }
@@ -220,6 +232,7 @@ mod tests {
                 Value::Seq(items.iter().copied().map(Value::Int).collect()),
             )
         };
+
         assert!(patterns.add(&of(&[])));
         assert!(
             patterns.add(&of(&[1, 2])),

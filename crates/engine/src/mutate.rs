@@ -15,7 +15,7 @@ use modelfuzz_adapter::schedule::{Choice, Rng};
 type Edit = fn(&mut Draft<'_>) -> bool;
 
 /// The weight of new schedules.
-const NEW_SCHEDULES: u32 = 75;
+const NEW_SCHEDULE_WEIGHT: u32 = 75;
 
 /// The edits with their weights.
 ///
@@ -31,10 +31,10 @@ const EDITS: [(Edit, u32); 5] = [
 
 /// The percentage of draws that are macros in new choices. With 10, random schedules found an injected bug of a small
 /// consensus protocol in 0.21 million executions, with 5 in 0.76 million. More macros reach fewer states.
-const MACROS: u8 = 10;
+const MACRO_PERCENT: u8 = 10;
 
 /// The percentage of new tails that have the full length. The others have 5 to 45 choices.
-const FULL_TAILS: u8 = 75;
+const FULL_TAIL_PERCENT: u8 = 75;
 
 /// The lengths of runs of choices that edits delete: mostly short.
 const RUN_LENGTHS: [usize; 8] = [1, 1, 1, 2, 2, 3, 5, 8];
@@ -69,7 +69,7 @@ impl Mutator {
 
     /// Returns the index of the first choice in the next input that the execution should replace, if there is one.
     pub fn undecided(&self) -> Option<usize> {
-        self.undecided.filter(|_| self.made_next)
+if self.made_next { self.undecided } else { None }
     }
 
     /// Reports that the last mutation was executed.
@@ -82,29 +82,33 @@ impl Mutator {
     /// If `max_size` is smaller than `size`, libFuzzer minimises an input, and the mutator only deletes choices. The
     /// result depends only on the arguments of this call and of the calls before it.
     pub fn mutate(&mut self, bytes: &mut [u8], size: usize, max_size: usize, seed: u32) -> usize {
-        let (size, max_size) = (size.min(bytes.len()), max_size.min(bytes.len()));
-        let limit = self.choices.min(max_size / CHOICE_BYTES);
-        (self.made_next, self.undecided) = (false, None);
+self.made_next = false;
+self.undecided = None;
+
+let size = size.min(bytes.len());
+let max_size = max_size.min(bytes.len());
+let limit = self.choices.min(max_size / CHOICE_BYTES);
         if limit == 0 {
             return size.min(max_size);
         }
+
         let mut rng = Rng::new(u64::from(seed));
-        let choices = codec::decode(bytes.get(..size).unwrap_or_default(), usize::MAX);
+let choices = codec::decode(&bytes[..size], usize::MAX);
         self.recent.offer(&choices, self.choices, &mut rng);
         if max_size < size {
             return store(&shortened(choices, limit, rng), bytes);
         }
-        self.made_next = true;
-        let edit = draw_edit(&mut rng);
-        let mut draft = Draft::new(choices, limit, rng, &self.recent);
-        match edit.filter(|_| !draft.choices.is_empty()) {
-            None => draft.draw_tail(0, limit),
-            Some(edit) => {
-                if !edit(&mut draft) {
-                    regrow(&mut draft);
-                }
-            }
-        }
+
+let edit = draw_edit(&mut rng);
+let mut draft = Draft::new(choices, limit, rng, &self.recent);
+if let Some(edit) = edit && !draft.choices.is_empty() {
+    // A new tail is always possible, so it replaces an edit that changed nothing.
+    if !edit(&mut draft) { regrow(&mut draft); }
+} else {
+    draft.draw_tail(0, limit);
+}
+
+self.made_next = true;
         self.undecided = draft.undecided;
         store(&draft.choices, bytes)
     }
@@ -112,12 +116,10 @@ impl Mutator {
 
 /// Draws an edit, or none for a new schedule.
 fn draw_edit(rng: &mut Rng) -> Option<Edit> {
-    let drawn = rng.weighted(
-        EDITS
-            .iter()
-            .map(|(_, weight)| *weight)
-            .chain([NEW_SCHEDULES]),
-    )?;
+let weights = EDITS.iter().map(|(_, weight)| *weight);
+let drawn = rng.weighted(weights.chain([NEW_SCHEDULE_WEIGHT])).expect("the weights are positive");
+
+// The index after the last edit means a new schedule.
     EDITS.get(drawn).map(|(edit, _)| *edit)
 }
 
@@ -126,6 +128,7 @@ fn shortened(choices: Vec<Choice>, limit: usize, rng: Rng) -> Vec<Choice> {
     let none = Recent::default();
     let mut draft = Draft::new(choices, usize::MAX, rng, &none);
     while delete(&mut draft) && draft.choices.len() > limit {}
+
     draft.choices.truncate(limit);
     draft.choices
 }
@@ -133,10 +136,8 @@ fn shortened(choices: Vec<Choice>, limit: usize, rng: Rng) -> Vec<Choice> {
 /// Writes the choices to the start of the bytes and returns their length in bytes.
 fn store(choices: &[Choice], bytes: &mut [u8]) -> usize {
     let encoded = codec::encode(choices);
-    for (place, byte) in bytes.iter_mut().zip(&encoded) {
-        *place = *byte;
-    }
-    encoded.len().min(bytes.len())
+bytes[..encoded.len()].copy_from_slice(&encoded);
+encoded.len()
 }
 
 /// A schedule during an edit.
@@ -165,8 +166,8 @@ impl<'a> Draft<'a> {
 
     /// Draws a position for an insertion, so that at least one new choice stays within the limit.
     fn gap(&mut self) -> usize {
-        self.rng
-            .within(0, self.choices.len().min(self.limit.saturating_sub(1)))
+let last = self.choices.len().min(self.limit - 1);
+self.rng.within(0, last)
     }
 
     /// Inserts choices. Choices beyond the limit are lost.
@@ -179,7 +180,7 @@ impl<'a> Draft<'a> {
     fn draw_tail(&mut self, start: usize, end: usize) {
         self.choices.truncate(start);
         self.undecided = Some(start);
-        Random::with_macros(MACROS).extend(&mut self.choices, &mut self.rng, end);
+        Random::with_macros(MACRO_PERCENT).extend(&mut self.choices, &mut self.rng, end);
     }
 }
 
@@ -187,11 +188,12 @@ impl<'a> Draft<'a> {
 fn regrow(draft: &mut Draft<'_>) -> bool {
     let start = draft.gap();
     let short = (start + draft.rng.within(5, 45)).min(draft.limit);
-    let end = if draft.rng.percent(FULL_TAILS) {
+    let end = if draft.rng.percent(FULL_TAIL_PERCENT) {
         draft.limit
     } else {
         short
     };
+
     draft.draw_tail(start, end);
     true
 }
@@ -208,24 +210,22 @@ fn insert(draft: &mut Draft<'_>) -> bool {
 
 /// Replaces one choice by a random one.
 fn replace(draft: &mut Draft<'_>) -> bool {
-    let (place, new) = (
-        draft.rng.below(draft.choices.len()),
-        random_choice(&mut draft.rng),
-    );
-    let Some(choice) = draft.choices.get_mut(place) else {
-        return false;
-    };
-    std::mem::replace(choice, new) != new
+let index = draft.rng.below(draft.choices.len());
+let new = random_choice(&mut draft.rng);
+
+let old = std::mem::replace(&mut draft.choices[index], new);
+old != new
 }
 
 /// Deletes one to eight choices in a row, but never all choices.
 fn delete(draft: &mut Draft<'_>) -> bool {
-    let most = draft.choices.len().saturating_sub(1);
-    let length = draft.rng.pick(&RUN_LENGTHS).copied().unwrap_or(1).min(most);
-    let start = draft
-        .rng
-        .within(0, draft.choices.len().saturating_sub(length));
-    draft.choices.drain(start..start + length).count() > 0
+let max_length = draft.choices.len().saturating_sub(1);
+let length = *draft.rng.pick(&RUN_LENGTHS).expect("the list is not empty");
+let length = length.min(max_length);
+
+let start = draft.rng.within(0, draft.choices.len() - length);
+draft.choices.drain(start..start + length);
+length > 0
 }
 
 /// Copies a part of a recent schedule into this one. In half of all cases, the copy replaces the tail.
@@ -234,24 +234,26 @@ fn splice(draft: &mut Draft<'_>) -> bool {
     let Some(other) = recent.pick(&mut draft.rng) else {
         return false;
     };
+
     let start = draft.rng.below(other.len());
     let gap = draft.gap();
-    let mut length = other.len();
-    if draft.rng.percent(50) {
-        draft.choices.truncate(gap);
-    } else {
-        length = draft.rng.within(1, other.len().saturating_sub(start));
-    }
-    draft.insert(gap, other.iter().skip(start).take(length).copied());
+let end = if draft.rng.percent(50) {
+    draft.choices.truncate(gap);
+    other.len()
+} else {
+    start + draft.rng.within(1, other.len() - start)
+};
+
+draft.insert(gap, other[start..end].iter().copied());
     true
 }
 
 /// The number of schedules in [`Recent`].
-const RECENT: usize = 16;
+const MAX_RECENT: usize = 16;
 
 /// The percentage of schedules that [`Recent`] keeps. libFuzzer applies several mutations to one input in a row, so
 /// consecutive schedules are much alike.
-const KEPT: u8 = 12;
+const KEEP_PERCENT: u8 = 12;
 
 /// A ring buffer of recent schedules, for [`splice`].
 #[derive(Clone, Debug, Default)]
@@ -262,17 +264,18 @@ struct Recent {
 }
 
 impl Recent {
-    /// Keeps the first `most` choices of some of the schedules that it is given.
-    fn offer(&mut self, choices: &[Choice], most: usize, rng: &mut Rng) {
-        let choices = choices.get(..most).unwrap_or(choices);
-        if !rng.percent(KEPT) || choices.is_empty() {
+/// Keeps the first `limit` choices of a random part of all schedules.
+fn offer(&mut self, choices: &[Choice], limit: usize, rng: &mut Rng) {
+let choices = &choices[..choices.len().min(limit)];
+        if !rng.percent(KEEP_PERCENT) || choices.is_empty() {
             return;
         }
+
         match self.schedules.get_mut(self.next) {
             Some(place) => choices.clone_into(place),
             None => self.schedules.push(choices.to_vec()),
         }
-        self.next = (self.next + 1) % RECENT;
+        self.next = (self.next + 1) % MAX_RECENT;
     }
 
     /// Returns a random schedule, which is not empty.
@@ -323,9 +326,14 @@ mod tests {
         }
 
         #[test]
-        fn minimising_deletes_choices_and_changes_none(input in input(), cut in 1usize..80, seed in any::<u32>()) {
+        fn minimising_deletes_choices_and_changes_none(
+            input in input(),
+            cut in 1usize..80,
+            seed in any::<u32>(),
+        ) {
             let max_size = input.len().saturating_sub(cut);
             let result = mutated(&mut Mutator::new(1000), &input, max_size, seed);
+
             let mut before = Schedule::from_bytes(&input, usize::MAX).0.into_iter();
             let after = Schedule::from_bytes(&result, usize::MAX).0;
             prop_assert!(after.iter().all(|choice| before.any(|old| old == *choice)));
@@ -335,19 +343,20 @@ mod tests {
         fn every_edit_keeps_the_bounds_of_drafts_and_returns_whether_it_changed_them(
             input in vec(any::<u8>(), 2..160),
             other in vec(any::<u8>(), 2..160),
-            room in 0usize..40,
+            spare in 0usize..40,
             seed in any::<u64>(),
         ) {
             let choices = codec::decode(&input, usize::MAX);
             let recent = Recent { schedules: vec![codec::decode(&other, usize::MAX)], next: 0 };
-            let limit = choices.len() + room;
+            let limit = choices.len() + spare;
+
             for (index, (edit, _)) in EDITS.into_iter().enumerate() {
                 let mut draft = Draft::new(choices.clone(), limit, Rng::new(seed), &recent);
                 let changed = edit(&mut draft);
                 prop_assert!((1..=limit).contains(&draft.choices.len()), "edit {}", index);
                 prop_assert!(changed || draft.choices == choices, "edit {}", index);
                 let again = codec::decode(&codec::encode(&draft.choices), usize::MAX);
-                prop_assert_eq!(again, draft.choices, "edit {} makes choices that can be stored", index);
+                prop_assert_eq!(again, draft.choices, "edit {}", index);
             }
         }
     }
@@ -363,12 +372,15 @@ mod tests {
 
     #[test]
     fn three_of_four_mutations_are_new_schedules() {
-        let (mut mutator, input) = (Mutator::new(60), codec::encode(&partitions(0..40)));
-        let undecided = (0..1000).map(|seed| {
-            mutated(&mut mutator, &input, 120, seed);
-            mutator.undecided()
-        });
-        let undecided: Vec<_> = undecided.collect();
+let mut mutator = Mutator::new(60);
+let input = codec::encode(&partitions(0..40));
+
+let mut undecided = Vec::new();
+for seed in 0..1000 {
+    mutated(&mut mutator, &input, 120, seed);
+    undecided.push(mutator.undecided());
+}
+
         let new = undecided.iter().filter(|start| **start == Some(0)).count();
         assert!(
             (700..820).contains(&new) && undecided.contains(&None),
@@ -378,20 +390,19 @@ mod tests {
 
     #[test]
     fn a_prefix_stays_when_a_schedule_regrows() {
-        let (recent, before) = (Recent::default(), vec![Choice::Partition { sides: 0 }; 40]);
+let recent = Recent::default();
+let before = vec![Choice::Partition { sides: 0 }; 40];
+
         let mut kept = Vec::new();
         for seed in 0..500 {
             let mut draft = Draft::new(before.clone(), 60, Rng::new(seed), &recent);
             assert!(regrow(&mut draft));
-            kept.push(
-                draft
-                    .choices
-                    .iter()
-                    .take_while(|choice| **choice == before[0])
-                    .count(),
-            );
+
+let prefix = draft.choices.iter().take_while(|kept| **kept == before[0]);
+kept.push(prefix.count());
             assert!((5..=60).contains(&draft.choices.len()));
         }
+
         assert!(
             kept.contains(&0) && kept.contains(&40),
             "the cut may be at either end"
@@ -400,19 +411,23 @@ mod tests {
 
     #[test]
     fn insertions_and_deletions_keep_the_order_of_the_rest() {
-        let (recent, before) = (Recent::default(), partitions(0..20));
+let recent = Recent::default();
+let before = partitions(0..20);
         let is_part = |part: &[Choice], whole: &[Choice]| {
             let mut whole = whole.iter();
             part.iter().all(|choice| whole.any(|other| other == choice))
         };
+
         for seed in 0..100 {
             let mut draft = Draft::new(before.clone(), 60, Rng::new(seed), &recent);
             assert!(insert(&mut draft) && is_part(&before, &draft.choices));
             let longer = draft.choices.clone();
             assert!((21..=23).contains(&longer.len()));
+
             assert!(delete(&mut draft) && is_part(&draft.choices, &longer));
             assert!((1..=8).contains(&(longer.len() - draft.choices.len())));
         }
+
         let mut draft = Draft::new(before, 60, Rng::new(1), &recent);
         while delete(&mut draft) {}
         assert_eq!(draft.choices.len(), 1, "the last choice stays");
@@ -428,23 +443,20 @@ mod tests {
         for seed in 0..200 {
             let mut draft = Draft::new(vec![Choice::Heal; 20], 60, Rng::new(seed), &recent);
             assert!(splice(&mut draft));
-            let copied: Vec<_> = draft
-                .choices
-                .iter()
-                .filter(|choice| **choice != Choice::Heal)
-                .copied()
-                .collect();
+
+let mut copied = draft.choices.clone();
+copied.retain(|choice| *choice != Choice::Heal);
             assert!(!copied.is_empty());
             assert!(
                 copied
                     .windows(2)
                     .all(|pair| pair[0].encode()[1] + 1 == pair[1].encode()[1])
             );
-            tails += usize::from(
-                draft.choices.ends_with(&copied) && copied.ends_with(&partitions(119..120)),
-            );
+
+if draft.choices.ends_with(&copied) && copied.ends_with(&partitions(119..120)) { tails += 1; }
         }
         assert!((80..150).contains(&tails), "{tails} of 200");
+
         let none = Recent::default();
         let mut draft = Draft::new(vec![Choice::Heal; 3], 60, Rng::new(1), &none);
         assert!(!splice(&mut draft) && draft.choices.len() == 3);
@@ -452,12 +464,14 @@ mod tests {
 
     #[test]
     fn the_ring_buffer_keeps_the_latest_schedules() {
-        let (mut recent, mut rng) = (Recent::default(), Rng::new(1));
+let mut recent = Recent::default();
+let mut rng = Rng::new(1);
         for sides in 0..=255 {
             recent.offer(&[Choice::Partition { sides }, Choice::Heal], 1, &mut rng);
             recent.offer(&[], 1, &mut rng);
         }
-        assert_eq!(recent.schedules.len(), RECENT);
+
+        assert_eq!(recent.schedules.len(), MAX_RECENT);
         assert!(
             recent
                 .schedules

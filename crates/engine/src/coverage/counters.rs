@@ -35,19 +35,15 @@ impl Counters {
         Counters([const { AtomicU8::new(0) }; SIZE])
     }
 
-    /// Sets a counter. Ignores indices from [`SIZE`] on.
-    #[inline]
-    pub fn set(&self, index: usize, value: u8) {
-        if let Some(counter) = self.0.get(index) {
-            counter.store(value, Ordering::Relaxed);
-        }
-    }
+/// Sets a counter. Panics if `index` is not below [`SIZE`].
+#[inline]
+pub fn set(&self, index: usize, value: u8) {
+    self.0[index].store(value, Ordering::Relaxed);
+}
 
-    /// Returns a counter, or 0 for indices from [`SIZE`] on.
-    pub fn get(&self, index: usize) -> u8 {
-        self.0
-            .get(index)
-            .map_or(0, |counter| counter.load(Ordering::Relaxed))
+/// Returns a counter. Panics if `index` is not below [`SIZE`].
+pub fn get(&self, index: usize) -> u8 {
+    self.0[index].load(Ordering::Relaxed)
     }
 
     /// Sets all counters to zero, as libFuzzer does before each execution.
@@ -80,11 +76,8 @@ mod tests {
         let counters = Counters::new();
         counters.set(0, 128);
         counters.set(SIZE - 1, 3);
-        counters.set(SIZE, 1);
-        assert_eq!(
-            (counters.get(0), counters.get(SIZE - 1), counters.get(SIZE)),
-            (128, 3, 0)
-        );
+assert_eq!((counters.get(0), counters.get(SIZE - 1)), (128, 3));
+
         counters.clear();
         assert_eq!((counters.get(0), counters.get(SIZE - 1)), (0, 0));
     }

@@ -6,7 +6,7 @@ use std::fmt;
 use modelfuzz_tla::hash::Set;
 
 /// The maximum number of hashes that are counted exactly. A larger set would not fit into the caches of the processor.
-const EXACT: usize = 1 << 16;
+const MAX_EXACT: usize = 1 << 16;
 
 /// The size of the cache for recent hashes. Most visits are to few states.
 const RECENT: usize = 1 << 12;
@@ -34,12 +34,14 @@ impl fmt::Display for Distinct {
 #[derive(Debug)]
 pub struct DistinctCounter {
     recent: Box<[u64; RECENT]>,
-    /// All hashes, as long as there are at most [`EXACT`].
+    /// All hashes, as long as there are at most [`MAX_EXACT`].
     seen: Option<Set<u64>>,
     estimator: HyperLogLog,
     sample: MinHash,
-    filled: Vec<u64>,
-    features: usize,
+/// One bit for each feature that occurred.
+filled: Vec<u64>,
+/// The number of these features.
+features: usize,
 }
 
 impl DistinctCounter {
@@ -60,28 +62,32 @@ impl DistinctCounter {
     pub fn add(&mut self, hash: u64, feature: usize) -> bool {
         // Zero marks an empty slot, so the hash 0 always takes the slow path.
         let slot = &mut self.recent[(hash % RECENT as u64) as usize];
-        let rare = *slot != hash || hash == 0;
-        if rare {
-            *slot = hash;
-            self.add_slow(hash, feature);
-        }
-        rare
+if *slot == hash && hash != 0 {
+    return false;
+}
+
+*slot = hash;
+self.add_slow(hash, feature);
+true
     }
 
     fn add_slow(&mut self, hash: u64, feature: usize) {
         self.estimator.add(hash);
         self.sample.add(hash);
+
         if let Some(seen) = &mut self.seen {
             seen.insert(hash);
-            if seen.len() > EXACT {
+            if seen.len() > MAX_EXACT {
                 self.seen = None;
             }
         }
-        if let Some(word) = self.filled.get_mut(feature / 64) {
-            let bit = 1 << (feature % 64);
-            self.features += usize::from(*word & bit == 0);
-            *word |= bit;
-        }
+
+let word = &mut self.filled[feature / 64];
+let bit = 1 << (feature % 64);
+if *word & bit == 0 {
+    *word |= bit;
+    self.features += 1;
+}
     }
 
     /// Returns the number of distinct hashes.
@@ -121,25 +127,27 @@ impl HyperLogLog {
 
     #[inline]
     pub fn add(&mut self, hash: u64) {
-        let register = &mut self.0[(hash >> (u64::BITS - INDEX_BITS)) as usize];
-        let rank = (hash << INDEX_BITS)
-            .leading_zeros()
-            .min(u64::BITS - INDEX_BITS)
-            + 1;
-        *register = (*register).max(rank as u8);
+let register = &mut self.0[(hash >> (u64::BITS - INDEX_BITS)) as usize];
+
+// The rank is the position of the first 1 in the remaining bits.
+let zeros = (hash << INDEX_BITS).leading_zeros();
+let rank = zeros.min(u64::BITS - INDEX_BITS) + 1;
+*register = (*register).max(rank as u8);
     }
 
     /// Returns the estimate.
     pub fn estimate(&self) -> usize {
         let registers = REGISTERS as f64;
         let sum: f64 = self.0.iter().map(|rank| (-f64::from(*rank)).exp2()).sum();
+
+        // This factor from the paper corrects the bias of the harmonic mean.
         let alpha = 0.7213 / (1.0 + 1.079 / registers);
         (alpha * registers * registers / sum).round() as usize
     }
 }
 
 /// The number of hashes in a sample. The error of estimates is about 1 / √1024 = 3 %.
-const MOST: usize = 1 << 10;
+const MAX_SAMPLE: usize = 1 << 10;
 
 /// The smallest hashes of a set, as a sample (Bar-Yossef, Jayram, Kumar, Sivakumar, Trevisan: k minimum values, 2002).
 ///
@@ -166,7 +174,7 @@ impl MinHash {
     pub fn add(&mut self, hash: u64) {
         if self.bound().is_none_or(|bound| hash < bound) {
             self.0.insert(hash);
-            if self.0.len() > MOST {
+            if self.0.len() > MAX_SAMPLE {
                 self.0.pop_last();
             }
         }
@@ -174,7 +182,7 @@ impl MinHash {
 
     /// Adds the sample of another set.
     pub fn merge(&mut self, other: &[u64]) {
-        other.iter().for_each(|hash| self.add(*hash));
+for hash in other { self.add(*hash); }
     }
 
     /// Returns the hashes of the sample.
@@ -184,30 +192,24 @@ impl MinHash {
 
     /// Returns the largest hash of a full sample, or `None` if the sample contains the whole set.
     fn bound(&self) -> Option<u64> {
-        self.0.last().copied().filter(|_| self.0.len() >= MOST)
+if self.0.len() < MAX_SAMPLE { return None; }
+self.0.last().copied()
     }
 
     /// Compares two sets.
     pub fn overlap(&self, other: &MinHash) -> Overlap {
-        let bound = [self.bound(), other.bound()].into_iter().flatten().min();
-        let below = |set: &MinHash| {
-            set.hashes()
-                .take_while(|hash| bound.is_none_or(|bound| *hash <= bound))
-                .count()
-        };
-        let both = self
-            .0
-            .intersection(&other.0)
-            .filter(|hash| bound.is_none_or(|bound| **hash <= bound))
-            .count();
-        let scale = |count: usize| match bound {
-            Some(bound) => (count as f64 * (2.0_f64.powi(64) / bound as f64)).round() as u64,
-            None => count as u64,
-        };
-        Overlap {
-            first: scale(below(self) - both),
-            both: scale(both),
-            second: scale(below(other) - both),
+// Both samples are complete up to the smaller bound.
+let bound = [self.bound(), other.bound()].into_iter().flatten().min();
+let range = ..=bound.unwrap_or(u64::MAX);
+
+let first = self.0.range(range).count();
+let second = other.0.range(range).count();
+let both = self.0.range(range).filter(|hash| other.0.contains(hash)).count();
+
+// Hashes are uniform, so this range is typical for all 64-bit values.
+let factor = 2.0_f64.powi(64) / range.end as f64;
+let scale = |count: usize| (count as f64 * factor).round() as u64;
+Overlap { first: scale(first - both), both: scale(both), second: scale(second - both),
             exact: bound.is_none(),
         }
     }
@@ -225,6 +227,7 @@ mod tests {
         for hash in [0, clash, 0, clash, 5, 5, 0] {
             counter.add(hash, (hash % 128) as usize);
         }
+
         assert_eq!(counter.distinct(), Distinct::Exactly(3));
         assert_eq!(counter.features(), 2);
     }
@@ -235,6 +238,7 @@ mod tests {
         for hash in (0..10_000_u64).map(|n| stable64(&n.to_le_bytes())) {
             counter.add(hash, (hash % 64) as usize);
         }
+
         assert_eq!(counter.distinct(), Distinct::Exactly(10_000));
         assert_eq!(counter.features(), 64);
     }
@@ -243,10 +247,11 @@ mod tests {
     fn many_are_estimated() {
         let mut counter = DistinctCounter::new(1);
         let mut count = |numbers: std::ops::Range<u64>| {
-            numbers.for_each(|n| _ = counter.add(stable64(&n.to_le_bytes()), 0));
+for number in numbers { counter.add(stable64(&number.to_le_bytes()), 0); }
             counter.distinct()
         };
-        assert_eq!(count(0..EXACT as u64), Distinct::Exactly(EXACT));
+
+        assert_eq!(count(0..MAX_EXACT as u64), Distinct::Exactly(MAX_EXACT));
         let Distinct::About(more) = count(0..200_000) else {
             panic!("200,000 are more than are counted exactly")
         };
@@ -263,21 +268,24 @@ mod tests {
                 estimator.add(stable64(&shown.to_le_bytes()));
                 shown += 1;
             }
+
             let error = estimator.estimate() as f64 / count as f64 - 1.0;
             assert!(error.abs() < 0.035, "{count}: {error}");
         }
     }
 
     #[test]
-    fn what_was_shown_before_changes_nothing() {
+fn repeated_hashes_do_not_change_the_estimate() {
         let mut estimator = HyperLogLog::new();
         let hashes: Vec<u64> = (0..100_000_u64)
             .map(|n| stable64(&n.to_le_bytes()))
             .collect();
-        hashes.iter().for_each(|hash| estimator.add(*hash));
-        let estimate = estimator.estimate();
-        hashes.iter().for_each(|hash| estimator.add(*hash));
+for hash in &hashes { estimator.add(*hash); }
+let estimate = estimator.estimate();
+
+for hash in &hashes { estimator.add(*hash); }
         assert_eq!(estimator.estimate(), estimate);
+
         estimator.add(0);
         assert!(
             estimator.estimate() >= estimate,
@@ -287,7 +295,7 @@ mod tests {
 
     fn min_hash(numbers: std::ops::Range<u64>) -> MinHash {
         let mut sample = MinHash::default();
-        numbers.for_each(|number| sample.add(stable64(&number.to_le_bytes())));
+for number in numbers { sample.add(stable64(&number.to_le_bytes())); }
         sample
     }
 
@@ -306,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn large_sets_are_compared_about() {
+fn the_overlap_of_large_sets_is_estimated() {
         let near = |value: u64, expected: f64| (value as f64 / expected - 1.0).abs() < 0.1;
         let overlap = min_hash(0..60_000).overlap(&min_hash(40_000..100_000));
         assert!(
@@ -315,6 +323,7 @@ mod tests {
                 && near(overlap.second, 40_000.0)
         );
         assert!(!overlap.exact);
+
         let overlap = min_hash(0..500).overlap(&min_hash(0..100_000));
         assert!(
             overlap.first == 0 && near(overlap.second + overlap.both, 100_000.0),
@@ -323,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_merged_is_the_sample_of_both() {
+fn merged_samples_are_the_sample_of_the_union() {
         let mut merged = min_hash(0..5_000);
         merged.merge(&min_hash(3_000..9_000).hashes().collect::<Vec<_>>());
         assert_eq!(merged, min_hash(0..9_000));

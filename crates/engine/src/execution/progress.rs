@@ -11,19 +11,20 @@ use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
 ///
 /// In round `n`, the timer of each node fires `n` times in a row. With one timeout per round, nodes could stay in step
 /// for ever: for example, two candidates could always start elections of the same term.
-const ROUNDS: usize = 4;
+const TIMEOUT_ROUNDS: usize = 4;
 
 /// The number of rounds after these. Each has only ticks and no timeouts, because timeouts can start elections again and again.
-const QUIET_ROUNDS: u8 = 60;
+const TICK_ROUNDS: usize = 60;
 
 /// The maximum number of deliveries in a row. It stops nodes that answer each other for ever.
-const DELIVERIES: usize = 1000;
+const MAX_DELIVERIES: usize = 1000;
 
 /// Records whether a write succeeded that a client requested after the repair.
 #[derive(Debug, Default)]
 pub(super) struct Progress {
     repaired: bool,
-    requested: Vec<u64>,
+/// The values of the writes and the numbers of the calls since the repair.
+requested: Vec<u64>,
     succeeded: bool,
 }
 
@@ -49,14 +50,13 @@ impl Progress {
     }
 
     fn failure(&self) -> Failure {
-        let detail = match self.requested.is_empty() {
-            true => "no write is accepted",
-            false => "no write succeeds",
-        };
-        let reason = format!(
-            "all nodes ran and all messages were delivered after the schedule, but none of the {} requested writes was acknowledged",
-            self.requested.len()
-        );
+let detail = if self.requested.is_empty() { "no write is accepted" } else { "no write succeeds" };
+let reason = format!(
+            "all nodes ran and all messages were delivered after the schedule, but none of the {} \
+             requested writes was acknowledged",
+    self.requested.len()
+);
+
         let class = Class {
             oracle: Kind::Progress.name(),
             detail: detail.to_owned(),
@@ -84,6 +84,7 @@ impl Execution {
             observer,
             index,
         };
+
         repair.run().map_err(|failure| Failure {
             choice: last,
             ..failure
@@ -91,6 +92,7 @@ impl Execution {
     }
 }
 
+/// Makes the choices that follow the schedule.
 struct Repair<'a> {
     execution: &'a mut Execution,
     observer: &'a mut dyn Observer,
@@ -98,42 +100,59 @@ struct Repair<'a> {
 }
 
 impl Repair<'_> {
-    fn run(&mut self) -> Result<(), Failure> {
-        self.execution.progress.repaired = true;
-        let nodes = self.execution.system.nodes();
-        self.apply(Choice::Heal)?;
-        for node in (0..nodes).map(NodeId) {
-            self.apply(Choice::Restart {
-                node: NodeRef::to(node),
-            })?;
-        }
-        self.deliver_all()?;
-        for round in 1..=ROUNDS {
-            for node in (0..nodes).map(|node| NodeRef::to(NodeId(node))) {
-                for _ in 0..round {
-                    self.apply(Choice::Timeout { node })?;
-                    self.deliver_all()?;
-                }
-                if self.write_succeeds(node)? {
-                    return self.read_everywhere();
-                }
-            }
-        }
-        for round in 0..QUIET_ROUNDS {
-            let node = NodeRef::to(NodeId(round % nodes.max(1)));
-            if !self.apply(Choice::Tick {
-                node,
-                count: Choice::MAX_COUNT,
-            })? {
-                break;
-            }
-            self.deliver_all()?;
-            if self.write_succeeds(node)? {
-                return self.read_everywhere();
-            }
-        }
+fn run(&mut self) -> Result<(), Failure> {
+    self.execution.progress.repaired = true;
+
+    self.apply(Choice::Heal)?;
+    for node in self.nodes() {
+        self.apply(Choice::Restart { node })?;
+    }
+    self.deliver_all()?;
+
+    if self.write_after_timeouts()? || self.write_after_ticks()? {
+        self.read_everywhere()
+    } else {
         Err(self.execution.progress.failure())
     }
+}
+
+fn nodes(&self) -> Vec<NodeRef> {
+    let count = self.execution.system.nodes();
+    (0..count).map(NodeId).map(NodeRef::to).collect()
+}
+
+/// Fires the timers of all nodes in turn. Returns whether a write succeeds.
+fn write_after_timeouts(&mut self) -> Result<bool, Failure> {
+    for round in 1..=TIMEOUT_ROUNDS {
+        for node in self.nodes() {
+            for _ in 0..round {
+                self.apply(Choice::Timeout { node })?;
+                self.deliver_all()?;
+            }
+
+            if self.write_succeeds(node)? {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
+}
+
+/// Advances the clocks of all nodes in turn. Returns whether a write succeeds.
+fn write_after_ticks(&mut self) -> Result<bool, Failure> {
+    for node in self.nodes().into_iter().cycle().take(TICK_ROUNDS) {
+        let tick = Choice::Tick { node, count: Choice::MAX_COUNT };
+        if !self.apply(tick)? {
+            break;
+        }
+
+        self.deliver_all()?;
+        if self.write_succeeds(node)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
 
     /// Requests a write from a node. Returns whether any write succeeded since the repair.
     fn write_succeeds(&mut self, node: NodeRef) -> Result<bool, Failure> {
@@ -144,7 +163,7 @@ impl Repair<'_> {
 
     /// Requests reads from all nodes, so that the other checks notice lost writes.
     fn read_everywhere(&mut self) -> Result<(), Failure> {
-        for node in (0..self.execution.system.nodes()).map(|node| NodeRef::to(NodeId(node))) {
+for node in self.nodes() {
             self.apply(Choice::Read { node })?;
             self.deliver_all()?;
         }
@@ -159,13 +178,10 @@ impl Repair<'_> {
     }
 
     fn deliver_all(&mut self) -> Result<(), Failure> {
-        for turn in 0..DELIVERIES {
+        for turn in 0..MAX_DELIVERIES {
             // If the link has no message, the system uses another one. A different operand each time reaches them all.
-            let link = LinkRef(u8::try_from(turn % 256).unwrap_or(0));
-            if !self.apply(Choice::Deliver {
-                link,
-                count: Choice::MAX_COUNT,
-            })? {
+let delivery = Choice::Deliver { link: LinkRef((turn % 256) as u8), count: Choice::MAX_COUNT };
+if !self.apply(delivery)? {
                 break;
             }
         }

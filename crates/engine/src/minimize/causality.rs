@@ -1,7 +1,7 @@
 //! Finds the choices that can have influenced the last choice of a schedule.
 
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
+use modelfuzz_adapter::schedule::Choice;
 
 /// Returns the choices that can have influenced the last one: choices at its nodes, at nodes that sent a delivered
 /// message to these nodes, and so on (Lamport, 1978).
@@ -11,16 +11,17 @@ use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
 pub fn cone(choices: &[Choice]) -> Vec<Choice> {
     let mut related = Related::default();
     match choices.last().map(|last| ends(*last)) {
-        Some(Ends::Link(from, to)) => [from, to].into_iter().for_each(|node| related.add(node)),
+Some(Ends::Link(from, to)) => { related.add(from); related.add(to); }
         Some(Ends::Node(node)) => related.add(node),
         Some(Ends::None) | None => {}
     }
-    let mut kept: Vec<Choice> = choices
-        .iter()
-        .rev()
-        .copied()
-        .filter(|choice| related.keeps(*choice))
-        .collect();
+
+// Go backwards, because a delivery makes the earlier choices of its sender relevant.
+let mut kept = Vec::new();
+for choice in choices.iter().rev() {
+    if related.keeps(*choice) { kept.push(*choice); }
+}
+
     kept.reverse();
     kept
 }
@@ -37,10 +38,12 @@ impl Related {
     }
 
     fn has(&self, node: NodeId) -> bool {
+        // A link cannot name higher nodes, so their influence is unknown.
         self.0.get(node.index()).copied().unwrap_or(true)
     }
 
-    fn keeps(&mut self, choice: Choice) -> bool {
+/// Returns whether a choice concerns a related node. The sender of its message becomes related.
+fn keeps(&mut self, choice: Choice) -> bool {
         match ends(choice) {
             Ends::Link(from, to) => {
                 let keeps = self.has(to);
@@ -55,6 +58,7 @@ impl Related {
     }
 }
 
+/// The nodes that a choice concerns.
 enum Ends {
     /// The sender and the receiver of a message.
     Link(NodeId, NodeId),
@@ -64,50 +68,8 @@ enum Ends {
 
 fn ends(choice: Choice) -> Ends {
     match choice {
-        Choice::Deliver {
-            link: LinkRef(link),
-            ..
-        }
-        | Choice::Reorder {
-            link: LinkRef(link),
-            ..
-        }
-        | Choice::Drop {
-            link: LinkRef(link),
-            ..
-        }
-        | Choice::Duplicate {
-            link: LinkRef(link),
-        } => Ends::Link(NodeId(link >> 4), NodeId(link & 15)),
-        Choice::Timeout {
-            node: NodeRef(node),
-        }
-        | Choice::Tick {
-            node: NodeRef(node),
-            ..
-        }
-        | Choice::Write {
-            node: NodeRef(node),
-            ..
-        }
-        | Choice::Read {
-            node: NodeRef(node),
-        }
-        | Choice::Crash {
-            node: NodeRef(node),
-            ..
-        }
-        | Choice::Restart {
-            node: NodeRef(node),
-        }
-        | Choice::Disk {
-            node: NodeRef(node),
-            ..
-        }
-        | Choice::Late {
-            node: NodeRef(node),
-            ..
-        } => Ends::Node(NodeId(node)),
+Choice::Deliver { link, .. } | Choice::Reorder { link, .. } | Choice::Drop { link, .. } | Choice::Duplicate { link } => Ends::Link(NodeId(link.0 >> 4), NodeId(link.0 & 15)),
+Choice::Timeout { node } | Choice::Tick { node, .. } | Choice::Write { node, .. } | Choice::Read { node } | Choice::Crash { node, .. } | Choice::Restart { node } | Choice::Disk { node, .. } | Choice::Late { node, .. } => Ends::Node(NodeId(node.0)),
         Choice::Partition { .. } | Choice::Heal => Ends::None,
     }
 }
@@ -118,7 +80,7 @@ mod tests {
     use modelfuzz_adapter::schedule::Schedule;
 
     #[test]
-    fn only_what_can_have_led_to_the_end_stays() {
+fn only_possible_causes_of_the_last_choice_stay() {
         let schedule: Schedule = "
             timeout n1
             timeout n3              # n3's message to n2 is never delivered to anyone who matters
@@ -131,6 +93,7 @@ mod tests {
             write n1 1"
             .parse()
             .unwrap();
+
         let expected = "timeout n1\ndeliver n1->n2 1\nheal\ndeliver n2->n1 1\nwrite n1 1";
         assert_eq!(Schedule(cone(&schedule.0)).to_string(), expected);
         assert_eq!(cone(&[]), []);

@@ -14,7 +14,7 @@
 mod causality;
 
 use crate::oracle::Class;
-use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef, Schedule, Unsynced};
+use modelfuzz_adapter::schedule::{Choice, Schedule, Unsynced};
 use modelfuzz_tla::hash::{Set, stable128};
 
 /// A failure and the schedule that led to it.
@@ -70,34 +70,16 @@ pub fn minimize<R: Runner>(
     let Some(failed) = runner.run(schedule)? else {
         return Ok(None);
     };
-    // The first candidate is `done`: the choices that had an effect. A system that is not deterministic may need the
-    // others.
-    let (given, class) = (schedule.0.clone(), failed.class.clone());
-    let mut minimizer = Minimizer {
-        runner,
-        class,
-        best: given,
-        tried: Set::default(),
-        executions: 1,
-        most: executions,
-    };
-    let complete = match minimizer.all(failed.done) {
-        Ok(()) => true,
-        Err(Stop::Bound) => false,
-        Err(Stop::Error(error)) => return Err(error),
-    };
-    let Minimizer {
-        class,
-        best,
-        executions,
-        ..
-    } = minimizer;
-    Ok(Some(Minimized {
-        class,
-        schedule: Schedule(best),
-        executions,
-        complete,
-    }))
+
+// Start with the whole schedule. A system that is not deterministic may also need the choices that had no effect.
+let mut minimizer = Minimizer { runner, class: failed.class, best: schedule.0.clone(), tried: Set::default(), executions: 1, max_executions: executions };
+let complete = match minimizer.run(failed.done) {
+    Ok(()) => true,
+    Err(Stop::Bound) => false,
+    Err(Stop::Error(error)) => return Err(error),
+};
+
+Ok(Some(Minimized { class: minimizer.class, schedule: Schedule(minimizer.best), executions: minimizer.executions, complete }))
 }
 
 /// The reason why the minimiser stops early.
@@ -116,19 +98,22 @@ struct Minimizer<'a, R: Runner> {
     /// Hashes of all candidates so far.
     tried: Set<u128>,
     executions: u64,
-    most: u64,
+max_executions: u64,
 }
 
 impl<R: Runner> Minimizer<'_, R> {
-    fn all(&mut self, done: Vec<Choice>) -> Result<(), Stop<R::Error>> {
-        self.attempt(done)?;
-        self.drop_unrelated()?;
+/// Repeats all steps until none helps. `done` has the choices that had an effect.
+fn run(&mut self, done: Vec<Choice>) -> Result<(), Stop<R::Error>> {
+self.attempt(done)?;
+self.attempt(causality::cone(&self.best))?;
+
         loop {
             let before = size(&self.best);
             self.remove_runs()?;
             self.merge_deliveries()?;
             self.remove_pairs()?;
             self.simplify()?;
+
             if size(&self.best) == before {
                 return Ok(());
             }
@@ -139,27 +124,24 @@ impl<R: Runner> Minimizer<'_, R> {
     /// schedule.
     fn attempt(&mut self, candidate: Vec<Choice>) -> Attempt<R::Error> {
         let schedule = Schedule(candidate);
-        if size(&schedule.0) >= size(&self.best)
-            || !self.tried.insert(stable128(&schedule.to_bytes()))
-        {
-            return Ok(false);
-        }
-        if self.executions >= self.most || !self.runner.may_go_on() {
+if size(&schedule.0) >= size(&self.best) { return Ok(false); }
+let is_new = self.tried.insert(stable128(&schedule.to_bytes()));
+if !is_new { return Ok(false); }
+
+if self.executions >= self.max_executions || !self.runner.may_go_on() {
             return Err(Stop::Bound);
         }
+
         self.executions += 1;
         let failed = self.runner.run(&schedule).map_err(Stop::Error)?;
         let Some(failed) = failed.filter(|failed| failed.class == self.class) else {
             return Ok(false);
         };
         self.best = schedule.0;
+
         // The resolved choices name the nodes that the system really used. Try them too: that costs one execution.
         self.attempt(failed.done)?;
         Ok(true)
-    }
-
-    fn drop_unrelated(&mut self) -> Result<(), Stop<R::Error>> {
-        self.attempt(causality::cone(&self.best)).map(|_| ())
     }
 }
 
@@ -167,20 +149,13 @@ impl<R: Runner> Minimizer<'_, R> {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Size {
     choices: usize,
-    simple: usize,
+weight: usize,
     bytes: Vec<u8>,
 }
 
 fn size(choices: &[Choice]) -> Size {
-    let bytes: Vec<u8> = choices.iter().flat_map(|choice| choice.encode()).collect();
-    Size {
-        choices: choices.len(),
-        simple: choices
-            .iter()
-            .map(|choice| usize::from(weight(*choice)))
-            .sum(),
-        bytes,
-    }
+let weights = choices.iter().map(|choice| usize::from(weight(*choice)));
+Size { choices: choices.len(), weight: weights.sum(), bytes: choices.iter().flat_map(|choice| choice.encode()).collect() }
 }
 
 /// Returns a higher weight for higher counts and for less common kinds of choice.
@@ -201,7 +176,7 @@ fn weight(choice: Choice) -> u8 {
 }
 
 /// The maximum number of choices for steps that try all pairs.
-const PAIRS_UP_TO: usize = 60;
+const MAX_CHOICES_FOR_PAIRS: usize = 60;
 
 impl<R: Runner> Minimizer<'_, R> {
     /// Deletes runs of choices, starting with half of the schedule and ending with single choices. Later choices go
@@ -221,7 +196,11 @@ impl<R: Runner> Minimizer<'_, R> {
         let mut end = self.best.len();
         while end > 0 {
             let start = end.saturating_sub(length);
-            self.attempt(without(&self.best, |index| (start..end).contains(&index)))?;
+let mut candidate = self.best.clone();
+candidate.drain(start..end);
+self.attempt(candidate)?;
+
+// A successful attempt can remove further choices.
             end = start.min(self.best.len());
         }
         Ok(())
@@ -230,44 +209,28 @@ impl<R: Runner> Minimizer<'_, R> {
     /// Deletes pairs of choices that depend on each other, such as a crash and its restart.
     fn remove_pairs(&mut self) -> Result<(), Stop<R::Error>> {
         let mut first = 0;
-        while first < self.best.len() && self.best.len() <= PAIRS_UP_TO {
+        while first < self.best.len() && self.best.len() <= MAX_CHOICES_FOR_PAIRS {
             let mut second = first + 1;
             while second < self.best.len() {
-                match self.attempt(without(&self.best, |index| {
-                    index == first || index == second
-                }))? {
-                    true => second = first + 1,
-                    false => second += 1,
-                }
+let mut candidate = self.best.clone();
+candidate.remove(second);
+candidate.remove(first);
+
+if self.attempt(candidate)? { second = first + 1; } else { second += 1; }
             }
             first += 1;
         }
         Ok(())
     }
-}
 
-/// Returns the choices except those at the indices that `out` selects.
-fn without(choices: &[Choice], out: impl Fn(usize) -> bool) -> Vec<Choice> {
-    choices
-        .iter()
-        .enumerate()
-        .filter(|(index, _)| !out(*index))
-        .map(|(_, choice)| *choice)
-        .collect()
-}
-
-impl<R: Runner> Minimizer<'_, R> {
     /// Merges deliveries and writes: one choice with a higher count replaces two. Then tries whether a choice with the
     /// maximum count can replace any other choice.
     fn merge_deliveries(&mut self) -> Result<(), Stop<R::Error>> {
         let mut first = 0;
-        while first < self.best.len() && self.best.len() <= PAIRS_UP_TO {
+        while first < self.best.len() && self.best.len() <= MAX_CHOICES_FOR_PAIRS {
             let mut second = 0;
             while second < self.best.len() {
-                match self.merge(first, second)? {
-                    true => second = 0,
-                    false => second += 1,
-                }
+if self.merge(first, second)? { second = 0; } else { second += 1; }
             }
             first += 1;
         }
@@ -276,25 +239,23 @@ impl<R: Runner> Minimizer<'_, R> {
 
     /// Deletes the choice at `gone` and raises the count of the choice at `kept`. Returns whether that worked.
     fn merge(&mut self, kept: usize, gone: usize) -> Result<bool, Stop<R::Error>> {
-        let (Some(one), Some(other)) = (self.best.get(kept).copied(), self.best.get(gone).copied())
-        else {
-            return Ok(false);
-        };
-        if kept == gone {
-            return Ok(false);
-        }
-        let together = count(one)
-            .zip(count(other).filter(|_| alike(one, other)))
-            .map(|(one, other)| one + other);
-        for count in together
-            .into_iter()
-            .chain(count(one).map(|_| Choice::MAX_COUNT))
-        {
-            let mut candidate = self.best.clone();
-            if let Some(choice) = candidate.get_mut(kept) {
-                *choice = with_count(*choice, count);
-            }
-            if self.attempt(without(&candidate, |index| index == gone))? {
+// An earlier merge may have shortened the schedule.
+if kept == gone || kept >= self.best.len() { return Ok(false); }
+let choice = self.best[kept];
+let Some(own_count) = count(choice) else { return Ok(false); };
+
+let mut counts = Vec::new();
+let other = self.best[gone];
+if let Some(other_count) = count(other) && alike(choice, other) {
+    counts.push(own_count + other_count);
+}
+counts.push(Choice::MAX_COUNT);
+
+for count in counts {
+let mut candidate = self.best.clone();
+candidate[kept] = with_count(choice, count);
+candidate.remove(gone);
+if self.attempt(candidate)? {
                 return Ok(true);
             }
         }
@@ -318,6 +279,7 @@ fn with_count(choice: Choice, count: u8) -> Choice {
     }
 }
 
+/// Returns whether two choices differ at most in their counts.
 fn alike(one: Choice, other: Choice) -> bool {
     with_count(one, 1) == with_count(other, 1)
 }
@@ -329,15 +291,12 @@ impl<R: Runner> Minimizer<'_, R> {
         for index in 0..self.best.len() {
             self.simplify_at(index)?;
         }
+
         for low in 0..16 {
             for high in low + 1..16 {
-                if names(&self.best, high) {
-                    self.attempt(
-                        self.best
-                            .iter()
-                            .map(|choice| swapped(*choice, low, high))
-                            .collect(),
-                    )?;
+                if uses_node(&self.best, high) {
+let renamed = self.best.iter().map(|choice| swapped(*choice, low, high));
+self.attempt(renamed.collect())?;
                 }
             }
         }
@@ -345,14 +304,14 @@ impl<R: Runner> Minimizer<'_, R> {
     }
 
     fn simplify_at(&mut self, index: usize) -> Result<(), Stop<R::Error>> {
+        // An earlier attempt may have shortened the schedule.
         let Some(choice) = self.best.get(index).copied() else {
             return Ok(());
         };
+
         for simpler in simpler(choice) {
             let mut candidate = self.best.clone();
-            if let Some(place) = candidate.get_mut(index) {
-                *place = simpler;
-            }
+candidate[index] = simpler;
             if self.attempt(candidate)? {
                 break;
             }
@@ -394,70 +353,38 @@ fn simpler(choice: Choice) -> Vec<Choice> {
 }
 
 /// Returns whether a choice names the node.
-fn names(choices: &[Choice], node: u8) -> bool {
+fn uses_node(choices: &[Choice], node: u8) -> bool {
+    // No cluster has the node 16, so the swap changes only choices that name `node`.
     choices
         .iter()
         .any(|choice| swapped(*choice, node, 16) != *choice)
 }
 
 /// Returns the choice with two nodes swapped.
-fn swapped(choice: Choice, one: u8, other: u8) -> Choice {
-    let name = |node: u8| match node {
-        node if node == one => other,
-        node if node == other => one,
-        node => node,
-    };
-    let node = |node: NodeRef| NodeRef(name(node.0));
-    let link = |LinkRef(link): LinkRef| LinkRef(name(link >> 4) << 4 | (name(link & 15) & 15));
-    match choice {
-        Choice::Deliver { link: at, count } => Choice::Deliver {
-            link: link(at),
-            count,
-        },
-        Choice::Reorder { link: at, depth } => Choice::Reorder {
-            link: link(at),
-            depth,
-        },
-        Choice::Drop { link: at, count } => Choice::Drop {
-            link: link(at),
-            count,
-        },
-        Choice::Duplicate { link: at } => Choice::Duplicate { link: link(at) },
-        Choice::Timeout { node: at } => Choice::Timeout { node: node(at) },
-        Choice::Tick { node: at, count } => Choice::Tick {
-            node: node(at),
-            count,
-        },
-        Choice::Write { node: at, count } => Choice::Write {
-            node: node(at),
-            count,
-        },
-        Choice::Read { node: at } => Choice::Read { node: node(at) },
-        Choice::Crash { node: at, unsynced } => Choice::Crash {
-            node: node(at),
-            unsynced,
-        },
-        Choice::Restart { node: at } => Choice::Restart { node: node(at) },
-        Choice::Partition { sides } => Choice::Partition {
-            sides: swapped_bits(sides, one, other),
-        },
-        Choice::Heal => Choice::Heal,
-        Choice::Disk { node: at, fault } => Choice::Disk {
-            node: node(at),
-            fault,
-        },
-        Choice::Late { node: at, count } => Choice::Late {
-            node: node(at),
-            count,
-        },
+fn swapped(mut choice: Choice, one: u8, other: u8) -> Choice {
+    let rename = |node: u8| if node == one { other } else if node == other { one } else { node };
+
+    match &mut choice {
+        Choice::Deliver { link, .. } | Choice::Reorder { link, .. } | Choice::Drop { link, .. } | Choice::Duplicate { link } => {
+            let from = rename(link.0 >> 4);
+            let to = rename(link.0 & 15);
+            link.0 = (from << 4) | (to & 15);
+        }
+        Choice::Timeout { node } | Choice::Tick { node, .. } | Choice::Write { node, .. } | Choice::Read { node } | Choice::Crash { node, .. } | Choice::Restart { node } | Choice::Disk { node, .. } | Choice::Late { node, .. } => node.0 = rename(node.0),
+        Choice::Partition { sides } => *sides = swapped_bits(*sides, one, other),
+        Choice::Heal => {}
     }
+    choice
 }
 
 fn swapped_bits(sides: u8, one: u8, other: u8) -> u8 {
+    // Only the first eight nodes have a bit.
     let bit = |node: u8| 1u8.checked_shl(u32::from(node)).unwrap_or(0);
-    let (low, high) = (sides & bit(one) != 0, sides & bit(other) != 0);
-    let rest = sides & !bit(one) & !bit(other);
-    rest | if low { bit(other) } else { 0 } | if high { bit(one) } else { 0 }
+
+    let mut swapped = sides & !bit(one) & !bit(other);
+    if sides & bit(one) != 0 { swapped |= bit(other); }
+    if sides & bit(other) != 0 { swapped |= bit(one); }
+    swapped
 }
 
 #[cfg(test)]
@@ -470,12 +397,19 @@ mod tests {
         stops_after: u64,
     }
 
+impl Sum {
+fn new(stops_after: u64) -> Sum { Sum { runs: 0, stops_after } }
+}
+
     impl Runner for Sum {
         type Error = String;
 
         fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, String> {
             self.runs += 1;
-            let (mut writes, mut ready, mut done) = (0, false, Vec::new());
+
+let mut writes = 0;
+let mut ready = false;
+let mut done = Vec::new();
             for choice in &schedule.0 {
                 match choice {
                     Choice::Timeout { node } if node.0 == 1 => ready = true,
@@ -485,6 +419,7 @@ mod tests {
                     Choice::Heal => continue,
                     _ => {}
                 }
+
                 done.push(*choice);
                 if writes >= 3 {
                     let class = Class {
@@ -512,19 +447,11 @@ mod tests {
     }
 
     fn minimized(executions: u64, stops_after: u64) -> Option<Minimized> {
-        minimize(
-            &mut Sum {
-                runs: 0,
-                stops_after,
-            },
-            &schedule(),
-            executions,
-        )
-        .unwrap()
+minimize(&mut Sum::new(stops_after), &schedule(), executions).unwrap()
     }
 
     #[test]
-    fn what_is_needed_remains_and_is_as_simple_as_can_be() {
+fn only_the_necessary_choices_remain() {
         let minimized = minimized(u64::MAX, u64::MAX).unwrap();
         assert_eq!(minimized.schedule.to_string(), "timeout n2\nwrite n2 3");
         assert!(
@@ -540,12 +467,8 @@ mod tests {
         for minimized in [minimized(10, u64::MAX), minimized(u64::MAX, 10)] {
             let minimized = minimized.unwrap();
             assert!(!minimized.complete && minimized.executions <= 10);
-            let again = Sum {
-                runs: 0,
-                stops_after: 1,
-            }
-            .run(&minimized.schedule)
-            .unwrap();
+
+let again = Sum::new(1).run(&minimized.schedule).unwrap();
             assert!(again.is_some() && minimized.schedule.0.len() < schedule().0.len());
         }
     }
@@ -556,19 +479,9 @@ mod tests {
     }
 
     #[test]
-    fn nothing_to_find_is_nothing_to_shrink() {
+fn a_schedule_without_a_failure_has_no_result() {
         let none: Schedule = "timeout n2\nwrite n2 2".parse().unwrap();
-        assert_eq!(
-            minimize(
-                &mut Sum {
-                    runs: 0,
-                    stops_after: 9
-                },
-                &none,
-                9
-            ),
-            Ok(None)
-        );
+assert_eq!(minimize(&mut Sum::new(9), &none, 9), Ok(None));
     }
 
     #[test]
@@ -582,8 +495,9 @@ mod tests {
             .iter()
             .map(|choice| swapped(*choice, 0, 2))
             .collect();
+
         let expected = "timeout n1\ndeliver n1->n2 4\npartition {n2, n3}\ncrash n3 keep\nheal";
         assert_eq!(Schedule(swapped).to_string(), expected);
-        assert!(names(&schedule.0, 2) && !names(&schedule.0, 4));
+        assert!(uses_node(&schedule.0, 2) && !uses_node(&schedule.0, 4));
     }
 }

@@ -7,7 +7,7 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef, Rng, Unsynced};
 
 /// The maximum number of peers.
-pub const MOST_PEERS: u8 = 4;
+pub const MAX_PEERS: u8 = 4;
 
 /// A named sequence of choices.
 #[derive(Clone, Copy, Debug)]
@@ -68,9 +68,9 @@ pub const ALL: [Macro; 11] = [
 impl Macro {
     /// Returns the choices for the node `first`, counted from 0, and `peers` nodes after it.
     pub fn build(&self, first: u8, peers: u8) -> Vec<Choice> {
-        let peers = peers.clamp(1, MOST_PEERS);
+        let peers = peers.clamp(1, MAX_PEERS);
         (self.build)(Group {
-            first: first % (16 - MOST_PEERS),
+            first: first % (16 - MAX_PEERS),
             peers,
         })
     }
@@ -80,10 +80,11 @@ impl Macro {
         // Small numbers exist in small clusters, too, both as nodes and as bits of a partition.
         const FIRST: [u8; 8] = [0, 1, 2, 0, 1, 2, 3, 4];
         const PEERS: [u8; 4] = [1, 2, 2, 4];
-        let idiom = rng.pick(&ALL).copied();
-        let first = rng.pick(&FIRST).copied().unwrap_or(0);
-        let peers = rng.pick(&PEERS).copied().unwrap_or(1);
-        idiom.map_or_else(Vec::new, |idiom| idiom.build(first, peers))
+
+let sequence = rng.pick(&ALL).expect("the list is not empty");
+let first = rng.pick(&FIRST).expect("the list is not empty");
+let peers = rng.pick(&PEERS).expect("the list is not empty");
+sequence.build(*first, *peers)
     }
 }
 
@@ -215,13 +216,11 @@ fn cut_off_and_elect_another(group: Group) -> Vec<Choice> {
 
 /// The network heals, and all messages arrive.
 fn heal_and_exchange(group: Group) -> Vec<Choice> {
-    let nodes = || group.others().chain([group.first]);
-    let links = nodes().flat_map(|from| {
-        nodes()
-            .filter(move |to| *to != from)
-            .map(move |to| deliver_all(from, to))
-    });
-    [Choice::Heal].into_iter().chain(links).collect()
+let nodes: Vec<u8> = group.others().chain([group.first]).collect();
+
+let mut choices = vec![Choice::Heal];
+for &from in &nodes { for &to in &nodes { if from != to { choices.push(deliver_all(from, to)); } } }
+choices
 }
 
 #[cfg(test)]
@@ -230,8 +229,8 @@ mod tests {
     use modelfuzz_adapter::schedule::Schedule;
 
     fn text(name: &str, first: u8, peers: u8) -> String {
-        let idiom = ALL.iter().find(|idiom| idiom.name == name).unwrap();
-        Schedule(idiom.build(first, peers)).to_string()
+        let sequence = ALL.iter().find(|sequence| sequence.name == name).unwrap();
+        Schedule(sequence.build(first, peers)).to_string()
     }
 
     #[test]
@@ -244,6 +243,7 @@ mod tests {
             "partition {n3}\ncrash n3 lose"
         );
         assert_eq!(text("restart_and_time_out", 0, 2), "restart n1\ntimeout n1");
+
         let round = "deliver n2->n3 8\ndeliver n3->n2 8";
         assert_eq!(
             text("cut_off_and_elect_another", 0, 2),
@@ -257,17 +257,18 @@ mod tests {
 
     #[test]
     fn macros_keep_to_their_nodes_and_sizes() {
-        for idiom in ALL {
+        for sequence in ALL {
             for (first, peers) in
                 (0..=255).flat_map(|first| [0, 1, 2, 4, 255].map(|peers| (first, peers)))
             {
-                let choices = idiom.build(first, peers);
+                let choices = sequence.build(first, peers);
                 assert!(
                     (1..=21).contains(&choices.len()),
                     "{} is {} choices",
-                    idiom.name,
+                    sequence.name,
                     choices.len()
                 );
+
                 let canonical = Schedule(choices);
                 assert_eq!(
                     Schedule::from_bytes(&canonical.to_bytes(), usize::MAX),
@@ -290,6 +291,7 @@ mod tests {
                     .chain([group.first])
                     .map(|node| node % nodes)
                     .collect();
+
                 named.sort_unstable();
                 assert_eq!(named, (0..nodes).collect::<Vec<_>>());
             }

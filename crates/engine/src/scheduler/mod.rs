@@ -69,16 +69,16 @@ pub trait Chooser {
 
 /// The number of choices to try until one has an effect. About half of all random choices have none: for example, no
 /// node may be down that could restart.
-const ATTEMPTS: usize = 10;
+const MAX_ATTEMPTS: usize = 10;
 
-/// Calls `attempt`, which makes and applies one choice, until a choice has an effect or [`ATTEMPTS`] choices had none.
+/// Calls `attempt`, which makes and applies one choice, until a choice has an effect or [`MAX_ATTEMPTS`] choices had none.
 /// Returns the last choice.
 pub(crate) fn choose_effective(
     chooser: &mut dyn Chooser,
     mut attempt: impl FnMut(&mut dyn Chooser) -> (Choice, Applied),
 ) -> (Choice, Applied) {
     let mut last = attempt(chooser);
-    for _ in 1..ATTEMPTS {
+    for _ in 1..MAX_ATTEMPTS {
         if last.1 != Applied::Skipped {
             break;
         }
@@ -124,6 +124,7 @@ impl SystemScheduler {
             report(&mut **system, trace, chooser);
             (choice, applied)
         });
+
         if let (Applied::Done(resolved), Some(last)) = (applied, schedule.0.last_mut()) {
             *last = resolved;
         }
@@ -132,11 +133,8 @@ impl SystemScheduler {
 
 /// Reports the movements and events since the last choice to a chooser.
 fn report(system: &mut dyn System, trace: &mut Trace, chooser: &mut dyn Chooser) {
-    system
-        .take_movements()
-        .iter()
-        .for_each(|movement| chooser.movement(movement));
-    trace.drain(..).for_each(|event| chooser.event(&event));
+for movement in system.take_movements() { chooser.movement(&movement); }
+for event in trace.drain(..) { chooser.event(&event); }
 }
 
 impl Scheduler for SystemScheduler {
@@ -204,17 +202,18 @@ mod tests {
             Box::new(Relay::new(3)),
             Box::new(NoveltyScheduler::default()),
         );
-        let (mut system, mut trace, mut skipped) = (Relay::new(3), Trace::new(), 0);
+let mut system = Relay::new(3);
+let mut trace = Trace::new();
+
+let mut skipped = 0;
         for seed in 0..20 {
             let drawn = scheduler.schedule(&mut Rng::new(seed), 60);
             assert_eq!(drawn.0.len(), 60);
             system.reset(&mut trace);
-            skipped += drawn
-                .0
-                .iter()
-                .filter(|choice| system.apply(**choice, &mut trace) == Applied::Skipped)
-                .count();
+
+for choice in drawn.0 { if system.apply(choice, &mut trace) == Applied::Skipped { skipped += 1; } }
         }
+
         assert!(
             skipped < 1200 / 20,
             "{skipped} of 1200: only after ten attempts without an effect"
@@ -227,10 +226,9 @@ mod tests {
             Box::new(Relay::fragile(3)),
             Box::new(Pct::new(3, Vec::new())),
         );
-        let hook = std::panic::take_hook();
-        std::panic::set_hook(Box::new(|_| {}));
-        let drawn = scheduler.schedule(&mut Rng::new(1), 600);
-        std::panic::set_hook(hook);
+
+let drawn = scheduler.schedule(&mut Rng::new(1), 600);
+
         assert!(
             drawn.0.len() < 600 && matches!(drawn.0.last(), Some(Choice::Crash { .. })),
             "{drawn:?}"

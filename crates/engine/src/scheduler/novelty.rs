@@ -4,12 +4,12 @@ use super::{Chooser, Random, another};
 use crate::event_patterns::words;
 use modelfuzz_adapter::cluster::{Moved, Movement, Pending, System};
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, NodeRef, Rng};
+use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};
 use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_tla::hash::{Map, stable64};
 
 /// The percentage of draws that are macros, as in random schedules.
-const MACROS: u8 = 10;
+const MACRO_PERCENT: u8 = 10;
 
 /// The number of candidates for each choice, if they may be of different kinds.
 const CANDIDATES: u32 = 3;
@@ -18,7 +18,7 @@ const CANDIDATES: u32 = 3;
 const SAME_KIND_CANDIDATES: u32 = 8;
 
 /// The maximum number of known situations, 50 to 100 bytes each. When it is reached, all are forgotten.
-const MOST: usize = 1 << 20;
+const MAX_SITUATIONS: usize = 1 << 20;
 
 /// Draws several random candidates for each choice and takes the one that it has made least often in the same
 /// situation. For example, it prefers to deliver an old message to a node that has just restarted.
@@ -31,9 +31,9 @@ const MOST: usize = 1 << 20;
 #[derive(Clone, Debug, Default)]
 pub struct NoveltyScheduler {
     /// How often each choice was made in each situation.
-    made: Map<Situation, u32>,
+    counts: Map<Situation, u32>,
     /// The hash of the last event of each node.
-    did: Vec<u64>,
+    last_events: Vec<u64>,
     /// The hash of the content of each message, by the number of the message.
     content: Map<u64, u64>,
     /// Whether the system has ever reported pending messages.
@@ -75,7 +75,7 @@ impl NoveltyScheduler {
     /// Draws a random choice or macro.
     fn candidate(&self, rng: &mut Rng) -> Vec<Choice> {
         let mut drawn = Vec::new();
-        Random::with_macros(MACROS)
+        Random::with_macros(MACRO_PERCENT)
             .with_optional(self.optional.clone())
             .draw(&mut drawn, rng);
         drawn
@@ -85,27 +85,36 @@ impl NoveltyScheduler {
     fn draw(&mut self, system: &dyn System, rng: &mut Rng) -> Vec<Choice> {
         let pending = system.pending();
         self.reports_messages |= !pending.is_empty();
-        let mut drawn = self.candidate(rng);
-        let draws = match (self.same_kind, drawn.as_slice()) {
-            (false, _) => CANDIDATES,
-            (true, [_]) => SAME_KIND_CANDIDATES,
-            (true, _) => 1,
-        };
-        let mut situation = self.situation(&drawn, system.nodes(), &pending);
-        let mut least = self.times(&situation);
-        for _ in 1..draws {
-            let other = self.other(&drawn, rng);
-            let its = self.situation(&other, system.nodes(), &pending);
-            let times = self.times(&its);
-            if times < least {
-                (drawn, situation, least) = (other, its, times);
-            }
-        }
-        self.count(situation);
-        drawn
+
+let mut best = self.candidate(rng);
+let mut best_situation = self.situation(&best, system.nodes(), &pending);
+let mut best_count = self.times(&best_situation);
+
+let candidates = if !self.same_kind {
+    CANDIDATES
+} else if best.len() == 1 {
+    SAME_KIND_CANDIDATES
+} else {
+    // The choices of a macro belong together, so their operands must stay.
+    1
+};
+
+for _ in 1..candidates {
+    let candidate = self.next_candidate(&best, rng);
+    let situation = self.situation(&candidate, system.nodes(), &pending);
+    let count = self.times(&situation);
+    if count < best_count {
+        best = candidate;
+        best_situation = situation;
+        best_count = count;
+    }
+}
+
+self.count(best_situation);
+best
     }
 
-    fn other(&self, drawn: &[Choice], rng: &mut Rng) -> Vec<Choice> {
+    fn next_candidate(&self, drawn: &[Choice], rng: &mut Rng) -> Vec<Choice> {
         if self.same_kind {
             return drawn.iter().map(|choice| another(*choice, rng)).collect();
         }
@@ -113,105 +122,76 @@ impl NoveltyScheduler {
     }
 
     fn times(&self, situation: &Situation) -> u32 {
-        self.made.get(situation).copied().unwrap_or(0)
+        self.counts.get(situation).copied().unwrap_or(0)
     }
 
     fn count(&mut self, situation: Situation) {
-        if self.made.len() >= MOST {
-            self.made.clear();
+        if self.counts.len() >= MAX_SITUATIONS {
+            self.counts.clear();
         }
-        let times = self.made.entry(situation).or_default();
+
+        let times = self.counts.entry(situation).or_default();
         *times = times.saturating_add(1);
     }
 
     /// Returns the situation of a candidate. For a macro, the first choice counts.
     fn situation(&self, drawn: &[Choice], nodes: u8, pending: &[Pending]) -> Situation {
-        let kinds = drawn.iter().fold(0u64, |all, choice| {
-            all.wrapping_mul(13).wrapping_add(choice.kind() as u64 + 1)
-        });
-        let situation = Situation {
-            same_kind: self.same_kind,
-            kinds,
-            ..Situation::default()
-        };
-        match drawn.first() {
-            Some(
-                Choice::Deliver { link, .. }
-                | Choice::Reorder { link, .. }
-                | Choice::Drop { link, .. }
-                | Choice::Duplicate { link },
-            ) => self.of_link(situation, *link, nodes, pending),
-            Some(
-                Choice::Timeout { node }
-                | Choice::Tick { node, .. }
-                | Choice::Write { node, .. }
-                | Choice::Read { node }
-                | Choice::Crash { node, .. }
-                | Choice::Restart { node }
-                | Choice::Disk { node, .. }
-                | Choice::Late { node, .. },
-            ) => Situation {
-                node: self.last(*node, nodes),
-                ..situation
-            },
-            Some(Choice::Partition { .. } | Choice::Heal) | None => situation,
+let mut kinds = 0u64;
+for choice in drawn {
+    kinds = kinds.wrapping_mul(13).wrapping_add(choice.kind() as u64 + 1);
+}
+
+let mut situation = Situation { same_kind: self.same_kind, kinds, ..Situation::default() };
+match drawn[0] {
+    Choice::Deliver { link, .. } | Choice::Reorder { link, .. } | Choice::Drop { link, .. } | Choice::Duplicate { link } => self.describe_link(&mut situation, link, nodes, pending),
+    Choice::Timeout { node } | Choice::Tick { node, .. } | Choice::Write { node, .. } | Choice::Read { node } | Choice::Crash { node, .. } | Choice::Restart { node } | Choice::Disk { node, .. } | Choice::Late { node, .. } => situation.node = self.last_event(resolve(node.0, nodes)),
+    Choice::Partition { .. } | Choice::Heal => {}
+}
+situation
+}
+
+/// Adds the nodes of a link and its next message to a situation.
+fn describe_link(&self, situation: &mut Situation, link: LinkRef, nodes: u8, pending: &[Pending]) {
+    let Some((queue, first)) = next_message(link, nodes, pending) else {
+        // All empty links are alike. But a system that reports no messages may still have some.
+        if !self.reports_messages {
+            situation.sender = self.last_event(resolve(link.0 >> 4, nodes));
+            situation.node = self.last_event(resolve(link.0 & 15, nodes));
         }
-    }
+        return;
+    };
 
-    fn of_link(
-        &self,
-        situation: Situation,
-        link: LinkRef,
-        nodes: u8,
-        pending: &[Pending],
-    ) -> Situation {
-        let find = |from, to| {
-            pending
-                .iter()
-                .find(|link| (link.from, link.to) == (from, to))
-        };
-        let found = link
-            .resolve(nodes, |from, to| find(from, to).is_some())
-            .and_then(|(from, to)| find(from, to));
-        let Some((link, first)) = found.and_then(|link| Some((link, *link.messages.first()?)))
-        else {
-            // The link is empty, or the system does not report pending messages.
-            let (sender, node) = (NodeRef(link.0 >> 4), NodeRef(link.0 & 15));
-            return match self.reports_messages {
-                true => situation,
-                false => Situation {
-                    sender: self.last(sender, nodes),
-                    node: self.last(node, nodes),
-                    ..situation
-                },
-            };
-        };
-        // The last message of a link may not be the newest, because messages can be reordered.
-        let newest = pending
-            .iter()
-            .flat_map(|link| &link.messages)
-            .max()
-            .copied()
-            .unwrap_or(first);
-        Situation {
-            sender: self.of(link.from),
-            node: self.of(link.to),
-            content: self.content.get(&first).copied().unwrap_or(0),
-            age: newest
-                .saturating_sub(first)
-                .checked_ilog2()
-                .map_or(0, |log| log + 1),
-            ..situation
-        }
-    }
+    situation.sender = self.last_event(queue.from);
+    situation.node = self.last_event(queue.to);
+    situation.content = self.content.get(&first).copied().unwrap_or(0);
 
-    fn last(&self, node: NodeRef, nodes: u8) -> u64 {
-        self.of(NodeId(node.0.checked_rem(nodes).unwrap_or(0)))
-    }
+    // The last message of a link may not be the newest, because messages can be reordered.
+    let messages = pending.iter().flat_map(|link| &link.messages);
+    let newest = messages.max().expect("the link has a message");
+    situation.age = match newest - first {
+        0 => 0,
+        later => later.ilog2() + 1,
+    };
+}
 
-    fn of(&self, node: NodeId) -> u64 {
-        self.did.get(node.index()).copied().unwrap_or(0)
-    }
+/// Returns the hash of the last event of a node, or 0 before its first event.
+fn last_event(&self, node: NodeId) -> u64 {
+    self.last_events.get(node.index()).copied().unwrap_or(0)
+}
+}
+
+/// Returns the node that an operand names. Operands wrap around.
+fn resolve(operand: u8, nodes: u8) -> NodeId {
+    NodeId(operand % nodes.max(1))
+}
+
+/// Returns the link that a choice would use, and the number of its first message.
+fn next_message(link: LinkRef, nodes: u8, pending: &[Pending]) -> Option<(&Pending, u64)> {
+    let find = |from, to| pending.iter().find(|link| (link.from, link.to) == (from, to));
+
+    let (from, to) = link.resolve(nodes, |from, to| find(from, to).is_some())?;
+    let queue = find(from, to)?;
+    Some((queue, *queue.messages.first()?))
 }
 
 impl Chooser for NoveltyScheduler {
@@ -220,7 +200,7 @@ impl Chooser for NoveltyScheduler {
     }
 
     fn begin(&mut self, _: usize, rng: &mut Rng) {
-        self.did.clear();
+        self.last_events.clear();
         self.content.clear();
         self.rest.clear();
         self.same_kind = rng.percent(50);
@@ -231,7 +211,7 @@ impl Chooser for NoveltyScheduler {
             self.rest = self.draw(system, rng);
             self.rest.reverse();
         }
-        self.rest.pop().unwrap_or(Choice::Heal)
+self.rest.pop().expect("a candidate has a choice")
     }
 
     fn watches_messages(&self) -> bool {
@@ -249,20 +229,12 @@ impl Chooser for NoveltyScheduler {
     }
 
     fn event(&mut self, event: &Event) {
-        let node = event.fields.iter().find_map(|(_, value)| {
-            if let Value::Node(node) = value {
-                Some(*node)
-            } else {
-                None
-            }
-        });
-        let Some(node) = node else { return };
-        if self.did.len() <= node.index() {
-            self.did.resize(node.index() + 1, 0);
-        }
-        if let Some(did) = self.did.get_mut(node.index()) {
-            *did = stable64(event.name.as_bytes());
-        }
+// An event belongs to the first node in its fields.
+let node = event.fields.iter().find_map(|(_, value)| match value { Value::Node(node) => Some(node.index()), _ => None });
+let Some(node) = node else { return };
+
+if self.last_events.len() <= node { self.last_events.resize(node + 1, 0); }
+self.last_events[node] = stable64(event.name.as_bytes());
     }
 }
 
@@ -275,8 +247,10 @@ mod tests {
 
     /// Returns the choices of several executions with 60 choices each.
     fn choices(same_kind: bool, executions: u64) -> Vec<Choice> {
-        let (mut scheduler, mut system, mut trace) =
-            (NoveltyScheduler::default(), Relay::new(3), Trace::new());
+let mut scheduler = NoveltyScheduler::default();
+let mut system = Relay::new(3);
+let mut trace = Trace::new();
+
         let mut choices = Vec::new();
         for seed in 0..executions {
             let mut rng = Rng::new(seed);
@@ -293,20 +267,18 @@ mod tests {
     }
 
     fn share(choices: &[Choice], kind: Kind) -> f64 {
-        choices
-            .iter()
-            .filter(|choice| choice.kind() == kind)
-            .count() as f64
-            / choices.len() as f64
+let matching = choices.iter().filter(|choice| choice.kind() == kind);
+matching.count() as f64 / choices.len() as f64
     }
 
     #[test]
     fn rare_kinds_are_drawn_more_often_unless_kinds_are_kept() {
-        let drawn = Random::with_macros(MACROS)
+        let drawn = Random::with_macros(MACRO_PERCENT)
             .schedule(&mut Rng::new(1), 12_000)
             .0;
         let chance = |kind| share(&drawn, kind);
         let (free, kept) = (choices(false, 200), choices(true, 200));
+
         for kind in [Kind::Duplicate, Kind::Reorder] {
             assert!(
                 share(&free, kind) > 1.5 * chance(kind),
@@ -329,24 +301,23 @@ mod tests {
     }
 
     #[test]
-    fn what_was_made_less_often_is_made() {
-        let (mut scheduler, links) = (
-            NoveltyScheduler::default(),
-            pending(&[(0, 1, &[1]), (2, 1, &[9])]),
-        );
+fn each_situation_has_its_own_count() {
+let mut scheduler = NoveltyScheduler::default();
+let links = pending(&[(0, 1, &[1]), (2, 1, &[9])]);
         let deliver = |from: u8| {
             [Choice::Deliver {
                 link: LinkRef(from << 4 | 1),
                 count: 1,
             }]
         };
-        let (old, new) = (
-            scheduler.situation(&deliver(0), 3, &links),
-            scheduler.situation(&deliver(2), 3, &links),
-        );
+
+let old = scheduler.situation(&deliver(0), 3, &links);
+let new = scheduler.situation(&deliver(2), 3, &links);
         assert_ne!(old, new, "one message is older");
+
         scheduler.count(old);
         assert_eq!((scheduler.times(&old), scheduler.times(&new)), (1, 0));
+
         scheduler.event(&Event::new("Restart").with("i", Value::Node(NodeId(1))));
         assert_ne!(
             scheduler.situation(&deliver(0), 3, &links),
@@ -357,36 +328,18 @@ mod tests {
 
     #[test]
     fn messages_may_be_out_of_order() {
-        let (scheduler, links) = (NoveltyScheduler::default(), pending(&[(0, 1, &[7, 1])]));
-        assert_eq!(
-            scheduler
-                .situation(
-                    &[Choice::Duplicate {
-                        link: LinkRef(0x01)
-                    }],
-                    3,
-                    &links
-                )
-                .age,
-            0
-        );
-        let links = pending(&[(0, 1, &[3, 1]), (2, 1, &[2, 7, 6])]);
-        assert_eq!(
-            scheduler
-                .situation(
-                    &[Choice::Duplicate {
-                        link: LinkRef(0x01)
-                    }],
-                    3,
-                    &links
-                )
-                .age,
-            3
-        );
+let scheduler = NoveltyScheduler::default();
+let choice = [Choice::Duplicate { link: LinkRef(1) }];
+
+let links = pending(&[(0, 1, &[7, 1])]);
+assert_eq!(scheduler.situation(&choice, 3, &links).age, 0);
+
+let links = pending(&[(0, 1, &[3, 1]), (2, 1, &[2, 7, 6])]);
+assert_eq!(scheduler.situation(&choice, 3, &links).age, 3);
     }
 
     #[test]
-    fn links_of_a_system_that_does_not_tell_count_by_their_nodes() {
+fn links_count_by_their_nodes_if_the_system_reports_no_messages() {
         let mut scheduler = NoveltyScheduler::default();
         scheduler.event(&Event::new("Restart").with("i", Value::Node(NodeId(1))));
         let deliver = |link| {
@@ -395,10 +348,12 @@ mod tests {
                 count: 1,
             }]
         };
+
         assert_ne!(
             scheduler.situation(&deliver(0x01), 3, &[]),
             scheduler.situation(&deliver(0x02), 3, &[])
         );
+
         scheduler.reports_messages = true;
         assert_eq!(
             scheduler.situation(&deliver(0x01), 3, &[]),

@@ -37,29 +37,28 @@ impl Pct {
         }
     }
 
-    /// Returns the index of the link in `pending` that delivers its next message.
-    fn pick(&mut self, pending: &[Pending], step: usize, rng: &mut Rng) -> usize {
-        for link in pending.iter().map(|link| (link.from, link.to)) {
-            if !self.order.contains(&link) {
-                self.order.insert(rng.within(0, self.order.len()), link);
-            }
-        }
-        let rank = |link: &Pending| {
-            self.order
-                .iter()
-                .position(|known| *known == (link.from, link.to))
-        };
-        let highest = (0..pending.len())
-            .min_by_key(|place| pending.get(*place).and_then(rank))
-            .unwrap_or(0);
-        let due = self.changes.iter().position(|change| *change <= step);
-        let (Some(due), Some(link)) = (due, pending.get(highest)) else {
-            return highest;
-        };
-        self.changes.swap_remove(due);
-        self.order.retain(|known| *known != (link.from, link.to));
-        self.order.push((link.from, link.to));
-        self.pick(pending, step, rng)
+/// Returns the link that delivers its next message. `pending` must not be empty.
+fn pick(&mut self, pending: &[Pending], step: usize, rng: &mut Rng) -> (NodeId, NodeId) {
+// A link gets its priority when it first has a message.
+for link in pending.iter().map(|link| (link.from, link.to)) {
+    if !self.order.contains(&link) {
+        self.order.insert(rng.within(0, self.order.len()), link);
+    }
+}
+
+// Not every step is a delivery, so several changes can be due.
+while let Some(due) = self.changes.iter().position(|change| *change <= step) {
+    self.changes.swap_remove(due);
+    let link = self.order.remove(self.best_rank(pending));
+    self.order.push(link);
+}
+
+self.order[self.best_rank(pending)]
+}
+
+/// Returns the first position in `self.order` whose link has a message.
+fn best_rank(&self, pending: &[Pending]) -> usize {
+self.order.iter().position(|ends| pending.iter().any(|link| (link.from, link.to) == *ends)).expect("each pending link has a priority")
     }
 }
 
@@ -73,25 +72,15 @@ impl Chooser for Pct {
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
         let step = self.step;
         self.step += 1;
-        let drawn = self
-            .random
-            .schedule(rng, 1)
-            .0
-            .first()
-            .copied()
-            .unwrap_or(Choice::Heal);
-        let pending = match drawn {
-            Choice::Deliver { .. } => system.pending(),
-            _ => return drawn,
-        };
-        if pending.is_empty() {
-            return drawn;
-        }
-        let picked = self.pick(&pending, step, rng);
-        pending.get(picked).map_or(drawn, |link| Choice::Deliver {
-            link: LinkRef::between(link.from, link.to),
-            count: 1,
-        })
+
+let drawn = self.random.schedule(rng, 1).0[0];
+if drawn.kind() != Kind::Deliver { return drawn; }
+
+let pending = system.pending();
+if pending.is_empty() { return drawn; }
+
+let (from, to) = self.pick(&pending, step, rng);
+Choice::Deliver { link: LinkRef::between(from, to), count: 1 }
     }
 }
 
@@ -103,16 +92,20 @@ mod tests {
     #[test]
     fn the_link_with_the_highest_priority_delivers_until_priorities_change() {
         let links = pending(&[(0, 1, &[1]), (1, 2, &[2]), (2, 0, &[3])]);
-        for seed in 0..50 {
-            let (mut pct, mut rng) = (Pct::new(2, Vec::new()), Rng::new(seed));
-            pct.begin(100, &mut rng);
-            let picks: Vec<usize> = (0..100)
-                .map(|step| pct.pick(&links, step, &mut rng))
-                .collect();
-            assert!(
-                picks.windows(2).filter(|pair| pair[0] != pair[1]).count() <= 1,
-                "{picks:?}"
-            );
-        }
+let mut all_changes = 0;
+
+for seed in 0..50 {
+let mut pct = Pct::new(2, Vec::new());
+let mut rng = Rng::new(seed);
+pct.begin(100, &mut rng);
+
+let picks: Vec<_> = (0..100).map(|step| pct.pick(&links, step, &mut rng)).collect();
+let changes = picks.windows(2).filter(|pair| pair[0] != pair[1]).count();
+assert!(changes <= 1, "{picks:?}");
+all_changes += changes;
+}
+
+// Only a change before the first step is invisible.
+assert!(all_changes > 45, "{all_changes}");
     }
 }

@@ -5,7 +5,7 @@ use crate::scheduler::macros::Macro;
 use modelfuzz_adapter::schedule::{Choice, Kind, Rng, Schedule};
 
 /// The percentage of draws that are optional choices, if the target has some.
-const OPTIONAL: u8 = 4;
+const OPTIONAL_PERCENT: u8 = 4;
 
 /// Draws independent random choices, and sometimes a whole macro.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -49,9 +49,9 @@ impl Random {
 
     /// Appends a choice or a macro.
     pub fn draw(&self, choices: &mut Vec<Choice>, rng: &mut Rng) {
-        if !self.optional.is_empty() && rng.percent(OPTIONAL) {
-            let kind = rng.pick(&self.optional).copied();
-            choices.extend(kind.map(|kind| Choice::from_parts(kind, rng.byte(), rng.byte())));
+        if !self.optional.is_empty() && rng.percent(OPTIONAL_PERCENT) {
+let kind = *rng.pick(&self.optional).expect("the list is not empty");
+choices.push(Choice::from_parts(kind, rng.byte(), rng.byte()));
         } else if rng.percent(self.macros) {
             choices.extend(Macro::draw(rng));
         } else {
@@ -89,6 +89,7 @@ mod tests {
     fn kinds_are_as_common_as_their_slots() {
         let drawn = Random::choices().schedule(&mut Rng::new(1), 32_000).0;
         assert_eq!(drawn.len(), 32_000);
+
         for kind in Kind::ALL {
             let seen = drawn.iter().filter(|choice| choice.kind() == kind).count();
             let expected = usize::from(kind.slots()) * 1000;
@@ -111,6 +112,7 @@ mod tests {
                     .count()
             })
         };
+
         assert_eq!(drawn(Vec::new()), [0, 0]);
         let [disk, late] = drawn(vec![Kind::Late]);
         assert!(disk == 0 && late > 100, "{disk} and {late}");
@@ -125,6 +127,7 @@ mod tests {
     fn macros_take_their_share_and_the_length_is_kept() {
         let all = Random::with_macros(100).schedule(&mut Rng::new(1), 61).0;
         assert_eq!(all.len(), 61);
+
         let mixed = Random::with_macros(20).schedule(&mut Rng::new(1), 1000);
         assert_eq!(
             mixed,

@@ -43,11 +43,9 @@ impl Relay {
 
     fn send(&mut self, from: NodeId, to: NodeId) {
         self.sent += 1;
-        match self
-            .links
-            .iter_mut()
-            .find(|link| (link.from, link.to) == (from, to))
-        {
+
+let mut links = self.links.iter_mut();
+match links.find(|link| (link.from, link.to) == (from, to)) {
             Some(link) => link.messages.push(self.sent),
             None => self.links.push(Pending {
                 from,
@@ -72,10 +70,7 @@ impl System for Relay {
         match choice {
             Choice::Timeout { node } => {
                 let from = NodeId(node.0 % self.nodes);
-                (0..self.nodes)
-                    .map(NodeId)
-                    .filter(|to| *to != from)
-                    .for_each(|to| self.send(from, to));
+for to in (0..self.nodes).map(NodeId) { if to != from { self.send(from, to); } }
             }
             Choice::Deliver { link, .. } => {
                 let open = |from, to| {
@@ -86,12 +81,8 @@ impl System for Relay {
                 let Some((from, to)) = link.resolve(self.nodes, open) else {
                     return Applied::Skipped;
                 };
-                self.links
-                    .iter_mut()
-                    .filter(|link| (link.from, link.to) == (from, to))
-                    .for_each(|link| {
-                        link.messages.remove(0);
-                    });
+
+for link in &mut self.links { if (link.from, link.to) == (from, to) { link.messages.remove(0); } }
                 self.links.retain(|link| !link.messages.is_empty());
                 self.send(to, NodeId((to.0 + 1) % self.nodes));
             }
