@@ -5,6 +5,7 @@ mod output;
 mod tests;
 mod trace_spec;
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
@@ -59,6 +60,9 @@ pub struct ValidateArgs {
     /// Set an environment variable that a trace spec reads
     #[arg(long, value_name = "NAME=VALUE")]
     env: Vec<String>,
+    /// Allow a trace spec to read this file, or the files in this folder, besides the log
+    #[arg(long, value_name = "PATH")]
+    allow_read: Vec<PathBuf>,
     /// Form of the result
     #[arg(long, value_enum, default_value = "text")]
     format: Format,
@@ -88,7 +92,8 @@ enum MergeOrder {
     Causal,
 }
 
-/// The stack size of a thread that checks a log, in bytes. The limits on evaluation keep it within half of this.
+/// The stack size of a thread that checks a log, in bytes. The limits on evaluation keep it within
+/// half of this.
 const STACK_SIZE: usize = 4 << 20;
 
 /// Runs the command.
@@ -98,10 +103,10 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
     if reads_log(&text) {
         return trace_spec::run(args, &source, &text, console);
     }
+
     check_paths(&args.logs)?;
     let log_format = log_format(args)?;
-    let validator = new_validator(args, &source, &log_format);
-    let mut validator = validator.map_err(|error| CommandError::Usage(error.render()))?;
+    let mut validator = new_validator(args, &source, &log_format)?;
     for property in &validator.spec().config().properties {
         writeln!(
             console.err,
@@ -109,13 +114,15 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
             property.name
         )?;
     }
+
     let mut results = Results::new(args);
     if args.logs.len() == 1 || args.order.is_some() {
         results.add(check_single(args, &mut validator)?, console)?;
     } else {
-        let new_checker = || -> Option<Checker<'_>> {
-            let mut validator = new_validator(args, &source, &log_format).ok()?;
-            Some(Box::new(move |path| {
+        // Threads cannot share a spec, so each thread loads its own.
+        let new_checker = || -> Result<Checker<'_>, CommandError> {
+            let mut validator = new_validator(args, &source, &log_format)?;
+            Ok(Box::new(move |path| {
                 Ok(validator.check(vec![open(path)?], None, &mut |_| ()))
             }))
         };
@@ -123,6 +130,7 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
             results.add(report, console)
         })?;
     }
+
     results.finish(|reports| validator.missing_actions(reports), console)?;
     Ok(results.exit().into())
 }
@@ -134,49 +142,61 @@ fn check_paths(logs: &[PathBuf]) -> Result<(), CommandError> {
             "no log given\nhelp: name one or more files, or `-` for standard input",
         ));
     }
-    for log in logs.iter().filter(|log| *log != Path::new("-")) {
-        match log.metadata() {
-            Ok(found) if found.is_dir() => {
-                return Err(CommandError::usage(format!(
-                    "{} is a folder, expected a file",
-                    log.display()
-                )));
-            }
-            Ok(_) => {}
-            Err(error) => {
-                return Err(CommandError::usage(format!(
-                    "could not read {}: {error}",
-                    log.display()
-                )));
-            }
+
+    // A second reader would wait for the lock of the first reader for ever.
+    if logs.iter().filter(|log| is_stdin(log)).count() > 1 {
+        return Err(CommandError::usage(
+            "`-` is given more than once\nhelp: standard input can be only one log",
+        ));
+    }
+
+    for log in logs.iter().filter(|log| !is_stdin(log)) {
+        let metadata = log.metadata().map_err(|error| unreadable(log, &error))?;
+        if metadata.is_dir() {
+            let message = format!("{} is a folder, expected a file", log.display());
+            return Err(CommandError::usage(message));
         }
     }
     Ok(())
+}
+
+fn is_stdin(path: &Path) -> bool {
+    path == Path::new("-")
+}
+
+fn unreadable(path: &Path, error: &std::io::Error) -> CommandError {
+    CommandError::usage(format!("could not read {}: {error}", path.display()))
+}
+
+fn invalid_spec(error: LoadError) -> CommandError {
+    CommandError::Usage(error.render())
 }
 
 fn new_validator(
     args: &ValidateArgs,
     source: &SpecSource,
     format: &LogFormat,
-) -> Result<Validator, LoadError> {
+) -> Result<Validator, CommandError> {
     let settings = Settings {
         unlogged: args.unlogged.into(),
         max_matching_states: args.max_matching_states,
     };
-    Validator::new(source.load()?, format, settings)
+
+    let spec = source.load().map_err(invalid_spec)?;
+    Validator::new(spec, format, settings).map_err(invalid_spec)
 }
 
 /// Checks one log, or several logs that are merged.
 fn check_single(args: &ValidateArgs, validator: &mut Validator) -> Result<LogReport, CommandError> {
-    let logs = args
-        .logs
-        .iter()
-        .map(|path| open(path))
-        .collect::<Result<Vec<Log<'_>>, CommandError>>()?;
+    let mut logs = Vec::new();
+    for path in &args.logs {
+        logs.push(open(path)?);
+    }
     let order = args.order.map(|order| match order {
         MergeOrder::Time => Order::Time,
         MergeOrder::Causal => Order::Causal,
     });
+
     let mut progress = Progress::new();
     let report = validator.check(logs, order, &mut |events| {
         if progress.is_terminal() {
@@ -190,46 +210,55 @@ fn check_single(args: &ValidateArgs, validator: &mut Validator) -> Result<LogRep
 /// Checks one log. Each thread has its own checker.
 type Checker<'c> = Box<dyn FnMut(&Path) -> Result<LogReport, CommandError> + 'c>;
 
-/// Checks each log by itself, several at the same time. Passes the reports to `add` in the order of the logs.
+/// Checks each log by itself, several at the same time. Passes the reports to `add` in the order of
+/// the logs.
 fn check_each<'c>(
     args: &ValidateArgs,
-    new_checker: &(dyn Fn() -> Option<Checker<'c>> + Sync),
+    new_checker: &(dyn Fn() -> Result<Checker<'c>, CommandError> + Sync),
     add: &mut dyn FnMut(LogReport) -> Result<(), CommandError>,
 ) -> Result<(), CommandError> {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let jobs = args.jobs.map_or(cores, usize::from).min(args.logs.len());
     let next = AtomicUsize::new(0);
-    let (sender, receiver) = mpsc::channel();
-    thread::scope(|scope| {
-        for _ in 0..jobs {
-            let (sender, next) = (sender.clone(), &next);
-            let work = move || {
-                let Some(mut check) = new_checker() else {
-                    return;
-                };
-                while let Some(path) = args.logs.get(next.fetch_add(1, Ordering::Relaxed)) {
-                    if sender.send((path, check(path))).is_err() {
-                        return;
-                    }
-                }
+
+    // Each worker takes the next log until none is left.
+    let work = |sender: &mpsc::Sender<_>| -> Result<(), CommandError> {
+        let mut check = new_checker()?;
+        loop {
+            let index = next.fetch_add(1, Ordering::Relaxed);
+            let Some(path) = args.logs.get(index) else {
+                return Ok(());
             };
-            thread::Builder::new()
-                .stack_size(STACK_SIZE)
-                .spawn_scoped(scope, work)?;
+            if sender.send((index, check(path))).is_err() {
+                // The command has ended with an error.
+                return Ok(());
+            }
+        }
+    };
+
+    thread::scope(|scope| {
+        let (sender, receiver) = mpsc::channel();
+        let mut workers = Vec::new();
+        for _ in 0..jobs {
+            let sender = sender.clone();
+            let builder = thread::Builder::new().stack_size(STACK_SIZE);
+            workers.push(builder.spawn_scoped(scope, move || work(&sender))?);
         }
         drop(sender);
-        let mut waiting = Vec::new();
-        for path in &args.logs {
-            let report = loop {
-                if let Some(position) = waiting.iter().position(|(other, _)| *other == path) {
-                    break waiting.swap_remove(position).1?;
-                }
-                let lost = |_| {
-                    CommandError::Internal("a thread that checked logs has ended early".to_owned())
-                };
-                waiting.push(receiver.recv().map_err(lost)?);
-            };
-            add(report)?;
+
+        // A report waits until the reports of all earlier logs have arrived.
+        let mut waiting = BTreeMap::new();
+        let mut added = 0;
+        for (index, report) in receiver {
+            waiting.insert(index, report);
+            while let Some(report) = waiting.remove(&added) {
+                add(report?)?;
+                added += 1;
+            }
+        }
+
+        for worker in workers {
+            worker.join().expect("a worker does not panic")?;
         }
         Ok(())
     })
@@ -237,22 +266,18 @@ fn check_each<'c>(
 
 /// Opens a log.
 fn open(path: &Path) -> Result<Log<'static>, CommandError> {
-    if path == Path::new("-") {
+    if is_stdin(path) {
         return Ok(Log {
             name: "standard input".to_owned(),
             text: Box::new(std::io::stdin().lock()),
         });
     }
-    let name = path.display().to_string();
-    match File::open(path) {
-        Ok(file) => Ok(Log {
-            name,
-            text: Box::new(BufReader::with_capacity(1 << 16, file)),
-        }),
-        Err(error) => Err(CommandError::usage(format!(
-            "could not read {name}: {error}"
-        ))),
-    }
+
+    let file = File::open(path).map_err(|error| unreadable(path, &error))?;
+    Ok(Log {
+        name: path.display().to_string(),
+        text: Box::new(BufReader::with_capacity(1 << 16, file)),
+    })
 }
 
 /// Reads the description of the logs.
@@ -260,13 +285,15 @@ fn log_format(args: &ValidateArgs) -> Result<LogFormat, CommandError> {
     let mut format = match &args.log_format {
         None => LogFormat::default(),
         Some(path) => {
-            let error = |error: String| CommandError::usage(format!("{}: {error}", path.display()));
-            let text = std::fs::read_to_string(path)
-                .map_err(|problem| error(format!("could not read the file: {problem}")))?;
-            LogFormat::parse(&text).map_err(|problem| error(problem.to_string()))?
+            let text = std::fs::read_to_string(path).map_err(|error| unreadable(path, &error))?;
+            LogFormat::parse(&text)
+                .map_err(|error| CommandError::usage(format!("{}: {error}", path.display())))?
         }
     };
-    args.ignore.iter().for_each(|event| format.ignore(event));
+
+    for event in &args.ignore {
+        format.ignore(event);
+    }
     Ok(format)
 }
 
@@ -282,49 +309,51 @@ const READERS: [&str; 6] = [
 
 /// Returns whether a spec reads a log itself.
 fn reads_log(text: &str) -> bool {
-    text.split(|c: char| !c.is_alphanumeric() && c != '_')
-        .any(|word| READERS.contains(&word))
+    words(text).any(|word| READERS.contains(&word))
 }
 
-/// Returns the text of a spec and of the modules that it uses, without comments and without standard modules.
+/// Splits a text at each character that cannot be in a TLA+ name.
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_alphanumeric() && c != '_')
+}
+
+/// Returns the text of a spec and of the modules that it uses, without comments and without
+/// standard modules.
 fn own_text(source: &SpecSource) -> Result<String, CommandError> {
-    let loaded = load_modules(&source.loader, &source.root);
-    let loaded = loaded.map_err(|(sources, diagnostics)| {
-        CommandError::Usage(
-            LoadError {
-                sources,
-                diagnostics,
-            }
-            .render(),
-        )
+    let loaded = load_modules(&source.loader, &source.root).map_err(|(sources, diagnostics)| {
+        invalid_spec(LoadError {
+            sources,
+            diagnostics,
+        })
     })?;
-    let own = loaded.modules.iter().filter(|module| !module.standard);
-    Ok(own
-        .map(|module| without_comments(loaded.sources.text(module.span)))
-        .collect())
+
+    let mut text = String::new();
+    for module in loaded.modules.iter().filter(|module| !module.standard) {
+        text += &without_comments(loaded.sources.text(module.span));
+    }
+    Ok(text)
 }
 
 /// Removes the comments of a module. Comments in parentheses can be nested.
 fn without_comments(text: &str) -> String {
-    let mut kept = String::new();
-    for line in text.lines() {
-        kept.push_str(line.split("\\*").next().unwrap_or_default());
-        kept.push('\n');
-    }
-    let mut depth = 0_usize;
     let mut result = String::new();
-    let mut rest = kept.as_str();
-    while let Some(c) = rest.chars().next() {
-        let (step, change) = match rest {
-            _ if rest.starts_with("(*") => (2, 1),
-            _ if rest.starts_with("*)") => (2, -1),
-            _ => (c.len_utf8(), 0),
-        };
-        if depth == 0 && change == 0 {
-            result.push(c);
+    let mut depth = 0;
+
+    let mut chars = text.chars().peekable();
+    while let Some(c) = chars.next() {
+        match (c, chars.peek()) {
+            ('(', Some('*')) => {
+                chars.next();
+                depth += 1;
+            }
+            ('*', Some(')')) if depth > 0 => {
+                chars.next();
+                depth -= 1;
+            }
+            _ if depth > 0 => {}
+            ('\\', Some('*')) => while chars.next_if(|c| *c != '\n').is_some() {},
+            _ => result.push(c),
         }
-        depth = depth.saturating_add_signed(change);
-        rest = rest.get(step..).unwrap_or_default();
     }
     result
 }
@@ -336,10 +365,7 @@ fn write_result(
     console: &mut Console<'_>,
 ) -> Result<(), CommandError> {
     match &args.out {
-        None => console
-            .out
-            .write_all(text.as_bytes())
-            .map_err(CommandError::from),
+        None => Ok(console.out.write_all(text.as_bytes())?),
         Some(path) => std::fs::write(path, text).map_err(|error| {
             CommandError::usage(format!("could not write {}: {error}", path.display()))
         }),

@@ -1,7 +1,6 @@
 //! Prints the results of `modelfuzz validate` as text, JSON or an HTML page.
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
 
 use modelfuzz_cli::{Block, CommandError, Console, Document, Exit, escape};
 use modelfuzz_validate::{LogReport, Rejection, Verdict};
@@ -18,6 +17,14 @@ pub(super) struct Results<'a> {
     reports: Vec<LogReport>,
     /// The text that goes to a file.
     text: String,
+}
+
+/// The number of logs with each verdict.
+#[derive(Default)]
+struct Totals {
+    accepted: usize,
+    rejected: usize,
+    invalid: usize,
 }
 
 impl<'a> Results<'a> {
@@ -38,15 +45,14 @@ impl<'a> Results<'a> {
         // An error of a single log is printed at the end.
         let is_error = self.args.logs.len() == 1 && matches!(report.verdict, Verdict::Invalid(_));
         if self.args.format == Format::Text && !is_error {
-            self.text
-                .push_str(&format!("{}: {}\n", report.log, report.summary()));
+            self.text += &format!("{}: {}\n", report.log, report.summary());
             if self.args.out.is_none() {
-                console
-                    .out
-                    .write_all(std::mem::take(&mut self.text).as_bytes())?;
+                console.out.write_all(self.text.as_bytes())?;
+                self.text.clear();
                 console.out.flush()?;
             }
         }
+
         self.reports.push(report);
         Ok(())
     }
@@ -59,85 +65,86 @@ impl<'a> Results<'a> {
         missing_actions: impl FnOnce(&[LogReport]) -> Vec<String>,
         console: &mut Console<'_>,
     ) -> Result<(), CommandError> {
-        let missing = match self
-            .reports
-            .iter()
-            .all(|report| report.verdict == Verdict::Accepted)
-        {
-            true => missing_actions(&self.reports),
-            false => Vec::new(),
+        // If a check stopped early, the other actions may occur in the rest of its log.
+        let missing = if self.totals().accepted == self.reports.len() {
+            missing_actions(&self.reports)
+        } else {
+            Vec::new()
         };
+
         let text = match self.args.format {
             Format::Text => std::mem::take(&mut self.text) + &self.text(&missing),
             Format::Json => {
                 let logs: Vec<_> = self.reports.iter().map(LogReport::to_json).collect();
-                format!(
-                    "{:#}\n",
-                    json!({"schema": SCHEMA, "logs": logs, "missing_actions": missing})
-                )
+                let json = json!({"schema": SCHEMA, "logs": logs, "missing_actions": missing});
+                format!("{json:#}\n")
             }
             Format::Html => self.document(&missing).html(),
         };
         write_result(self.args, &text, console)?;
+
         // An error is no result, so it also goes to standard error.
-        match self.reports.as_slice() {
-            [
-                LogReport {
-                    verdict: Verdict::Invalid(error),
-                    ..
-                },
-            ] => Err(CommandError::usage(error.to_string())),
-            _ => Ok(()),
+        if let [report] = self.reports.as_slice()
+            && let Verdict::Invalid(error) = &report.verdict
+        {
+            return Err(CommandError::usage(error.to_string()));
         }
+        Ok(())
     }
 
-    /// Returns the exit code. A log that could not be checked is more important than a rejected one.
+    fn totals(&self) -> Totals {
+        let mut totals = Totals::default();
+        for report in &self.reports {
+            match report.verdict {
+                Verdict::Accepted => totals.accepted += 1,
+                Verdict::Rejected(_) => totals.rejected += 1,
+                Verdict::Invalid(_) => totals.invalid += 1,
+            }
+        }
+        totals
+    }
+
+    /// Returns the exit code. A log that could not be checked is more important than a rejected
+    /// one.
     pub(super) fn exit(&self) -> Exit {
-        let has = |matches: fn(&Verdict) -> bool| {
-            self.reports.iter().any(|report| matches(&report.verdict))
-        };
-        if has(|verdict| matches!(verdict, Verdict::Invalid(_))) {
+        let totals = self.totals();
+        if totals.invalid > 0 {
             Exit::Usage
-        } else if has(|verdict| matches!(verdict, Verdict::Rejected(_))) {
+        } else if totals.rejected > 0 {
             Exit::Failure
         } else {
             Exit::Success
         }
     }
 
+    /// Returns the text that follows the summaries of the logs.
     fn text(&self, missing: &[String]) -> String {
-        let mut text = String::new();
-        match self.reports.as_slice() {
-            [
-                LogReport {
-                    verdict: Verdict::Rejected(rejection),
-                    ..
-                },
-            ] => return rejection.to_string(),
-            [
-                LogReport {
-                    verdict: Verdict::Invalid(_),
-                    ..
-                },
-            ] => return text,
-            [_] => {}
-            all => {
-                let count = |matches: fn(&Verdict) -> bool| {
-                    all.iter().filter(|report| matches(&report.verdict)).count()
-                };
-                let accepted = count(|verdict| matches!(verdict, Verdict::Accepted));
-                let rejected = count(|verdict| matches!(verdict, Verdict::Rejected(_)));
-                let _ = writeln!(
-                    text,
-                    "{} logs: {accepted} accepted, {rejected} rejected, {} not checked",
-                    all.len(),
-                    all.len() - accepted - rejected
-                );
-                if rejected > 0 {
-                    text.push_str("help: check a rejected log alone to see its last lines and the state of the spec\n");
-                }
-            }
+        if let [report] = self.reports.as_slice() {
+            return match &report.verdict {
+                Verdict::Accepted => self.coverage(missing),
+                Verdict::Rejected(rejection) => rejection.to_string(),
+                Verdict::Invalid(_) => String::new(),
+            };
         }
+
+        let totals = self.totals();
+        let mut text = format!(
+            "{} logs: {} accepted, {} rejected, {} not checked\n",
+            self.reports.len(),
+            totals.accepted,
+            totals.rejected,
+            totals.invalid
+        );
+        if totals.rejected > 0 {
+            text += "help: check a rejected log alone to see its last lines and the state of the \
+                     spec\n";
+        }
+        text + &self.coverage(missing)
+    }
+
+    /// Lists the actions and variables that the logs contain, and the missing actions.
+    fn coverage(&self, missing: &[String]) -> String {
+        let mut text = String::new();
         for (title, counts) in [
             ("actions", self.actions()),
             ("compared variables", self.compared()),
@@ -147,11 +154,12 @@ impl<'a> Results<'a> {
                     .iter()
                     .map(|(name, count)| format!("{name} {count}"))
                     .collect();
-                let _ = writeln!(text, "{title}: {}", counts.join(", "));
+                text += &format!("{title}: {}\n", counts.join(", "));
             }
         }
+
         if !missing.is_empty() {
-            let _ = writeln!(text, "actions that never occurred: {}", missing.join(", "));
+            text += &format!("actions that never occurred: {}\n", missing.join(", "));
         }
         text
     }
@@ -175,6 +183,7 @@ impl<'a> Results<'a> {
             title,
             blocks: Vec::new(),
         };
+
         if self.reports.len() > 1 {
             let row = |report: &LogReport| vec![report.log.clone(), report.summary()];
             document.table(&["log", "result"], self.reports.iter().map(row).collect());
@@ -191,20 +200,14 @@ impl<'a> Results<'a> {
                 }
             }
         }
+
         document.heading("Coverage");
-        let rows = |counts: BTreeMap<&str, u64>| -> Vec<Vec<String>> {
-            counts
-                .into_iter()
-                .map(|(name, count)| vec![name.to_owned(), count.to_string()])
-                .collect()
-        };
         let mut actions = rows(self.actions());
-        actions.extend(
-            missing
-                .iter()
-                .map(|name| vec![name.clone(), "never".to_owned()]),
-        );
+        for name in missing {
+            actions.push(vec![name.clone(), "never".to_owned()]);
+        }
         document.table(&["action", "events"], actions);
+
         if !self.compared().is_empty() {
             document.table(
                 &["variable", "comparisons with the log"],
@@ -213,6 +216,13 @@ impl<'a> Results<'a> {
         }
         document
     }
+}
+
+fn rows(counts: BTreeMap<&str, u64>) -> Vec<Vec<String>> {
+    counts
+        .into_iter()
+        .map(|(name, count)| vec![name.to_owned(), count.to_string()])
+        .collect()
 }
 
 fn sum<'r>(all: impl Iterator<Item = &'r BTreeMap<String, u64>>) -> BTreeMap<&'r str, u64> {
@@ -237,6 +247,7 @@ fn add_rejection(rejection: &Rejection, document: &mut Document) {
     document
         .blocks
         .push(Block::Figure(format!("<pre>{lines}</pre>"), String::new()));
+
     document.heading("State of the spec before this line");
     let rows = rejection
         .state

@@ -1,9 +1,11 @@
 //! A target: an adapter to a system, together with the TLA+ spec of the system.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
+use std::{fs, io};
 
+use crate::Owner;
+use crate::TargetError;
 use crate::cluster::System;
 use crate::observation::Observe;
 use crate::oracle::Selection;
@@ -53,7 +55,7 @@ impl SpecFiles {
     /// # Errors
     ///
     /// Returns a message for the user if a file cannot be read.
-    pub fn read(root: &Path, config: &Path) -> Result<SpecFiles, String> {
+    pub fn read(root: &Path, config: &Path) -> Result<SpecFiles, TargetError> {
         let (name, config_name) = (file_name(root)?, file_name(config)?);
         let mut files = vec![
             (name.clone(), read_text(root)?),
@@ -63,8 +65,7 @@ impl SpecFiles {
             .parent()
             .filter(|folder| !folder.as_os_str().is_empty())
             .unwrap_or(Path::new("."));
-        let entries =
-            fs::read_dir(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+        let entries = fs::read_dir(folder).map_err(|error| read_error(folder, &error))?;
         let mut modules: Vec<_> = entries
             .filter_map(|entry| entry.ok().map(|entry| entry.path()))
             .collect();
@@ -86,18 +87,25 @@ impl SpecFiles {
     }
 }
 
-fn file_name(path: &Path) -> Result<String, String> {
+fn file_name(path: &Path) -> Result<String, TargetError> {
     let name = path
         .file_name()
         .map(|name| name.to_string_lossy().into_owned());
-    name.ok_or_else(|| format!("{} is not a file", path.display()))
+    name.ok_or_else(|| format!("{} is not a file", path.display()).into())
 }
 
-fn read_text(path: &Path) -> Result<String, String> {
-    if path.exists() && !path.is_file() {
-        return Err(format!("{} is not a file", path.display()));
+fn read_error(path: &Path, error: &io::Error) -> TargetError {
+    TargetError::Read {
+        path: path.to_owned(),
+        reason: error.to_string(),
     }
-    fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+fn read_text(path: &Path) -> Result<String, TargetError> {
+    if path.exists() && !path.is_file() {
+        return Err(format!("{} is not a file", path.display()).into());
+    }
+    fs::read_to_string(path).map_err(|error| read_error(path, &error))
 }
 
 /// The default of [`Options::choices`].
@@ -168,6 +176,28 @@ pub trait Target {
         &[]
     }
 
+    /// Returns whether the line `# options` of a schedule may set an option of [`Options::extra`].
+    ///
+    /// Users replay the schedules of strangers. So return `false` for each option that names code
+    /// or a file, or that weakens a sandbox. The user must pass these options on the command line.
+    ///
+    /// By default, a schedule may set `ignore-bug`, `patch-bug`, and the options whose default is
+    /// `on`, `off` or a number.
+    fn schedule_may_set(&self, option: &str) -> bool {
+        let Some(default) = self.defaults().extra.remove(option) else {
+            return false;
+        };
+
+        matches!(option, "ignore-bug" | "patch-bug")
+            || matches!(default.as_str(), "on" | "off")
+            || default.parse::<u64>().is_ok()
+    }
+
+    /// Returns who is responsible for a panic in the target. Adapters keep the default.
+    fn owner(&self) -> Owner {
+        Owner::System
+    }
+
     /// Lists the bugs that [`Options::injected_bug`] may name, as pairs of name and description.
     fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
         &[]
@@ -178,7 +208,7 @@ pub trait Target {
     /// # Errors
     ///
     /// Returns a message for the user if there is no spec for these options, for example for this number of nodes.
-    fn spec(&self, options: &Options) -> Result<SpecFiles, String>;
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError>;
 
     /// Lists the names of events that have no action in the spec. The model ignores them.
     ///
@@ -214,11 +244,12 @@ pub trait Target {
     /// # Errors
     ///
     /// Returns a message for the user if there is no such script for this target.
-    fn script(&self, _: &Options, _: &Schedule) -> Result<String, String> {
+    fn script(&self, _: &Options, _: &Schedule) -> Result<String, TargetError> {
         Err(format!(
             "the target {} runs inside modelfuzz, so no script can repeat a schedule",
             self.name()
-        ))
+        )
+        .into())
     }
 
     /// Returns whether the system takes longer than its model.
@@ -234,7 +265,7 @@ pub trait Target {
     /// # Errors
     ///
     /// Returns a message for the user if there is no system for these options.
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String>;
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError>;
 }
 
 /// Lists the kinds of choice that executions of a target skip or that schedulers do not draw.
@@ -265,7 +296,7 @@ pub fn configuration(
     target: &str,
     nodes: u8,
     all: &[(u8, &'static str)],
-) -> Result<&'static str, String> {
+) -> Result<&'static str, TargetError> {
     let found = all.iter().find(|(number, _)| *number == nodes);
     found.map(|(_, text)| *text).ok_or_else(|| {
         let numbers: Vec<String> = all.iter().map(|(number, _)| number.to_string()).collect();
@@ -273,6 +304,7 @@ pub fn configuration(
             "{target} has no configuration for {nodes} nodes: expected {}",
             one_of(&numbers)
         )
+        .into()
     })
 }
 
@@ -292,7 +324,9 @@ mod tests {
 
     #[test]
     fn the_error_for_a_missing_configuration_lists_the_numbers_of_nodes() {
-        let message = configuration("toy", 6, &[(3, "three"), (4, "four")]).unwrap_err();
+        let message = configuration("toy", 6, &[(3, "three"), (4, "four")])
+            .unwrap_err()
+            .to_string();
         assert_eq!(
             message,
             "toy has no configuration for 6 nodes: expected one of 3, 4"

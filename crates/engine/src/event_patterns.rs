@@ -1,18 +1,21 @@
 //! Patterns of events: the words of an event, and how its numbers compare with each other.
 //!
-//! For example, a snapshot that ends before the commit index has the same pattern for all indices. If an implementation
-//! has a special case, its events usually have a pattern of their own. So a new pattern is a sign of new behaviour.
+//! For example, a snapshot that ends before the commit index has the same pattern for all indices.
+//! If an implementation has a special case, its events usually have a pattern of their own. So a
+//! new pattern is a sign of new behaviour.
 
 use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_tla::hash::{Set, stable64};
 
-/// The largest difference between two numbers that patterns distinguish: equal, adjacent, or further apart.
+/// The largest difference between two numbers that patterns distinguish: equal, adjacent, or
+/// further apart.
 const MAX_DIFFERENCE: i64 = 2;
 
 /// The maximum number of numbers in a pattern. Further numbers of an event are ignored.
 const MAX_NUMBERS: usize = 24;
 
-/// The maximum number of known comparisons, about ten bytes each. When it is reached, all are forgotten.
+/// The maximum number of known comparisons, about ten bytes each. When it is reached, all are
+/// forgotten.
 const MAX_COMPARISONS: usize = 1 << 20;
 
 /// The size of the cache for whole patterns.
@@ -37,17 +40,17 @@ impl EventPatterns {
         self.event.read(event);
         let whole = self.event.hash();
 
-let recent = &mut self.recent[whole as usize % RECENT];
-if *recent == whole {
-    return false;
-}
+        let recent = &mut self.recent[whole as usize % RECENT];
+        if *recent == whole {
+            return false;
+        }
 
-*recent = whole;
-self.add_comparisons()
+        *recent = whole;
+        self.add_comparisons()
     }
 
-/// Adds the comparisons of the current event. Returns whether one of them is new.
-fn add_comparisons(&mut self) -> bool {
+    /// Adds the comparisons of the current event. Returns whether one of them is new.
+    fn add_comparisons(&mut self) -> bool {
         if self.comparisons.len() >= MAX_COMPARISONS {
             self.comparisons.clear();
         }
@@ -57,11 +60,11 @@ fn add_comparisons(&mut self) -> bool {
 
         // The words also count alone, because an event may have no numbers.
         let mut is_new = self.comparisons.insert((words, 0, 0, 0));
-for (second, number) in numbers.iter().enumerate() {
-for (first, earlier) in numbers[..second].iter().enumerate() {
-let difference = (number - earlier).clamp(-MAX_DIFFERENCE, MAX_DIFFERENCE);
-let comparison = (words, second as u8, first as u8, difference as i8);
-is_new |= self.comparisons.insert(comparison);
+        for (second, number) in numbers.iter().enumerate() {
+            for (first, earlier) in numbers[..second].iter().enumerate() {
+                let difference = (number - earlier).clamp(-MAX_DIFFERENCE, MAX_DIFFERENCE);
+                let comparison = (words, second as u8, first as u8, difference as i8);
+                is_new |= self.comparisons.insert(comparison);
             }
         }
         is_new
@@ -94,10 +97,10 @@ struct Parts {
     numbers: Vec<i64>,
     /// The nodes, in the order in which the event names them.
     nodes: Vec<u8>,
-/// A buffer for [`Parts::compress`].
-sorted: Vec<i64>,
-/// A buffer for [`Parts::hash`].
-bytes: Vec<u8>,
+    /// A buffer for [`Parts::compress`].
+    sorted: Vec<i64>,
+    /// A buffer for [`Parts::hash`].
+    bytes: Vec<u8>,
 }
 
 impl Parts {
@@ -107,7 +110,9 @@ impl Parts {
         self.nodes.clear();
 
         self.add_word(event.name.as_bytes());
-for (_, value) in &event.fields { self.add(value); }
+        for (_, value) in &event.fields {
+            self.add(value);
+        }
         self.compress();
     }
 
@@ -126,10 +131,16 @@ for (_, value) in &event.fields { self.add(value); }
             Value::Seq(items) => {
                 self.add_number(items.len() as i64);
                 self.words.push(u8::from(items.is_empty()));
-if let Some(last) = items.last() { self.add(last); }
+                if let Some(last) = items.last() {
+                    self.add(last);
+                }
             }
             Value::Set(items) => self.add_number(items.len() as i64),
-Value::Record(fields) => { for (_, value) in fields { self.add(value); } }
+            Value::Record(fields) => {
+                for (_, value) in fields {
+                    self.add(value);
+                }
+            }
         }
     }
 
@@ -148,19 +159,22 @@ Value::Record(fields) => { for (_, value) in fields { self.add(value); } }
         }
     }
 
-    /// Replaces the numbers by smaller ones in the same order, whose neighbours differ by at most [`MAX_DIFFERENCE`].
+    /// Replaces the numbers by smaller ones in the same order, whose neighbours differ by at most
+    /// [`MAX_DIFFERENCE`].
     fn compress(&mut self) {
         self.sorted.clone_from(&self.numbers);
         self.sorted.sort_unstable();
 
         for number in &mut self.numbers {
-// The new number is the sum of the limited gaps below the old number.
-let mut compressed = 0;
-for pair in self.sorted.windows(2) {
-    if pair[1] > *number { break; }
-    compressed += pair[1].saturating_sub(pair[0]).min(MAX_DIFFERENCE);
-}
-*number = compressed;
+            // The new number is the sum of the limited gaps below the old number.
+            let mut compressed = 0;
+            for pair in self.sorted.windows(2) {
+                if pair[1] > *number {
+                    break;
+                }
+                compressed += pair[1].saturating_sub(pair[0]).min(MAX_DIFFERENCE);
+            }
+            *number = compressed;
         }
     }
 
@@ -205,7 +219,7 @@ mod tests {
     }
 
     #[test]
-fn numbers_are_compared_in_pairs() {
+    fn numbers_are_compared_in_pairs() {
         let mut patterns = EventPatterns::default();
         let of = |numbers: [i64; 3]| {
             let named = ["a", "b", "c"].into_iter().zip(numbers);

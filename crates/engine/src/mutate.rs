@@ -1,11 +1,11 @@
 //! The custom mutator for libFuzzer. It edits whole choices instead of bytes.
 //!
-//! Three of four mutations replace the input by a new schedule. Most others keep the beginning of an input and draw a
-//! new tail. Small edits alone found bugs later than random schedules did.
+//! Three of four mutations replace the input by a new schedule. Most others keep the beginning of
+//! an input and draw a new tail. Small edits alone found bugs later than random schedules did.
 //!
-//! New choices are best made by the [`NoveltyScheduler`](crate::scheduler::NoveltyScheduler), which needs the running
-//! system. So the mutator only fills in random choices and reports where they begin ([`Mutator::undecided`]). The
-//! execution then replaces them.
+//! New choices are best made by the [`NoveltyScheduler`](crate::scheduler::NoveltyScheduler), which
+//! needs the running system. So the mutator only fills in random choices and reports where they
+//! begin ([`Mutator::undecided`]). The execution then replaces them.
 
 use crate::scheduler::{Random, random_choice};
 use modelfuzz_adapter::schedule::codec::{self, CHOICE_BYTES};
@@ -19,8 +19,9 @@ const NEW_SCHEDULE_WEIGHT: u32 = 75;
 
 /// The edits with their weights.
 ///
-/// An earlier version had 17 operators and learned their weights. With these edits, 2,000 executions of micro_raft reach
-/// 7 % more model states. An injected bug needs as many executions as before (median of 20 runs).
+/// An earlier version had 17 operators and learned their weights. With these edits, 2,000
+/// executions of micro_raft reach 7 % more model states. An injected bug needs as many executions
+/// as before (median of 20 runs).
 const EDITS: [(Edit, u32); 5] = [
     (regrow, 15),
     (insert, 2),
@@ -29,8 +30,9 @@ const EDITS: [(Edit, u32); 5] = [
     (splice, 3),
 ];
 
-/// The percentage of draws that are macros in new choices. With 10, random schedules found an injected bug of a small
-/// consensus protocol in 0.21 million executions, with 5 in 0.76 million. More macros reach fewer states.
+/// The percentage of draws that are macros in new choices. With 10, random schedules found an
+/// injected bug of a small consensus protocol in 0.21 million executions, with 5 in 0.76 million.
+/// More macros reach fewer states.
 const MACRO_PERCENT: u8 = 10;
 
 /// The percentage of new tails that have the full length. The others have 5 to 45 choices.
@@ -61,15 +63,16 @@ impl Mutator {
         }
     }
 
-    /// Returns whether the next input to execute is a new mutation. Other inputs come from a corpus, or from libFuzzer
-    /// while it minimises.
+    /// Returns whether the next input to execute is a new mutation. Other inputs come from a
+    /// corpus, or from libFuzzer while it minimises.
     pub fn made_next(&self) -> bool {
         self.made_next
     }
 
-    /// Returns the index of the first choice in the next input that the execution should replace, if there is one.
+    /// Returns the index of the first choice in the next input that the execution should replace,
+    /// if there is one.
     pub fn undecided(&self) -> Option<usize> {
-if self.made_next { self.undecided } else { None }
+        if self.made_next { self.undecided } else { None }
     }
 
     /// Reports that the last mutation was executed.
@@ -79,36 +82,41 @@ if self.made_next { self.undecided } else { None }
 
     /// Mutates the first `size` bytes in place and returns the new size, at most `max_size`.
     ///
-    /// If `max_size` is smaller than `size`, libFuzzer minimises an input, and the mutator only deletes choices. The
-    /// result depends only on the arguments of this call and of the calls before it.
+    /// If `max_size` is smaller than `size`, libFuzzer minimises an input, and the mutator only
+    /// deletes choices. The result depends only on the arguments of this call and of the calls
+    /// before it.
     pub fn mutate(&mut self, bytes: &mut [u8], size: usize, max_size: usize, seed: u32) -> usize {
-self.made_next = false;
-self.undecided = None;
+        self.made_next = false;
+        self.undecided = None;
 
-let size = size.min(bytes.len());
-let max_size = max_size.min(bytes.len());
-let limit = self.choices.min(max_size / CHOICE_BYTES);
+        let size = size.min(bytes.len());
+        let max_size = max_size.min(bytes.len());
+        let limit = self.choices.min(max_size / CHOICE_BYTES);
         if limit == 0 {
             return size.min(max_size);
         }
 
         let mut rng = Rng::new(u64::from(seed));
-let choices = codec::decode(&bytes[..size], usize::MAX);
+        let choices = codec::decode(&bytes[..size], usize::MAX);
         self.recent.offer(&choices, self.choices, &mut rng);
         if max_size < size {
             return store(&shortened(choices, limit, rng), bytes);
         }
 
-let edit = draw_edit(&mut rng);
-let mut draft = Draft::new(choices, limit, rng, &self.recent);
-if let Some(edit) = edit && !draft.choices.is_empty() {
-    // A new tail is always possible, so it replaces an edit that changed nothing.
-    if !edit(&mut draft) { regrow(&mut draft); }
-} else {
-    draft.draw_tail(0, limit);
-}
+        let edit = draw_edit(&mut rng);
+        let mut draft = Draft::new(choices, limit, rng, &self.recent);
+        if let Some(edit) = edit
+            && !draft.choices.is_empty()
+        {
+            // A new tail is always possible, so it replaces an edit that changed nothing.
+            if !edit(&mut draft) {
+                regrow(&mut draft);
+            }
+        } else {
+            draft.draw_tail(0, limit);
+        }
 
-self.made_next = true;
+        self.made_next = true;
         self.undecided = draft.undecided;
         store(&draft.choices, bytes)
     }
@@ -116,10 +124,12 @@ self.made_next = true;
 
 /// Draws an edit, or none for a new schedule.
 fn draw_edit(rng: &mut Rng) -> Option<Edit> {
-let weights = EDITS.iter().map(|(_, weight)| *weight);
-let drawn = rng.weighted(weights.chain([NEW_SCHEDULE_WEIGHT])).expect("the weights are positive");
+    let weights = EDITS.iter().map(|(_, weight)| *weight);
+    let drawn = rng
+        .weighted(weights.chain([NEW_SCHEDULE_WEIGHT]))
+        .expect("the weights are positive");
 
-// The index after the last edit means a new schedule.
+    // The index after the last edit means a new schedule.
     EDITS.get(drawn).map(|(edit, _)| *edit)
 }
 
@@ -136,8 +146,8 @@ fn shortened(choices: Vec<Choice>, limit: usize, rng: Rng) -> Vec<Choice> {
 /// Writes the choices to the start of the bytes and returns their length in bytes.
 fn store(choices: &[Choice], bytes: &mut [u8]) -> usize {
     let encoded = codec::encode(choices);
-bytes[..encoded.len()].copy_from_slice(&encoded);
-encoded.len()
+    bytes[..encoded.len()].copy_from_slice(&encoded);
+    encoded.len()
 }
 
 /// A schedule during an edit.
@@ -166,8 +176,8 @@ impl<'a> Draft<'a> {
 
     /// Draws a position for an insertion, so that at least one new choice stays within the limit.
     fn gap(&mut self) -> usize {
-let last = self.choices.len().min(self.limit - 1);
-self.rng.within(0, last)
+        let last = self.choices.len().min(self.limit - 1);
+        self.rng.within(0, last)
     }
 
     /// Inserts choices. Choices beyond the limit are lost.
@@ -210,25 +220,26 @@ fn insert(draft: &mut Draft<'_>) -> bool {
 
 /// Replaces one choice by a random one.
 fn replace(draft: &mut Draft<'_>) -> bool {
-let index = draft.rng.below(draft.choices.len());
-let new = random_choice(&mut draft.rng);
+    let index = draft.rng.below(draft.choices.len());
+    let new = random_choice(&mut draft.rng);
 
-let old = std::mem::replace(&mut draft.choices[index], new);
-old != new
+    let old = std::mem::replace(&mut draft.choices[index], new);
+    old != new
 }
 
 /// Deletes one to eight choices in a row, but never all choices.
 fn delete(draft: &mut Draft<'_>) -> bool {
-let max_length = draft.choices.len().saturating_sub(1);
-let length = *draft.rng.pick(&RUN_LENGTHS).expect("the list is not empty");
-let length = length.min(max_length);
+    let max_length = draft.choices.len().saturating_sub(1);
+    let length = *draft.rng.pick(&RUN_LENGTHS).expect("the list is not empty");
+    let length = length.min(max_length);
 
-let start = draft.rng.within(0, draft.choices.len() - length);
-draft.choices.drain(start..start + length);
-length > 0
+    let start = draft.rng.within(0, draft.choices.len() - length);
+    draft.choices.drain(start..start + length);
+    length > 0
 }
 
-/// Copies a part of a recent schedule into this one. In half of all cases, the copy replaces the tail.
+/// Copies a part of a recent schedule into this one. In half of all cases, the copy replaces the
+/// tail.
 fn splice(draft: &mut Draft<'_>) -> bool {
     let recent = draft.recent;
     let Some(other) = recent.pick(&mut draft.rng) else {
@@ -237,22 +248,22 @@ fn splice(draft: &mut Draft<'_>) -> bool {
 
     let start = draft.rng.below(other.len());
     let gap = draft.gap();
-let end = if draft.rng.percent(50) {
-    draft.choices.truncate(gap);
-    other.len()
-} else {
-    start + draft.rng.within(1, other.len() - start)
-};
+    let end = if draft.rng.percent(50) {
+        draft.choices.truncate(gap);
+        other.len()
+    } else {
+        start + draft.rng.within(1, other.len() - start)
+    };
 
-draft.insert(gap, other[start..end].iter().copied());
+    draft.insert(gap, other[start..end].iter().copied());
     true
 }
 
 /// The number of schedules in [`Recent`].
 const MAX_RECENT: usize = 16;
 
-/// The percentage of schedules that [`Recent`] keeps. libFuzzer applies several mutations to one input in a row, so
-/// consecutive schedules are much alike.
+/// The percentage of schedules that [`Recent`] keeps. libFuzzer applies several mutations to one
+/// input in a row, so consecutive schedules are much alike.
 const KEEP_PERCENT: u8 = 12;
 
 /// A ring buffer of recent schedules, for [`splice`].
@@ -264,9 +275,9 @@ struct Recent {
 }
 
 impl Recent {
-/// Keeps the first `limit` choices of a random part of all schedules.
-fn offer(&mut self, choices: &[Choice], limit: usize, rng: &mut Rng) {
-let choices = &choices[..choices.len().min(limit)];
+    /// Keeps the first `limit` choices of a random part of all schedules.
+    fn offer(&mut self, choices: &[Choice], limit: usize, rng: &mut Rng) {
+        let choices = &choices[..choices.len().min(limit)];
         if !rng.percent(KEEP_PERCENT) || choices.is_empty() {
             return;
         }
@@ -372,14 +383,14 @@ mod tests {
 
     #[test]
     fn three_of_four_mutations_are_new_schedules() {
-let mut mutator = Mutator::new(60);
-let input = codec::encode(&partitions(0..40));
+        let mut mutator = Mutator::new(60);
+        let input = codec::encode(&partitions(0..40));
 
-let mut undecided = Vec::new();
-for seed in 0..1000 {
-    mutated(&mut mutator, &input, 120, seed);
-    undecided.push(mutator.undecided());
-}
+        let mut undecided = Vec::new();
+        for seed in 0..1000 {
+            mutated(&mut mutator, &input, 120, seed);
+            undecided.push(mutator.undecided());
+        }
 
         let new = undecided.iter().filter(|start| **start == Some(0)).count();
         assert!(
@@ -390,16 +401,16 @@ for seed in 0..1000 {
 
     #[test]
     fn a_prefix_stays_when_a_schedule_regrows() {
-let recent = Recent::default();
-let before = vec![Choice::Partition { sides: 0 }; 40];
+        let recent = Recent::default();
+        let before = vec![Choice::Partition { sides: 0 }; 40];
 
         let mut kept = Vec::new();
         for seed in 0..500 {
             let mut draft = Draft::new(before.clone(), 60, Rng::new(seed), &recent);
             assert!(regrow(&mut draft));
 
-let prefix = draft.choices.iter().take_while(|kept| **kept == before[0]);
-kept.push(prefix.count());
+            let prefix = draft.choices.iter().take_while(|kept| **kept == before[0]);
+            kept.push(prefix.count());
             assert!((5..=60).contains(&draft.choices.len()));
         }
 
@@ -411,8 +422,8 @@ kept.push(prefix.count());
 
     #[test]
     fn insertions_and_deletions_keep_the_order_of_the_rest() {
-let recent = Recent::default();
-let before = partitions(0..20);
+        let recent = Recent::default();
+        let before = partitions(0..20);
         let is_part = |part: &[Choice], whole: &[Choice]| {
             let mut whole = whole.iter();
             part.iter().all(|choice| whole.any(|other| other == choice))
@@ -444,8 +455,8 @@ let before = partitions(0..20);
             let mut draft = Draft::new(vec![Choice::Heal; 20], 60, Rng::new(seed), &recent);
             assert!(splice(&mut draft));
 
-let mut copied = draft.choices.clone();
-copied.retain(|choice| *choice != Choice::Heal);
+            let mut copied = draft.choices.clone();
+            copied.retain(|choice| *choice != Choice::Heal);
             assert!(!copied.is_empty());
             assert!(
                 copied
@@ -453,7 +464,9 @@ copied.retain(|choice| *choice != Choice::Heal);
                     .all(|pair| pair[0].encode()[1] + 1 == pair[1].encode()[1])
             );
 
-if draft.choices.ends_with(&copied) && copied.ends_with(&partitions(119..120)) { tails += 1; }
+            if draft.choices.ends_with(&copied) && copied.ends_with(&partitions(119..120)) {
+                tails += 1;
+            }
         }
         assert!((80..150).contains(&tails), "{tails} of 200");
 
@@ -464,8 +477,8 @@ if draft.choices.ends_with(&copied) && copied.ends_with(&partitions(119..120)) {
 
     #[test]
     fn the_ring_buffer_keeps_the_latest_schedules() {
-let mut recent = Recent::default();
-let mut rng = Rng::new(1);
+        let mut recent = Recent::default();
+        let mut rng = Rng::new(1);
         for sides in 0..=255 {
             recent.offer(&[Choice::Partition { sides }, Choice::Heal], 1, &mut rng);
             recent.offer(&[], 1, &mut rng);

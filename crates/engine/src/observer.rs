@@ -6,7 +6,8 @@ use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::State;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef};
 
-/// A state in the memory of the model. Most observers do not need its values, so a [`State`] is only created on request.
+/// A state in the memory of the model. Most observers do not need its values, so a [`State`] is
+/// only created on request.
 #[derive(Clone, Copy)]
 pub struct ModelState<'a> {
     evaluator: &'a FastEvaluator,
@@ -54,13 +55,14 @@ pub trait Observer {
         let _ = (index, choice, applied);
     }
 
-    /// Returns whether the observer needs [`Observer::movement`]. The execution asks once, at its start.
+    /// Returns whether the observer needs [`Observer::movement`]. The execution asks once, at its
+    /// start.
     fn watches_messages(&self) -> bool {
         false
     }
 
-    /// Reports that a message was sent, delivered or lost. The movements of a choice come before its events. Some
-    /// systems do not report movements.
+    /// Reports that a message was sent, delivered or lost. The movements of a choice come before
+    /// its events. Some systems do not report movements.
     fn movement(&mut self, movement: &Movement) {
         let _ = movement;
     }

@@ -1,5 +1,7 @@
 //! The interface of a node, and the disk on which it stores its state.
 
+use crate::CheckError;
+use crate::Owner;
 use crate::node::NodeId;
 use crate::schedule::Unsynced;
 use crate::trace::{Event, Value};
@@ -162,6 +164,9 @@ pub trait Node: Sized {
     /// duplicates messages. It still drops them.
     const ORDERED_LINKS: bool = false;
 
+    /// The side that is responsible for a panic in the node. Adapters keep the default.
+    const OWNER: Owner = Owner::System;
+
     /// Starts a node from the contents of its disk, `cx.disk.contents()`.
     fn start(
         id: NodeId,
@@ -219,7 +224,7 @@ pub trait Node: Sized {
     /// # Errors
     ///
     /// Returns a description of the bug. Failures with the same first line count as the same bug.
-    fn check(&mut self) -> Result<(), String> {
+    fn check(&mut self) -> Result<(), CheckError> {
         Ok(())
     }
 

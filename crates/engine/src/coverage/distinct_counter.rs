@@ -5,7 +5,8 @@ use std::fmt;
 
 use modelfuzz_tla::hash::Set;
 
-/// The maximum number of hashes that are counted exactly. A larger set would not fit into the caches of the processor.
+/// The maximum number of hashes that are counted exactly. A larger set would not fit into the
+/// caches of the processor.
 const MAX_EXACT: usize = 1 << 16;
 
 /// The size of the cache for recent hashes. Most visits are to few states.
@@ -38,10 +39,10 @@ pub struct DistinctCounter {
     seen: Option<Set<u64>>,
     estimator: HyperLogLog,
     sample: MinHash,
-/// One bit for each feature that occurred.
-filled: Vec<u64>,
-/// The number of these features.
-features: usize,
+    /// One bit for each feature that occurred.
+    filled: Vec<u64>,
+    /// The number of these features.
+    features: usize,
 }
 
 impl DistinctCounter {
@@ -62,13 +63,13 @@ impl DistinctCounter {
     pub fn add(&mut self, hash: u64, feature: usize) -> bool {
         // Zero marks an empty slot, so the hash 0 always takes the slow path.
         let slot = &mut self.recent[(hash % RECENT as u64) as usize];
-if *slot == hash && hash != 0 {
-    return false;
-}
+        if *slot == hash && hash != 0 {
+            return false;
+        }
 
-*slot = hash;
-self.add_slow(hash, feature);
-true
+        *slot = hash;
+        self.add_slow(hash, feature);
+        true
     }
 
     fn add_slow(&mut self, hash: u64, feature: usize) {
@@ -82,12 +83,12 @@ true
             }
         }
 
-let word = &mut self.filled[feature / 64];
-let bit = 1 << (feature % 64);
-if *word & bit == 0 {
-    *word |= bit;
-    self.features += 1;
-}
+        let word = &mut self.filled[feature / 64];
+        let bit = 1 << (feature % 64);
+        if *word & bit == 0 {
+            *word |= bit;
+            self.features += 1;
+        }
     }
 
     /// Returns the number of distinct hashes.
@@ -115,8 +116,8 @@ const REGISTERS: usize = 1 << 13;
 /// The number of bits of a hash that select the register.
 const INDEX_BITS: u32 = REGISTERS.trailing_zeros();
 
-/// Estimates the number of distinct hashes (Flajolet, Fusy, Gandouet, Meunier: "HyperLogLog", 2007). The estimate
-/// needs at least five hashes for each register.
+/// Estimates the number of distinct hashes (Flajolet, Fusy, Gandouet, Meunier: "HyperLogLog",
+/// 2007). The estimate needs at least five hashes for each register.
 #[derive(Clone, Debug)]
 struct HyperLogLog(Box<[u8; REGISTERS]>);
 
@@ -127,12 +128,12 @@ impl HyperLogLog {
 
     #[inline]
     pub fn add(&mut self, hash: u64) {
-let register = &mut self.0[(hash >> (u64::BITS - INDEX_BITS)) as usize];
+        let register = &mut self.0[(hash >> (u64::BITS - INDEX_BITS)) as usize];
 
-// The rank is the position of the first 1 in the remaining bits.
-let zeros = (hash << INDEX_BITS).leading_zeros();
-let rank = zeros.min(u64::BITS - INDEX_BITS) + 1;
-*register = (*register).max(rank as u8);
+        // The rank is the position of the first 1 in the remaining bits.
+        let zeros = (hash << INDEX_BITS).leading_zeros();
+        let rank = zeros.min(u64::BITS - INDEX_BITS) + 1;
+        *register = (*register).max(rank as u8);
     }
 
     /// Returns the estimate.
@@ -149,13 +150,16 @@ let rank = zeros.min(u64::BITS - INDEX_BITS) + 1;
 /// The number of hashes in a sample. The error of estimates is about 1 / √1024 = 3 %.
 const MAX_SAMPLE: usize = 1 << 10;
 
-/// The smallest hashes of a set, as a sample (Bar-Yossef, Jayram, Kumar, Sivakumar, Trevisan: k minimum values, 2002).
+/// The smallest hashes of a set, as a sample (Bar-Yossef, Jayram, Kumar, Sivakumar, Trevisan: k
+/// minimum values, 2002).
 ///
-/// The samples of two sets contain the same hashes from their common part, so they show how much the sets overlap.
+/// The samples of two sets contain the same hashes from their common part, so they show how much
+/// the sets overlap.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MinHash(BTreeSet<u64>);
 
-/// The sizes of the common part and of the differences of two sets. They are estimates for large sets.
+/// The sizes of the common part and of the differences of two sets. They are estimates for large
+/// sets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Overlap {
     /// The number of hashes only in the first set.
@@ -182,7 +186,9 @@ impl MinHash {
 
     /// Adds the sample of another set.
     pub fn merge(&mut self, other: &[u64]) {
-for hash in other { self.add(*hash); }
+        for hash in other {
+            self.add(*hash);
+        }
     }
 
     /// Returns the hashes of the sample.
@@ -192,24 +198,33 @@ for hash in other { self.add(*hash); }
 
     /// Returns the largest hash of a full sample, or `None` if the sample contains the whole set.
     fn bound(&self) -> Option<u64> {
-if self.0.len() < MAX_SAMPLE { return None; }
-self.0.last().copied()
+        if self.0.len() < MAX_SAMPLE {
+            return None;
+        }
+        self.0.last().copied()
     }
 
     /// Compares two sets.
     pub fn overlap(&self, other: &MinHash) -> Overlap {
-// Both samples are complete up to the smaller bound.
-let bound = [self.bound(), other.bound()].into_iter().flatten().min();
-let range = ..=bound.unwrap_or(u64::MAX);
+        // Both samples are complete up to the smaller bound.
+        let bound = [self.bound(), other.bound()].into_iter().flatten().min();
+        let range = ..=bound.unwrap_or(u64::MAX);
 
-let first = self.0.range(range).count();
-let second = other.0.range(range).count();
-let both = self.0.range(range).filter(|hash| other.0.contains(hash)).count();
+        let first = self.0.range(range).count();
+        let second = other.0.range(range).count();
+        let both = self
+            .0
+            .range(range)
+            .filter(|hash| other.0.contains(hash))
+            .count();
 
-// Hashes are uniform, so this range is typical for all 64-bit values.
-let factor = 2.0_f64.powi(64) / range.end as f64;
-let scale = |count: usize| (count as f64 * factor).round() as u64;
-Overlap { first: scale(first - both), both: scale(both), second: scale(second - both),
+        // Hashes are uniform, so this range is typical for all 64-bit values.
+        let factor = 2.0_f64.powi(64) / range.end as f64;
+        let scale = |count: usize| (count as f64 * factor).round() as u64;
+        Overlap {
+            first: scale(first - both),
+            both: scale(both),
+            second: scale(second - both),
             exact: bound.is_none(),
         }
     }
@@ -247,7 +262,9 @@ mod tests {
     fn many_are_estimated() {
         let mut counter = DistinctCounter::new(1);
         let mut count = |numbers: std::ops::Range<u64>| {
-for number in numbers { counter.add(stable64(&number.to_le_bytes()), 0); }
+            for number in numbers {
+                counter.add(stable64(&number.to_le_bytes()), 0);
+            }
             counter.distinct()
         };
 
@@ -275,15 +292,19 @@ for number in numbers { counter.add(stable64(&number.to_le_bytes()), 0); }
     }
 
     #[test]
-fn repeated_hashes_do_not_change_the_estimate() {
+    fn repeated_hashes_do_not_change_the_estimate() {
         let mut estimator = HyperLogLog::new();
         let hashes: Vec<u64> = (0..100_000_u64)
             .map(|n| stable64(&n.to_le_bytes()))
             .collect();
-for hash in &hashes { estimator.add(*hash); }
-let estimate = estimator.estimate();
+        for hash in &hashes {
+            estimator.add(*hash);
+        }
+        let estimate = estimator.estimate();
 
-for hash in &hashes { estimator.add(*hash); }
+        for hash in &hashes {
+            estimator.add(*hash);
+        }
         assert_eq!(estimator.estimate(), estimate);
 
         estimator.add(0);
@@ -295,7 +316,9 @@ for hash in &hashes { estimator.add(*hash); }
 
     fn min_hash(numbers: std::ops::Range<u64>) -> MinHash {
         let mut sample = MinHash::default();
-for number in numbers { sample.add(stable64(&number.to_le_bytes())); }
+        for number in numbers {
+            sample.add(stable64(&number.to_le_bytes()));
+        }
         sample
     }
 
@@ -314,7 +337,7 @@ for number in numbers { sample.add(stable64(&number.to_le_bytes())); }
     }
 
     #[test]
-fn the_overlap_of_large_sets_is_estimated() {
+    fn the_overlap_of_large_sets_is_estimated() {
         let near = |value: u64, expected: f64| (value as f64 / expected - 1.0).abs() < 0.1;
         let overlap = min_hash(0..60_000).overlap(&min_hash(40_000..100_000));
         assert!(
@@ -332,7 +355,7 @@ fn the_overlap_of_large_sets_is_estimated() {
     }
 
     #[test]
-fn merged_samples_are_the_sample_of_the_union() {
+    fn merged_samples_are_the_sample_of_the_union() {
         let mut merged = min_hash(0..5_000);
         merged.merge(&min_hash(3_000..9_000).hashes().collect::<Vec<_>>());
         assert_eq!(merged, min_hash(0..9_000));

@@ -12,16 +12,16 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_tla::hash::stable64;
 
-/// The coverage that decides which inputs libFuzzer keeps. The mutator and the statistics are the same for all
-/// sources.
+/// The coverage that decides which inputs libFuzzer keeps. The mutator and the statistics are the
+/// same for all sources.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum CoverageSource {
-    /// States, transitions and coverage keys of the model. If the binary is instrumented, libFuzzer also uses code
-    /// coverage.
+    /// States, transitions and coverage keys of the model. If the binary is instrumented, libFuzzer
+    /// also uses code coverage.
     #[default]
     Model,
-    /// Whole sequences of events: each new sequence is a feature. "Model-guided Fuzzing of Distributed Systems" (2025)
-    /// compares with this kind of coverage.
+    /// Whole sequences of events: each new sequence is a feature. "Model-guided Fuzzing of
+    /// Distributed Systems" (2025) compares with this kind of coverage.
     Events,
     /// Code coverage only. The binary must be instrumented.
     Code,
@@ -75,7 +75,9 @@ impl FromStr for CoverageSource {
     fn from_str(text: &str) -> Result<CoverageSource, UnknownName> {
         let all = CoverageSource::ALL;
         let found = all.into_iter().find(|source| source.name() == text);
-        found.ok_or_else(|| UnknownName { expected: all.map(CoverageSource::name).to_vec() })
+        found.ok_or_else(|| UnknownName {
+            expected: all.map(CoverageSource::name).to_vec(),
+        })
     }
 }
 
@@ -122,14 +124,19 @@ impl fmt::Display for Statistics {
             transitions.features, transitions.capacity
         )?;
 
-if coverage_keys.features > 0 {
-    write!(f, ", coverage_keys {}/{}", coverage_keys.features, coverage_keys.capacity)?;
-}
-Ok(())
+        if coverage_keys.features > 0 {
+            write!(
+                f,
+                ", coverage_keys {}/{}",
+                coverage_keys.features, coverage_keys.capacity
+            )?;
+        }
+        Ok(())
     }
 }
 
-/// Writes a feature for each state, transition and coverage key that the model visits, and counts them.
+/// Writes a feature for each state, transition and coverage key that the model visits, and counts
+/// them.
 ///
 /// The caller clears the counters between executions. libFuzzer does that itself.
 #[derive(Debug)]
@@ -193,43 +200,45 @@ impl<'a> CoverageObserver<'a> {
 
     /// Returns the number of features so far.
     pub fn features(&self) -> usize {
-if self.source == CoverageSource::Events {
-    return self.traces.counter.features();
-}
+        if self.source == CoverageSource::Events {
+            return self.traces.counter.features();
+        }
 
-self.states.counter.features() + self.transitions.counter.features() + self.coverage_keys.counter.features()
-}
+        self.states.counter.features()
+            + self.transitions.counter.features()
+            + self.coverage_keys.counter.features()
+    }
 
-/// Returns the counters if the coverage of the model guides libFuzzer.
-#[inline]
-fn model_counters(&self) -> Option<&'a Counters> {
-    self.source.has_model().then_some(self.counters)
+    /// Returns the counters if the coverage of the model guides libFuzzer.
+    #[inline]
+    fn model_counters(&self) -> Option<&'a Counters> {
+        self.source.has_model().then_some(self.counters)
     }
 
     /// Records a step by the hashes of the states before and after.
     #[inline]
     fn step(&mut self, action: &str, from: u64, to: u64) {
-let counters = self.model_counters();
+        let counters = self.model_counters();
         self.states.hit(counters, to);
 
-// An initial state has no transition.
-if action.is_empty() {
-    return;
-}
-let hash = transition_hash(&mut self.bytes, action, from, to);
-let may_be_new = self.transitions.hit(counters, hash);
+        // An initial state has no transition.
+        if action.is_empty() {
+            return;
+        }
+        let hash = transition_hash(&mut self.bytes, action, from, to);
+        let may_be_new = self.transitions.hit(counters, hash);
 
-// The first step of an action is always a new transition.
-if may_be_new && !self.actions.iter().any(|taken| taken == action) {
-    self.actions.push(action.to_owned());
-}
+        // The first step of an action is always a new transition.
+        if may_be_new && !self.actions.iter().any(|taken| taken == action) {
+            self.actions.push(action.to_owned());
+        }
     }
 
     #[inline]
     fn coverage_keys(&mut self, coverage_keys: &[u64]) {
-let counters = self.model_counters();
-for key in coverage_keys {
-    self.coverage_keys.hit(counters, *key);
+        let counters = self.model_counters();
+        for key in coverage_keys {
+            self.coverage_keys.hit(counters, *key);
         }
     }
 
@@ -272,7 +281,7 @@ fn transition_hash(bytes: &mut Vec<u8>, action: &str, from: u64, to: u64) -> u64
     bytes.extend_from_slice(&from.to_le_bytes());
     bytes.extend_from_slice(&to.to_le_bytes());
     bytes.extend_from_slice(action.as_bytes());
-stable64(bytes)
+    stable64(bytes)
 }
 
 impl Tracked {
@@ -284,8 +293,8 @@ impl Tracked {
         }
     }
 
-/// Counts a hash and sets its counter. Returns false if the hash is certainly not new.
-#[inline]
+    /// Counts a hash and sets its counter. Returns false if the hash is certainly not new.
+    #[inline]
     fn hit(&mut self, counters: Option<&Counters>, hash: u64) -> bool {
         let feature = self.partition.feature(hash);
         if let Some(counters) = counters {
@@ -296,14 +305,16 @@ impl Tracked {
     }
 
     fn fill(&self) -> Fill {
-Fill { distinct: self.counter.distinct(), features: self.counter.features(),
+        Fill {
+            distinct: self.counter.distinct(),
+            features: self.counter.features(),
             capacity: self.partition.capacity(),
         }
     }
 }
 
-/// Hashes a sequence of events as "Model-guided Fuzzing of Distributed Systems" (2025) does. Only the order of the
-/// events on each node matters.
+/// Hashes a sequence of events as "Model-guided Fuzzing of Distributed Systems" (2025) does. Only
+/// the order of the events on each node matters.
 #[derive(Clone, Debug, Default)]
 pub struct EventHash {
     /// The hash of the events on each node. The first hash is for events without a node.
@@ -319,14 +330,14 @@ impl EventHash {
 
     /// Adds an event to the hash of its node.
     pub fn add(&mut self, event: &Event) {
-let index = node(event).map_or(0, |node| node.index() + 1);
-if self.nodes.len() <= index {
-    self.nodes.resize(index + 1, 0);
-}
+        let index = node(event).map_or(0, |node| node.index() + 1);
+        if self.nodes.len() <= index {
+            self.nodes.resize(index + 1, 0);
+        }
 
-let hash = &mut self.nodes[index];
-self.text.clear();
-write!(self.text, "{hash:x} {event}").expect("writing to a string cannot fail");
+        let hash = &mut self.nodes[index];
+        self.text.clear();
+        write!(self.text, "{hash:x} {event}").expect("writing to a string cannot fail");
         *hash = stable64(self.text.as_bytes());
     }
 
@@ -363,7 +374,7 @@ mod tests {
             assert_eq!(source.to_string().parse(), Ok(source));
         }
 
-let message = "modle".parse::<CoverageSource>().unwrap_err().to_string();
+        let message = "modle".parse::<CoverageSource>().unwrap_err().to_string();
         assert_eq!(
             message,
             "expected one of model, events, code, model+code, none"
@@ -442,11 +453,12 @@ let message = "modle".parse::<CoverageSource>().unwrap_err().to_string();
         assert_eq!(set(&counters), [(7, 1), (8, 1), (TIMEOUT_FROM_7_TO_8, 1)]);
     }
 
-    /// The XXH3-64 of the specified bytes is 0x09195c898d3ea1a9, according to another implementation.
+    /// The XXH3-64 of the specified bytes is 0x09195c898d3ea1a9, according to another
+    /// implementation.
     const TIMEOUT_FROM_7_TO_8: usize = 0x8000 + 0x1a9;
 
     #[test]
-fn a_transition_consists_of_both_states_and_the_action() {
+    fn a_transition_consists_of_both_states_and_the_action() {
         let counters = Counters::new();
         let mut observer = CoverageObserver::new(&counters, Capacities::default());
 
@@ -474,7 +486,7 @@ fn a_transition_consists_of_both_states_and_the_action() {
     }
 
     #[test]
-fn only_the_selected_source_sets_counters() {
+    fn only_the_selected_source_sets_counters() {
         for (source, sets) in [
             (CoverageSource::Model, 5),
             (CoverageSource::ModelAndCode, 5),

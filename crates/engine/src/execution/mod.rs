@@ -1,15 +1,14 @@
 //! Executions: a system runs a schedule, and the model and the oracles check every event.
 
 mod novelty_filter;
-
 mod progress;
 
 use std::fmt;
 
-pub use novelty_filter::{CheckMode, NoveltyFilter};
 pub use crate::observer::{ModelState, Observer, Visit};
+pub use novelty_filter::{CheckMode, NoveltyFilter};
 
-use crate::model::{Model, MAX_SYMMETRIC_NODES};
+use crate::model::{MAX_SYMMETRIC_NODES, Model};
 use crate::oracle::{Failure, Oracles, wrong};
 use crate::scheduler::{Chooser, choose_effective};
 use modelfuzz_adapter::cluster::{Applied, Movement, System};
@@ -17,7 +16,7 @@ use modelfuzz_adapter::observation::{Observation, Observe};
 use modelfuzz_adapter::oracle::{Kind, Selection};
 use modelfuzz_adapter::schedule::{Choice, Kind as ChoiceKind, Rng, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_adapter::{Options, Owner, Target, TargetError};
 use modelfuzz_tla::LoadError;
 use progress::Progress;
 
@@ -41,17 +40,23 @@ impl fmt::Display for SetUpError {
 
 impl std::error::Error for SetUpError {}
 
+impl From<TargetError> for SetUpError {
+    fn from(error: TargetError) -> SetUpError {
+        SetUpError::Options(error.to_string())
+    }
+}
+
 /// A system with its model and its oracles. It runs any number of schedules, one after the other.
 ///
-/// The system in this example should count writes, but always reports 1. The spec forbids the event of the second
-/// write:
+/// The system in this example should count writes, but always reports 1. The spec forbids the event
+/// of the second write:
 ///
 /// ```
 /// use modelfuzz_engine::execution::Execution;
 /// use modelfuzz_adapter::cluster::{Applied, System};
 /// use modelfuzz_adapter::schedule::Choice;
 /// use modelfuzz_adapter::trace::{Event, Trace, Value};
-/// use modelfuzz_adapter::{Options, SpecFiles, Target};
+/// use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 ///
 /// /// Should count writes, but never gets beyond 1.
 /// struct Counter;
@@ -82,12 +87,15 @@ impl std::error::Error for SetUpError {}
 ///     fn name(&self) -> &'static str {
 ///         "counter"
 ///     }
-///     fn spec(&self, _: &Options) -> Result<SpecFiles, String> {
+///     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
 ///         let config = "INIT Init\nNEXT Next\n";
-///         let files = vec![("Counter.tla".into(), SPEC.into()), ("Counter.cfg".into(), config.into())];
+///         let files = vec![
+///             ("Counter.tla".into(), SPEC.into()),
+///             ("Counter.cfg".into(), config.into()),
+///         ];
 ///         Ok(SpecFiles { files, root: "Counter.tla".into(), config: "Counter.cfg".into() })
 ///     }
-///     fn system(&self, _: &Options) -> Result<Box<dyn System>, String> {
+///     fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
 ///         Ok(Box::new(Counter))
 ///     }
 /// }
@@ -102,13 +110,13 @@ impl std::error::Error for SetUpError {}
 pub struct Execution {
     system: Box<dyn System>,
     model: Option<Model>,
-    /// Whether the model has stopped following this execution. That happens without a failure if conformance is not
-    /// checked.
+    /// Whether the model has stopped following this execution. That happens without a failure if
+    /// conformance is not checked.
     model_stopped: bool,
     /// Whether executions run without the model.
     without_model: bool,
     trace: Trace,
-    choices_max: usize,
+    max_choices: usize,
     left_out: Vec<ChoiceKind>,
     selection: Selection,
     oracles: Oracles,
@@ -124,39 +132,45 @@ impl Execution {
     ///
     /// Fails if the options do not fit the target or the spec has errors.
     pub fn new(target: &dyn Target, options: &Options) -> Result<Execution, SetUpError> {
-        let system = target.system(options).map_err(SetUpError::Options)?;
-        let (nodes, most) = (options.nodes, MAX_SYMMETRIC_NODES);
-        if options.symmetry && nodes > most {
-            let message =
-                format!("'--symmetry' supports at most {most} nodes, but the cluster has {nodes}");
-            return Err(SetUpError::Options(message));
-        }
-        let model = match options.model {
-            true => {
-                let files = target.spec(options).map_err(SetUpError::Options)?;
-                Some(
-                    Model::load(&files, target.ignored_events(), options)
-                        .map_err(SetUpError::Spec)?,
-                )
-            }
-            false => None,
-        };
-        let oracles = Oracles::new(options.oracles);
-        let needed = !oracles.is_empty() || options.oracles.has(Kind::Progress);
-        let observe = target.observe().filter(|_| needed);
-        if needed && observe.is_none() {
-            let (selection, name) = (options.oracles, target.name());
+        let system = target.system(options)?;
+        if options.symmetry && options.nodes > MAX_SYMMETRIC_NODES {
             return Err(SetUpError::Options(format!(
-                "invalid value '{selection}' for '--oracles': {name} supports only `conformance`; implement `Target::observe` to use the others"
+                "'--symmetry' supports at most {MAX_SYMMETRIC_NODES} nodes, but the cluster has {}",
+                options.nodes
             )));
         }
+
+        let model = if options.model {
+            let files = target.spec(options)?;
+            Some(Model::load(&files, target.ignored_events(), options).map_err(SetUpError::Spec)?)
+        } else {
+            None
+        };
+
+        // Observations cost time, so the execution makes them only if an oracle reads them.
+        let oracles = Oracles::new(options.oracles);
+        let needs_observations = !oracles.is_empty() || options.oracles.has(Kind::Progress);
+        let observe = if needs_observations {
+            target.observe()
+        } else {
+            None
+        };
+        if needs_observations && observe.is_none() {
+            return Err(SetUpError::Options(format!(
+                "invalid value '{}' for '--oracles': {} supports only `conformance`; implement \
+                 `Target::observe` to use the others",
+                options.oracles,
+                target.name()
+            )));
+        }
+
         Ok(Execution {
             system,
             model,
             model_stopped: false,
             without_model: false,
             trace: Trace::new(),
-            choices_max: options.choices,
+            max_choices: options.choices,
             left_out: target.left_out_choices(options),
             selection: options.oracles,
             oracles,
@@ -166,26 +180,29 @@ impl Execution {
         })
     }
 
-    /// Resets the system and the model, then runs a schedule. Choices beyond the maximum of the options are ignored.
+    /// Resets the system and the model, then runs a schedule. Choices beyond the maximum of the
+    /// options are ignored.
     ///
-    /// If the options select the progress oracle, the execution then repairs all nodes and links and expects that a
-    /// write succeeds.
+    /// If the options select the progress oracle, the execution then repairs all nodes and links
+    /// and expects that a write succeeds.
     ///
     /// # Errors
     ///
     /// Returns the first failure that the model or an oracle reports. The execution ends there.
     pub fn run(&mut self, schedule: &Schedule, observer: &mut dyn Observer) -> Result<(), Failure> {
         self.begin(observer)?;
-        let choices = schedule.0.iter().take(self.choices_max);
+
+        let choices = schedule.0.iter().take(self.max_choices);
         let count = choices.len();
         for (index, choice) in choices.enumerate() {
             self.apply(index, *choice, observer)?;
         }
+
         self.end(count, observer)
     }
 
-    /// Runs `choices` choices, at most as many as the options allow. The chooser makes each of them during the
-    /// execution.
+    /// Runs `choices` choices, at most as many as the options allow. The chooser makes each of them
+    /// during the execution.
     ///
     /// # Errors
     ///
@@ -197,25 +214,25 @@ impl Execution {
         rng: &mut Rng,
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
-        let count = choices.min(self.choices_max);
+        let count = choices.min(self.max_choices);
         chooser.begin(count, rng);
         self.begin(&mut (&mut ChooserObserver(chooser), &mut *observer))?;
+
         for index in 0..count {
             let (choice, applied) = choose_effective(chooser, |chooser| {
                 let choice = chooser.next(&*self.system, rng);
                 (choice, self.apply_unchecked(choice))
             });
-            self.check(
-                index,
-                choice,
-                &applied,
-                &mut (&mut ChooserObserver(chooser), &mut *observer),
-            )?;
+
+            let mut observers = (&mut ChooserObserver(chooser), &mut *observer);
+            self.check(index, choice, &applied, &mut observers)?;
         }
+
         self.end(count, observer)
     }
 
-    /// Calls `run` with the model switched off. Only oracles that need no spec check these executions.
+    /// Calls `run` with the model switched off. Only oracles that need no spec check these
+    /// executions.
     pub fn without_model<T>(&mut self, run: impl FnOnce(&mut Execution) -> T) -> T {
         self.without_model = true;
         let result = run(self);
@@ -246,7 +263,8 @@ impl Execution {
         self.model.as_ref()
     }
 
-    /// Returns the model, if the options ask for one. Between executions, the model can also explain single events.
+    /// Returns the model, if the options ask for one. Between executions, the model can also
+    /// explain single events.
     pub fn model_mut(&mut self) -> Option<&mut Model> {
         self.model.as_mut()
     }
@@ -256,27 +274,34 @@ impl Execution {
         self.trace.clear();
         self.system.watch_messages(observer.watches_messages());
         self.system.reset(&mut self.trace);
-        self.system
-            .take_movements()
-            .iter()
-            .for_each(|movement| observer.movement(movement));
+        self.report_movements(observer);
+
         self.oracles.begin(self.system.nodes());
         self.progress.begin();
+
         self.model_stopped = self.without_model;
-        if let Some(model) = self.model.as_mut().filter(|_| !self.without_model) {
+        if let Some(model) = &mut self.model
+            && !self.without_model
+        {
             let begun = model.begin(observer);
             self.accept_model_failure(begun)?;
         }
-        self.check_events(observer)?;
-        self.system.check().map_err(|message| wrong(&message))
+
+        self.check_system(observer)
+    }
+
+    fn report_movements(&mut self, observer: &mut dyn Observer) {
+        for movement in self.system.take_movements() {
+            observer.movement(&movement);
+        }
     }
 
     /// Ends an execution after `count` choices. Checks progress if the options ask for it.
     fn end(&mut self, count: usize, observer: &mut dyn Observer) -> Result<(), Failure> {
-        match self.selection.has(Kind::Progress) {
-            true => self.check_progress(count, observer),
-            false => Ok(()),
+        if self.selection.has(Kind::Progress) {
+            self.check_progress(count, observer)?;
         }
+        Ok(())
     }
 
     /// Applies a choice and checks its events. Returns whether the choice had an effect.
@@ -293,10 +318,10 @@ impl Execution {
 
     /// Applies a choice, unless the target leaves out choices of its kind.
     fn apply_unchecked(&mut self, choice: Choice) -> Applied {
-        match self.left_out.contains(&choice.kind()) {
-            true => Applied::Skipped,
-            false => self.system.apply(choice, &mut self.trace),
+        if self.left_out.contains(&choice.kind()) {
+            return Applied::Skipped;
         }
+        self.system.apply(choice, &mut self.trace)
     }
 
     /// Reports a choice to the observer and checks its events.
@@ -308,39 +333,40 @@ impl Execution {
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         observer.choice(index, choice, applied);
-        self.system
-            .take_movements()
-            .iter()
-            .for_each(|movement| observer.movement(movement));
-        let checked = self
-            .check_events(observer)
-            .and_then(|()| self.system.check().map_err(|message| wrong(&message)));
-        checked.map_err(|failure| Failure {
+        self.report_movements(observer);
+
+        self.check_system(observer).map_err(|failure| Failure {
             choice: Some(index),
             ..failure
         })
     }
 
-    /// Checks all events since the last call.
-    fn check_events(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
+    /// Checks all events since the last call. Then runs the system's own check.
+    fn check_system(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
         // A wrong setup can cause wrong events, so this check comes first.
         if let Some(message) = self.system.setup_error() {
             return Err(Failure::from_setup_error(message));
         }
 
         let mut trace = std::mem::take(&mut self.trace);
-        let checked = trace
-            .drain(..)
-            .try_for_each(|event| self.check_event(event, observer));
+        for event in trace.drain(..) {
+            self.check_event(event, observer)?;
+        }
+        // The next choice reuses the memory.
         self.trace = trace;
-        checked
+
+        self.system.check().map_err(|error| wrong(error.message()))
     }
 
     fn check_event(&mut self, event: Event, observer: &mut dyn Observer) -> Result<(), Failure> {
         observer.event(&event);
         let observed = self.check_observations(&event);
-        // If the model and another oracle reject the same event, report the failure of the model: it explains more.
-        if let Some(model) = self.model.as_mut().filter(|_| !self.model_stopped) {
+
+        // If the model and another oracle reject the same event, report the failure of the model:
+        // it explains more.
+        if let Some(model) = &mut self.model
+            && !self.model_stopped
+        {
             let stepped = model.step(event, observer);
             self.accept_model_failure(stepped)?;
         }
@@ -352,8 +378,10 @@ impl Execution {
         let Some(observe) = self.observe else {
             return Ok(());
         };
+
         self.observations.clear();
-        observe(event, &mut self.observations);
+        Owner::System.run(|| observe(event, &mut self.observations));
+
         for observation in &self.observations {
             self.progress.observe(observation);
             self.oracles.observe(observation, event)?;
@@ -361,16 +389,15 @@ impl Execution {
         Ok(())
     }
 
-    /// Stops the model after a failure. Returns the failure only if the options ask for conformance.
+    /// Stops the model after a failure. Returns the failure only if the options ask for
+    /// conformance.
     fn accept_model_failure(&mut self, result: Result<(), Failure>) -> Result<(), Failure> {
         self.model_stopped = result.is_err();
-        result.or_else(|failure| {
-            if self.selection.has(Kind::Conformance) {
-                Err(failure)
-            } else {
-                Ok(())
-            }
-        })
+        if self.selection.has(Kind::Conformance) {
+            result
+        } else {
+            Ok(())
+        }
     }
 }
 

@@ -8,12 +8,13 @@ use std::fmt;
 use std::str::FromStr;
 
 use crate::UnknownName;
-use crate::observer::Observer;
 use crate::event_patterns::EventPatterns;
+use crate::observer::Observer;
 use modelfuzz_adapter::trace::Event;
 
-/// The model also checks one of this many executions without new event patterns, because some bugs have no pattern of
-/// their own. Compared with the best setting for each kind of bug, 4 needs at most twice the time.
+/// The model also checks one of this many executions without new event patterns, because some bugs
+/// have no pattern of their own. Compared with the best setting for each kind of bug, 4 needs at
+/// most twice the time.
 const CHECK_INTERVAL: u32 = 4;
 
 /// Selects the executions that the model checks.
@@ -51,7 +52,9 @@ impl FromStr for CheckMode {
 
     fn from_str(text: &str) -> Result<CheckMode, UnknownName> {
         let found = CheckMode::ALL.into_iter().find(|mode| mode.name() == text);
-        found.ok_or_else(|| UnknownName { expected: CheckMode::ALL.map(CheckMode::name).to_vec() })
+        found.ok_or_else(|| UnknownName {
+            expected: CheckMode::ALL.map(CheckMode::name).to_vec(),
+        })
     }
 }
 
@@ -73,7 +76,8 @@ impl NoveltyFilter {
 
     /// Ends the execution. Returns whether the model should check the same schedule.
     ///
-    /// If the execution `failed`, the model always checks it, because it may explain the failure better.
+    /// If the execution `failed`, the model always checks it, because it may explain the failure
+    /// better.
     pub fn admits(&mut self, failed: bool) -> bool {
         if failed || self.is_new {
             return true;
@@ -114,7 +118,7 @@ mod tests {
             assert_eq!(mode.to_string().parse(), Ok(mode));
         }
 
-let error = "some".parse::<CheckMode>().unwrap_err();
-assert_eq!(error.expected, ["auto", "new", "all"]);
+        let error = "some".parse::<CheckMode>().unwrap_err();
+        assert_eq!(error.expected, ["auto", "new", "all"]);
     }
 }

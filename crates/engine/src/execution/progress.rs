@@ -9,11 +9,13 @@ use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
 
 /// The number of rounds in which all timers fire before the system counts as stuck.
 ///
-/// In round `n`, the timer of each node fires `n` times in a row. With one timeout per round, nodes could stay in step
-/// for ever: for example, two candidates could always start elections of the same term.
+/// In round `n`, the timer of each node fires `n` times in a row. With one timeout per round, nodes
+/// could stay in step for ever: for example, two candidates could always start elections of the
+/// same term.
 const TIMEOUT_ROUNDS: usize = 4;
 
-/// The number of rounds after these. Each has only ticks and no timeouts, because timeouts can start elections again and again.
+/// The number of rounds after these. Each has only ticks and no timeouts, because timeouts can
+/// start elections again and again.
 const TICK_ROUNDS: usize = 60;
 
 /// The maximum number of deliveries in a row. It stops nodes that answer each other for ever.
@@ -23,8 +25,8 @@ const MAX_DELIVERIES: usize = 1000;
 #[derive(Debug, Default)]
 pub(super) struct Progress {
     repaired: bool,
-/// The values of the writes and the numbers of the calls since the repair.
-requested: Vec<u64>,
+    /// The values of the writes and the numbers of the calls since the repair.
+    requested: Vec<u64>,
     succeeded: bool,
 }
 
@@ -50,12 +52,16 @@ impl Progress {
     }
 
     fn failure(&self) -> Failure {
-let detail = if self.requested.is_empty() { "no write is accepted" } else { "no write succeeds" };
-let reason = format!(
+        let detail = if self.requested.is_empty() {
+            "no write is accepted"
+        } else {
+            "no write succeeds"
+        };
+        let reason = format!(
             "all nodes ran and all messages were delivered after the schedule, but none of the {} \
              requested writes was acknowledged",
-    self.requested.len()
-);
+            self.requested.len()
+        );
 
         let class = Class {
             oracle: Kind::Progress.name(),
@@ -66,13 +72,13 @@ let reason = format!(
 }
 
 impl Execution {
-    /// Repairs the network, restarts every node, and then fires timers, delivers messages and requests writes until a
-    /// write succeeds. `index` is the number of choices so far.
+    /// Repairs the network, restarts every node, and then fires timers, delivers messages and
+    /// requests writes until a write succeeds. `index` is the number of choices so far.
     ///
     /// # Errors
     ///
-    /// Returns a failure if no write succeeds or if another check fails before that. The failure names the last choice
-    /// of the schedule.
+    /// Returns a failure if no write succeeds or if another check fails before that. The failure
+    /// names the last choice of the schedule.
     pub(super) fn check_progress(
         &mut self,
         index: usize,
@@ -100,59 +106,62 @@ struct Repair<'a> {
 }
 
 impl Repair<'_> {
-fn run(&mut self) -> Result<(), Failure> {
-    self.execution.progress.repaired = true;
+    fn run(&mut self) -> Result<(), Failure> {
+        self.execution.progress.repaired = true;
 
-    self.apply(Choice::Heal)?;
-    for node in self.nodes() {
-        self.apply(Choice::Restart { node })?;
-    }
-    self.deliver_all()?;
-
-    if self.write_after_timeouts()? || self.write_after_ticks()? {
-        self.read_everywhere()
-    } else {
-        Err(self.execution.progress.failure())
-    }
-}
-
-fn nodes(&self) -> Vec<NodeRef> {
-    let count = self.execution.system.nodes();
-    (0..count).map(NodeId).map(NodeRef::to).collect()
-}
-
-/// Fires the timers of all nodes in turn. Returns whether a write succeeds.
-fn write_after_timeouts(&mut self) -> Result<bool, Failure> {
-    for round in 1..=TIMEOUT_ROUNDS {
+        self.apply(Choice::Heal)?;
         for node in self.nodes() {
-            for _ in 0..round {
-                self.apply(Choice::Timeout { node })?;
-                self.deliver_all()?;
+            self.apply(Choice::Restart { node })?;
+        }
+        self.deliver_all()?;
+
+        if self.write_after_timeouts()? || self.write_after_ticks()? {
+            self.read_everywhere()
+        } else {
+            Err(self.execution.progress.failure())
+        }
+    }
+
+    fn nodes(&self) -> Vec<NodeRef> {
+        let count = self.execution.system.nodes();
+        (0..count).map(NodeId).map(NodeRef::to).collect()
+    }
+
+    /// Fires the timers of all nodes in turn. Returns whether a write succeeds.
+    fn write_after_timeouts(&mut self) -> Result<bool, Failure> {
+        for round in 1..=TIMEOUT_ROUNDS {
+            for node in self.nodes() {
+                for _ in 0..round {
+                    self.apply(Choice::Timeout { node })?;
+                    self.deliver_all()?;
+                }
+
+                if self.write_succeeds(node)? {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    /// Advances the clocks of all nodes in turn. Returns whether a write succeeds.
+    fn write_after_ticks(&mut self) -> Result<bool, Failure> {
+        for node in self.nodes().into_iter().cycle().take(TICK_ROUNDS) {
+            let tick = Choice::Tick {
+                node,
+                count: Choice::MAX_COUNT,
+            };
+            if !self.apply(tick)? {
+                break;
             }
 
+            self.deliver_all()?;
             if self.write_succeeds(node)? {
                 return Ok(true);
             }
         }
+        Ok(false)
     }
-    Ok(false)
-}
-
-/// Advances the clocks of all nodes in turn. Returns whether a write succeeds.
-fn write_after_ticks(&mut self) -> Result<bool, Failure> {
-    for node in self.nodes().into_iter().cycle().take(TICK_ROUNDS) {
-        let tick = Choice::Tick { node, count: Choice::MAX_COUNT };
-        if !self.apply(tick)? {
-            break;
-        }
-
-        self.deliver_all()?;
-        if self.write_succeeds(node)? {
-            return Ok(true);
-        }
-    }
-    Ok(false)
-}
 
     /// Requests a write from a node. Returns whether any write succeeded since the repair.
     fn write_succeeds(&mut self, node: NodeRef) -> Result<bool, Failure> {
@@ -163,7 +172,7 @@ fn write_after_ticks(&mut self) -> Result<bool, Failure> {
 
     /// Requests reads from all nodes, so that the other checks notice lost writes.
     fn read_everywhere(&mut self) -> Result<(), Failure> {
-for node in self.nodes() {
+        for node in self.nodes() {
             self.apply(Choice::Read { node })?;
             self.deliver_all()?;
         }
@@ -179,9 +188,13 @@ for node in self.nodes() {
 
     fn deliver_all(&mut self) -> Result<(), Failure> {
         for turn in 0..MAX_DELIVERIES {
-            // If the link has no message, the system uses another one. A different operand each time reaches them all.
-let delivery = Choice::Deliver { link: LinkRef((turn % 256) as u8), count: Choice::MAX_COUNT };
-if !self.apply(delivery)? {
+            // If the link has no message, the system uses another one. A different operand each
+            // time reaches them all.
+            let delivery = Choice::Deliver {
+                link: LinkRef((turn % 256) as u8),
+                count: Choice::MAX_COUNT,
+            };
+            if !self.apply(delivery)? {
                 break;
             }
         }

@@ -3,24 +3,29 @@
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
 
-/// Returns the choices that can have influenced the last one: choices at its nodes, at nodes that sent a delivered
-/// message to these nodes, and so on (Lamport, 1978).
+/// Returns the choices that can have influenced the last one: choices at its nodes, at nodes that
+/// sent a delivered message to these nodes, and so on (Lamport, 1978).
 ///
-/// The choices must name nodes exactly. Partitions and heals always stay, because they decide which messages can be
-/// delivered.
+/// The choices must name nodes exactly. Partitions and heals always stay, because they decide which
+/// messages can be delivered.
 pub fn cone(choices: &[Choice]) -> Vec<Choice> {
     let mut related = Related::default();
     match choices.last().map(|last| ends(*last)) {
-Some(Ends::Link(from, to)) => { related.add(from); related.add(to); }
+        Some(Ends::Link(from, to)) => {
+            related.add(from);
+            related.add(to);
+        }
         Some(Ends::Node(node)) => related.add(node),
         Some(Ends::None) | None => {}
     }
 
-// Go backwards, because a delivery makes the earlier choices of its sender relevant.
-let mut kept = Vec::new();
-for choice in choices.iter().rev() {
-    if related.keeps(*choice) { kept.push(*choice); }
-}
+    // Go backwards, because a delivery makes the earlier choices of its sender relevant.
+    let mut kept = Vec::new();
+    for choice in choices.iter().rev() {
+        if related.keeps(*choice) {
+            kept.push(*choice);
+        }
+    }
 
     kept.reverse();
     kept
@@ -42,8 +47,8 @@ impl Related {
         self.0.get(node.index()).copied().unwrap_or(true)
     }
 
-/// Returns whether a choice concerns a related node. The sender of its message becomes related.
-fn keeps(&mut self, choice: Choice) -> bool {
+    /// Returns whether a choice concerns a related node. The sender of its message becomes related.
+    fn keeps(&mut self, choice: Choice) -> bool {
         match ends(choice) {
             Ends::Link(from, to) => {
                 let keeps = self.has(to);
@@ -68,8 +73,18 @@ enum Ends {
 
 fn ends(choice: Choice) -> Ends {
     match choice {
-Choice::Deliver { link, .. } | Choice::Reorder { link, .. } | Choice::Drop { link, .. } | Choice::Duplicate { link } => Ends::Link(NodeId(link.0 >> 4), NodeId(link.0 & 15)),
-Choice::Timeout { node } | Choice::Tick { node, .. } | Choice::Write { node, .. } | Choice::Read { node } | Choice::Crash { node, .. } | Choice::Restart { node } | Choice::Disk { node, .. } | Choice::Late { node, .. } => Ends::Node(NodeId(node.0)),
+        Choice::Deliver { link, .. }
+        | Choice::Reorder { link, .. }
+        | Choice::Drop { link, .. }
+        | Choice::Duplicate { link } => Ends::Link(NodeId(link.0 >> 4), NodeId(link.0 & 15)),
+        Choice::Timeout { node }
+        | Choice::Tick { node, .. }
+        | Choice::Write { node, .. }
+        | Choice::Read { node }
+        | Choice::Crash { node, .. }
+        | Choice::Restart { node }
+        | Choice::Disk { node, .. }
+        | Choice::Late { node, .. } => Ends::Node(NodeId(node.0)),
         Choice::Partition { .. } | Choice::Heal => Ends::None,
     }
 }
@@ -80,7 +95,7 @@ mod tests {
     use modelfuzz_adapter::schedule::Schedule;
 
     #[test]
-fn only_possible_causes_of_the_last_choice_stay() {
+    fn only_possible_causes_of_the_last_choice_stay() {
         let schedule: Schedule = "
             timeout n1
             timeout n3              # n3's message to n2 is never delivered to anyone who matters

@@ -1,15 +1,16 @@
 //! Minimises the schedule of a failure. The class of the failure stays the same.
 //!
-//! The minimiser starts with the choices that had an effect, up to the failure. Then it repeats these steps until none
-//! helps:
+//! The minimiser starts with the choices that had an effect, up to the failure. Then it repeats
+//! these steps until none helps:
 //!
-//! 1. Delete runs of choices: first halves, then ever shorter runs (delta debugging, Zeller and Hildebrandt, 2002).
+//! 1. Delete runs of choices: first halves, then ever shorter runs (delta debugging, Zeller and
+//!    Hildebrandt, 2002).
 //! 2. Merge two choices, such as two deliveries on the same link.
 //! 3. Delete pairs of choices.
 //! 4. Reduce counts and rename nodes.
 //!
-//! It keeps a candidate if the candidate is smaller and shows a failure of the same class. The same schedule always
-//! gives the same result.
+//! It keeps a candidate if the candidate is smaller and shows a failure of the same class. The same
+//! schedule always gives the same result.
 
 mod causality;
 
@@ -57,7 +58,8 @@ pub struct Minimized {
     pub complete: bool,
 }
 
-/// Minimises a schedule with at most `executions` executions. Returns `None` if the schedule shows no failure.
+/// Minimises a schedule with at most `executions` executions. Returns `None` if the schedule shows
+/// no failure.
 ///
 /// # Errors
 ///
@@ -71,15 +73,28 @@ pub fn minimize<R: Runner>(
         return Ok(None);
     };
 
-// Start with the whole schedule. A system that is not deterministic may also need the choices that had no effect.
-let mut minimizer = Minimizer { runner, class: failed.class, best: schedule.0.clone(), tried: Set::default(), executions: 1, max_executions: executions };
-let complete = match minimizer.run(failed.done) {
-    Ok(()) => true,
-    Err(Stop::Bound) => false,
-    Err(Stop::Error(error)) => return Err(error),
-};
+    // Start with the whole schedule. A system that is not deterministic may also need the choices
+    // that had no effect.
+    let mut minimizer = Minimizer {
+        runner,
+        class: failed.class,
+        best: schedule.0.clone(),
+        tried: Set::default(),
+        executions: 1,
+        max_executions: executions,
+    };
+    let complete = match minimizer.run(failed.done) {
+        Ok(()) => true,
+        Err(Stop::Bound) => false,
+        Err(Stop::Error(error)) => return Err(error),
+    };
 
-Ok(Some(Minimized { class: minimizer.class, schedule: Schedule(minimizer.best), executions: minimizer.executions, complete }))
+    Ok(Some(Minimized {
+        class: minimizer.class,
+        schedule: Schedule(minimizer.best),
+        executions: minimizer.executions,
+        complete,
+    }))
 }
 
 /// The reason why the minimiser stops early.
@@ -98,14 +113,14 @@ struct Minimizer<'a, R: Runner> {
     /// Hashes of all candidates so far.
     tried: Set<u128>,
     executions: u64,
-max_executions: u64,
+    max_executions: u64,
 }
 
 impl<R: Runner> Minimizer<'_, R> {
-/// Repeats all steps until none helps. `done` has the choices that had an effect.
-fn run(&mut self, done: Vec<Choice>) -> Result<(), Stop<R::Error>> {
-self.attempt(done)?;
-self.attempt(causality::cone(&self.best))?;
+    /// Repeats all steps until none helps. `done` has the choices that had an effect.
+    fn run(&mut self, done: Vec<Choice>) -> Result<(), Stop<R::Error>> {
+        self.attempt(done)?;
+        self.attempt(causality::cone(&self.best))?;
 
         loop {
             let before = size(&self.best);
@@ -120,15 +135,19 @@ self.attempt(causality::cone(&self.best))?;
         }
     }
 
-    /// Runs a candidate if it is smaller than the best schedule. If it shows the failure, it becomes the best
-    /// schedule.
+    /// Runs a candidate if it is smaller than the best schedule. If it shows the failure, it
+    /// becomes the best schedule.
     fn attempt(&mut self, candidate: Vec<Choice>) -> Attempt<R::Error> {
         let schedule = Schedule(candidate);
-if size(&schedule.0) >= size(&self.best) { return Ok(false); }
-let is_new = self.tried.insert(stable128(&schedule.to_bytes()));
-if !is_new { return Ok(false); }
+        if size(&schedule.0) >= size(&self.best) {
+            return Ok(false);
+        }
+        let is_new = self.tried.insert(stable128(&schedule.to_bytes()));
+        if !is_new {
+            return Ok(false);
+        }
 
-if self.executions >= self.max_executions || !self.runner.may_go_on() {
+        if self.executions >= self.max_executions || !self.runner.may_go_on() {
             return Err(Stop::Bound);
         }
 
@@ -139,7 +158,8 @@ if self.executions >= self.max_executions || !self.runner.may_go_on() {
         };
         self.best = schedule.0;
 
-        // The resolved choices name the nodes that the system really used. Try them too: that costs one execution.
+        // The resolved choices name the nodes that the system really used. Try them too: that costs
+        // one execution.
         self.attempt(failed.done)?;
         Ok(true)
     }
@@ -149,13 +169,17 @@ if self.executions >= self.max_executions || !self.runner.may_go_on() {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Size {
     choices: usize,
-weight: usize,
+    weight: usize,
     bytes: Vec<u8>,
 }
 
 fn size(choices: &[Choice]) -> Size {
-let weights = choices.iter().map(|choice| usize::from(weight(*choice)));
-Size { choices: choices.len(), weight: weights.sum(), bytes: choices.iter().flat_map(|choice| choice.encode()).collect() }
+    let weights = choices.iter().map(|choice| usize::from(weight(*choice)));
+    Size {
+        choices: choices.len(),
+        weight: weights.sum(),
+        bytes: choices.iter().flat_map(|choice| choice.encode()).collect(),
+    }
 }
 
 /// Returns a higher weight for higher counts and for less common kinds of choice.
@@ -179,8 +203,8 @@ fn weight(choice: Choice) -> u8 {
 const MAX_CHOICES_FOR_PAIRS: usize = 60;
 
 impl<R: Runner> Minimizer<'_, R> {
-    /// Deletes runs of choices, starting with half of the schedule and ending with single choices. Later choices go
-    /// first, because fewer others depend on them.
+    /// Deletes runs of choices, starting with half of the schedule and ending with single choices.
+    /// Later choices go first, because fewer others depend on them.
     fn remove_runs(&mut self) -> Result<(), Stop<R::Error>> {
         let mut length = (self.best.len() / 2).max(1);
         loop {
@@ -196,11 +220,11 @@ impl<R: Runner> Minimizer<'_, R> {
         let mut end = self.best.len();
         while end > 0 {
             let start = end.saturating_sub(length);
-let mut candidate = self.best.clone();
-candidate.drain(start..end);
-self.attempt(candidate)?;
+            let mut candidate = self.best.clone();
+            candidate.drain(start..end);
+            self.attempt(candidate)?;
 
-// A successful attempt can remove further choices.
+            // A successful attempt can remove further choices.
             end = start.min(self.best.len());
         }
         Ok(())
@@ -212,50 +236,65 @@ self.attempt(candidate)?;
         while first < self.best.len() && self.best.len() <= MAX_CHOICES_FOR_PAIRS {
             let mut second = first + 1;
             while second < self.best.len() {
-let mut candidate = self.best.clone();
-candidate.remove(second);
-candidate.remove(first);
+                let mut candidate = self.best.clone();
+                candidate.remove(second);
+                candidate.remove(first);
 
-if self.attempt(candidate)? { second = first + 1; } else { second += 1; }
+                if self.attempt(candidate)? {
+                    second = first + 1;
+                } else {
+                    second += 1;
+                }
             }
             first += 1;
         }
         Ok(())
     }
 
-    /// Merges deliveries and writes: one choice with a higher count replaces two. Then tries whether a choice with the
-    /// maximum count can replace any other choice.
+    /// Merges deliveries and writes: one choice with a higher count replaces two. Then tries
+    /// whether a choice with the maximum count can replace any other choice.
     fn merge_deliveries(&mut self) -> Result<(), Stop<R::Error>> {
         let mut first = 0;
         while first < self.best.len() && self.best.len() <= MAX_CHOICES_FOR_PAIRS {
             let mut second = 0;
             while second < self.best.len() {
-if self.merge(first, second)? { second = 0; } else { second += 1; }
+                if self.merge(first, second)? {
+                    second = 0;
+                } else {
+                    second += 1;
+                }
             }
             first += 1;
         }
         Ok(())
     }
 
-    /// Deletes the choice at `gone` and raises the count of the choice at `kept`. Returns whether that worked.
+    /// Deletes the choice at `gone` and raises the count of the choice at `kept`. Returns whether
+    /// that worked.
     fn merge(&mut self, kept: usize, gone: usize) -> Result<bool, Stop<R::Error>> {
-// An earlier merge may have shortened the schedule.
-if kept == gone || kept >= self.best.len() { return Ok(false); }
-let choice = self.best[kept];
-let Some(own_count) = count(choice) else { return Ok(false); };
+        // An earlier merge may have shortened the schedule.
+        if kept == gone || kept >= self.best.len() {
+            return Ok(false);
+        }
+        let choice = self.best[kept];
+        let Some(own_count) = count(choice) else {
+            return Ok(false);
+        };
 
-let mut counts = Vec::new();
-let other = self.best[gone];
-if let Some(other_count) = count(other) && alike(choice, other) {
-    counts.push(own_count + other_count);
-}
-counts.push(Choice::MAX_COUNT);
+        let mut counts = Vec::new();
+        let other = self.best[gone];
+        if let Some(other_count) = count(other)
+            && alike(choice, other)
+        {
+            counts.push(own_count + other_count);
+        }
+        counts.push(Choice::MAX_COUNT);
 
-for count in counts {
-let mut candidate = self.best.clone();
-candidate[kept] = with_count(choice, count);
-candidate.remove(gone);
-if self.attempt(candidate)? {
+        for count in counts {
+            let mut candidate = self.best.clone();
+            candidate[kept] = with_count(choice, count);
+            candidate.remove(gone);
+            if self.attempt(candidate)? {
                 return Ok(true);
             }
         }
@@ -285,8 +324,8 @@ fn alike(one: Choice, other: Choice) -> bool {
 }
 
 impl<R: Runner> Minimizer<'_, R> {
-    /// Replaces each choice by the simplest one that still shows the failure. Then renames nodes, so that low numbers
-    /// are used first.
+    /// Replaces each choice by the simplest one that still shows the failure. Then renames nodes,
+    /// so that low numbers are used first.
     fn simplify(&mut self) -> Result<(), Stop<R::Error>> {
         for index in 0..self.best.len() {
             self.simplify_at(index)?;
@@ -295,8 +334,8 @@ impl<R: Runner> Minimizer<'_, R> {
         for low in 0..16 {
             for high in low + 1..16 {
                 if uses_node(&self.best, high) {
-let renamed = self.best.iter().map(|choice| swapped(*choice, low, high));
-self.attempt(renamed.collect())?;
+                    let renamed = self.best.iter().map(|choice| swapped(*choice, low, high));
+                    self.attempt(renamed.collect())?;
                 }
             }
         }
@@ -311,7 +350,7 @@ self.attempt(renamed.collect())?;
 
         for simpler in simpler(choice) {
             let mut candidate = self.best.clone();
-candidate[index] = simpler;
+            candidate[index] = simpler;
             if self.attempt(candidate)? {
                 break;
             }
@@ -362,15 +401,33 @@ fn uses_node(choices: &[Choice], node: u8) -> bool {
 
 /// Returns the choice with two nodes swapped.
 fn swapped(mut choice: Choice, one: u8, other: u8) -> Choice {
-    let rename = |node: u8| if node == one { other } else if node == other { one } else { node };
+    let rename = |node: u8| {
+        if node == one {
+            other
+        } else if node == other {
+            one
+        } else {
+            node
+        }
+    };
 
     match &mut choice {
-        Choice::Deliver { link, .. } | Choice::Reorder { link, .. } | Choice::Drop { link, .. } | Choice::Duplicate { link } => {
+        Choice::Deliver { link, .. }
+        | Choice::Reorder { link, .. }
+        | Choice::Drop { link, .. }
+        | Choice::Duplicate { link } => {
             let from = rename(link.0 >> 4);
             let to = rename(link.0 & 15);
             link.0 = (from << 4) | (to & 15);
         }
-        Choice::Timeout { node } | Choice::Tick { node, .. } | Choice::Write { node, .. } | Choice::Read { node } | Choice::Crash { node, .. } | Choice::Restart { node } | Choice::Disk { node, .. } | Choice::Late { node, .. } => node.0 = rename(node.0),
+        Choice::Timeout { node }
+        | Choice::Tick { node, .. }
+        | Choice::Write { node, .. }
+        | Choice::Read { node }
+        | Choice::Crash { node, .. }
+        | Choice::Restart { node }
+        | Choice::Disk { node, .. }
+        | Choice::Late { node, .. } => node.0 = rename(node.0),
         Choice::Partition { sides } => *sides = swapped_bits(*sides, one, other),
         Choice::Heal => {}
     }
@@ -382,8 +439,12 @@ fn swapped_bits(sides: u8, one: u8, other: u8) -> u8 {
     let bit = |node: u8| 1u8.checked_shl(u32::from(node)).unwrap_or(0);
 
     let mut swapped = sides & !bit(one) & !bit(other);
-    if sides & bit(one) != 0 { swapped |= bit(other); }
-    if sides & bit(other) != 0 { swapped |= bit(one); }
+    if sides & bit(one) != 0 {
+        swapped |= bit(other);
+    }
+    if sides & bit(other) != 0 {
+        swapped |= bit(one);
+    }
     swapped
 }
 
@@ -391,15 +452,21 @@ fn swapped_bits(sides: u8, one: u8, other: u8) -> u8 {
 mod tests {
     use super::*;
 
-    /// A system that fails after three writes at n2, if n2 had a timeout before. Heals have no effect.
+    /// A system that fails after three writes at n2, if n2 had a timeout before. Heals have no
+    /// effect.
     struct Sum {
         runs: u64,
         stops_after: u64,
     }
 
-impl Sum {
-fn new(stops_after: u64) -> Sum { Sum { runs: 0, stops_after } }
-}
+    impl Sum {
+        fn new(stops_after: u64) -> Sum {
+            Sum {
+                runs: 0,
+                stops_after,
+            }
+        }
+    }
 
     impl Runner for Sum {
         type Error = String;
@@ -407,9 +474,9 @@ fn new(stops_after: u64) -> Sum { Sum { runs: 0, stops_after } }
         fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, String> {
             self.runs += 1;
 
-let mut writes = 0;
-let mut ready = false;
-let mut done = Vec::new();
+            let mut writes = 0;
+            let mut ready = false;
+            let mut done = Vec::new();
             for choice in &schedule.0 {
                 match choice {
                     Choice::Timeout { node } if node.0 == 1 => ready = true,
@@ -447,11 +514,11 @@ let mut done = Vec::new();
     }
 
     fn minimized(executions: u64, stops_after: u64) -> Option<Minimized> {
-minimize(&mut Sum::new(stops_after), &schedule(), executions).unwrap()
+        minimize(&mut Sum::new(stops_after), &schedule(), executions).unwrap()
     }
 
     #[test]
-fn only_the_necessary_choices_remain() {
+    fn only_the_necessary_choices_remain() {
         let minimized = minimized(u64::MAX, u64::MAX).unwrap();
         assert_eq!(minimized.schedule.to_string(), "timeout n2\nwrite n2 3");
         assert!(
@@ -468,7 +535,7 @@ fn only_the_necessary_choices_remain() {
             let minimized = minimized.unwrap();
             assert!(!minimized.complete && minimized.executions <= 10);
 
-let again = Sum::new(1).run(&minimized.schedule).unwrap();
+            let again = Sum::new(1).run(&minimized.schedule).unwrap();
             assert!(again.is_some() && minimized.schedule.0.len() < schedule().0.len());
         }
     }
@@ -479,9 +546,9 @@ let again = Sum::new(1).run(&minimized.schedule).unwrap();
     }
 
     #[test]
-fn a_schedule_without_a_failure_has_no_result() {
+    fn a_schedule_without_a_failure_has_no_result() {
         let none: Schedule = "timeout n2\nwrite n2 2".parse().unwrap();
-assert_eq!(minimize(&mut Sum::new(9), &none, 9), Ok(None));
+        assert_eq!(minimize(&mut Sum::new(9), &none, 9), Ok(None));
     }
 
     #[test]

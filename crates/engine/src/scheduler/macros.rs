@@ -1,7 +1,9 @@
-//! Macros: short sequences of choices that are useful with any distributed system, such as an election.
+//! Macros: short sequences of choices that are useful with any distributed system, such as an
+//! election.
 //!
-//! A bug that needs thirty exact choices may need only six or seven macros. A macro has a first node and one to four
-//! peers: the nodes after the first one. Node numbers wrap around, so the same macro works in clusters of any size.
+//! A bug that needs thirty exact choices may need only six or seven macros. A macro has a first
+//! node and one to four peers: the nodes after the first one. Node numbers wrap around, so the same
+//! macro works in clusters of any size.
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef, Rng, Unsynced};
@@ -81,10 +83,10 @@ impl Macro {
         const FIRST: [u8; 8] = [0, 1, 2, 0, 1, 2, 3, 4];
         const PEERS: [u8; 4] = [1, 2, 2, 4];
 
-let sequence = rng.pick(&ALL).expect("the list is not empty");
-let first = rng.pick(&FIRST).expect("the list is not empty");
-let peers = rng.pick(&PEERS).expect("the list is not empty");
-sequence.build(*first, *peers)
+        let sequence = rng.pick(&ALL).expect("the list is not empty");
+        let first = rng.pick(&FIRST).expect("the list is not empty");
+        let peers = rng.pick(&PEERS).expect("the list is not empty");
+        sequence.build(*first, *peers)
     }
 }
 
@@ -118,7 +120,8 @@ impl Group {
         }
     }
 
-    /// Delivers all messages from the first node to its peers, then all messages in the other direction.
+    /// Delivers all messages from the first node to its peers, then all messages in the other
+    /// direction.
     fn round(self) -> impl Iterator<Item = Choice> {
         let out = self.others().map(move |peer| deliver_all(self.first, peer));
         out.chain(self.others().map(move |peer| deliver_all(peer, self.first)))
@@ -132,7 +135,8 @@ fn deliver_all(from: u8, to: u8) -> Choice {
     }
 }
 
-/// A node has a timeout and exchanges messages with its peers twice: once to win, once to announce it.
+/// A node has a timeout and exchanges messages with its peers twice: once to win, once to announce
+/// it.
 fn elect(group: Group) -> Vec<Choice> {
     let mut choices = vec![Choice::Timeout { node: group.node() }];
     choices.extend(group.round());
@@ -216,11 +220,17 @@ fn cut_off_and_elect_another(group: Group) -> Vec<Choice> {
 
 /// The network heals, and all messages arrive.
 fn heal_and_exchange(group: Group) -> Vec<Choice> {
-let nodes: Vec<u8> = group.others().chain([group.first]).collect();
+    let nodes: Vec<u8> = group.others().chain([group.first]).collect();
 
-let mut choices = vec![Choice::Heal];
-for &from in &nodes { for &to in &nodes { if from != to { choices.push(deliver_all(from, to)); } } }
-choices
+    let mut choices = vec![Choice::Heal];
+    for &from in &nodes {
+        for &to in &nodes {
+            if from != to {
+                choices.push(deliver_all(from, to));
+            }
+        }
+    }
+    choices
 }
 
 #[cfg(test)]

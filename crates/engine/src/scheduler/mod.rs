@@ -1,7 +1,8 @@
 //! Schedulers draw schedules without libFuzzer.
 //!
-//! [`Random`] draws choices and [`macros`] without looking at the system. A [`SystemScheduler`] runs the system while
-//! it draws, so a [`Chooser`] can base each choice on the current state of the system. Both return ordinary schedules.
+//! [`Random`] draws choices and [`macros`] without looking at the system. A [`SystemScheduler`]
+//! runs the system while it draws, so a [`Chooser`] can base each choice on the current state of
+//! the system. Both return ordinary schedules.
 
 pub mod corpus;
 pub mod macros;
@@ -23,8 +24,8 @@ use modelfuzz_adapter::trace::{Event, Trace};
 
 /// Draws schedules.
 pub trait Scheduler {
-    /// Draws a schedule of exactly `choices` choices. It depends only on the settings of the scheduler and on `rng`,
-    /// unless the scheduler learns.
+    /// Draws a schedule of exactly `choices` choices. It depends only on the settings of the
+    /// scheduler and on `rng`, unless the scheduler learns.
     fn schedule(&mut self, rng: &mut Rng, choices: usize) -> Schedule;
 
     /// Returns whether a schedule also depends on the schedules that were drawn before it.
@@ -67,12 +68,12 @@ pub trait Chooser {
     }
 }
 
-/// The number of choices to try until one has an effect. About half of all random choices have none: for example, no
-/// node may be down that could restart.
+/// The number of choices to try until one has an effect. About half of all random choices have
+/// none: for example, no node may be down that could restart.
 const MAX_ATTEMPTS: usize = 10;
 
-/// Calls `attempt`, which makes and applies one choice, until a choice has an effect or [`MAX_ATTEMPTS`] choices had none.
-/// Returns the last choice.
+/// Calls `attempt`, which makes and applies one choice, until a choice has an effect or
+/// [`MAX_ATTEMPTS`] choices had none. Returns the last choice.
 pub(crate) fn choose_effective(
     chooser: &mut dyn Chooser,
     mut attempt: impl FnMut(&mut dyn Chooser) -> (Choice, Applied),
@@ -88,7 +89,8 @@ pub(crate) fn choose_effective(
     last
 }
 
-/// Draws schedules with a [`Chooser`] that looks at a running system. No model and no oracle checks the system.
+/// Draws schedules with a [`Chooser`] that looks at a running system. No model and no oracle checks
+/// the system.
 #[expect(missing_debug_implementations, reason = "a system cannot be printed")]
 pub struct SystemScheduler {
     system: Box<dyn System>,
@@ -106,7 +108,8 @@ impl SystemScheduler {
         }
     }
 
-    /// Applies a choice to the system and adds it to the schedule, with the operands that the system used.
+    /// Applies a choice to the system and adds it to the schedule, with the operands that the
+    /// system used.
     fn add_choice(&mut self, rng: &mut Rng, schedule: &mut Schedule) {
         let SystemScheduler {
             system,
@@ -116,7 +119,8 @@ impl SystemScheduler {
         let length = schedule.0.len();
         let (_, applied) = choose_effective(&mut **chooser, |chooser| {
             let choice = chooser.next(&**system, rng);
-            // The schedule needs the choice before the system runs it, because the system may panic.
+            // The schedule needs the choice before the system runs it, because the system may
+            // panic.
             schedule.0.truncate(length);
             schedule.0.push(choice);
             trace.clear();
@@ -133,8 +137,12 @@ impl SystemScheduler {
 
 /// Reports the movements and events since the last choice to a chooser.
 fn report(system: &mut dyn System, trace: &mut Trace, chooser: &mut dyn Chooser) {
-for movement in system.take_movements() { chooser.movement(&movement); }
-for event in trace.drain(..) { chooser.event(&event); }
+    for movement in system.take_movements() {
+        chooser.movement(&movement);
+    }
+    for event in trace.drain(..) {
+        chooser.event(&event);
+    }
 }
 
 impl Scheduler for SystemScheduler {
@@ -142,19 +150,23 @@ impl Scheduler for SystemScheduler {
         self.chooser.learns()
     }
 
-    /// Draws a schedule. If the system panics, the schedule ends with the choice that caused the panic, so that running
-    /// the schedule reports the panic.
+    /// Draws a schedule. If the system panics, the schedule ends with the choice that caused the
+    /// panic, so that running the schedule reports the panic.
     fn schedule(&mut self, rng: &mut Rng, choices: usize) -> Schedule {
         self.trace.clear();
         self.chooser.begin(choices, rng);
+
         let mut schedule = Schedule::default();
-        let panicked = catch_unwind(AssertUnwindSafe(|| {
+        // The execution of the schedule repeats a panic of the system and reports it.
+        let _ = catch_unwind(AssertUnwindSafe(|| {
             self.system.watch_messages(self.chooser.watches_messages());
             self.system.reset(&mut self.trace);
             report(&mut *self.system, &mut self.trace, &mut *self.chooser);
-            (0..choices).for_each(|_| self.add_choice(rng, &mut schedule));
+
+            for _ in 0..choices {
+                self.add_choice(rng, &mut schedule);
+            }
         }));
-        drop(panicked);
         schedule
     }
 }
@@ -202,16 +214,20 @@ mod tests {
             Box::new(Relay::new(3)),
             Box::new(NoveltyScheduler::default()),
         );
-let mut system = Relay::new(3);
-let mut trace = Trace::new();
+        let mut system = Relay::new(3);
+        let mut trace = Trace::new();
 
-let mut skipped = 0;
+        let mut skipped = 0;
         for seed in 0..20 {
             let drawn = scheduler.schedule(&mut Rng::new(seed), 60);
             assert_eq!(drawn.0.len(), 60);
             system.reset(&mut trace);
 
-for choice in drawn.0 { if system.apply(choice, &mut trace) == Applied::Skipped { skipped += 1; } }
+            for choice in drawn.0 {
+                if system.apply(choice, &mut trace) == Applied::Skipped {
+                    skipped += 1;
+                }
+            }
         }
 
         assert!(
@@ -227,7 +243,7 @@ for choice in drawn.0 { if system.apply(choice, &mut trace) == Applied::Skipped 
             Box::new(Pct::new(3, Vec::new())),
         );
 
-let drawn = scheduler.schedule(&mut Rng::new(1), 600);
+        let drawn = scheduler.schedule(&mut Rng::new(1), 600);
 
         assert!(
             drawn.0.len() < 600 && matches!(drawn.0.last(), Some(Choice::Crash { .. })),

@@ -17,17 +17,20 @@ const CANDIDATES: u32 = 3;
 /// The number of candidates for each choice, if all are of the same kind.
 const SAME_KIND_CANDIDATES: u32 = 8;
 
-/// The maximum number of known situations, 50 to 100 bytes each. When it is reached, all are forgotten.
+/// The maximum number of known situations, 50 to 100 bytes each. When it is reached, all are
+/// forgotten.
 const MAX_SITUATIONS: usize = 1 << 20;
 
-/// Draws several random candidates for each choice and takes the one that it has made least often in the same
-/// situation. For example, it prefers to deliver an old message to a node that has just restarted.
+/// Draws several random candidates for each choice and takes the one that it has made least often
+/// in the same situation. For example, it prefers to deliver an old message to a node that has just
+/// restarted.
 ///
-/// This is exploration by counts. Mukherjee, Deligiannis, Biswas and Lal use Q-learning for the same purpose
-/// ("Learning-Based Controlled Concurrency Testing", 2020).
+/// This is exploration by counts. Mukherjee, Deligiannis, Biswas and Lal use Q-learning for the
+/// same purpose ("Learning-Based Controlled Concurrency Testing", 2020).
 ///
-/// In half of the executions, all candidates for a choice have the same kind, so that kinds stay as frequent as in
-/// random schedules. In the other half, rare kinds are preferred, too. Each half finds bugs that the other one misses.
+/// In half of the executions, all candidates for a choice have the same kind, so that kinds stay as
+/// frequent as in random schedules. In the other half, rare kinds are preferred, too. Each half
+/// finds bugs that the other one misses.
 #[derive(Clone, Debug, Default)]
 pub struct NoveltyScheduler {
     /// How often each choice was made in each situation.
@@ -86,32 +89,32 @@ impl NoveltyScheduler {
         let pending = system.pending();
         self.reports_messages |= !pending.is_empty();
 
-let mut best = self.candidate(rng);
-let mut best_situation = self.situation(&best, system.nodes(), &pending);
-let mut best_count = self.times(&best_situation);
+        let mut best = self.candidate(rng);
+        let mut best_situation = self.situation(&best, system.nodes(), &pending);
+        let mut best_count = self.times(&best_situation);
 
-let candidates = if !self.same_kind {
-    CANDIDATES
-} else if best.len() == 1 {
-    SAME_KIND_CANDIDATES
-} else {
-    // The choices of a macro belong together, so their operands must stay.
-    1
-};
+        let candidates = if !self.same_kind {
+            CANDIDATES
+        } else if best.len() == 1 {
+            SAME_KIND_CANDIDATES
+        } else {
+            // The choices of a macro belong together, so their operands must stay.
+            1
+        };
 
-for _ in 1..candidates {
-    let candidate = self.next_candidate(&best, rng);
-    let situation = self.situation(&candidate, system.nodes(), &pending);
-    let count = self.times(&situation);
-    if count < best_count {
-        best = candidate;
-        best_situation = situation;
-        best_count = count;
-    }
-}
+        for _ in 1..candidates {
+            let candidate = self.next_candidate(&best, rng);
+            let situation = self.situation(&candidate, system.nodes(), &pending);
+            let count = self.times(&situation);
+            if count < best_count {
+                best = candidate;
+                best_situation = situation;
+                best_count = count;
+            }
+        }
 
-self.count(best_situation);
-best
+        self.count(best_situation);
+        best
     }
 
     fn next_candidate(&self, drawn: &[Choice], rng: &mut Rng) -> Vec<Choice> {
@@ -136,48 +139,72 @@ best
 
     /// Returns the situation of a candidate. For a macro, the first choice counts.
     fn situation(&self, drawn: &[Choice], nodes: u8, pending: &[Pending]) -> Situation {
-let mut kinds = 0u64;
-for choice in drawn {
-    kinds = kinds.wrapping_mul(13).wrapping_add(choice.kind() as u64 + 1);
-}
-
-let mut situation = Situation { same_kind: self.same_kind, kinds, ..Situation::default() };
-match drawn[0] {
-    Choice::Deliver { link, .. } | Choice::Reorder { link, .. } | Choice::Drop { link, .. } | Choice::Duplicate { link } => self.describe_link(&mut situation, link, nodes, pending),
-    Choice::Timeout { node } | Choice::Tick { node, .. } | Choice::Write { node, .. } | Choice::Read { node } | Choice::Crash { node, .. } | Choice::Restart { node } | Choice::Disk { node, .. } | Choice::Late { node, .. } => situation.node = self.last_event(resolve(node.0, nodes)),
-    Choice::Partition { .. } | Choice::Heal => {}
-}
-situation
-}
-
-/// Adds the nodes of a link and its next message to a situation.
-fn describe_link(&self, situation: &mut Situation, link: LinkRef, nodes: u8, pending: &[Pending]) {
-    let Some((queue, first)) = next_message(link, nodes, pending) else {
-        // All empty links are alike. But a system that reports no messages may still have some.
-        if !self.reports_messages {
-            situation.sender = self.last_event(resolve(link.0 >> 4, nodes));
-            situation.node = self.last_event(resolve(link.0 & 15, nodes));
+        let mut kinds = 0u64;
+        for choice in drawn {
+            kinds = kinds
+                .wrapping_mul(13)
+                .wrapping_add(choice.kind() as u64 + 1);
         }
-        return;
-    };
 
-    situation.sender = self.last_event(queue.from);
-    situation.node = self.last_event(queue.to);
-    situation.content = self.content.get(&first).copied().unwrap_or(0);
+        let mut situation = Situation {
+            same_kind: self.same_kind,
+            kinds,
+            ..Situation::default()
+        };
+        match drawn[0] {
+            Choice::Deliver { link, .. }
+            | Choice::Reorder { link, .. }
+            | Choice::Drop { link, .. }
+            | Choice::Duplicate { link } => {
+                self.describe_link(&mut situation, link, nodes, pending)
+            }
+            Choice::Timeout { node }
+            | Choice::Tick { node, .. }
+            | Choice::Write { node, .. }
+            | Choice::Read { node }
+            | Choice::Crash { node, .. }
+            | Choice::Restart { node }
+            | Choice::Disk { node, .. }
+            | Choice::Late { node, .. } => situation.node = self.last_event(resolve(node.0, nodes)),
+            Choice::Partition { .. } | Choice::Heal => {}
+        }
+        situation
+    }
 
-    // The last message of a link may not be the newest, because messages can be reordered.
-    let messages = pending.iter().flat_map(|link| &link.messages);
-    let newest = messages.max().expect("the link has a message");
-    situation.age = match newest - first {
-        0 => 0,
-        later => later.ilog2() + 1,
-    };
-}
+    /// Adds the nodes of a link and its next message to a situation.
+    fn describe_link(
+        &self,
+        situation: &mut Situation,
+        link: LinkRef,
+        nodes: u8,
+        pending: &[Pending],
+    ) {
+        let Some((queue, first)) = next_message(link, nodes, pending) else {
+            // All empty links are alike. But a system that reports no messages may still have some.
+            if !self.reports_messages {
+                situation.sender = self.last_event(resolve(link.0 >> 4, nodes));
+                situation.node = self.last_event(resolve(link.0 & 15, nodes));
+            }
+            return;
+        };
 
-/// Returns the hash of the last event of a node, or 0 before its first event.
-fn last_event(&self, node: NodeId) -> u64 {
-    self.last_events.get(node.index()).copied().unwrap_or(0)
-}
+        situation.sender = self.last_event(queue.from);
+        situation.node = self.last_event(queue.to);
+        situation.content = self.content.get(&first).copied().unwrap_or(0);
+
+        // The last message of a link may not be the newest, because messages can be reordered.
+        let messages = pending.iter().flat_map(|link| &link.messages);
+        let newest = messages.max().expect("the link has a message");
+        situation.age = match newest - first {
+            0 => 0,
+            later => later.ilog2() + 1,
+        };
+    }
+
+    /// Returns the hash of the last event of a node, or 0 before its first event.
+    fn last_event(&self, node: NodeId) -> u64 {
+        self.last_events.get(node.index()).copied().unwrap_or(0)
+    }
 }
 
 /// Returns the node that an operand names. Operands wrap around.
@@ -187,7 +214,11 @@ fn resolve(operand: u8, nodes: u8) -> NodeId {
 
 /// Returns the link that a choice would use, and the number of its first message.
 fn next_message(link: LinkRef, nodes: u8, pending: &[Pending]) -> Option<(&Pending, u64)> {
-    let find = |from, to| pending.iter().find(|link| (link.from, link.to) == (from, to));
+    let find = |from, to| {
+        pending
+            .iter()
+            .find(|link| (link.from, link.to) == (from, to))
+    };
 
     let (from, to) = link.resolve(nodes, |from, to| find(from, to).is_some())?;
     let queue = find(from, to)?;
@@ -211,7 +242,7 @@ impl Chooser for NoveltyScheduler {
             self.rest = self.draw(system, rng);
             self.rest.reverse();
         }
-self.rest.pop().expect("a candidate has a choice")
+        self.rest.pop().expect("a candidate has a choice")
     }
 
     fn watches_messages(&self) -> bool {
@@ -229,12 +260,17 @@ self.rest.pop().expect("a candidate has a choice")
     }
 
     fn event(&mut self, event: &Event) {
-// An event belongs to the first node in its fields.
-let node = event.fields.iter().find_map(|(_, value)| match value { Value::Node(node) => Some(node.index()), _ => None });
-let Some(node) = node else { return };
+        // An event belongs to the first node in its fields.
+        let node = event.fields.iter().find_map(|(_, value)| match value {
+            Value::Node(node) => Some(node.index()),
+            _ => None,
+        });
+        let Some(node) = node else { return };
 
-if self.last_events.len() <= node { self.last_events.resize(node + 1, 0); }
-self.last_events[node] = stable64(event.name.as_bytes());
+        if self.last_events.len() <= node {
+            self.last_events.resize(node + 1, 0);
+        }
+        self.last_events[node] = stable64(event.name.as_bytes());
     }
 }
 
@@ -247,9 +283,9 @@ mod tests {
 
     /// Returns the choices of several executions with 60 choices each.
     fn choices(same_kind: bool, executions: u64) -> Vec<Choice> {
-let mut scheduler = NoveltyScheduler::default();
-let mut system = Relay::new(3);
-let mut trace = Trace::new();
+        let mut scheduler = NoveltyScheduler::default();
+        let mut system = Relay::new(3);
+        let mut trace = Trace::new();
 
         let mut choices = Vec::new();
         for seed in 0..executions {
@@ -267,8 +303,8 @@ let mut trace = Trace::new();
     }
 
     fn share(choices: &[Choice], kind: Kind) -> f64 {
-let matching = choices.iter().filter(|choice| choice.kind() == kind);
-matching.count() as f64 / choices.len() as f64
+        let matching = choices.iter().filter(|choice| choice.kind() == kind);
+        matching.count() as f64 / choices.len() as f64
     }
 
     #[test]
@@ -301,9 +337,9 @@ matching.count() as f64 / choices.len() as f64
     }
 
     #[test]
-fn each_situation_has_its_own_count() {
-let mut scheduler = NoveltyScheduler::default();
-let links = pending(&[(0, 1, &[1]), (2, 1, &[9])]);
+    fn each_situation_has_its_own_count() {
+        let mut scheduler = NoveltyScheduler::default();
+        let links = pending(&[(0, 1, &[1]), (2, 1, &[9])]);
         let deliver = |from: u8| {
             [Choice::Deliver {
                 link: LinkRef(from << 4 | 1),
@@ -311,8 +347,8 @@ let links = pending(&[(0, 1, &[1]), (2, 1, &[9])]);
             }]
         };
 
-let old = scheduler.situation(&deliver(0), 3, &links);
-let new = scheduler.situation(&deliver(2), 3, &links);
+        let old = scheduler.situation(&deliver(0), 3, &links);
+        let new = scheduler.situation(&deliver(2), 3, &links);
         assert_ne!(old, new, "one message is older");
 
         scheduler.count(old);
@@ -328,18 +364,18 @@ let new = scheduler.situation(&deliver(2), 3, &links);
 
     #[test]
     fn messages_may_be_out_of_order() {
-let scheduler = NoveltyScheduler::default();
-let choice = [Choice::Duplicate { link: LinkRef(1) }];
+        let scheduler = NoveltyScheduler::default();
+        let choice = [Choice::Duplicate { link: LinkRef(1) }];
 
-let links = pending(&[(0, 1, &[7, 1])]);
-assert_eq!(scheduler.situation(&choice, 3, &links).age, 0);
+        let links = pending(&[(0, 1, &[7, 1])]);
+        assert_eq!(scheduler.situation(&choice, 3, &links).age, 0);
 
-let links = pending(&[(0, 1, &[3, 1]), (2, 1, &[2, 7, 6])]);
-assert_eq!(scheduler.situation(&choice, 3, &links).age, 3);
+        let links = pending(&[(0, 1, &[3, 1]), (2, 1, &[2, 7, 6])]);
+        assert_eq!(scheduler.situation(&choice, 3, &links).age, 3);
     }
 
     #[test]
-fn links_count_by_their_nodes_if_the_system_reports_no_messages() {
+    fn links_count_by_their_nodes_if_the_system_reports_no_messages() {
         let mut scheduler = NoveltyScheduler::default();
         scheduler.event(&Event::new("Restart").with("i", Value::Node(NodeId(1))));
         let deliver = |link| {

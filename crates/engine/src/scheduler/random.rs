@@ -50,8 +50,8 @@ impl Random {
     /// Appends a choice or a macro.
     pub fn draw(&self, choices: &mut Vec<Choice>, rng: &mut Rng) {
         if !self.optional.is_empty() && rng.percent(OPTIONAL_PERCENT) {
-let kind = *rng.pick(&self.optional).expect("the list is not empty");
-choices.push(Choice::from_parts(kind, rng.byte(), rng.byte()));
+            let kind = *rng.pick(&self.optional).expect("the list is not empty");
+            choices.push(Choice::from_parts(kind, rng.byte(), rng.byte()));
         } else if rng.percent(self.macros) {
             choices.extend(Macro::draw(rng));
         } else {

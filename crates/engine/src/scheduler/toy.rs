@@ -44,8 +44,8 @@ impl Relay {
     fn send(&mut self, from: NodeId, to: NodeId) {
         self.sent += 1;
 
-let mut links = self.links.iter_mut();
-match links.find(|link| (link.from, link.to) == (from, to)) {
+        let mut links = self.links.iter_mut();
+        match links.find(|link| (link.from, link.to) == (from, to)) {
             Some(link) => link.messages.push(self.sent),
             None => self.links.push(Pending {
                 from,
@@ -70,7 +70,11 @@ impl System for Relay {
         match choice {
             Choice::Timeout { node } => {
                 let from = NodeId(node.0 % self.nodes);
-for to in (0..self.nodes).map(NodeId) { if to != from { self.send(from, to); } }
+                for to in (0..self.nodes).map(NodeId) {
+                    if to != from {
+                        self.send(from, to);
+                    }
+                }
             }
             Choice::Deliver { link, .. } => {
                 let open = |from, to| {
@@ -82,7 +86,11 @@ for to in (0..self.nodes).map(NodeId) { if to != from { self.send(from, to); } }
                     return Applied::Skipped;
                 };
 
-for link in &mut self.links { if (link.from, link.to) == (from, to) { link.messages.remove(0); } }
+                for link in &mut self.links {
+                    if (link.from, link.to) == (from, to) {
+                        link.messages.remove(0);
+                    }
+                }
                 self.links.retain(|link| !link.messages.is_empty());
                 self.send(to, NodeId((to.0 + 1) % self.nodes));
             }
