@@ -17,29 +17,35 @@ const ACQUIRED: &str = "{\"event\": \"Acquire\", \"client\": \"c1\", \"holder\":
 
 const RELEASED: &str = "{\"event\": \"Release\", \"client\": \"c1\", \"holder\": null}\n";
 
-/// Writes logs and checks them. `LOG0`, `LOG1` and so on in `options` are their paths. Returns the output, the errors and
-/// the exit code.
-fn validate(test: &str, logs: &[&str], options: &str) -> (String, String, ExitCode) {
-    let folder =
-        std::env::temp_dir().join(format!("modelfuzz-validate-{test}-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).unwrap();
-    let mut line = format!("validate docs/logs/Lock.tla {options}");
+/// Writes logs and checks them. `LOG0`, `LOG1` and so on in `options` are their paths. Returns the
+/// output, the errors and the exit code.
+fn validate(logs: &[&str], options: &str) -> (String, String, ExitCode) {
+    let folder = tempfile::tempdir().unwrap();
+    validate_in(
+        folder.path(),
+        logs,
+        &format!("docs/logs/Lock.tla {options}"),
+    )
+}
+
+/// Works like [`validate`], but with any spec and folder.
+fn validate_in(folder: &Path, logs: &[&str], arguments: &str) -> (String, String, ExitCode) {
+    let mut line = format!("validate {arguments}");
     for (number, log) in logs.iter().enumerate() {
         let path = folder.join(format!("{number}.log"));
         std::fs::write(&path, log).unwrap();
-        line = line.replace(&format!("LOG{number}"), path.to_str().unwrap());
+        line = line.replace(&format!(" LOG{number}"), &format!(" {}", path.display()));
     }
-    let args = TestCli::try_parse_from(line.split_whitespace()).map(|cli| cli.args);
+    let cli = TestCli::try_parse_from(line.split_whitespace()).unwrap();
+
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let mut console = Console {
         out: &mut out,
         err: &mut err,
     };
-    let ended = run(
-        &args.unwrap_or_else(|error| panic!("{error}")),
-        &mut console,
-    );
+    let ended = run(&cli.args, &mut console);
     let code = ended.unwrap_or_else(|error| console.conclude(Err(error)).into());
+
     let folder = format!("{}/", folder.display());
     let text = |bytes| String::from_utf8(bytes).unwrap().replace(&folder, "");
     (text(out), text(err), code)
@@ -47,8 +53,11 @@ fn validate(test: &str, logs: &[&str], options: &str) -> (String, String, ExitCo
 
 #[test]
 fn an_accepted_log_is_reported_with_its_coverage() {
-    let (out, err, code) = validate("accepted", &[&(ACQUIRED.to_owned() + RELEASED)], "LOG0");
-    let expected = "0.log: accepted (2 events)\nactions: Acquire 1, Release 1\ncompared variables: holder 2\n\
+    let (out, err, code) = validate(&[&(ACQUIRED.to_owned() + RELEASED)], "LOG0");
+
+    let expected = "0.log: accepted (2 events)\n\
+                    actions: Acquire 1, Release 1\n\
+                    compared variables: holder 2\n\
                     actions that never occurred: Expire\n";
     assert_eq!(
         (out.as_str(), err.as_str(), code),
@@ -59,7 +68,7 @@ fn an_accepted_log_is_reported_with_its_coverage() {
 #[test]
 fn each_log_has_one_line_and_the_worst_result_is_the_exit_code() {
     let logs = [ACQUIRED, RELEASED, "{"];
-    let (out, _, code) = validate("several", &logs, "LOG0 LOG1 --jobs=2");
+    let (out, _, code) = validate(&logs, "LOG0 LOG1 --jobs=2");
     let lines: Vec<&str> = out.lines().collect();
     assert_eq!(lines[0], "0.log: accepted (1 event)");
     assert_eq!(
@@ -68,7 +77,8 @@ fn each_log_has_one_line_and_the_worst_result_is_the_exit_code() {
     );
     assert_eq!(lines[2], "2 logs: 1 accepted, 1 rejected, 0 not checked");
     assert_eq!(code, Exit::Failure.into());
-    let (out, _, code) = validate("worst", &logs, "LOG2 LOG1");
+
+    let (out, _, code) = validate(&logs, "LOG2 LOG1");
     assert!(
         out.starts_with("2.log: not checked: error at line 1: the line ends in the middle"),
         "{out}"
@@ -78,11 +88,12 @@ fn each_log_has_one_line_and_the_worst_result_is_the_exit_code() {
 
 #[test]
 fn results_have_the_forms_json_and_html() {
-    let (out, _, _) = validate("json", &[RELEASED], "LOG0 --format=json");
+    let (out, _, _) = validate(&[RELEASED], "LOG0 --format=json");
     let json: serde_json::Value = serde_json::from_str(&out).unwrap();
     assert_eq!(json["logs"][0]["verdict"], "rejected");
     assert_eq!(json["logs"][0]["rejection"]["line"], 1);
-    let (out, _, _) = validate("html", &[RELEASED], "LOG0 --format=html");
+
+    let (out, _, _) = validate(&[RELEASED], "LOG0 --format=html");
     assert!(
         out.contains("&gt; 0.log:1: {&quot;event&quot;: &quot;Release&quot;"),
         "{out}"
@@ -95,9 +106,11 @@ fn wrong_input_is_reported() {
         ("", "error: no log given\nhelp: "),
         ("docs", "error: docs is a folder, expected a file\n"),
         ("no.log", "error: could not read no.log: "),
+        ("- - --order=time", "error: `-` is given more than once"),
         (
             "LOG0",
-            "error: 0.log:1: the spec has no action `Lock`\nhelp: skip this event with --ignore='Lock'",
+            "error: 0.log:1: the spec has no action `Lock`\n\
+             help: skip this event with --ignore='Lock'",
         ),
         (
             "LOG0 --ignore=Lock",
@@ -108,10 +121,74 @@ fn wrong_input_is_reported() {
             "error: docs/logs/Lock.cfg: TOML parse error",
         ),
     ] {
-        let (out, err, code) = validate("wrong", &["{\"event\": \"Lock\"}\n"], options);
+        let (out, err, code) = validate(&["{\"event\": \"Lock\"}\n"], options);
         assert!(err.starts_with(expected), "{err}");
         assert_eq!((out.as_str(), code), ("", Exit::Usage.into()));
     }
+}
+
+#[test]
+fn a_log_is_never_evaluated_or_used_as_a_path() {
+    let folder = tempfile::tempdir().unwrap();
+    let other = folder.path().join("other.json");
+    let marker = folder.path().join("marker");
+    std::fs::write(&other, "\"password\"").unwrap();
+
+    let attacks = [
+        other.display().to_string(),
+        format!("JsonDeserialize({other:?})"),
+        format!("IOExec(<<\"touch\", {marker:?}>>)"),
+        format!("$(touch {marker:?})"),
+        format!("# options --log-format={}", other.display()),
+    ];
+    for attack in attacks {
+        let mut lines = vec![attack.clone()];
+        for field in ["event", "client", "holder"] {
+            let mut line: serde_json::Value = serde_json::from_str(ACQUIRED).unwrap();
+            line[field] = attack.as_str().into();
+            lines.push(line.to_string());
+        }
+
+        for line in lines {
+            let (out, err, code) = validate_in(folder.path(), &[&line], "docs/logs/Lock.tla LOG0");
+            let output = out + &err;
+            assert_ne!(code, ExitCode::SUCCESS, "{line}");
+            assert!(output.contains("0.log:1"), "{output}");
+            assert!(!output.contains("password"), "{output}");
+            assert!(!marker.exists(), "{line}");
+        }
+    }
+}
+
+#[test]
+fn a_log_cannot_make_a_trace_spec_read_another_file() {
+    let module = r#"---- MODULE Trace ----
+        EXTENDS Naturals, Sequences, Json, IOUtils
+        Log == ndJsonDeserialize(IOEnv.JSON)
+        VARIABLE l
+        Init == l = 1
+        Next == l <= Len(Log) /\ JsonDeserialize(Log[l].file) = "public" /\ l' = l + 1
+        Explained == <>(l > Len(Log))
+        ===="#;
+    let folder = tempfile::tempdir().unwrap();
+    let spec = folder.path().join("Trace.tla");
+    let config = "INIT Init NEXT Next PROPERTY Explained";
+    std::fs::write(&spec, module).unwrap();
+    std::fs::write(spec.with_extension("cfg"), config).unwrap();
+
+    let other = folder.path().join("other.json");
+    std::fs::write(&other, "\"public\"").unwrap();
+    let log = serde_json::json!({"file": other}).to_string();
+
+    let arguments = format!("{} LOG0", spec.display());
+    let (_, err, code) = validate_in(folder.path(), &[&log], &arguments);
+    assert_eq!(code, Exit::Usage.into());
+    assert!(err.contains("--allow-read"), "{err}");
+
+    // Only the command line can allow the file.
+    let arguments = format!("{arguments} --allow-read={}", other.display());
+    let (_, err, code) = validate_in(folder.path(), &[&log], &arguments);
+    assert_eq!(code, ExitCode::SUCCESS, "{err}");
 }
 
 #[test]

@@ -38,8 +38,10 @@
 //!
 //! 1. A [`scheduler`] draws a schedule, or [`mutate`] changes a schedule of the corpus.
 //! 2. An [`execution`] applies each choice to the system and collects the events.
-//! 3. The [`model`] checks the events against the spec. An [`oracle`] can add checks without a spec.
-//! 4. An [`observer`] sees each choice, event and state. [`coverage`] reports the states to libFuzzer.
+//! 3. The [`model`] checks the events against the spec. An [`oracle`] can add checks without a
+//!    spec.
+//! 4. An [`observer`] sees each choice, event and state. [`coverage`] reports the states to
+//!    libFuzzer.
 //! 5. After a failure, [`minimize`] searches for a smaller schedule with the same cause.
 //!
 //! The engine reads no clock and starts no thread, so a schedule always gives the same result.

@@ -2,20 +2,22 @@
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
-/// The number of counters. libFuzzer clears and reads all of them for each execution, which takes about 4 µs.
+/// The number of counters. libFuzzer clears and reads all of them for each execution, which takes
+/// about 4 µs.
 pub const SIZE: usize = 64 * 1024;
 
 /// Counters in the layout of libFuzzer: one byte each, aligned, and a multiple of eight.
 ///
-/// They are atomic because a `static` must be. All accesses are relaxed, so they cost no more than ordinary ones.
+/// They are atomic because a `static` must be. All accesses are relaxed, so they cost no more than
+/// ordinary ones.
 #[derive(Debug)]
 #[repr(C, align(64))]
 pub struct Counters([AtomicU8; SIZE]);
 
 /// The counters of this process. libFuzzer finds them by the name of their section.
 ///
-/// There must be only one array. The linker would join arrays of several crates in an order that differs between
-/// builds. `#[used]` is necessary because nothing in Rust reads the array.
+/// There must be only one array. The linker would join arrays of several crates in an order that
+/// differs between builds. `#[used]` is necessary because nothing in Rust reads the array.
 #[used]
 #[cfg_attr(
     any(target_os = "linux", target_os = "freebsd", target_os = "netbsd", target_os = "fuchsia"),
@@ -24,7 +26,8 @@ pub struct Counters([AtomicU8; SIZE]);
 )]
 #[cfg_attr(
     windows,
-    // SAFETY: as above. The part after `$` places it between the start and stop markers of libFuzzer.
+    // SAFETY: as above. The part after `$` places it between the start and stop markers of
+    // libFuzzer.
     unsafe(link_section = ".data$__libfuzzer_extra_counters")
 )]
 pub static COUNTERS: Counters = Counters::new();
@@ -35,19 +38,15 @@ impl Counters {
         Counters([const { AtomicU8::new(0) }; SIZE])
     }
 
-    /// Sets a counter. Ignores indices from [`SIZE`] on.
+    /// Sets a counter. Panics if `index` is not below [`SIZE`].
     #[inline]
     pub fn set(&self, index: usize, value: u8) {
-        if let Some(counter) = self.0.get(index) {
-            counter.store(value, Ordering::Relaxed);
-        }
+        self.0[index].store(value, Ordering::Relaxed);
     }
 
-    /// Returns a counter, or 0 for indices from [`SIZE`] on.
+    /// Returns a counter. Panics if `index` is not below [`SIZE`].
     pub fn get(&self, index: usize) -> u8 {
-        self.0
-            .get(index)
-            .map_or(0, |counter| counter.load(Ordering::Relaxed))
+        self.0[index].load(Ordering::Relaxed)
     }
 
     /// Sets all counters to zero, as libFuzzer does before each execution.
@@ -80,11 +79,8 @@ mod tests {
         let counters = Counters::new();
         counters.set(0, 128);
         counters.set(SIZE - 1, 3);
-        counters.set(SIZE, 1);
-        assert_eq!(
-            (counters.get(0), counters.get(SIZE - 1), counters.get(SIZE)),
-            (128, 3, 0)
-        );
+        assert_eq!((counters.get(0), counters.get(SIZE - 1)), (128, 3));
+
         counters.clear();
         assert_eq!((counters.get(0), counters.get(SIZE - 1)), (0, 0));
     }

@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-/// The version of the map, which [`crate::coverage`] specifies. Features of different versions cannot be compared.
+/// The version of the map, which [`crate::coverage`] specifies. Features of different versions
+/// cannot be compared.
 pub const MAP_VERSION: u32 = 3;
 
 /// The values of a counter that libFuzzer distinguishes.
@@ -49,8 +50,8 @@ pub struct Partition {
 }
 
 impl Partition {
-    /// Creates a domain for `capacity` features. The capacity is rounded up to a power of two and limited to
-    /// [`Domain::limit`].
+    /// Creates a domain for `capacity` features. The capacity is rounded up to a power of two and
+    /// limited to [`Domain::limit`].
     pub const fn new(domain: Domain, capacity: usize) -> Partition {
         let limit = domain.limit();
         let capacity = if capacity < limit {
@@ -87,14 +88,14 @@ impl Partition {
     /// Returns the counter of a feature and the value for it.
     #[inline]
     pub const fn counter(self, feature: usize) -> (usize, u8) {
-let index = self.start + feature % self.len;
-let value = BUCKETS[feature / self.len % BUCKETS.len()];
-(index, value)
+        let index = self.start + feature % self.len;
+        let value = BUCKETS[feature / self.len % BUCKETS.len()];
+        (index, value)
     }
 }
 
-/// The number of features in each domain; see [`Partition::new`]. The sum limits the number of inputs that libFuzzer
-/// keeps for the coverage of the model.
+/// The number of features in each domain; see [`Partition::new`]. The sum limits the number of
+/// inputs that libFuzzer keeps for the coverage of the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Capacities {
     /// The capacity for model states.
@@ -106,8 +107,8 @@ pub struct Capacities {
 }
 
 impl Default for Capacities {
-    /// Returns capacities that limit the corpus to 2,560 inputs. With 8,192 states and 4,096 transitions, fuzzing
-    /// found bugs in rare states later.
+    /// Returns capacities that limit the corpus to 2,560 inputs. With 8,192 states and 4,096
+    /// transitions, fuzzing found bugs in rare states later.
     fn default() -> Capacities {
         Capacities {
             states: 1024,
@@ -163,12 +164,15 @@ mod tests {
         assert_eq!(placed(Domain::States, 4096, hash), (0xdef, 1));
         assert_eq!(placed(Domain::States, 32 * 1024, hash), (0x4def, 1));
         assert_eq!(placed(Domain::States, 64 * 1024, hash), (0x4def, 2));
-// The feature is 0x3cdef = 7 * 0x8000 + 0x4def.
-assert_eq!(placed(Domain::States, 256 * 1024, hash), (0x4def, 128));
+        // The feature is 0x3cdef = 7 * 0x8000 + 0x4def.
+        assert_eq!(placed(Domain::States, 256 * 1024, hash), (0x4def, 128));
 
-assert_eq!(placed(Domain::Transitions, 4096, hash), (0x8000 + 0xdef, 1));
-// The feature is 0x1cdef = 7 * 0x4000 + 0xdef.
-assert_eq!(placed(Domain::Transitions, 128 * 1024, hash), (0x8000 + 0xdef, 128));
+        assert_eq!(placed(Domain::Transitions, 4096, hash), (0x8000 + 0xdef, 1));
+        // The feature is 0x1cdef = 7 * 0x4000 + 0xdef.
+        assert_eq!(
+            placed(Domain::Transitions, 128 * 1024, hash),
+            (0x8000 + 0xdef, 128)
+        );
 
         assert_eq!(placed(Domain::CoverageKeys, 1, hash), (0xc000, 1));
     }
@@ -191,8 +195,8 @@ assert_eq!(placed(Domain::Transitions, 128 * 1024, hash), (0x8000 + 0xdef, 128))
 
     #[test]
     fn a_lower_capacity_only_joins_features() {
-let low = Partition::new(Domain::States, 64);
-let high = Partition::new(Domain::States, 4096);
+        let low = Partition::new(Domain::States, 64);
+        let high = Partition::new(Domain::States, 4096);
 
         for hash in (0..1000_u64).map(|n| modelfuzz_tla::hash::stable64(&n.to_le_bytes())) {
             assert_eq!(low.feature(hash), high.feature(hash) % 64);

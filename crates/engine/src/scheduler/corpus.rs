@@ -32,10 +32,20 @@ pub enum CorpusError {
 impl fmt::Display for CorpusError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            CorpusError::CreateFolder(path, error) => write!(f, "could not create the folder {}: {error}", path.display()),
-            CorpusError::Read(path, error) => write!(f, "could not read {}: {error}", path.display()),
-            CorpusError::Write(path, error) => write!(f, "could not write {}: {error}", path.display()),
-            CorpusError::WrongContent { path, found, expected } => write!(
+            CorpusError::CreateFolder(path, error) => {
+                write!(f, "could not create the folder {}: {error}", path.display())
+            }
+            CorpusError::Read(path, error) => {
+                write!(f, "could not read {}: {error}", path.display())
+            }
+            CorpusError::Write(path, error) => {
+                write!(f, "could not write {}: {error}", path.display())
+            }
+            CorpusError::WrongContent {
+                path,
+                found,
+                expected,
+            } => write!(
                 f,
                 "{} exists, but does not contain the schedule for its name ({found} instead of \
                  {expected} bytes): remove it or use another folder",
@@ -56,14 +66,16 @@ pub struct Written {
     pub present: usize,
 }
 
-/// Returns the name for the file of a schedule: the [`stable128`] hash of its bytes as 32 hexadecimal digits.
+/// Returns the name for the file of a schedule: the [`stable128`] hash of its bytes as 32
+/// hexadecimal digits.
 pub fn file_name(bytes: &[u8]) -> String {
     format!("{:032x}", stable128(bytes))
 }
 
 /// Draws `count` schedules of `choices` choices each and writes them to a folder, one file each.
 ///
-/// Creates the folder if necessary. The same arguments create the same files. Existing files are not changed.
+/// Creates the folder if necessary. The same arguments create the same files. Existing files are
+/// not changed.
 ///
 /// # Errors
 ///
@@ -113,7 +125,11 @@ fn write_new(path: &Path, bytes: &[u8]) -> Result<bool, CorpusError> {
 fn check_content(path: &Path, expected: &[u8]) -> Result<(), CorpusError> {
     let found = fs::read(path).map_err(|error| CorpusError::Read(path.into(), error))?;
     if found != expected {
-        return Err(CorpusError::WrongContent { path: path.into(), found: found.len(), expected: expected.len() });
+        return Err(CorpusError::WrongContent {
+            path: path.into(),
+            found: found.len(),
+            expected: expected.len(),
+        });
     }
     Ok(())
 }
@@ -132,74 +148,77 @@ pub fn read(path: &Path) -> Result<Schedule, CorpusError> {
 mod tests {
     use super::*;
     use crate::scheduler::Random;
-use std::collections::BTreeMap;
-use tempfile::tempdir;
+    use std::collections::BTreeMap;
+    use tempfile::tempdir;
 
-/// The name of a schedule for the seed 1.
-const NAME: &str = "033b7120fd0e38b9e1c3baecf4218f91";
+    /// The name of a schedule for the seed 1.
+    const NAME: &str = "033b7120fd0e38b9e1c3baecf4218f91";
 
-fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
-    let mut files = BTreeMap::new();
-    for entry in fs::read_dir(folder).unwrap() {
-        let entry = entry.unwrap();
-        let name = entry.file_name().into_string().unwrap();
-        files.insert(name, fs::read(entry.path()).unwrap());
+    fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
+        let mut files = BTreeMap::new();
+        for entry in fs::read_dir(folder).unwrap() {
+            let entry = entry.unwrap();
+            let name = entry.file_name().into_string().unwrap();
+            files.insert(name, fs::read(entry.path()).unwrap());
+        }
+        files
     }
-    files
-}
 
-fn write_ten(folder: &Path, seed: u64) -> Result<Written, CorpusError> {
-    write(folder, &mut Random::choices(), seed, 10, 60)
-}
-
-#[test]
-fn a_seed_gives_the_same_files() {
-    let first = tempdir().unwrap();
-    let second = tempdir().unwrap();
-    assert_eq!(write_ten(first.path(), 1).unwrap().new, 10);
-    assert_eq!(write_ten(second.path(), 1).unwrap().new, 10);
-
-    assert_eq!(files(first.path()), files(second.path()));
-    assert_eq!(read(&first.path().join(NAME)).unwrap().0.len(), 60);
-    for (name, bytes) in files(first.path()) {
-        assert_eq!(name, file_name(&bytes));
+    fn write_ten(folder: &Path, seed: u64) -> Result<Written, CorpusError> {
+        write(folder, &mut Random::choices(), seed, 10, 60)
     }
-}
 
-#[test]
-fn existing_files_stay() {
-    let folder = tempdir().unwrap();
-    write_ten(folder.path(), 1).unwrap();
-    fs::write(folder.path().join("mine"), b"mine").unwrap();
-    let before = files(folder.path());
+    #[test]
+    fn a_seed_gives_the_same_files() {
+        let first = tempdir().unwrap();
+        let second = tempdir().unwrap();
+        assert_eq!(write_ten(first.path(), 1).unwrap().new, 10);
+        assert_eq!(write_ten(second.path(), 1).unwrap().new, 10);
 
-    let written = write_ten(folder.path(), 1).unwrap();
-    assert_eq!((written.new, written.present), (0, 10));
-    assert_eq!(files(folder.path()), before);
+        assert_eq!(files(first.path()), files(second.path()));
+        assert_eq!(read(&first.path().join(NAME)).unwrap().0.len(), 60);
+        for (name, bytes) in files(first.path()) {
+            assert_eq!(name, file_name(&bytes));
+        }
+    }
 
-    let written = write_ten(folder.path(), 2).unwrap();
-    assert_eq!((written.new, written.present), (10, 0));
-}
+    #[test]
+    fn existing_files_stay() {
+        let folder = tempdir().unwrap();
+        write_ten(folder.path(), 1).unwrap();
+        fs::write(folder.path().join("mine"), b"mine").unwrap();
+        let before = files(folder.path());
 
-#[test]
-fn a_file_with_other_content_is_not_overwritten() {
-    let folder = tempdir().unwrap();
-    let path = folder.path().join(NAME);
-    fs::write(&path, b"mine").unwrap();
+        let written = write_ten(folder.path(), 1).unwrap();
+        assert_eq!((written.new, written.present), (0, 10));
+        assert_eq!(files(folder.path()), before);
 
-    let message = write_ten(folder.path(), 1).unwrap_err().to_string();
-    assert!(message.contains(NAME), "{message}");
-    assert!(message.contains("4 instead of 120 bytes"), "{message}");
-    assert_eq!(fs::read(path).unwrap(), b"mine");
-}
+        let written = write_ten(folder.path(), 2).unwrap();
+        assert_eq!((written.new, written.present), (10, 0));
+    }
 
-#[test]
-fn wrong_paths_are_errors() {
-    let folder = tempdir().unwrap();
-    let path = folder.path().join("file");
-    assert!(matches!(read(&path), Err(CorpusError::Read(..))));
+    #[test]
+    fn a_file_with_other_content_is_not_overwritten() {
+        let folder = tempdir().unwrap();
+        let path = folder.path().join(NAME);
+        fs::write(&path, b"mine").unwrap();
 
-    fs::write(&path, b"").unwrap();
-    assert!(matches!(write_ten(&path, 1), Err(CorpusError::CreateFolder(..))));
-}
+        let message = write_ten(folder.path(), 1).unwrap_err().to_string();
+        assert!(message.contains(NAME), "{message}");
+        assert!(message.contains("4 instead of 120 bytes"), "{message}");
+        assert_eq!(fs::read(path).unwrap(), b"mine");
+    }
+
+    #[test]
+    fn wrong_paths_are_errors() {
+        let folder = tempdir().unwrap();
+        let path = folder.path().join("file");
+        assert!(matches!(read(&path), Err(CorpusError::Read(..))));
+
+        fs::write(&path, b"").unwrap();
+        assert!(matches!(
+            write_ten(&path, 1),
+            Err(CorpusError::CreateFolder(..))
+        ));
+    }
 }

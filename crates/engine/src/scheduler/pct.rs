@@ -5,11 +5,13 @@ use modelfuzz_adapter::cluster::{Pending, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};
 
-/// Probabilistic concurrency testing, with links instead of threads (Burckhardt, Kothari, Musuvathi, Nagarakatte: "A
-/// Randomized Scheduler with Probabilistic Guarantees of Finding Bugs", 2010).
+/// Probabilistic concurrency testing, with links instead of threads (Burckhardt, Kothari,
+/// Musuvathi, Nagarakatte: "A Randomized Scheduler with Probabilistic Guarantees of Finding Bugs",
+/// 2010).
 ///
-/// Each link has a random priority. A delivery always takes the next message of the link with the highest priority. At
-/// `depth - 1` random steps, the highest priority becomes the lowest. All other choices are random.
+/// Each link has a random priority. A delivery always takes the next message of the link with the
+/// highest priority. At `depth - 1` random steps, the highest priority becomes the lowest. All
+/// other choices are random.
 #[derive(Clone, Debug)]
 pub struct Pct {
     depth: usize,
@@ -24,8 +26,8 @@ pub struct Pct {
 }
 
 impl Pct {
-    /// Creates a scheduler for bugs that need `depth` ordering constraints, at least 1. It also draws the given
-    /// [optional kinds](Kind::OPTIONAL) of choice.
+    /// Creates a scheduler for bugs that need `depth` ordering constraints, at least 1. It also
+    /// draws the given [optional kinds](Kind::OPTIONAL) of choice.
     pub fn new(depth: usize, optional: Vec<Kind>) -> Pct {
         let random = Random::choices().with_optional(optional);
         Pct {
@@ -37,29 +39,31 @@ impl Pct {
         }
     }
 
-    /// Returns the index of the link in `pending` that delivers its next message.
-    fn pick(&mut self, pending: &[Pending], step: usize, rng: &mut Rng) -> usize {
+    /// Returns the link that delivers its next message. `pending` must not be empty.
+    fn pick(&mut self, pending: &[Pending], step: usize, rng: &mut Rng) -> (NodeId, NodeId) {
+        // A link gets its priority when it first has a message.
         for link in pending.iter().map(|link| (link.from, link.to)) {
             if !self.order.contains(&link) {
                 self.order.insert(rng.within(0, self.order.len()), link);
             }
         }
-        let rank = |link: &Pending| {
-            self.order
-                .iter()
-                .position(|known| *known == (link.from, link.to))
-        };
-        let highest = (0..pending.len())
-            .min_by_key(|place| pending.get(*place).and_then(rank))
-            .unwrap_or(0);
-        let due = self.changes.iter().position(|change| *change <= step);
-        let (Some(due), Some(link)) = (due, pending.get(highest)) else {
-            return highest;
-        };
-        self.changes.swap_remove(due);
-        self.order.retain(|known| *known != (link.from, link.to));
-        self.order.push((link.from, link.to));
-        self.pick(pending, step, rng)
+
+        // Not every step is a delivery, so several changes can be due.
+        while let Some(due) = self.changes.iter().position(|change| *change <= step) {
+            self.changes.swap_remove(due);
+            let link = self.order.remove(self.best_rank(pending));
+            self.order.push(link);
+        }
+
+        self.order[self.best_rank(pending)]
+    }
+
+    /// Returns the first position in `self.order` whose link has a message.
+    fn best_rank(&self, pending: &[Pending]) -> usize {
+        self.order
+            .iter()
+            .position(|ends| pending.iter().any(|link| (link.from, link.to) == *ends))
+            .expect("each pending link has a priority")
     }
 }
 
@@ -73,25 +77,22 @@ impl Chooser for Pct {
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
         let step = self.step;
         self.step += 1;
-        let drawn = self
-            .random
-            .schedule(rng, 1)
-            .0
-            .first()
-            .copied()
-            .unwrap_or(Choice::Heal);
-        let pending = match drawn {
-            Choice::Deliver { .. } => system.pending(),
-            _ => return drawn,
-        };
+
+        let drawn = self.random.schedule(rng, 1).0[0];
+        if drawn.kind() != Kind::Deliver {
+            return drawn;
+        }
+
+        let pending = system.pending();
         if pending.is_empty() {
             return drawn;
         }
-        let picked = self.pick(&pending, step, rng);
-        pending.get(picked).map_or(drawn, |link| Choice::Deliver {
-            link: LinkRef::between(link.from, link.to),
+
+        let (from, to) = self.pick(&pending, step, rng);
+        Choice::Deliver {
+            link: LinkRef::between(from, to),
             count: 1,
-        })
+        }
     }
 }
 
@@ -103,16 +104,22 @@ mod tests {
     #[test]
     fn the_link_with_the_highest_priority_delivers_until_priorities_change() {
         let links = pending(&[(0, 1, &[1]), (1, 2, &[2]), (2, 0, &[3])]);
+        let mut all_changes = 0;
+
         for seed in 0..50 {
-            let (mut pct, mut rng) = (Pct::new(2, Vec::new()), Rng::new(seed));
+            let mut pct = Pct::new(2, Vec::new());
+            let mut rng = Rng::new(seed);
             pct.begin(100, &mut rng);
-            let picks: Vec<usize> = (0..100)
+
+            let picks: Vec<_> = (0..100)
                 .map(|step| pct.pick(&links, step, &mut rng))
                 .collect();
-            assert!(
-                picks.windows(2).filter(|pair| pair[0] != pair[1]).count() <= 1,
-                "{picks:?}"
-            );
+            let changes = picks.windows(2).filter(|pair| pair[0] != pair[1]).count();
+            assert!(changes <= 1, "{picks:?}");
+            all_changes += changes;
         }
+
+        // Only a change before the first step is invisible.
+        assert!(all_changes > 45, "{all_changes}");
     }
 }
