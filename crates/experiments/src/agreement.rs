@@ -1,16 +1,16 @@
-//! Compares suggested operators with the operators that a spec already has. Tests use it to measure the search.
-
-use std::rc::Rc;
+//! Compares suggested operators with the operators that a spec already has. Tests use the
+//! comparison to measure the search.
 
 use modelfuzz_adapter::SpecFiles;
 use modelfuzz_adapter::trace::{Event, Text};
 use modelfuzz_tla::LoadError;
 use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::level::Level;
-use modelfuzz_tla::value::Value;
 
-use crate::proposal::{Proposal, ProposalChecker};
-use crate::recording::{EventKind, Recording};
+use crate::proposal::Proposal;
+use crate::proposal::checker::{MAX_STATES, ProposalChecker};
+use crate::recording::{EventId, EventKind, Recording};
+use crate::session::StateId;
 
 /// The agreement of a suggested operator with the existing one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -25,13 +25,10 @@ pub struct Agreement {
     pub also_forbidden: usize,
 }
 
-/// The maximum number of states that may agree with an execution.
-const MAX_STATES: usize = 16;
-
-/// Compares a proposal with the operators of a spec on each step of these executions.
+/// Compares a proposal with the operators of a spec on each step of `recording`.
 ///
-/// `proposed_of` is the recording that the proposal was made for. It has the kinds of events in the same order, with
-/// the original names.
+/// `searched` must be the recording that the proposal was made for, with the original names. The
+/// result has one entry for each of its kinds of events.
 ///
 /// # Errors
 ///
@@ -39,126 +36,118 @@ const MAX_STATES: usize = 16;
 pub fn agreement(
     files: &SpecFiles,
     proposal: &Proposal,
-    proposed_of: &Recording,
+    searched: &Recording,
     recording: &Recording,
 ) -> Result<Vec<(Text, Agreement)>, LoadError> {
-    let checker = ProposalChecker::new(files, proposal)?;
-    let mut comparison = OperatorComparison {
-        checker,
+    let mut comparison = Comparison {
+        checker: ProposalChecker::new(files, proposal)?,
         proposal,
-        kinds: &proposed_of.kinds,
-        recording,
-        found: Map::default(),
+        kinds: &searched.kinds,
+        agreements: Map::default(),
     };
     for run in &recording.runs {
-        comparison.run(run);
+        comparison.compare_run(recording, run);
     }
-    let found = comparison.found;
-    let of = |kind: &EventKind| {
-        (
-            kind.name.clone(),
-            found.get(&kind.name).cloned().unwrap_or_default(),
-        )
-    };
-    Ok(proposed_of.kinds.iter().map(of).collect())
+
+    let mut agreements = Vec::new();
+    for kind in &searched.kinds {
+        let agreement = comparison.agreement_mut(&kind.name).clone();
+        agreements.push((kind.name.clone(), agreement));
+    }
+    Ok(agreements)
 }
 
-struct OperatorComparison<'j> {
+struct Comparison<'a> {
     checker: ProposalChecker,
-    proposal: &'j Proposal,
-    kinds: &'j [EventKind],
-    recording: &'j Recording,
-    found: Map<Text, Agreement>,
+    proposal: &'a Proposal,
+    /// The kind of event for each operator of the proposal.
+    kinds: &'a [EventKind],
+    agreements: Map<Text, Agreement>,
 }
 
-impl OperatorComparison<'_> {
-    fn run(&mut self, run: &[usize]) {
-        let mut current_states = self.checker.session.initial.clone();
-        for (place, number) in run.iter().enumerate() {
-            let Some((kind, event)) = self.recording.events.get(*number) else {
-                return;
-            };
-            let mut next: Vec<usize> = Vec::new();
-            for from in current_states.iter().take(MAX_STATES) {
-                let mut expected = self.expected(event, *from);
-                let mut proposed = self.proposed(event, *from);
-                expected.sort_unstable();
-                proposed.sort_unstable();
-                let agreement = self.found.entry(event.name.clone()).or_default();
-                // If several states agree with the execution, only some of them allow the step.
-                if !expected.is_empty() {
-                    agreement.steps += 1;
-                    agreement.same += usize::from(expected == proposed);
-                }
-                next.extend(expected);
+impl Comparison<'_> {
+    /// Follows an execution with the existing operators, and compares each step.
+    fn compare_run(&mut self, recording: &Recording, run: &[EventId]) {
+        let mut states = self.checker.session.initial.clone();
+
+        for (position, &event) in run.iter().enumerate() {
+            let mut next_states = Vec::new();
+            for &state in states.iter().take(MAX_STATES) {
+                next_states.extend(self.compare_step(recording.event(event), state));
             }
-            if let Some(from) = current_states.first() {
-                self.compare_other_event(*kind, place, *from);
+
+            // The recorded event cannot show that an operator allows too much.
+            if let Some(&state) = states.first() {
+                let other = recording.kinds[recording.kind_of(event)].pick_event(position);
+                self.compare_if_forbidden(recording.event(other), state);
             }
-            next.sort_unstable();
-            next.dedup();
-            current_states = next;
+
+            next_states.sort_unstable();
+            next_states.dedup();
+            states = next_states;
         }
     }
 
-    /// Compares both operators on another event of the kind.
-    fn compare_other_event(&mut self, kind: usize, place: usize, from: usize) {
-        let events = self
-            .recording
-            .kinds
-            .get(kind)
-            .map_or(&[][..], |kind| &kind.events);
-        let other = events.get((place * 7919 + 13) % events.len().max(1));
-        let Some((_, event)) = other.and_then(|other| self.recording.events.get(*other)) else {
+    /// Compares the next states of both operators. Returns the states of the existing operator.
+    fn compare_step(&mut self, event: &Event, state: StateId) -> Vec<StateId> {
+        let mut expected = self.existing_successors(event, state);
+        let mut proposed = self.proposed_successors(event, state);
+        expected.sort_unstable();
+        proposed.sort_unstable();
+
+        // If several states agree with the execution, only some of them allow the step.
+        if !expected.is_empty() {
+            let agreement = self.agreement_mut(&event.name);
+            agreement.steps += 1;
+            agreement.same += usize::from(expected == proposed);
+        }
+
+        expected
+    }
+
+    /// Counts whether the suggested operator forbids an event, if the existing operator does.
+    fn compare_if_forbidden(&mut self, event: &Event, state: StateId) {
+        if !self.existing_successors(event, state).is_empty() {
             return;
-        };
-        if self.expected(event, from).is_empty() {
-            let allowed = !self.proposed(event, from).is_empty();
-            let agreement = self.found.entry(event.name.clone()).or_default();
-            agreement.forbidden += 1;
-            agreement.also_forbidden += usize::from(!allowed);
         }
+
+        let also_forbidden = self.proposed_successors(event, state).is_empty();
+        let agreement = self.agreement_mut(&event.name);
+        agreement.forbidden += 1;
+        agreement.also_forbidden += usize::from(also_forbidden);
     }
 
-    /// Returns the next states of the existing operator.
-    fn expected(&mut self, event: &Event, from: usize) -> Vec<usize> {
+    fn existing_successors(&mut self, event: &Event, state: StateId) -> Vec<StateId> {
         let session = &mut self.checker.session;
-        let definition = session
-            .spec
-            .definition(&event.name)
-            .filter(|definition| definition.level == Level::Action);
-        let Some(definition) = definition else {
-            return Vec::new();
-        };
-        let args = definition
-            .params
-            .iter()
-            .map(|param| event.field(param).and_then(|value| session.convert(value)));
-        let args: Option<Vec<Value>> = args.collect();
-        let name: Rc<str> = Rc::from(&*event.name);
-        args.and_then(|args| session.try_operator(&name, &args, from))
-            .unwrap_or_default()
+
+        if let Some(definition) = session.spec.definition(&event.name)
+            && definition.level == Level::Action
+            && let Some(args) = session.field_values(event, &definition.params)
+            && let Some(successors) = session.successors(&event.name, &args, state)
+        {
+            return successors;
+        }
+        Vec::new()
     }
 
-    /// Returns the next states of the suggested operator.
-    fn proposed(&mut self, event: &Event, from: usize) -> Vec<usize> {
+    fn proposed_successors(&mut self, event: &Event, state: StateId) -> Vec<StateId> {
+        // The search may not have seen a rare kind of event.
         let Some(kind) = self.kinds.iter().position(|kind| kind.name == event.name) else {
             return Vec::new();
         };
-        let (Some(proposed), Some(names)) = (
-            self.proposal.kinds.get(kind),
-            self.kinds.get(kind).map(|kind| &kind.fields),
-        ) else {
-            return Vec::new();
-        };
-        let session = &mut self.checker.session;
-        let value = |place: &usize| names.get(*place).and_then(|name| event.field(name));
-        let args = proposed
-            .params
-            .iter()
-            .map(|place| value(place).and_then(|value| session.convert(value)));
-        let args: Option<Vec<Value>> = args.collect();
-        args.map(|args| self.checker.follow(kind, &args, from))
-            .unwrap_or_default()
+
+        // The proposal may have anonymous fields, so their names come from the original kind.
+        let names = &self.kinds[kind].fields;
+        let params = &self.proposal.operators[kind].params;
+        let fields = params.iter().map(|&field| &names[field]);
+
+        match self.checker.session.field_values(event, fields) {
+            Some(args) => self.checker.successors(kind, &args, state),
+            None => Vec::new(),
+        }
+    }
+
+    fn agreement_mut(&mut self, name: &Text) -> &mut Agreement {
+        self.agreements.entry(name.clone()).or_default()
     }
 }

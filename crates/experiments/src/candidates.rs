@@ -1,402 +1,345 @@
-//! Lists the actions that a kind of event may represent, with the fields that give their parameters.
+//! Lists the actions that a kind of event may represent, with the fields for their parameters.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use modelfuzz_adapter::trace::{Event, Fields, Text, Value as Seen};
+use modelfuzz_adapter::trace::{self, Event, Fields, Text};
 use modelfuzz_tla::hash::Set;
 use modelfuzz_tla::value::Value;
 
-use crate::forms::Form;
+use crate::actions::{Actions, ParamType, common_type};
+use crate::forms::{Form, FormId};
+use crate::names::similarity;
 use crate::recording::{EventKind, Recording};
 use crate::session::SpecSession;
 
-/// The origin of a parameter: a field of an event, or a field of a record in it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Source {
-    /// The index of the field among those of the kind.
-    pub field: usize,
-    /// The field of the record, or `None` for the whole value.
-    pub part: Option<Text>,
-}
+/// The bits for an action that has the name of the event.
+const ACTION_NAME_BITS: f64 = 16.0;
 
-/// An action that a kind of event may represent.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Candidate {
-    /// The index of the form.
-    pub form: usize,
-    /// The sources of the given parameters.
-    pub sources: Vec<Source>,
-    /// How well the names match, in bits.
-    pub prior: f64,
-}
+/// The bits for a parameter that has the name of its field.
+const PARAM_NAME_BITS: f64 = 4.0;
 
-/// All sources that a kind of event has.
-pub struct Sources {
-    all: Vec<KnownSource>,
-}
+/// The bits for a parameter that is a whole field of the event.
+const WHOLE_FIELD_BITS: f64 = 0.5;
 
-/// A source, the record fields that all of its values have, and the type of its values if they have only one.
-type KnownSource = (Source, Option<Set<Text>>, Option<&'static str>);
+/// The cost of a parameter that is a part of a record. All costs are in bits.
+const RECORD_PART_COST: f64 = 2.0;
 
-/// The bits for equal names: of an event and an action, and of a field and a parameter.
-const NAME_BITS: f64 = 16.0;
-const PARAM_BITS: f64 = 4.0;
-
-/// The cost of an event that changes nothing, in bits.
-const NO_CHANGE_COST: f64 = 2.0;
-
-/// The cost of a parameter that the event does not give, in bits.
+/// The cost of a parameter that the event does not give.
 const MISSING_PARAM_COST: f64 = 2.0;
 
-/// The type of values that are nodes.
-const NODE: &str = "a model value";
+/// The cost of each definition between the next-state relation and the action.
+const DEPTH_COST: f64 = 0.5;
+
+/// The cost of an action that the next-state relation does not call.
+const NOT_CALLED_COST: f64 = 4.0;
+
+/// The cost of an event that changes nothing.
+const STUTTERING_COST: f64 = 2.0;
+
+/// The result of `Value::kind` for a node.
+const NODE_TYPE: &str = "a model value";
 
 /// The maximum number of candidates for one kind of event.
 const MAX_CANDIDATES: usize = 20_000;
 
+/// The origin of a parameter: a field of an event such as `m`, or a part such as `m.source`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Source {
+    /// An index into [`EventKind::fields`].
+    pub field: usize,
+    /// The field of the record, or `None` for the whole value.
+    part: Option<Text>,
+}
+
 impl Source {
-    pub fn of<'e>(&self, event: &'e Event, kind: &EventKind) -> Option<&'e Seen> {
-        let value = event.field(kind.fields.get(self.field)?)?;
+    fn whole(field: usize) -> Source {
+        Source { field, part: None }
+    }
+
+    /// Returns the value in an event, if the event has the field.
+    fn read<'e>(&self, event: &'e Event, kind: &EventKind) -> Option<&'e trace::Value> {
+        let value = event.field(&kind.fields[self.field])?;
         match &self.part {
             None => Some(value),
             Some(part) => Fields::from_record(value).get(part),
         }
     }
 
-    /// Returns the source as TLA+, such as `m.term`.
-    pub fn show(&self, kind: &EventKind) -> String {
-        let field = kind.fields.get(self.field).map_or("", |field| field);
+    /// Returns the value in an event as a TLA+ value.
+    pub(crate) fn value(
+        &self,
+        session: &SpecSession,
+        event: &Event,
+        kind: &EventKind,
+    ) -> Option<Value> {
+        session.convert(self.read(event, kind)?)
+    }
+
+    /// Returns the source as TLA+.
+    pub(crate) fn render(&self, kind: &EventKind) -> String {
+        let field = &kind.fields[self.field];
         match &self.part {
-            None => field.to_owned(),
+            None => field.to_string(),
             Some(part) => format!("{field}.{part}"),
         }
     }
 }
 
-impl Sources {
-    /// Finds the sources of a kind: its fields, and nodes in records.
-    pub fn of(session: &mut SpecSession, recording: &Recording, kind: &EventKind) -> Sources {
-        let events: Vec<&Event> = kind
-            .events
-            .iter()
-            .filter_map(|event| recording.events.get(*event))
-            .map(|(_, event)| &**event)
-            .collect();
-        let mut all = Vec::new();
-        let free: Vec<usize> = (0..kind.fields.len())
-            .filter(|field| !is_reserved(session, kind, *field))
-            .collect();
-        for field in free {
-            let source = Source { field, part: None };
-            let names = common_fields(events.iter().filter_map(|event| source.of(event, kind)));
-            let mut kinds = events
-                .iter()
-                .filter_map(|event| session.convert(source.of(event, kind)?))
-                .map(|value| value.kind());
-            let first = kinds.next();
-            let one = first.filter(|first| kinds.all(|kind| kind == *first));
-            all.push((source, names, one));
+/// An action that a kind of event may represent.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Candidate {
+    pub form: FormId,
+    /// The sources of the given parameters.
+    pub sources: Vec<Source>,
+    /// The plausibility of the candidate before any event is tried, in bits.
+    pub prior: f64,
+}
+
+impl Candidate {
+    fn new(actions: &Actions, kind: &EventKind, form: FormId, sources: Vec<Source>) -> Candidate {
+        Candidate {
+            form,
+            prior: prior(kind, &actions.forms[form], &sources),
+            sources,
         }
-        let parts = nodes(recording, kind)
-            .into_iter()
-            .filter(|source| source.part.is_some());
-        let parts: Vec<Source> = parts
-            .filter(|source| !is_reserved(session, kind, source.field))
-            .collect();
-        all.extend(parts.into_iter().map(|source| (source, None, Some(NODE))));
-        Sources { all }
     }
-}
 
-/// Returns whether the name of a field has a meaning in the spec, so that no parameter can have the name.
-pub fn is_reserved(session: &SpecSession, kind: &EventKind, field: usize) -> bool {
-    kind.fields
-        .get(field)
-        .is_some_and(|name| session.is_reserved(name))
-}
-
-/// Returns the sources whose values are nodes.
-pub fn nodes(recording: &Recording, kind: &EventKind) -> Vec<Source> {
-    let events: Vec<&Event> = kind
-        .events
-        .iter()
-        .filter_map(|event| recording.events.get(*event))
-        .map(|(_, event)| &**event)
-        .collect();
-    let mut nodes = Vec::new();
-    for field in 0..kind.fields.len() {
-        let whole = Source { field, part: None };
-        let names = common_fields(events.iter().filter_map(|event| whole.of(event, kind)));
-        let mut parts: Vec<Text> = names.into_iter().flatten().collect();
-        parts.sort();
-        nodes.push(whole);
-        nodes.extend(parts.into_iter().map(|part| Source {
-            field,
-            part: Some(part),
-        }));
-    }
-    nodes.retain(|source| {
-        events
+    /// Returns the arguments for an event, if the event has all of them.
+    pub(crate) fn args(
+        &self,
+        session: &SpecSession,
+        event: &Event,
+        kind: &EventKind,
+    ) -> Option<Vec<Value>> {
+        self.sources
             .iter()
-            .all(|event| matches!(source.of(event, kind), Some(Seen::Node(_))))
-    });
-    nodes
+            .map(|source| source.value(session, event, kind))
+            .collect()
+    }
+
+    /// Returns the candidate as TLA+.
+    pub(crate) fn render(&self, actions: &Actions, kind: &EventKind) -> String {
+        let args: Vec<String> = self
+            .sources
+            .iter()
+            .map(|source| source.render(kind))
+            .collect();
+
+        // Each field may become a parameter of the suggested operator.
+        let reserved = kind.fields.iter().map(|name| Rc::from(&**name)).collect();
+        actions.render(self.form, &args, &reserved)
+    }
 }
 
-/// Returns the record fields that all values have, or `None` if a value is not a record.
-fn common_fields<'e>(values: impl Iterator<Item = &'e Seen>) -> Option<Set<Text>> {
-    let mut common_fields: Option<Set<Text>> = None;
-    for value in values {
-        let Seen::Record(fields) = value else {
-            return None;
+/// Rates a candidate by its names and by its simplicity.
+fn prior(kind: &EventKind, form: &Form, sources: &[Source]) -> f64 {
+    let mut bits = 0.0;
+
+    for (&param, source) in form.given.iter().zip(sources) {
+        let source_bits = match source.part {
+            None => WHOLE_FIELD_BITS,
+            Some(_) => -RECORD_PART_COST,
         };
-        let names: Set<Text> = fields.iter().map(|(name, _)| name.clone()).collect();
-        common_fields = Some(match common_fields {
-            None => names,
-            Some(mut known) => {
-                known.retain(|name| names.contains(name));
-                known
-            }
-        });
+        let name_bits = PARAM_NAME_BITS * similarity(&form.params[param], &source.render(kind));
+        bits += source_bits + name_bits;
     }
-    common_fields
-}
+    bits += ACTION_NAME_BITS * similarity(&kind.name, &form.action);
 
-/// Returns the candidates for a kind of event. If the spec has an action with the same name and parameters, it is the
-/// only one.
-pub fn candidates(
-    session: &mut SpecSession,
-    recording: &Recording,
-    kind: &EventKind,
-) -> Vec<Candidate> {
-    by_name(session, kind).map_or_else(
-        || all_candidates(session, recording, kind),
-        |named| vec![named],
-    )
-}
-
-/// Returns the candidates for a kind of event without regard to its name. Actions that have the names of other kinds
-/// are left out.
-pub fn all_candidates(
-    session: &mut SpecSession,
-    recording: &Recording,
-    kind: &EventKind,
-) -> Vec<Candidate> {
-    let sources = Sources::of(session, recording, kind);
-    let named = recording
-        .kinds
-        .iter()
-        .filter_map(|other| by_name(session, other));
-    let named: Set<usize> = named.map(|candidate| candidate.form).collect();
-    let is_named = |action: &str| {
-        named.iter().any(|form| {
-            session
-                .forms
-                .get(*form)
-                .is_some_and(|form| *form.action == *action)
-        })
+    bits -= match form.depth {
+        Some(depth) => DEPTH_COST * depth as f64,
+        None => NOT_CALLED_COST,
     };
-    let mut found = Vec::new();
-    for (number, form) in session
-        .forms
-        .iter()
-        .enumerate()
-        .filter(|(_, form)| !is_named(&form.action))
-    {
-        let mut chosen = Vec::new();
-        extend(
-            session,
-            kind,
-            &sources,
-            (number, form),
-            &mut chosen,
-            &mut found,
-        );
+    bits -= MISSING_PARAM_COST * (form.params.len() - form.given.len()) as f64;
+    if form.is_stuttering() {
+        bits -= STUTTERING_COST;
     }
-    found
+
+    bits
 }
 
-/// Returns the action that has the name of the event, if each of its parameters has the name of a field.
-pub fn by_name(session: &SpecSession, kind: &EventKind) -> Option<Candidate> {
-    let whole = |form: &Form| *form.action == *kind.name && form.given.len() == form.params.len();
-    let (number, form) = session
+/// Returns the candidates for a kind of event. An action with the same name and parameters is the
+/// only candidate.
+pub(crate) fn candidates(
+    actions: &Actions,
+    recording: &Recording,
+    kind: &EventKind,
+) -> Vec<Candidate> {
+    match candidate_by_name(actions, kind) {
+        Some(candidate) => vec![candidate],
+        None => candidates_by_type(actions, recording, kind),
+    }
+}
+
+/// Returns the action with the name of the event, if each parameter has the name of a field.
+pub(crate) fn candidate_by_name(actions: &Actions, kind: &EventKind) -> Option<Candidate> {
+    let form = actions
         .forms
         .iter()
-        .enumerate()
-        .find(|(_, form)| whole(form))?;
-    let source = |param: &Rc<str>| {
+        .position(|form| *form.action == *kind.name && form.gives_all_params())?;
+
+    let mut sources = Vec::new();
+    for param in &actions.forms[form].params {
         let field = kind.fields.iter().position(|field| **field == **param)?;
-        Some(Source { field, part: None })
-    };
-    let sources: Option<Vec<Source>> = form.params.iter().map(source).collect();
-    let sources = sources?;
-    Some(Candidate {
-        form: number,
-        prior: prior(kind, form, &sources),
-        sources,
-    })
+        sources.push(Source::whole(field));
+    }
+
+    Some(Candidate::new(actions, kind, form, sources))
 }
 
-/// Adds a candidate for each choice of sources for the remaining parameters.
-fn extend(
-    session: &SpecSession,
+/// Returns all candidates whose sources have suitable types. Leaves out the actions that already
+/// belong to a kind of event by their name.
+pub(crate) fn candidates_by_type(
+    actions: &Actions,
+    recording: &Recording,
     kind: &EventKind,
-    sources: &Sources,
-    (number, form): (usize, &Form),
-    chosen: &mut Vec<Source>,
-    found: &mut Vec<Candidate>,
-) {
-    if found.len() >= MAX_CANDIDATES {
-        return;
-    }
-    let Some(param) = form.given.get(chosen.len()) else {
-        let prior = prior(kind, form, chosen);
-        found.push(Candidate {
-            form: number,
-            sources: chosen.clone(),
-            prior,
-        });
-        return;
-    };
-    let required_fields = session
-        .required_fields
-        .get(&form.action)
-        .and_then(|required_fields| required_fields.get(*param));
-    let needed = session
+) -> Vec<Candidate> {
+    let taken: Set<&str> = recording
         .kinds
-        .get(&form.action)
-        .and_then(|kinds| kinds.get(*param))
-        .copied()
-        .flatten();
-    for (source, fields, kind_of) in &sources.all {
-        let fits = required_fields.is_none_or(|required_fields| {
-            required_fields.is_empty()
-                || fields
-                    .as_ref()
-                    .is_some_and(|known| required_fields.iter().any(|need| known.contains(&**need)))
-        });
-        let of_kind = needed.is_none_or(|needed| *kind_of == Some(needed));
-        if fits && of_kind && !chosen.contains(source) {
-            chosen.push(source.clone());
-            extend(session, kind, sources, (number, form), chosen, found);
-            chosen.pop();
+        .iter()
+        .filter(|kind| candidate_by_name(actions, kind).is_some())
+        .map(|kind| &*kind.name)
+        .collect();
+
+    let mut enumeration = Enumeration {
+        actions,
+        kind,
+        sources: &typed_sources(&actions.session, recording, kind),
+        candidates: Vec::new(),
+    };
+    for (id, form) in actions.forms.iter().enumerate() {
+        if !taken.contains(&*form.action) {
+            enumeration.complete(id, &mut Vec::new());
         }
     }
+
+    enumeration.candidates
 }
 
-fn prior(kind: &EventKind, form: &Form, chosen: &[Source]) -> f64 {
-    let names = NAME_BITS * similarity(&kind.name, &form.action);
-    let params = form.given.iter().zip(chosen).map(|(place, source)| {
-        let param = form.params.get(*place).map_or("", |param| param);
-        let part = if source.part.is_some() { -2.0 } else { 0.5 };
-        part + PARAM_BITS * similarity(param, &source.show(kind))
-    });
-    let far = form.depth.map_or(4.0, |depth| depth as f64 * 0.5);
-    let unsaid =
-        MISSING_PARAM_COST * (form.params.len() - form.given.len().min(form.params.len())) as f64;
-    names + params.sum::<f64>()
-        - far
-        - unsaid
-        - if form.action.is_empty() {
-            NO_CHANGE_COST
-        } else {
-            0.0
+/// A depth-first enumeration of the ways to assign sources to parameters.
+struct Enumeration<'a> {
+    actions: &'a Actions,
+    kind: &'a EventKind,
+    sources: &'a [TypedSource],
+    candidates: Vec<Candidate>,
+}
+
+impl Enumeration<'_> {
+    /// Adds each candidate whose first parameters have the sources in `chosen`.
+    fn complete(&mut self, id: FormId, chosen: &mut Vec<Source>) {
+        if self.candidates.len() >= MAX_CANDIDATES {
+            return;
         }
-}
 
-/// Returns the parameters that an event gives to a candidate, if it has all of them.
-pub fn values(
-    session: &mut SpecSession,
-    event: &Event,
-    kind: &EventKind,
-    candidate: &Candidate,
-) -> Option<Vec<Value>> {
-    candidate
-        .sources
-        .iter()
-        .map(|source| {
-            source
-                .of(event, kind)
-                .and_then(|value| session.convert(value))
-        })
-        .collect()
-}
+        let form = &self.actions.forms[id];
+        let Some(&param) = form.given.get(chosen.len()) else {
+            let candidate = Candidate::new(self.actions, self.kind, id, chosen.clone());
+            self.candidates.push(candidate);
+            return;
+        };
 
-/// Returns a candidate as TLA+.
-pub fn show(session: &SpecSession, kind: &EventKind, candidate: &Candidate) -> String {
-    let names: Vec<Rc<str>> = candidate
-        .sources
-        .iter()
-        .map(|source| Rc::from(source.show(kind)))
-        .collect();
-    let reserved: Vec<Rc<str>> = kind.fields.iter().map(|field| Rc::from(&**field)).collect();
-    session.show(candidate.form, &names, &reserved)
-}
-
-/// Splits a name into words in lower case. `HandleVoteRequest` and `handle_vote_request` have the same words.
-fn words(name: &str) -> Vec<String> {
-    let mut words: Vec<String> = Vec::new();
-    let mut last = '_';
-    for letter in name.chars() {
-        let begins = !last.is_alphanumeric() || (letter.is_uppercase() && !last.is_uppercase());
-        if letter.is_alphanumeric() {
-            match words.last_mut() {
-                Some(word) if !begins => word.extend(letter.to_lowercase()),
-                _ => words.push(letter.to_lowercase().collect()),
+        let param_type = &self.actions.param_types[&form.action][param];
+        for typed in self.sources {
+            if typed.fits(param_type) && !chosen.contains(&typed.source) {
+                chosen.push(typed.source.clone());
+                self.complete(id, chosen);
+                chosen.pop();
             }
         }
-        last = letter;
-    }
-    words
-}
-
-/// Compares two words: 1 for equal words, less for a common prefix, as in `Synced` and `Sync`, otherwise 0.
-fn word_similarity(a: &str, b: &str) -> f64 {
-    let common = a.chars().zip(b.chars()).take_while(|(a, b)| a == b).count();
-    let longest = a.chars().count().max(b.chars().count());
-    if a == b {
-        1.0
-    } else if common >= 3 {
-        0.9 * common as f64 / longest as f64
-    } else {
-        0.0
     }
 }
 
-/// Compares two names, from 0 for no common words to 1 for the same words.
-pub fn similarity(a: &str, b: &str) -> f64 {
-    let (a, b) = (words(a), words(b));
-    let best = |word: &String, others: &[String]| {
-        others
-            .iter()
-            .map(|other| word_similarity(word, other))
-            .fold(0.0, f64::max)
-    };
-    let total: f64 = a.iter().map(|word| best(word, &b)).sum::<f64>()
-        + b.iter().map(|word| best(word, &a)).sum::<f64>();
-    match a.len() + b.len() {
-        0 => 0.0,
-        count => total / count as f64,
+/// A source with the properties that all its recorded values share.
+struct TypedSource {
+    source: Source,
+    record_fields: BTreeSet<Text>,
+    value_type: Option<&'static str>,
+}
+
+impl TypedSource {
+    fn fits(&self, param: &ParamType) -> bool {
+        if param.value_type.is_some() && param.value_type != self.value_type {
+            return false;
+        }
+
+        // One field is enough, because an action may read other fields for other types of message.
+        let wanted = &param.record_fields;
+        wanted.is_empty()
+            || wanted
+                .iter()
+                .any(|name| self.record_fields.contains(&**name))
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// Returns the sources of a kind: its fields, and the nodes in its records.
+fn typed_sources(
+    session: &SpecSession,
+    recording: &Recording,
+    kind: &EventKind,
+) -> Vec<TypedSource> {
+    let mut sources = Vec::new();
 
-    #[test]
-    fn names_are_compared_by_their_words() {
-        assert_eq!(words("HandleVoteRequest"), ["handle", "vote", "request"]);
-        assert_eq!(similarity("HandleVoteRequest", "handle_vote_request"), 1.0);
-        assert_eq!(similarity("Apply", "Timeout"), 0.0);
-        assert!(similarity("Restarted", "Restart") > 0.6);
-        assert!(
-            similarity("HandleAppendResponse", "HandleAppendRequest")
-                < similarity("Synced", "Sync") + 0.5
-        );
-        assert!(
-            similarity("ReceiveVoteRequest", "HandleVoteRequest")
-                > similarity("ReceiveVoteRequest", "Sync")
-        );
+    for field in 0..kind.fields.len() {
+        let source = Source::whole(field);
+        let values: Vec<Value> = recording
+            .events_of(kind)
+            .filter_map(|event| source.value(session, event, kind))
+            .collect();
+        sources.push(TypedSource {
+            source,
+            record_fields: common_record_fields(recording, kind, field),
+            value_type: common_type(&values),
+        });
+    }
+
+    for source in node_sources(recording, kind) {
+        if source.part.is_some() {
+            sources.push(TypedSource {
+                source,
+                record_fields: BTreeSet::new(),
+                value_type: Some(NODE_TYPE),
+            });
+        }
+    }
+
+    sources.retain(|typed| !session.is_reserved(&kind.fields[typed.source.field]));
+    sources
+}
+
+/// Returns the sources that are a node in every event of a kind.
+pub(crate) fn node_sources(recording: &Recording, kind: &EventKind) -> Vec<Source> {
+    let mut sources = Vec::new();
+    for field in 0..kind.fields.len() {
+        sources.push(Source::whole(field));
+        for part in common_record_fields(recording, kind, field) {
+            sources.push(Source {
+                field,
+                part: Some(part),
+            });
+        }
+    }
+
+    sources.retain(|source| {
+        recording
+            .events_of(kind)
+            .all(|event| matches!(source.read(event, kind), Some(trace::Value::Node(_))))
+    });
+    sources
+}
+
+/// Returns the record fields that all values of an event's field have.
+fn common_record_fields(recording: &Recording, kind: &EventKind, field: usize) -> BTreeSet<Text> {
+    recording
+        .events_of(kind)
+        .filter_map(|event| event.field(&kind.fields[field]))
+        .map(record_fields)
+        .reduce(|common, names| &common & &names)
+        .expect("each field of a kind occurs in an event")
+}
+
+fn record_fields(value: &trace::Value) -> BTreeSet<Text> {
+    match value {
+        trace::Value::Record(fields) => fields.iter().map(|(name, _)| name.clone()).collect(),
+        _ => BTreeSet::new(),
     }
 }

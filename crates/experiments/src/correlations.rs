@@ -1,480 +1,366 @@
-//! Finds fields of events that always equal an expression about the state, such as `Len(log[i])`.
+//! Finds fields of events that equal a term about the state, such as `index = Len(log[i])`.
 //!
-//! Such fields give equations for the suggested operators. They also show whether the spec and the system are in the
-//! same state, even if a hypothesis explains all events.
+//! These fields give equations for the suggested operators. They also show whether the spec and the
+//! system are in the same state, even if a wrong hypothesis explains all events.
 
 use std::rc::Rc;
 
-use modelfuzz_adapter::SpecFiles;
+use modelfuzz_adapter::trace::Text;
+use modelfuzz_tla::State;
 use modelfuzz_tla::hash::{Map, Set};
-use modelfuzz_tla::level::Level;
 use modelfuzz_tla::value::Value;
-use modelfuzz_tla::{ExprId, LoadError, Spec, State};
 
-use crate::candidates::{Source, nodes, similarity};
-use crate::recording::{EventKind, Recording};
-use crate::session::SpecSession;
+use crate::candidates::{Source, node_sources};
+use crate::names::similarity;
+use crate::recording::{EventId, KindId, Recording};
+use crate::terms::{TermValues, Terms};
 
-/// The minimum number of steps for a result, and the maximum number that is evaluated.
+/// The minimum number of steps for a result.
 const MIN_STEPS: usize = 8;
-const MAX_STEPS: usize = 400;
 
-/// A term is dropped if it equals a field in fewer than half of this number of steps.
-const FIRST_STEPS: usize = 16;
+/// The maximum number of steps in which all terms are evaluated.
+const MAX_ROWS: usize = 400;
 
-/// The number of shifts, plus one, that are used to measure how often a field equals a term by chance.
-const PARTS: usize = 5;
+/// A term is dropped early if it equals the field in fewer than half of this number of steps.
+const TRIAL_ROWS: usize = 16;
+
+/// The number of unrelated steps with which each step is compared, to measure equality by chance.
+const SHIFTS: usize = 4;
 
 /// The cost of naming the term that a field equals, in bits.
 const TERM_COST: f64 = 12.0;
 
 /// A step of the spec that represents an event.
 #[derive(Clone, Debug)]
-pub struct Step {
-    /// The index of the event.
-    pub event: usize,
-    /// The states before and after the step.
-    pub states: [State; 2],
+pub(crate) struct Step {
+    pub event: EventId,
+    pub before: State,
+    pub after: State,
 }
 
-/// The TLA+ values of an event: those of its fields, and those of its sources that are nodes.
+/// The TLA+ values of an event.
 struct EventValues {
+    /// The value of each field of the kind, if the event has the field.
     fields: Vec<Option<Value>>,
+    /// The value of each source that is a node.
     nodes: Vec<Option<Value>>,
 }
 
-/// The values of an event, and those of all terms before and after it.
-struct Row {
-    event_values: Rc<EventValues>,
-    around: [Values; 2],
-}
-
-/// A term with the node that it is about, before or after the step.
-#[derive(Clone, Copy)]
-struct NodeTerm {
-    term: usize,
-    node: Option<usize>,
-    after: bool,
-}
-
-impl NodeTerm {
-    fn of<'r>(&self, row: &'r Row) -> Option<&'r Value> {
-        let [before, after] = &row.around;
-        self.at(
-            if self.after { after } else { before }
-                .get(self.term)?
-                .as_ref()?,
-            &row.event_values,
-        )
+impl EventValues {
+    /// Compares a field with a value. A missing value equals nothing.
+    fn field_equals(&self, field: usize, value: Option<&Value>) -> bool {
+        value.is_some() && self.fields[field].as_ref() == value
     }
+}
 
-    /// Returns the value of the term for the node that the event names.
-    fn at<'v>(&self, value: &'v Value, event_values: &EventValues) -> Option<&'v Value> {
+/// The values of an event, and the values of all terms before and after the event.
+struct Row {
+    event: Rc<EventValues>,
+    before: TermValues,
+    after: TermValues,
+}
+
+impl Row {
+    fn value(&self, column: Column) -> Option<&Value> {
+        let values = if column.primed {
+            &self.after
+        } else {
+            &self.before
+        };
+        column.select_node(values[column.term].as_ref()?, &self.event)
+    }
+}
+
+/// A term for one node of the event, before or after the step.
+#[derive(Clone, Copy)]
+struct Column {
+    term: usize,
+    /// An index into [`EventValues::nodes`], if the term has a node.
+    node: Option<usize>,
+    primed: bool,
+}
+
+impl Column {
+    /// Applies the value of the term to the node that the event names.
+    fn select_node<'v>(self, value: &'v Value, event: &EventValues) -> Option<&'v Value> {
         match self.node {
             None => Some(value),
-            Some(node) => value.apply(event_values.nodes.get(node)?.as_ref()?),
+            Some(node) => value.apply(event.nodes[node].as_ref()?),
         }
     }
 }
 
-/// Compares the fields of events with terms about the state.
-pub struct FieldCorrelations {
+/// A comparison of the fields of events with terms about the state.
+pub(crate) struct Correlations<'a> {
+    recording: &'a Recording,
     terms: Terms,
-    event_values: Map<usize, Rc<EventValues>>,
-    nodes: Map<usize, Rc<[Source]>>,
+    /// The sources of each kind that are nodes.
+    nodes: Vec<Vec<Source>>,
+    event_values: Map<EventId, Rc<EventValues>>,
 }
 
-impl FieldCorrelations {
-    /// Creates a comparison with these terms.
-    pub fn new(terms: Terms) -> FieldCorrelations {
-        FieldCorrelations {
+impl<'a> Correlations<'a> {
+    pub(crate) fn new(recording: &'a Recording, terms: Terms) -> Correlations<'a> {
+        let nodes = recording
+            .kinds
+            .iter()
+            .map(|kind| node_sources(recording, kind))
+            .collect();
+
+        Correlations {
+            recording,
             terms,
+            nodes,
             event_values: Map::default(),
-            nodes: Map::default(),
         }
     }
 
-    /// Measures how much the fields of a kind depend on the states of these steps, in bits. A field that selects the
-    /// node of a term does not count itself, so such fields come last.
-    pub fn bits(
-        &mut self,
-        recording: &Recording,
-        kind: usize,
-        steps: &[Step],
-        fields: &[usize],
-    ) -> f64 {
-        let rows = self.rows(recording, kind, steps);
-        let node_terms = self.node_terms(recording, kind);
-        let nodes: Vec<usize> = self
-            .nodes(recording, kind)
-            .iter()
-            .map(|source| source.field)
-            .collect();
-        let (last, first): (Vec<usize>, Vec<usize>) =
-            fields.iter().partition(|field| nodes.contains(field));
-        let (mut known, mut sum) = (Set::default(), 0.0);
-        for field in first
-            .into_iter()
-            .chain(last)
-            .filter(|_| rows.len() >= MIN_STEPS)
-        {
-            let node = |node_term: &NodeTerm| nodes.get(node_term.node?).copied();
-            let others = node_terms
+    /// Measures how well the states of these steps predict the `fields` of a kind, in bits.
+    pub(crate) fn bits(&mut self, kind: KindId, steps: &[Step], fields: &[usize]) -> f64 {
+        if steps.len() < MIN_STEPS {
+            return 0.0;
+        }
+        let rows = self.rows(steps);
+        let columns = self.columns(kind);
+
+        // If `term = currentTerm[i]` counts, then `i` is an input and must not count as predicted.
+        // So the fields with nodes come last.
+        let mut fields = fields.to_vec();
+        fields.sort_by_key(|&field| self.nodes[kind].iter().any(|node| node.field == field));
+
+        let mut inputs = Set::default();
+        let mut sum = 0.0;
+        for field in fields {
+            if inputs.contains(&field) {
+                continue;
+            }
+
+            let best = columns
                 .iter()
-                .filter(|node_term| node(node_term) != Some(field));
-            let all = others.map(|node_term| {
-                (
-                    information_gain(&rows, field, *node_term) * steps.len() as f64 - TERM_COST,
-                    node(node_term),
-                )
-            });
-            let best = all
-                .max_by(|a, b| a.0.total_cmp(&b.0))
-                .filter(|(bits, _)| *bits > 0.0);
-            if let Some((bits, node)) = best.filter(|_| !known.contains(&field)) {
-                known.extend(node);
+                .filter(|&&column| self.node_field(kind, column) != Some(field))
+                .map(|&column| (column, information_gain(&rows, field, column)))
+                .max_by(|(_, a), (_, b)| a.total_cmp(b));
+            let Some((column, gain)) = best else {
+                continue;
+            };
+
+            let bits = gain * steps.len() as f64 - TERM_COST;
+            if bits > 0.0 {
+                inputs.extend(self.node_field(kind, column));
                 sum += bits;
             }
         }
         sum
     }
 
-    /// Returns, for each field, the equations that hold in all steps, simplest first. They do not use fields whose
-    /// names are reserved.
-    pub fn equations(
+    /// Returns the equations for a field that hold in all steps, simplest first. The equations do
+    /// not use the `reserved` fields.
+    pub(crate) fn equations(
         &mut self,
-        recording: &Recording,
-        kind: usize,
+        kind: KindId,
+        field: usize,
         steps: &[Step],
-        (fields, is_reserved): (&[usize], &dyn Fn(usize) -> bool),
-    ) -> Vec<(usize, Vec<String>)> {
-        let Some(known) = recording.kinds.get(kind) else {
+        reserved: &[Text],
+    ) -> Vec<String> {
+        let names = &self.recording.kinds[kind].fields;
+
+        // A constant field would equal many terms by chance.
+        let rows = self.rows(steps);
+        if rows.len() < MIN_STEPS || is_constant(&rows, field) {
             return Vec::new();
-        };
-        let rows = self.rows(recording, kind, steps);
-        let nodes = self.nodes(recording, kind);
-        let mut node_terms = self.node_terms(recording, kind);
-        node_terms.retain(|node_term| {
-            node_term
-                .node
-                .and_then(|node| nodes.get(node))
-                .is_none_or(|source| !is_reserved(source.field))
-        });
-        let mut found = Vec::new();
-        for field in fields {
-            let name = known.fields.get(*field).map_or("", |name| name);
-            let mut equations: Vec<String> = Vec::new();
-            let mut last = None;
-            for node_term in node_terms.iter().filter(|_| varies(&rows, *field)) {
-                // An equation for one node is enough.
-                if last != Some((node_term.term, node_term.after))
-                    && count_equal(&rows, *field, *node_term) == rows.len()
-                    && self.always_equal(recording, kind, steps, (*field, *node_term))
-                {
-                    last = Some((node_term.term, node_term.after));
-                    let node = node_term
-                        .node
-                        .and_then(|node| nodes.get(node))
-                        .map(|source| source.show(known));
-                    let term = self.terms.all.get(node_term.term);
-                    let term =
-                        term.map(|term| term.show(&node.unwrap_or_default(), node_term.after));
-                    equations.extend(term.map(|term| format!("{name} = {term}")));
-                }
-            }
-            equations.sort_by(|a, b| complexity(name, a).total_cmp(&complexity(name, b)));
-            found.push((*field, equations));
         }
-        found
+
+        let mut found = Set::default();
+        let mut terms = Vec::new();
+        for column in self.columns(kind) {
+            if let Some(node) = self.node_field(kind, column)
+                && reserved.contains(&names[node])
+            {
+                continue;
+            }
+
+            // An equation for one node is enough.
+            if !found.contains(&(column.term, column.primed))
+                && count_equal(&rows, field, column) == rows.len()
+                && self.always_equal(steps, field, column)
+            {
+                found.insert((column.term, column.primed));
+                terms.push(self.render(kind, column));
+            }
+        }
+
+        let name = &names[field];
+        terms.sort_by(|a, b| complexity(name, a).total_cmp(&complexity(name, b)));
+        terms
+            .iter()
+            .map(|term| format!("{name} = {term}"))
+            .collect()
     }
 
-    /// Returns whether a field equals a term in every step, not only in the sample.
-    fn always_equal(
-        &mut self,
-        recording: &Recording,
-        kind: usize,
-        steps: &[Step],
-        (field, node_term): (usize, NodeTerm),
-    ) -> bool {
-        steps.iter().all(|step| {
-            let [before, after] = &step.states;
-            let value = self
-                .terms
-                .value(node_term.term, if node_term.after { after } else { before });
-            self.event_values(recording, kind, step.event)
-                .is_some_and(|event_values| {
-                    let value = value
-                        .as_ref()
-                        .and_then(|value| node_term.at(value, &event_values));
-                    value.is_some()
-                        && event_values.fields.get(field).and_then(Option::as_ref) == value
-                })
-        })
+    /// Returns whether a field equals a term in every step, not only in the sample of rows.
+    fn always_equal(&mut self, steps: &[Step], field: usize, column: Column) -> bool {
+        for step in steps {
+            let state = if column.primed {
+                &step.after
+            } else {
+                &step.before
+            };
+            let Some(value) = self.terms.eval(column.term, state) else {
+                return false;
+            };
+
+            let event = self.event_values(step.event);
+            if !event.field_equals(field, column.select_node(&value, &event)) {
+                return false;
+            }
+        }
+        true
     }
 
-    fn rows(&mut self, recording: &Recording, kind: usize, steps: &[Step]) -> Vec<Row> {
-        let stride = steps.len().div_ceil(MAX_STEPS).max(1);
+    /// Evaluates all terms on a sample of the steps.
+    fn rows(&mut self, steps: &[Step]) -> Vec<Row> {
         let mut rows = Vec::new();
-        for step in steps.iter().step_by(stride) {
-            let [before, after] = &step.states;
-            let around = [self.terms.values(before), self.terms.values(after)];
-            rows.extend(
-                self.event_values(recording, kind, step.event)
-                    .map(|event_values| Row {
-                        event_values,
-                        around,
-                    }),
-            );
+        for step in sample_evenly(steps, MAX_ROWS) {
+            rows.push(Row {
+                event: self.event_values(step.event),
+                before: self.terms.eval_all(&step.before),
+                after: self.terms.eval_all(&step.after),
+            });
         }
         rows
     }
 
-    fn event_values(
-        &mut self,
-        recording: &Recording,
-        kind: usize,
-        event: usize,
-    ) -> Option<Rc<EventValues>> {
-        if let Some(known) = self.event_values.get(&event) {
-            return Some(known.clone());
-        }
-        let nodes = self.nodes(recording, kind);
-        let (known, (_, seen)) = (recording.kinds.get(kind)?, recording.events.get(event)?);
-        let session = &mut self.terms.session;
-        let fields = known
-            .fields
-            .iter()
-            .map(|name| seen.field(name).and_then(|value| session.convert(value)))
-            .collect();
-        let nodes = nodes
-            .iter()
-            .map(|node| {
-                node.of(seen, known)
-                    .and_then(|value| session.convert(value))
-            })
-            .collect();
-        let event_values = Rc::new(EventValues { fields, nodes });
-        self.event_values.insert(event, event_values.clone());
-        Some(event_values)
-    }
-
-    fn nodes(&mut self, recording: &Recording, kind: usize) -> Rc<[Source]> {
-        let of = |kind: &EventKind| Rc::from(nodes(recording, kind));
-        let none = || Rc::from(Vec::new());
-        self.nodes
-            .entry(kind)
-            .or_insert_with(|| recording.kinds.get(kind).map_or_else(none, of))
-            .clone()
-    }
-
     /// Returns each term for each node that the events of a kind name.
-    fn node_terms(&mut self, recording: &Recording, kind: usize) -> Vec<NodeTerm> {
-        let nodes = self.nodes(recording, kind).len();
-        let mut node_terms = Vec::new();
-        for after in [false, true] {
-            for (term, known) in self.terms.all.iter().enumerate() {
-                match known.has_node() {
-                    true => node_terms.extend((0..nodes).map(|node| NodeTerm {
-                        term,
-                        node: Some(node),
-                        after,
-                    })),
-                    false => node_terms.push(NodeTerm {
-                        term,
-                        node: None,
-                        after,
-                    }),
+    fn columns(&self, kind: KindId) -> Vec<Column> {
+        let mut columns = Vec::new();
+
+        for primed in [false, true] {
+            for term in 0..self.terms.all.len() {
+                let mut column = Column {
+                    term,
+                    node: None,
+                    primed,
+                };
+                if !self.terms.all[term].has_node {
+                    columns.push(column);
+                    continue;
+                }
+
+                for node in 0..self.nodes[kind].len() {
+                    column.node = Some(node);
+                    columns.push(column);
                 }
             }
         }
-        node_terms
+
+        columns
+    }
+
+    fn event_values(&mut self, id: EventId) -> Rc<EventValues> {
+        if let Some(values) = self.event_values.get(&id) {
+            return values.clone();
+        }
+
+        let session = &self.terms.session;
+        let event = self.recording.event(id);
+        let kind_id = self.recording.kind_of(id);
+        let kind = &self.recording.kinds[kind_id];
+
+        let fields = kind
+            .fields
+            .iter()
+            .map(|name| session.field_value(event, name))
+            .collect();
+        let nodes = self.nodes[kind_id]
+            .iter()
+            .map(|node| node.value(session, event, kind))
+            .collect();
+
+        let values = Rc::new(EventValues { fields, nodes });
+        self.event_values.insert(id, values.clone());
+        values
+    }
+
+    /// Returns the field that names the node of a column.
+    fn node_field(&self, kind: KindId, column: Column) -> Option<usize> {
+        Some(self.nodes[kind][column.node?].field)
+    }
+
+    fn render(&self, kind: KindId, column: Column) -> String {
+        let node = column
+            .node
+            .map(|node| self.nodes[kind][node].render(&self.recording.kinds[kind]));
+        self.terms.all[column.term].render(node.as_deref(), column.primed)
     }
 }
 
-/// Rates an equation. Low values are for short terms about the state before the step with names like that of the field.
-fn complexity(name: &str, equation: &str) -> f64 {
-    let term = equation.split_once(" = ").map_or("", |(_, term)| term);
-    let after = if term.contains('\'') { 1000.0 } else { 0.0 };
-    after - 100.0 * similarity(name, term) + term.len() as f64
+/// Selects at most `max` items at equal distances.
+pub(crate) fn sample_evenly<T>(items: &[T], max: usize) -> impl Iterator<Item = &T> {
+    let stride = items.len().div_ceil(max).max(1);
+    items.iter().step_by(stride)
 }
 
-/// Returns whether a field has different values in enough steps.
-fn varies(rows: &[Row], field: usize) -> bool {
+/// Rates a term for a field. A prime weighs most, then a different name, then the length.
+fn complexity(field: &str, term: &str) -> f64 {
+    let prime_cost = if term.contains('\'') { 1000.0 } else { 0.0 };
+    prime_cost - 100.0 * similarity(field, term) + term.len() as f64
+}
+
+fn is_constant(rows: &[Row], field: usize) -> bool {
     let mut values = rows
         .iter()
-        .filter_map(|row| row.event_values.fields.get(field)?.as_ref());
+        .filter_map(|row| row.event.fields[field].as_ref());
     let first = values.next();
-    rows.len() >= MIN_STEPS && values.any(|value| Some(value) != first)
+    values.all(|value| Some(value) == first)
 }
 
-/// Counts the steps in which a field equals a term. Returns 0 if the first steps are different.
-fn count_equal(rows: &[Row], field: usize, node_term: NodeTerm) -> usize {
+/// Counts the rows in which a field equals a term. Returns 0 if most of the first rows differ.
+fn count_equal(rows: &[Row], field: usize, column: Column) -> usize {
     let mut count = 0;
-    for (place, row) in rows.iter().enumerate() {
-        count += usize::from(is_equal(row, field, node_term.of(row)));
-        if place == FIRST_STEPS && count * 2 < FIRST_STEPS {
+    for (index, row) in rows.iter().enumerate() {
+        if row.event.field_equals(field, row.value(column)) {
+            count += 1;
+        }
+        if index == TRIAL_ROWS && count * 2 < TRIAL_ROWS {
             return 0;
         }
     }
     count
 }
 
-fn is_equal(row: &Row, field: usize, value: Option<&Value>) -> bool {
-    value.is_some() && row.event_values.fields.get(field).and_then(Option::as_ref) == value
+/// Estimates the result of [`count_equal`] if the field and the term were independent. Compares
+/// the term in each row with the field in other rows.
+fn count_equal_by_chance(rows: &[Row], field: usize, column: Column) -> f64 {
+    let mut count = 0;
+
+    for shift in 1..=SHIFTS {
+        let offset = rows.len() * shift / (SHIFTS + 1) + 1;
+        for (index, row) in rows.iter().enumerate() {
+            let other = &rows[(index + offset) % rows.len()];
+            if other.event.field_equals(field, row.value(column)) {
+                count += 1;
+            }
+        }
+    }
+
+    f64::from(count) / SHIFTS as f64
 }
 
-/// Measures how many bits a term saves when it describes the value of a field. A term that equals the field as often in
-/// other steps saves nothing.
-fn information_gain(rows: &[Row], field: usize, node_term: NodeTerm) -> f64 {
-    let count = count_equal(rows, field, node_term);
-    if count == 0 {
+/// Measures how many bits per step a term saves when it predicts the value of a field.
+fn information_gain(rows: &[Row], field: usize, column: Column) -> f64 {
+    let equal = count_equal(rows, field, column);
+    if equal == 0 {
         return 0.0;
     }
-    let by_chance = |part: &usize| {
-        let others = rows.iter().cycle().skip(rows.len() * part / PARTS + 1);
-        rows.iter()
-            .zip(others)
-            .filter(|(row, other)| is_equal(other, field, node_term.of(row)))
-            .count()
-    };
-    let by_chance =
-        (1..PARTS).map(|part| by_chance(&part)).sum::<usize>() as f64 / (PARTS - 1) as f64;
-    let all = rows.len() as f64 + 1.0;
-    let (often, rarely) = (count as f64 / all, (by_chance + 0.5) / all);
-    let gain =
-        often * (often / rarely).log2() + (1.0 - often) * ((1.0 - often) / (1.0 - rarely)).log2();
-    if often > rarely { gain } else { 0.0 }
-}
 
-/// An expression about the state. In `pattern`, `%` represents the variable and `#` for the node.
-pub struct Term {
-    variable: Rc<str>,
-    pattern: String,
-    /// The expression that gives the value, or the function from nodes to values.
-    value: Option<ExprId>,
-}
-
-impl Term {
-    /// Returns the term as TLA+ for a node, before or after a step.
-    pub fn show(&self, node: &str, after: bool) -> String {
-        let variable = if after {
-            format!("{}'", self.variable)
-        } else {
-            self.variable.to_string()
-        };
-        self.pattern.replace('%', &variable).replace('#', node)
+    // The added constants keep both rates above 0 and below 1, so that the logarithms are finite.
+    let total = rows.len() as f64 + 1.0;
+    let rate = equal as f64 / total;
+    let chance = (count_equal_by_chance(rows, field, column) + 0.5) / total;
+    if rate <= chance {
+        return 0.0;
     }
 
-    /// Returns whether the term is about a node.
-    pub fn has_node(&self) -> bool {
-        self.pattern.contains('#')
-    }
-}
-
-/// The value of each term in a state, or its function from nodes to values. A term that cannot be evaluated has none.
-pub type Values = Rc<[Option<Value>]>;
-
-/// The terms about the variables of a spec.
-pub struct Terms {
-    /// The spec, extended by the terms.
-    pub session: SpecSession,
-    pub all: Vec<Term>,
-    known: Map<State, Values>,
-}
-
-impl Terms {
-    /// Creates the terms for the spec of `plain`. They do not use what is hidden there.
-    ///
-    /// # Errors
-    ///
-    /// Returns the errors of the generated definitions.
-    pub fn new(files: &SpecFiles, plain: &SpecSession) -> Result<Terms, LoadError> {
-        let mut all = patterns(&plain.spec, plain);
-        let mut text = String::new();
-        for (number, term) in all.iter().enumerate() {
-            let body = term.show("mapNode", false);
-            let body = match term.has_node() {
-                true => format!("[mapNode \\in DOMAIN {} |-> {body}]", term.variable),
-                false => body,
-            };
-            text.push_str(&format!("MapTerm{number} == {body}\n"));
-        }
-        let mut session = SpecSession::load(files, "MapTerms", &text)?;
-        for (number, term) in all.iter_mut().enumerate() {
-            term.value = session.spec.expression(&format!("MapTerm{number}")).ok();
-        }
-        Ok(Terms {
-            session,
-            all,
-            known: Map::default(),
-        })
-    }
-
-    pub fn value(&mut self, term: usize, state: &State) -> Option<Value> {
-        self.session.value(self.all.get(term)?.value?, state)
-    }
-
-    /// Returns the values of all terms in a state.
-    pub fn values(&mut self, state: &State) -> Values {
-        if let Some(known) = self.known.get(state) {
-            return known.clone();
-        }
-        let session = &mut self.session;
-        let values: Values = self
-            .all
-            .iter()
-            .map(|term| session.value(term.value?, state))
-            .collect();
-        self.known.insert(state.clone(), values.clone());
-        values
-    }
-}
-
-/// Returns the terms for each variable: the variable, its value for a node, the fields of records, and operators with
-/// one parameter applied to all of these.
-fn patterns(spec: &Spec, plain: &SpecSession) -> Vec<Term> {
-    let unary = spec.definitions().into_iter().filter(|one| {
-        one.params.len() == 1 && one.level == Level::Constant && plain.is_known(&one.name)
-    });
-    let mut wraps: Vec<String> = unary.map(|one| format!("{}(*)", one.name)).collect();
-    wraps.extend(
-        ["Len", "Cardinality"]
-            .iter()
-            .filter(|name| plain.extends_module_of(name))
-            .map(|name| format!("{name}(*)")),
-    );
-    let mut terms = Vec::new();
-    let state = plain.initial.first().and_then(|state| plain.state(*state));
-    for (place, variable) in spec.variables().iter().enumerate() {
-        let value = state.as_ref().and_then(|state| state.get(place).cloned());
-        let inner = match &value {
-            Some(Value::Function(function)) => {
-                function.entries().next().map(|(_, value)| value.clone())
-            }
-            _ => None,
-        };
-        for (base, value) in [("%", value), ("%[#]", inner)] {
-            let Some(value) = value else { continue };
-            let mut bases = vec![base.to_owned()];
-            if let Value::Record(record) = &value {
-                bases.extend(
-                    record
-                        .fields()
-                        .map(|(name, _)| format!("{base}.{}", name.as_str())),
-                );
-            }
-            let wrapped: Vec<String> = bases
-                .iter()
-                .flat_map(|base| wraps.iter().map(move |wrap| wrap.replace('*', base)))
-                .collect();
-            let variable: Rc<str> = Rc::from(variable.as_str());
-            let patterns = bases.into_iter().chain(wrapped);
-            terms.extend(patterns.map(|pattern| Term {
-                variable: variable.clone(),
-                pattern,
-                value: None,
-            }));
-        }
-    }
-    terms
+    // This is the Kullback-Leibler divergence of the two rates.
+    rate * (rate / chance).log2() + (1.0 - rate) * ((1.0 - rate) / (1.0 - chance)).log2()
 }

@@ -1,5 +1,6 @@
-//! Functions on TLA+ expressions: traversal, and substitution of names.
+//! Builds, traverses and rewrites TLA+ expressions.
 
+use std::borrow::Borrow;
 use std::rc::Rc;
 
 use modelfuzz_tla::ast::{Bound, Expr, ExprKind, Ident, OpName, Pattern, Step, Unit, Update};
@@ -7,7 +8,7 @@ use modelfuzz_tla::hash::{Map, Set};
 use modelfuzz_tla::source::Span;
 
 /// Creates an identifier without a position in a file.
-pub fn ident(name: &str) -> Ident {
+fn ident(name: &str) -> Ident {
     Ident {
         name: Rc::from(name),
         span: Span::default(),
@@ -15,7 +16,7 @@ pub fn ident(name: &str) -> Ident {
 }
 
 /// Creates an expression without a position in a file.
-pub fn expr(kind: ExprKind) -> Expr {
+pub(crate) fn expr(kind: ExprKind) -> Expr {
     Expr {
         kind: Box::new(kind),
         span: Span::default(),
@@ -23,7 +24,7 @@ pub fn expr(kind: ExprKind) -> Expr {
 }
 
 /// Creates the application of an operator, or a name if there are no arguments.
-pub fn apply(name: &str, args: Vec<Expr>) -> Expr {
+pub(crate) fn apply(name: &str, args: Vec<Expr>) -> Expr {
     expr(ExprKind::Apply {
         op: OpName {
             path: Vec::new(),
@@ -34,7 +35,7 @@ pub fn apply(name: &str, args: Vec<Expr>) -> Expr {
 }
 
 /// Returns the operator and the arguments of a call without a module path.
-pub fn call(expr: &Expr) -> Option<(&Rc<str>, &[Expr])> {
+pub(crate) fn as_call(expr: &Expr) -> Option<(&Rc<str>, &[Expr])> {
     match &*expr.kind {
         ExprKind::Apply { op, args } if op.path.is_empty() => Some((&op.name.name, args)),
         _ => None,
@@ -42,60 +43,85 @@ pub fn call(expr: &Expr) -> Option<(&Rc<str>, &[Expr])> {
 }
 
 /// Returns the name if the expression is only a name.
-pub fn name_of(expr: &Expr) -> Option<&Rc<str>> {
-    call(expr)
-        .filter(|(_, args)| args.is_empty())
-        .map(|(name, _)| name)
+pub(crate) fn as_name(expr: &Expr) -> Option<&Rc<str>> {
+    match as_call(expr)? {
+        (name, []) => Some(name),
+        _ => None,
+    }
 }
 
-pub fn bound_names(bounds: &[Bound]) -> impl Iterator<Item = &Ident> {
-    bounds.iter().flat_map(|bound| match &bound.pattern {
-        Pattern::Names(names) | Pattern::Tuple(names) => names.iter(),
-    })
+/// Returns whether an expression has the form `a..b`.
+pub(crate) fn is_interval(expr: &Expr) -> bool {
+    as_call(expr).is_some_and(|(name, _)| &**name == "..")
 }
 
-/// Calls `visit` with an expression and all expressions below it, including those in `LET` definitions.
-pub fn each(expr: &Expr, visit: &mut dyn FnMut(&Expr)) {
+/// Returns whether an operator refers to the next state.
+pub(crate) fn is_prime(operator: &str) -> bool {
+    matches!(operator, "'" | "UNCHANGED")
+}
+
+/// Returns `x` and `y` for `x, y \in S` and for `<<x, y>> \in S`.
+pub(crate) fn bound_names(bound: &Bound) -> impl Iterator<Item = &Rc<str>> {
+    let (Pattern::Names(names) | Pattern::Tuple(names)) = &bound.pattern;
+    names.iter().map(|ident| &ident.name)
+}
+
+/// Returns the text `name(a, b)`, or only the name if there are no arguments.
+pub(crate) fn render_call(name: &str, args: &[impl Borrow<str>]) -> String {
+    if args.is_empty() {
+        name.to_owned()
+    } else {
+        format!("{name}({})", args.join(", "))
+    }
+}
+
+/// Calls `visit` with an expression and all its subexpressions, even in `LET` definitions.
+pub(crate) fn walk(expr: &Expr, visit: &mut dyn FnMut(&Expr)) {
     visit(expr);
-    children(expr, &mut |child| each(child, visit));
+    visit_children(expr, &mut |child| walk(child, visit));
 }
 
-/// Returns whether an expression uses a name, other than as the name of a record field.
-pub fn mentions(expr: &Expr, name: &str) -> bool {
+/// Returns whether a predicate holds for an expression or for one of its subexpressions.
+pub(crate) fn contains(expr: &Expr, predicate: impl Fn(&Expr) -> bool) -> bool {
     let mut found = false;
-    each(expr, &mut |part| {
-        found |= call(part).is_some_and(|(called, _)| **called == *name)
-    });
+    walk(expr, &mut |part| found |= predicate(part));
     found
 }
 
-/// Calls `visit` with each direct part of an expression.
-pub fn children(whole: &Expr, visit: &mut dyn FnMut(&Expr)) {
-    // `rebuilt` already knows the parts of each kind of expression, so this function uses it and drops the result.
-    let _ = rebuilt(whole, &mut |child| {
+/// Returns whether an expression uses a matching name. Names of record fields do not count.
+pub(crate) fn mentions(expr: &Expr, matches: impl Fn(&str) -> bool) -> bool {
+    contains(expr, |part| {
+        as_call(part).is_some_and(|(name, _)| matches(name))
+    })
+}
+
+/// Calls `visit` with each direct subexpression.
+pub(crate) fn visit_children(whole: &Expr, visit: &mut dyn FnMut(&Expr)) {
+    // `map_children` already knows each kind of expression. Its result is not needed.
+    map_children(whole, &mut |child| {
         visit(child);
         expr(ExprKind::Boolean)
     });
 }
 
-/// Returns the expression with each direct part replaced by the result of `change`.
-fn rebuilt(whole: &Expr, change: &mut dyn FnMut(&Expr) -> Expr) -> Expr {
+/// Replaces each direct subexpression by the result of `change`.
+fn map_children(whole: &Expr, change: &mut dyn FnMut(&Expr) -> Expr) -> Expr {
     let kind = match &*whole.kind {
         ExprKind::Apply { op, args } => ExprKind::Apply {
             op: op.clone(),
-            args: all(args, change),
+            args: map_list(args, change),
         },
         ExprKind::Lambda { params, body } => ExprKind::Lambda {
             params: params.clone(),
             body: change(body),
         },
-        ExprKind::And(parts) => ExprKind::And(all(parts, change)),
-        ExprKind::Or(parts) => ExprKind::Or(all(parts, change)),
-        ExprKind::SetEnum(parts) => ExprKind::SetEnum(all(parts, change)),
-        ExprKind::Tuple(parts) => ExprKind::Tuple(all(parts, change)),
-        ExprKind::Product(parts) => ExprKind::Product(all(parts, change)),
-        ExprKind::Record(fields) => ExprKind::Record(named(fields, change)),
-        ExprKind::RecordSet(fields) => ExprKind::RecordSet(named(fields, change)),
+        ExprKind::And(parts) => ExprKind::And(map_list(parts, change)),
+        ExprKind::Or(parts) => ExprKind::Or(map_list(parts, change)),
+        ExprKind::SetEnum(parts) => ExprKind::SetEnum(map_list(parts, change)),
+        ExprKind::Tuple(parts) => ExprKind::Tuple(map_list(parts, change)),
+        ExprKind::Product(parts) => ExprKind::Product(map_list(parts, change)),
+        ExprKind::Record(fields) => ExprKind::Record(map_fields(fields, change)),
+        ExprKind::RecordSet(fields) => ExprKind::RecordSet(map_fields(fields, change)),
         ExprKind::Field { record, field } => ExprKind::Field {
             record: change(record),
             field: field.clone(),
@@ -106,7 +132,7 @@ fn rebuilt(whole: &Expr, change: &mut dyn FnMut(&Expr) -> Expr) -> Expr {
         },
         ExprKind::FunctionApply { function, args } => ExprKind::FunctionApply {
             function: change(function),
-            args: all(args, change),
+            args: map_list(args, change),
         },
         ExprKind::If {
             condition,
@@ -126,7 +152,10 @@ fn rebuilt(whole: &Expr, change: &mut dyn FnMut(&Expr) -> Expr) -> Expr {
         },
         ExprKind::Except { base, updates } => ExprKind::Except {
             base: change(base),
-            updates: updates.iter().map(|one| update(one, change)).collect(),
+            updates: updates
+                .iter()
+                .map(|update| map_update(update, change))
+                .collect(),
         },
         ExprKind::Square { action, subscript } => ExprKind::Square {
             action: change(action),
@@ -137,81 +166,87 @@ fn rebuilt(whole: &Expr, change: &mut dyn FnMut(&Expr) -> Expr) -> Expr {
             subscript: change(subscript),
         },
         ExprKind::Label { body, .. } => return change(body),
-        other => binding(other, change),
-    };
-    Expr {
-        kind: Box::new(kind),
-        span: whole.span,
-    }
-}
 
-/// Does the same as `rebuilt` for expressions that bind names.
-fn binding(kind: &ExprKind, change: &mut dyn FnMut(&Expr) -> Expr) -> ExprKind {
-    match kind {
+        // These expressions bind names.
         ExprKind::Quantifier {
             quantifier,
             bounds,
             body,
         } => ExprKind::Quantifier {
             quantifier: *quantifier,
-            bounds: sets(bounds, change),
+            bounds: map_bounds(bounds, change),
             body: change(body),
         },
         ExprKind::Choose { bound, body } => ExprKind::Choose {
-            bound: set(bound, change),
+            bound: map_bound(bound, change),
             body: change(body),
         },
         ExprKind::SetFilter { bound, predicate } => ExprKind::SetFilter {
-            bound: set(bound, change),
+            bound: map_bound(bound, change),
             predicate: change(predicate),
         },
         ExprKind::SetMap { value, bounds } => ExprKind::SetMap {
-            bounds: sets(bounds, change),
+            bounds: map_bounds(bounds, change),
             value: change(value),
         },
         ExprKind::Function { bounds, body } => ExprKind::Function {
-            bounds: sets(bounds, change),
+            bounds: map_bounds(bounds, change),
             body: change(body),
         },
         ExprKind::Let { definitions, body } => ExprKind::Let {
             definitions: definitions
                 .iter()
-                .map(|unit| defined(unit, change))
+                .map(|unit| map_definition(unit, change))
                 .collect(),
             body: change(body),
         },
+
         other => other.clone(),
+    };
+
+    Expr {
+        kind: Box::new(kind),
+        span: whole.span,
     }
 }
 
-fn all(parts: &[Expr], change: &mut dyn FnMut(&Expr) -> Expr) -> Vec<Expr> {
+fn map_list(parts: &[Expr], change: &mut dyn FnMut(&Expr) -> Expr) -> Vec<Expr> {
     parts.iter().map(change).collect()
 }
 
-fn named(fields: &[(Ident, Expr)], change: &mut dyn FnMut(&Expr) -> Expr) -> Vec<(Ident, Expr)> {
+fn map_fields(
+    fields: &[(Ident, Expr)],
+    change: &mut dyn FnMut(&Expr) -> Expr,
+) -> Vec<(Ident, Expr)> {
     fields
         .iter()
         .map(|(name, value)| (name.clone(), change(value)))
         .collect()
 }
 
-fn set(bound: &Bound, change: &mut dyn FnMut(&Expr) -> Expr) -> Bound {
+fn map_bound(bound: &Bound, change: &mut dyn FnMut(&Expr) -> Expr) -> Bound {
     Bound {
         pattern: bound.pattern.clone(),
         set: bound.set.as_ref().map(change),
     }
 }
 
-fn sets(bounds: &[Bound], change: &mut dyn FnMut(&Expr) -> Expr) -> Vec<Bound> {
-    bounds.iter().map(|bound| set(bound, change)).collect()
+fn map_bounds(bounds: &[Bound], change: &mut dyn FnMut(&Expr) -> Expr) -> Vec<Bound> {
+    bounds
+        .iter()
+        .map(|bound| map_bound(bound, change))
+        .collect()
 }
 
-fn update(update: &Update, change: &mut dyn FnMut(&Expr) -> Expr) -> Update {
-    let step = |step: &Step, change: &mut dyn FnMut(&Expr) -> Expr| match step {
-        Step::Index(indices) => Step::Index(all(indices, change)),
-        Step::Field(name) => Step::Field(name.clone()),
-    };
-    let path = update.path.iter().map(|one| step(one, change)).collect();
+fn map_update(update: &Update, change: &mut dyn FnMut(&Expr) -> Expr) -> Update {
+    let mut path = Vec::new();
+    for step in &update.path {
+        path.push(match step {
+            Step::Index(indices) => Step::Index(map_list(indices, change)),
+            Step::Field(name) => Step::Field(name.clone()),
+        });
+    }
+
     Update {
         path,
         value: change(&update.value),
@@ -219,7 +254,7 @@ fn update(update: &Update, change: &mut dyn FnMut(&Expr) -> Expr) -> Update {
     }
 }
 
-fn defined(unit: &Unit, change: &mut dyn FnMut(&Expr) -> Expr) -> Unit {
+pub(crate) fn map_definition(unit: &Unit, change: &mut dyn FnMut(&Expr) -> Expr) -> Unit {
     match unit {
         Unit::Operator(def) => {
             let mut def = def.clone();
@@ -228,7 +263,7 @@ fn defined(unit: &Unit, change: &mut dyn FnMut(&Expr) -> Expr) -> Unit {
         }
         Unit::Function(def) => {
             let mut def = def.clone();
-            def.bounds = sets(&def.bounds, change);
+            def.bounds = map_bounds(&def.bounds, change);
             def.body = change(&def.body);
             Unit::Function(def)
         }
@@ -236,9 +271,10 @@ fn defined(unit: &Unit, change: &mut dyn FnMut(&Expr) -> Expr) -> Unit {
     }
 }
 
-/// Replaces names by expressions, and renames bound variables that would capture a name in `reserved`.
+/// A replacement of names by expressions. Bound variables are renamed if they would capture a
+/// reserved name.
 #[derive(Clone, Debug, Default)]
-pub struct Substitution {
+pub(crate) struct Substitution {
     /// The expression for each name.
     pub values: Map<Rc<str>, Expr>,
     /// The names that have a meaning outside the expression.
@@ -246,8 +282,15 @@ pub struct Substitution {
 }
 
 impl Substitution {
+    pub(crate) fn new(reserved: Set<Rc<str>>) -> Substitution {
+        Substitution {
+            values: Map::default(),
+            reserved,
+        }
+    }
+
     /// Returns the expression with the names replaced.
-    pub fn of(&self, whole: &Expr) -> Expr {
+    pub(crate) fn rewrite(&self, whole: &Expr) -> Expr {
         match &*whole.kind {
             ExprKind::Apply { op, args } if op.path.is_empty() && args.is_empty() => {
                 self.values.get(&op.name.name).unwrap_or(whole).clone()
@@ -256,31 +299,34 @@ impl Substitution {
             | ExprKind::Choose { .. }
             | ExprKind::SetFilter { .. }
             | ExprKind::SetMap { .. }
-            | ExprKind::Function { .. } => self.clone().binder(whole),
-            _ => rebuilt(whole, &mut |child| self.of(child)),
+            | ExprKind::Function { .. } => self.clone().rewrite_binder(whole),
+            _ => map_children(whole, &mut |child| self.rewrite(child)),
         }
     }
 
     /// Substitutes in an expression that binds names.
-    fn binder(mut self, whole: &Expr) -> Expr {
+    fn rewrite_binder(mut self, whole: &Expr) -> Expr {
         let mut whole = whole.clone();
         match &mut *whole.kind {
             ExprKind::Quantifier { bounds, .. }
             | ExprKind::SetMap { bounds, .. }
             | ExprKind::Function { bounds, .. } => {
-                bounds.iter_mut().for_each(|bound| self.bind(bound))
+                for bound in bounds {
+                    self.bind(bound);
+                }
             }
             ExprKind::Choose { bound, .. } | ExprKind::SetFilter { bound, .. } => self.bind(bound),
-            _ => {}
+            _ => unreachable!("the expression binds names"),
         }
-        rebuilt(&whole, &mut |child| self.of(child))
+
+        map_children(&whole, &mut |child| self.rewrite(child))
     }
 
-    /// Enters a binding: bound names are not replaced, and get other names if theirs are reserved.
-    pub fn bind(&mut self, bound: &mut Bound) {
+    /// Enters a binding. Bound variables are not replaced, but reserved ones are renamed.
+    pub(crate) fn bind(&mut self, bound: &mut Bound) {
         let (Pattern::Names(names) | Pattern::Tuple(names)) = &mut bound.pattern;
         for name in names {
-            let fresh = self.fresh(&name.name);
+            let fresh = self.fresh_name(&name.name);
             if fresh == name.name {
                 self.values.remove(&name.name);
             } else {
@@ -292,13 +338,14 @@ impl Substitution {
     }
 
     /// Returns the name, or the name with a number if it is reserved.
-    fn fresh(&self, name: &Rc<str>) -> Rc<str> {
-        let free = |name: &Rc<str>| !self.reserved.contains(name);
-        let others = (1..).map(|number: u32| Rc::from(format!("{name}{number}")));
-        std::iter::once(name.clone())
-            .chain(others)
-            .find(free)
-            .unwrap_or_else(|| name.clone())
+    fn fresh_name(&self, name: &Rc<str>) -> Rc<str> {
+        let mut fresh = name.clone();
+        let mut number = 0;
+        while self.reserved.contains(&fresh) {
+            number += 1;
+            fresh = Rc::from(format!("{name}{number}"));
+        }
+        fresh
     }
 }
 
@@ -314,26 +361,26 @@ mod tests {
     }
 
     #[test]
-    fn names_are_replaced_and_none_is_caught() {
+    fn names_are_replaced_without_capture() {
         let mut substitution = Substitution::default();
         substitution.values.insert("i".into(), parsed("j"));
         substitution.reserved.insert("j".into());
-        let of = |text: &str| expression(&substitution.of(&parsed(text)));
-        assert_eq!(of("log[i].i + Len(i)"), "log[j].i + Len(j)");
-        assert_eq!(of(r"\A j \in S : P(i, j)"), r"\A j1 \in S : P(j, j1)");
-        assert_eq!(of(r"{f[i] : k \in 0..i}"), r"{f[j] : k \in 0..j}");
+        let rewrite = |text: &str| expression(&substitution.rewrite(&parsed(text)));
+
+        assert_eq!(rewrite("log[i].i + Len(i)"), "log[j].i + Len(j)");
+        assert_eq!(rewrite(r"\A j \in S : P(i, j)"), r"\A j1 \in S : P(j, j1)");
+        assert_eq!(rewrite(r"{f[i] : k \in 0..i}"), r"{f[j] : k \in 0..j}");
         assert_eq!(
-            of("[log EXCEPT ![i].i = @ + i]"),
+            rewrite("[log EXCEPT ![i].i = @ + i]"),
             "[log EXCEPT ![j].i = @ + j]"
         );
     }
 
     #[test]
-    fn names_are_found_but_not_those_of_fields() {
-        assert!(mentions(
-            &parsed(r"\E k \in {n : n \in S} : x[k].term"),
-            "x"
-        ));
-        assert!(!mentions(&parsed("m.x + [x |-> 1].x"), "x"));
+    fn a_record_field_does_not_mention_a_name() {
+        let mentions_x = |text| mentions(&parsed(text), |name| name == "x");
+
+        assert!(mentions_x(r"\E k \in {n : n \in S} : x[k].term"));
+        assert!(!mentions_x("m.x + [x |-> 1].x"));
     }
 }

@@ -1,33 +1,37 @@
 //! Suggests operators for a small spec, in which nodes take turns to hold and dim a light.
 
-use crate::agreement::agreement;
-use crate::proposal::{Proposal, STEPS};
-use crate::recording::Recording;
 use modelfuzz_adapter::SpecFiles;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Event, Value};
 
-const SPEC: &str = "
+use crate::agreement::agreement;
+use crate::proposal::{MAX_STEPS, Proposal};
+use crate::recording::Recording;
+
+const SPEC: &str = r"
 ---- MODULE Light ----
 EXTENDS Naturals
 CONSTANTS Server, Nil
 VARIABLES holder, count, dim
 vars == <<holder, count, dim>>
-Init == holder = Nil /\\ count = 0 /\\ dim = [i \\in Server |-> 0]
-Take(i) == holder = Nil /\\ holder' = i /\\ count' = count + 1 /\\ UNCHANGED dim
-Let(i) == holder = i /\\ holder' = Nil /\\ UNCHANGED <<count, dim>>
-Turn(i, by) == holder = i /\\ by \\in 1..3 /\\ dim' = [dim EXCEPT ![i] = @ + by] /\\ UNCHANGED <<holder, count>>
-Act(i) == Take(i) \\/ Let(i) \\/ \\E by \\in 1..3 : Turn(i, by)
-Next == \\E i \\in Server : Act(i)
+Init == holder = Nil /\ count = 0 /\ dim = [i \in Server |-> 0]
+Take(i) == holder = Nil /\ holder' = i /\ count' = count + 1 /\ UNCHANGED dim
+Let(i) == holder = i /\ holder' = Nil /\ UNCHANGED <<count, dim>>
+Turn(i, by) == /\ holder = i
+               /\ by \in 1..3
+               /\ dim' = [dim EXCEPT ![i] = @ + by]
+               /\ UNCHANGED <<holder, count>>
+Act(i) == Take(i) \/ Let(i) \/ \E by \in 1..3 : Turn(i, by)
+Next == \E i \in Server : Act(i)
 ====
 ";
 
 const CONFIG: &str = "CONSTANTS Server = {n1, n2, n3} Nil = Nil\nINIT Init\nNEXT Next\n";
 
-fn files() -> SpecFiles {
+fn files(spec: &str) -> SpecFiles {
     SpecFiles {
         files: vec![
-            ("Light.tla".into(), SPEC.into()),
+            ("Light.tla".into(), spec.into()),
             ("Light.cfg".into(), CONFIG.into()),
         ],
         root: "Light.tla".into(),
@@ -35,169 +39,195 @@ fn files() -> SpecFiles {
     }
 }
 
-/// Records executions in which nodes take the light, dim it and release it. `names` are the names of these events.
-fn recorded(names: [&'static str; 3]) -> Recording {
-    let [take, turn, release] = names;
+fn event(name: &'static str, node: u8) -> Event {
+    Event::new(name).with("i", Value::Node(NodeId(node)))
+}
+
+/// Picks the node that holds the light. The order of the nodes differs between executions.
+fn holder(run: u8, round: u8) -> u8 {
+    (run / (round + 1) + round) % 3
+}
+
+/// Records executions in which nodes take the light, dim it and release it. The arguments are the
+/// names of these events.
+fn record(take: &'static str, turn: &'static str, release: &'static str) -> Recording {
     let mut runs = Vec::new();
-    for run in 0..30_u8 {
+
+    for run in 0..30 {
         let mut events = Vec::new();
-        let mut dim = [0_i64; 3];
-        for round in 0..4_u8 {
-            let at = (run / (round + 1) + round) % 3;
-            let node = || Value::Node(NodeId(at));
+        let mut levels = [0; 3];
+
+        for round in 0..4 {
+            let node = holder(run, round);
             let by = i64::from((run + round) % 3) + 1;
-            let dim = &mut dim[usize::from(at)];
-            events.push(
-                Event::new(take)
-                    .with("i", node())
-                    .with("times", Value::Int(i64::from(round) + 1)),
-            );
-            *dim += by;
-            events.push(
+            let level = &mut levels[usize::from(node)];
+            *level += by;
+
+            events.extend([
+                event(take, node).with("times", Value::Int(i64::from(round) + 1)),
+                // The fields have another order than the parameters of `Turn`.
                 Event::new(turn)
                     .with("by", Value::Int(by))
-                    .with("i", node()),
-            );
-            events.push(
-                Event::new(release)
-                    .with("i", node())
-                    .with("level", Value::Int(*dim)),
-            );
+                    .with("i", Value::Node(NodeId(node))),
+                event(release, node).with("level", Value::Int(*level)),
+            ]);
         }
         runs.push(events);
     }
-    Recording::of(runs)
+
+    Recording::new(runs)
 }
 
-fn proposed(names: [&'static str; 3]) -> Proposal {
-    match Proposal::new(&files(), &[], &recorded(names), STEPS) {
-        Ok(proposal) => proposal,
-        Err(error) => panic!("{}", error.render()),
-    }
+fn propose(recording: &Recording) -> Proposal {
+    Proposal::new(&files(SPEC), &[], recording, MAX_STEPS).unwrap_or_else(|error| panic!("{error}"))
+}
+
+#[track_caller]
+fn assert_prints(proposal: &Proposal, expected: &str) {
+    let text = proposal.text("Light");
+    assert!(text.contains(expected), "{text}");
 }
 
 #[test]
 fn actions_are_found_by_behaviour() {
-    let text = proposed(["A", "B", "C"]).text("Light");
-    assert!(
-        text.contains("A(i, times) ==\n  /\\ Take(i)\n  /\\ times = count'\n"),
-        "{text}"
-    );
-    assert!(text.contains("B(by, i) ==\n  /\\ Turn(i, by)\n"), "{text}");
-    assert!(
-        text.contains("C(i, level) ==\n  /\\ level = dim[i]\n  /\\ Let(i)\n"),
-        "{text}"
-    );
-    assert!(text.contains("\\* Explains 120 of 120 events.\n"), "{text}");
+    let proposal = propose(&record("A", "B", "C"));
+
+    assert!(proposal.is_complete());
+    for expected in [
+        "A(i, times) ==\n  /\\ Take(i)\n  /\\ times = count'\n",
+        "B(by, i) ==\n  /\\ Turn(i, by)\n",
+        "C(i, level) ==\n  /\\ level = dim[i]\n  /\\ Let(i)\n",
+        "\\* Explains 120 of 120 events.\n",
+    ] {
+        assert_prints(&proposal, expected);
+    }
 }
 
 #[test]
 fn names_decide_between_equal_candidates() {
-    // After the only event, every action that changes the state would explain it.
-    let events = |node| vec![Event::new("TakeLight").with("i", Value::Node(NodeId(node)))];
-    let recording = Recording::of((0..12).map(|run| events(run % 3)).collect());
-    let proposal = Proposal::new(&files(), &[], &recording, STEPS).unwrap();
-    assert_eq!(proposal.kinds[0].alternatives, ["Take(i)"]);
+    // Both `Take` and a stuttering step explain the only event of each execution.
+    let runs = (0..12).map(|run| vec![event("TakeLight", run % 3)]);
+    let proposal = propose(&Recording::new(runs.collect()));
+
+    assert_eq!(proposal.operators[0].alternatives, ["Take(i)"]);
     assert_eq!(proposal.unused, ["Let", "Turn"]);
 }
 
 #[test]
-fn hidden_actions_are_not_used() {
-    let mut events = vec![Event::new("Odd").with("x", Value::str("?"))];
-    events.push(Event::new("Take").with("i", Value::Node(NodeId(0))));
-    let proposal = Proposal::new(
-        &files(),
-        &["Take".to_owned()],
-        &Recording::of(vec![events; 3]),
-        STEPS,
-    )
-    .unwrap();
-    assert!(
-        !proposal
-            .kinds
-            .iter()
-            .any(|kind| kind.alternatives.iter().any(|one| one.contains("Take")))
+fn a_missing_parameter_gets_its_values_from_the_next_state_relation() {
+    let runs = (0..12).map(|run| vec![event("Take", run % 3), event("Turned", run % 3)]);
+    let proposal = propose(&Recording::new(runs.collect()));
+
+    assert_eq!(
+        proposal.operators[1].alternatives,
+        [r"\E by \in 1..3 : Turn(i, by)"]
     );
 }
 
 #[test]
-fn a_proposal_agrees_with_the_operators_of_the_spec() {
-    let seen = recorded(["Take", "Turn", "Let"]);
-    let proposal = Proposal::new(&files(), &[], &seen.anonymous().0, STEPS).unwrap();
-    let agreements = match agreement(&files(), &proposal, &seen, &seen) {
-        Ok(agreements) => agreements,
-        Err(error) => panic!("{}", error.render()),
-    };
-    for (name, agreement) in &agreements {
+fn hidden_operators_and_modules_are_not_used() {
+    let recording = Recording::new(vec![vec![event("Take", 0)]; 3]);
+    assert_eq!(propose(&recording).operators[0].alternatives, ["Take(i)"]);
+
+    for name in ["Take", "Light"] {
+        let proposal = Proposal::new(&files(SPEC), &[name.into()], &recording, MAX_STEPS).unwrap();
         assert_eq!(
-            (agreement.steps, agreement.same),
-            (120, 120),
-            "{name}: {agreement:?}"
+            proposal.operators[0].alternatives,
+            ["UNCHANGED <<holder, count, dim>>"]
         );
     }
-    assert_eq!(agreements.len(), 3);
 }
 
-/// The event `Switch` either takes or releases the light.
+#[test]
+fn only_correct_operators_agree_with_the_spec() {
+    let recording = record("Take", "Turn", "Let");
+    let mut proposal = propose(&recording.anonymous());
+    proposal.operators[2].alternatives = vec!["UNCHANGED vars".into()];
+
+    let agreements = agreement(&files(SPEC), &proposal, &recording, &recording).unwrap();
+    let counts: Vec<_> = agreements
+        .iter()
+        .map(|(name, agreement)| (&**name, agreement.same, agreement.steps))
+        .collect();
+
+    assert_eq!(
+        counts,
+        [("Take", 120, 120), ("Turn", 120, 120), ("Let", 0, 120)]
+    );
+}
+
 #[test]
 fn a_kind_may_represent_several_actions() {
+    // The event `Switch` either takes or releases the light.
     let mut runs = Vec::new();
-    for run in 0..30_u8 {
+    for run in 0..30 {
         let mut events = Vec::new();
-        for round in 0..4_u8 {
-            let node = || Value::Node(NodeId((run / (round + 1) + round) % 3));
-            let taken = i64::from(round) + 1;
-            events.push(Event::new("Switch").with("i", node()));
-            events.push(
-                Event::new("Turn")
-                    .with("i", node())
-                    .with("by", Value::Int(1 + taken % 3)),
-            );
-            events.push(Event::new("Switch").with("i", node()));
-            events.push(Event::new("Look").with("times", Value::Int(taken)));
+        for round in 0..4 {
+            let node = holder(run, round);
+            let times = i64::from(round) + 1;
+            events.extend([
+                event("Switch", node),
+                event("Turn", node).with("by", Value::Int(1 + times % 3)),
+                event("Switch", node),
+                Event::new("Look").with("times", Value::Int(times)),
+            ]);
         }
         runs.push(events);
     }
-    let proposal = Proposal::new(&files(), &[], &Recording::of(runs), STEPS).unwrap();
-    let text = proposal.text("Light");
-    let switch = &proposal.kinds[0];
-    assert!(
-        switch.alternatives.len() == 2
-            && ["Take(i)", "Let(i)"]
-                .iter()
-                .all(|one| switch.alternatives.contains(&(*one).into())),
-        "{text}"
+
+    let proposal = propose(&Recording::new(runs));
+    assert!(proposal.is_complete());
+    assert_prints(
+        &proposal,
+        "Look(times) ==\n  /\\ times = count\n  /\\ UNCHANGED",
     );
-    assert!(
-        text.contains("Look(times) ==\n  /\\ times = count\n  /\\ UNCHANGED"),
-        "{text}"
-    );
+
+    let mut actions = proposal.operators[0].alternatives.clone();
+    actions.sort();
+    assert_eq!(actions, ["Let(i)", "Take(i)"]);
 }
 
 #[test]
 fn an_incomplete_search_says_so() {
-    let proposal = Proposal::new(&files(), &[], &recorded(["A", "B", "C"]), 50).unwrap();
-    assert_eq!((proposal.ended, proposal.is_complete()), (Some(50), false));
-    assert!(
-        proposal
-            .text("Light")
-            .contains("The search stopped after 50 steps of the spec")
-    );
+    let proposal = Proposal::new(&files(SPEC), &[], &record("A", "B", "C"), 50).unwrap();
+
+    assert!(!proposal.is_complete());
+    assert_prints(&proposal, "The search stopped after 50 steps of the spec");
+}
+
+#[test]
+fn a_proposal_without_events_is_not_complete() {
+    assert!(!propose(&Recording::default()).is_complete());
+}
+
+#[test]
+fn a_forbidden_event_in_the_last_of_many_executions_is_reported() {
+    let mut runs = vec![vec![event("Take", 0)]; 300];
+    runs.push(vec![event("Take", 0), event("Take", 1)]);
+    let proposal = propose(&Recording::new(runs));
+
+    assert!(!proposal.is_complete());
+    assert_prints(&proposal, "the action Take forbids 1 of 302 events");
+}
+
+#[test]
+fn a_search_without_equations_says_so() {
+    // The generated module defines this name, too.
+    let spec = SPEC.replace("====", "MapTerm0 == 0\n====");
+    let proposal = Proposal::new(&files(&spec), &[], &record("A", "B", "C"), MAX_STEPS).unwrap();
+
+    assert_prints(&proposal, "could not compare the fields with the state");
 }
 
 #[test]
 fn a_misleading_name_gives_a_warning() {
     // The events with the name `Let` take the light.
-    let named = proposed(["Let", "Turn", "Release"]);
-    let conflict = named.kinds[0].conflict.clone().unwrap();
-    assert_eq!(
-        (conflict.forbidden, conflict.first.as_str()),
-        (30, "Let(i = n1, times = 1)")
-    );
-    assert_eq!(conflict.alternative, Some(("Take(i)".into(), [8, 8])));
-    let text = named.text("Light");
-    assert!(
-        text.contains("WARNING: the action Let forbids 30 of 30 events with its name."),
-        "{text}"
+    let proposal = propose(&record("Let", "Turn", "Release"));
+
+    assert_prints(
+        &proposal,
+        "\\* WARNING: the action Let forbids 30 of 30 events with its name.\n\
+         \\* The first is Let(i = n1, times = 1).\n\
+         \\* Take(i) allows 8 of 8 of them.\n",
     );
 }

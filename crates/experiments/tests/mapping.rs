@@ -9,18 +9,48 @@ use modelfuzz_adapter::schedule::Rng;
 use modelfuzz_adapter::{Options, Target};
 use modelfuzz_engine::execution::Execution;
 use modelfuzz_engine::scheduler::{Random, Scheduler};
-use modelfuzz_experiments::agreement::{Agreement, agreement};
-use modelfuzz_experiments::proposal::{Proposal, STEPS};
+use modelfuzz_experiments::agreement::agreement;
+use modelfuzz_experiments::proposal::{MAX_STEPS, Proposal};
 use modelfuzz_experiments::recording::{Recorder, Recording};
 
-/// A target, and the numbers of correct operators that are expected.
+/// A target, and the numbers of operators that must be compared.
 struct Case {
     target: &'static (dyn Target + Sync),
     options: &'static [(&'static str, &'static str)],
     /// Modules and operators that the search must not use.
     hidden: &'static [&'static str],
-    /// The minimum number of kinds of events, and of those that need an operator.
-    least: [usize; 2],
+    /// The minimum number of kinds of events.
+    min_kinds: usize,
+    /// The minimum number of kinds that are not simply the action with their name.
+    min_mapped_kinds: usize,
+}
+
+/// The numbers of operators that were compared, and that are correct.
+#[derive(Debug, Default)]
+struct Score {
+    compared: usize,
+    correct: usize,
+}
+
+impl Score {
+    fn add(&mut self, is_correct: bool) {
+        self.compared += 1;
+        self.correct += usize::from(is_correct);
+    }
+
+    /// Checks that enough operators were compared, and that four fifths of them are correct.
+    #[track_caller]
+    fn check(&self, min_compared: usize) {
+        assert!(self.compared >= min_compared, "{self:?}");
+        assert!(self.correct * 5 >= self.compared * 4, "{self:?}");
+    }
+}
+
+/// The names of events and fields that the search sees.
+#[derive(Clone, Copy, Debug)]
+enum Names {
+    Original,
+    Anonymous,
 }
 
 const RUNS: u64 = 250;
@@ -36,11 +66,9 @@ impl Case {
             choices: CHOICES,
             ..self.target.defaults()
         };
-        let extra = self
-            .options
-            .iter()
-            .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
-        options.extra.extend(extra);
+        for &(key, value) in self.options {
+            options.extra.insert(key.into(), value.into());
+        }
         options
     }
 
@@ -60,56 +88,39 @@ impl Case {
         recorder.finish()
     }
 
-    /// Checks that at least four fifths of the suggested operators are correct: of all kinds of events, and of those that are
-    /// not simply the action with their name.
-    fn check(&self, with_names: bool, seeds: (u64, u64)) {
-        let name = self.target.name();
-        let seen = self.record(seeds.0);
-        let others = self.record(seeds.1);
+    /// Searches for the operators and compares them with the real operators.
+    fn check(&self, names: Names, (search_seed, comparison_seed): (u64, u64)) {
         let files = self.target.spec(&self.options()).unwrap();
-        let hidden: Vec<String> = self.hidden.iter().map(|name| (*name).to_owned()).collect();
+        let hidden: Vec<String> = self.hidden.iter().map(ToString::to_string).collect();
 
-        let recording = if with_names {
-            seen.clone()
-        } else {
-            seen.anonymous().0
+        let searched = self.record(search_seed);
+        let input = match names {
+            Names::Original => &searched,
+            Names::Anonymous => &searched.anonymous(),
         };
-        let proposal = Proposal::new(&files, &hidden, &recording, STEPS).unwrap();
-        let agreements = agreement(&files, &proposal, &seen, &others).unwrap();
+        let proposal = Proposal::new(&files, &hidden, input, MAX_STEPS).unwrap();
 
-        let (mut correct, mut all) = ([0, 0], [0, 0]);
-        for (operator, (_, agreement)) in proposal
-            .kinds
-            .iter()
-            .zip(&agreements)
-            .filter(|(_, (_, one))| one.steps > 0)
-        {
-            for group in 0..=usize::from(!operator.by_name) {
-                all[group] += 1;
-                correct[group] += usize::from(agreement.same == agreement.steps);
+        let unseen = self.record(comparison_seed);
+        let agreements = agreement(&files, &proposal, &searched, &unseen).unwrap();
+
+        let mut all = Score::default();
+        let mut mapped = Score::default();
+        for (operator, (name, agreement)) in proposal.operators.iter().zip(&agreements) {
+            println!("{name}: {:?}: {agreement:?}", operator.alternatives);
+            if agreement.steps == 0 {
+                continue;
             }
-            if agreement.same < agreement.steps {
-                println!(
-                    "{name}: {}: {agreement:?}: {}",
-                    operator.name,
-                    operator.alternatives.join(" || ")
-                );
+
+            let is_correct = agreement.same == agreement.steps;
+            all.add(is_correct);
+            if !operator.by_name {
+                mapped.add(is_correct);
             }
         }
 
-        let count =
-            |of: fn(&Agreement) -> usize| agreements.iter().map(|(_, one)| of(one)).sum::<usize>();
-        let strict = count(|one| one.also_forbidden) * 100 / count(|one| one.forbidden).max(1);
-        println!(
-            "{name} {seeds:?}: {correct:?} of {all:?} are correct, {strict} % of forbidden events are forbidden"
-        );
-
-        for group in 0..=usize::from(with_names) {
-            assert!(
-                all[group] >= self.least[group] && correct[group] * 5 >= all[group] * 4,
-                "{name}: {correct:?} of {all:?}"
-            );
-        }
+        println!("{names:?} names, seed {search_seed}: {all:?}, mapped: {mapped:?}");
+        all.check(self.min_kinds);
+        mapped.check(self.min_mapped_kinds);
     }
 }
 
@@ -119,23 +130,25 @@ fn operators_of_the_canary_are_found_with_and_without_names() {
         target: &canary_target::Canary,
         options: &[],
         hidden: &[],
-        least: [3, 0],
+        min_kinds: 3,
+        min_mapped_kinds: 0,
     };
 
-    case.check(true, SEEDS[0]);
-    case.check(false, SEEDS[1]);
+    case.check(Names::Original, SEEDS[0]);
+    case.check(Names::Anonymous, SEEDS[1]);
 }
 
 #[test]
-fn operators_of_two_phase_commit_are_found() {
+fn operators_of_two_phase_commit_are_found_by_their_names() {
     let case = Case {
         target: &two_phase_commit_target::TwoPhaseCommit,
         options: &[],
         hidden: &[],
-        least: [14, 0],
+        min_kinds: 14,
+        min_mapped_kinds: 0,
     };
 
-    case.check(true, SEEDS[0]);
+    case.check(Names::Original, SEEDS[0]);
 }
 
 #[test]
@@ -145,11 +158,12 @@ fn the_hidden_mapping_module_of_raft_rs_is_found() {
         target: &raft_rs_target::RaftRs,
         options: &[("ignore-bug", "next_index_not_above_match")],
         hidden: &["RaftEvents"],
-        least: [15, 3],
+        min_kinds: 15,
+        min_mapped_kinds: 3,
     };
 
     for seeds in SEEDS {
-        case.check(true, seeds);
+        case.check(Names::Original, seeds);
     }
-    case.check(false, SEEDS[0]);
+    case.check(Names::Anonymous, SEEDS[0]);
 }
