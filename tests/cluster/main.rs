@@ -170,9 +170,9 @@ fn nodes_that_are_down_do_not_exist() {
 #[test]
 fn clusters_have_one_to_sixteen_nodes() {
     for nodes in [0, 17, 255] {
-        let message = Ticking::new(nodes, ()).err().unwrap();
+        let error = Ticking::new(nodes, ()).err().unwrap();
         assert_eq!(
-            message,
+            error.to_string(),
             format!("invalid number of nodes {nodes}: expected 1 to 16")
         );
     }
