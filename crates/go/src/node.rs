@@ -11,7 +11,7 @@ use modelfuzz_adapter::trace::{Event, Value};
 
 use crate::files::{Change, Files};
 use crate::machine::Call;
-use crate::machines::{Machines, Running, Started};
+use crate::machines::{Machines, Running};
 use crate::values;
 use crate::world::Record;
 

@@ -17,8 +17,15 @@ const steps = 5000
 
 var names = []string{"a", "b", "c", "d", "a/b", "a/c", "a/b/c", "b/a", "b/a/c", "c/d", "missing/a"}
 
-var flags = []int{os.O_RDONLY, os.O_RDWR, os.O_RDWR | os.O_CREATE, os.O_RDWR | os.O_CREATE | os.O_EXCL,
-	os.O_RDWR | os.O_CREATE | os.O_TRUNC, os.O_WRONLY | os.O_APPEND | os.O_CREATE, os.O_WRONLY | os.O_SYNC}
+var flags = []int{
+	os.O_RDONLY,
+	os.O_RDWR,
+	os.O_RDWR | os.O_CREATE,
+	os.O_RDWR | os.O_CREATE | os.O_EXCL,
+	os.O_RDWR | os.O_CREATE | os.O_TRUNC,
+	os.O_WRONLY | os.O_APPEND | os.O_CREATE,
+	os.O_WRONLY | os.O_SYNC,
+}
 
 // work returns a line for each call on files below a folder.
 func work(folder string, seed uint64) []string {
