@@ -1,114 +1,116 @@
 //! The cargo-fuzz package of the current project, and building its targets.
 
+use std::env;
 use std::ffi::OsStr;
-use std::io;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use cargo_metadata::{Message, MetadataCommand, Package, Target};
 use modelfuzz_cli::CommandError;
 use modelfuzz_tla::nearest;
-use serde::Deserialize;
 
 use crate::Ended;
 
 /// A project with a cargo-fuzz package in its folder `fuzz`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Project {
-    /// The folder of the project. It is empty for the current folder, so that paths below it print short.
+pub struct FuzzProject {
+    /// The folder of the project. It is empty for the current folder, so that paths below it print
+    /// short.
     pub root: PathBuf,
 }
 
-impl Project {
+impl FuzzProject {
     /// Finds the project of the current folder.
     ///
     /// # Errors
     ///
     /// Returns an error if neither the current folder nor one above has a `fuzz/Cargo.toml`.
-    pub fn find() -> Result<Project, CommandError> {
-        let folder = std::env::current_dir();
-        Project::above(&folder.map_err(|error| {
-            CommandError::usage(format!("could not read the current folder: {error}"))
-        })?)
+    pub fn find() -> Result<FuzzProject, CommandError> {
+        FuzzProject::above(&current_folder()?)
     }
 
-    fn above(folder: &Path) -> Result<Project, CommandError> {
-        let root = folder
-            .ancestors()
-            .find(|folder| folder.join("fuzz/Cargo.toml").is_file());
-        let none = || {
-            let folder = folder.display();
-            CommandError::usage(format!(
-                "could not find `fuzz/Cargo.toml` in `{folder}` or any parent folder"
-            ))
-        };
-        let root = root.ok_or_else(none)?;
-        Ok(Project {
-            root: if root == folder {
-                PathBuf::new()
-            } else {
-                root.to_owned()
-            },
-        })
+    fn above(folder: &Path) -> Result<FuzzProject, CommandError> {
+        match nearest_with(folder, "fuzz/Cargo.toml") {
+            Some(root) if root == folder => Ok(FuzzProject {
+                root: PathBuf::new(),
+            }),
+            Some(root) => Ok(FuzzProject {
+                root: root.to_owned(),
+            }),
+            None => Err(CommandError::usage(format!(
+                "could not find `fuzz/Cargo.toml` in `{}` or any parent folder",
+                folder.display()
+            ))),
+        }
     }
 
-    /// Builds the binary of a target, optimised and without instrumentation, and returns its path. The output of cargo
-    /// goes to standard error.
+    /// Builds the binary of a target, optimised and without instrumentation, and returns its path.
+    /// The output of cargo goes to standard error.
     ///
     /// # Errors
     ///
     /// Returns an error if there is no such target or it does not build.
     pub fn build(&self, name: &str) -> Result<PathBuf, CommandError> {
         let manifest = self.root.join("fuzz/Cargo.toml");
-        let package = Package::read(&manifest)?;
-        let features = package.features_for(name)?;
+        let package = read_package(&manifest)?;
+        let features = &find_binary(&package, name)?.required_features;
         check_compiler()?;
+
         let mut cargo = Command::new("cargo");
-        cargo.args([
-            "build",
-            "--release",
-            "--message-format=json-render-diagnostics",
-            "--bin",
-            name,
-            "--manifest-path",
-        ]);
-        cargo.arg(&manifest);
-        if let Some(features) = features {
-            cargo.args(["--no-default-features", "--features", &features]);
+        cargo.args(["build", "--release", "--bin", name]);
+        cargo.arg("--message-format=json-render-diagnostics");
+        cargo.arg("--manifest-path").arg(&manifest);
+        if !features.is_empty() {
+            // The default features would compile the other targets, too.
+            cargo.args(["--no-default-features", "--features", &features.join(",")]);
         }
+
         let output = cargo
             .stderr(Stdio::inherit())
             .output()
-            .map_err(|error| no_cargo(&error))?;
+            .map_err(|error| CommandError::Internal(format!("could not run cargo: {error}")))?;
         if !output.status.success() {
-            return Err(CommandError::Internal(format!(
-                "could not build the target {name}"
-            )));
+            let message = format!("could not build the target {name}");
+            return Err(CommandError::Internal(message));
         }
-        let built = String::from_utf8_lossy(&output.stdout)
-            .lines()
-            .find_map(|line| executable(line, name));
-        built.ok_or_else(|| {
-            CommandError::Internal(format!(
-                "cargo did not report the path of the binary {name}"
-            ))
+
+        executable(&String::from_utf8_lossy(&output.stdout), name).ok_or_else(|| {
+            let message = format!("cargo did not report the path of the binary {name}");
+            CommandError::Internal(message)
         })
     }
 }
 
-/// Checks that there is a C++ compiler, which libFuzzer needs: without one, cargo prints a long and unclear error.
+pub fn current_folder() -> Result<PathBuf, CommandError> {
+    env::current_dir()
+        .map_err(|error| CommandError::usage(format!("could not read the current folder: {error}")))
+}
+
+/// Returns `folder` or its nearest parent that contains `file`.
+pub fn nearest_with<'a>(folder: &'a Path, file: &str) -> Option<&'a Path> {
+    folder
+        .ancestors()
+        .find(|folder| folder.join(file).is_file())
+}
+
+/// Checks that there is a C++ compiler, which libFuzzer needs: without one, cargo prints a long and
+/// unclear error.
 #[expect(
     clippy::disallowed_methods,
     reason = "compilers are found through the environment"
 )]
 fn check_compiler() -> Result<(), CommandError> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let is_there =
-        |name: &str| std::env::split_paths(&path).any(|folder| folder.join(name).is_file());
-    if std::env::vars_os().any(|(name, _)| name.to_string_lossy().starts_with("CXX"))
-        || is_there("c++")
+    // A variable such as `CXX` can select a compiler with another name.
+    if env::vars_os().any(|(name, _)| name.to_string_lossy().starts_with("CXX")) {
+        return Ok(());
+    }
+    if let Some(path) = env::var_os("PATH")
+        && env::split_paths(&path).any(|folder| folder.join("c++").is_file())
     {
         return Ok(());
     }
+
     Err(CommandError::Usage(
         "could not find a C++ compiler (`c++`), which libFuzzer needs\n\
          help: install the package `g++` (Debian, Ubuntu) or `gcc-c++` (Fedora)"
@@ -122,7 +124,6 @@ fn check_compiler() -> Result<(), CommandError> {
 ///
 /// Returns an error if the program cannot be run.
 pub fn run_program(binary: &Path, arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Ended {
-    use std::os::unix::process::CommandExt;
     let error = Command::new(binary).args(arguments).exec();
     Err(CommandError::Internal(format!(
         "could not run {}: {error}",
@@ -130,99 +131,54 @@ pub fn run_program(binary: &Path, arguments: impl IntoIterator<Item = impl AsRef
     )))
 }
 
-fn no_cargo(error: &io::Error) -> CommandError {
-    CommandError::Internal(format!("could not run cargo: {error}"))
-}
-
-/// The parts of cargo's metadata that are read.
-#[derive(Deserialize)]
-struct Metadata {
-    packages: Vec<Package>,
-}
-
-#[derive(Deserialize)]
-struct Package {
-    manifest_path: PathBuf,
-    targets: Vec<BuildTarget>,
-    features: std::collections::BTreeMap<String, Vec<String>>,
-}
-
-#[derive(Deserialize)]
-struct BuildTarget {
-    kind: Vec<String>,
-    name: String,
-    #[serde(default, rename = "required-features")]
-    required_features: Vec<String>,
-}
-
-impl Package {
-    fn read(manifest: &Path) -> Result<Package, CommandError> {
-        let mut cargo = Command::new("cargo");
-        cargo
-            .args([
-                "metadata",
-                "--no-deps",
-                "--format-version=1",
-                "--manifest-path",
-            ])
-            .arg(manifest);
-        let output = cargo
-            .stderr(Stdio::inherit())
-            .output()
-            .map_err(|error| no_cargo(&error))?;
-        let shown = manifest.display();
-        if !output.status.success() {
-            return Err(CommandError::Internal(format!(
-                "cargo could not read {shown}"
-            )));
-        }
-        let metadata: Result<Metadata, _> = serde_json::from_slice(&output.stdout);
-        let metadata = metadata.map_err(|error| {
-            CommandError::Internal(format!("could not parse `cargo metadata`: {error}"))
+/// Asks cargo for the package that a manifest defines.
+fn read_package(manifest: &Path) -> Result<Package, CommandError> {
+    let shown = manifest.display();
+    let metadata = MetadataCommand::new()
+        .cargo_path("cargo")
+        .manifest_path(manifest)
+        .no_deps()
+        .exec()
+        .map_err(|error| {
+            CommandError::Internal(format!("cargo could not read {shown}: {error}"))
         })?;
-        // The manifest may be a link.
-        let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
-        let package = metadata
-            .packages
-            .into_iter()
-            .find(|package| real(&package.manifest_path) == real(manifest));
-        package.ok_or_else(|| CommandError::usage(format!("{shown} has no [package]")))
-    }
 
-    /// Returns the features that a target needs, or `None` if the default features are right.
-    fn features_for(&self, name: &str) -> Result<Option<String>, CommandError> {
-        let is_binary = |target: &&BuildTarget| target.kind.iter().any(|kind| kind == "bin");
-        let binaries = || self.targets.iter().filter(is_binary);
-        let Some(target) = binaries().find(|target| target.name == name) else {
-            let names: Vec<&str> = binaries().map(|target| target.name.as_str()).collect();
-            let similar = nearest(name, names.iter().copied());
-            let similar = similar
-                .map(|name| format!("\nhelp: a target with a similar name exists: `{name}`"));
-            let all = format!(
-                "no such target: `{name}`; expected one of {}",
-                names.join(", ")
-            );
-            return Err(CommandError::usage(all + &similar.unwrap_or_default()));
-        };
-        if target.required_features.is_empty() {
-            return Ok(None);
+    // Cargo lists all packages of the workspace. Their paths can contain links.
+    let wanted = manifest.canonicalize()?;
+    for package in metadata.packages {
+        if package.manifest_path.canonicalize()? == wanted {
+            return Ok(package);
         }
-        Ok(Some(target.required_features.join(",")))
     }
+    Err(CommandError::usage(format!("{shown} has no [package]")))
 }
 
-/// A message of cargo about a file that it built.
-#[derive(Deserialize)]
-struct Artifact {
-    executable: Option<PathBuf>,
-    target: Option<BuildTarget>,
+fn find_binary<'p>(package: &'p Package, name: &str) -> Result<&'p Target, CommandError> {
+    let binaries = package.targets.iter().filter(|target| target.is_bin());
+    if let Some(binary) = binaries.clone().find(|binary| binary.name == name) {
+        return Ok(binary);
+    }
+
+    let names: Vec<&str> = binaries.map(|binary| binary.name.as_str()).collect();
+    let expected = names.join(", ");
+    let mut message = format!("no such target: `{name}`; expected one of {expected}");
+    if let Some(similar) = nearest(name, names) {
+        message += &format!("\nhelp: a target with a similar name exists: `{similar}`");
+    }
+    Err(CommandError::usage(message))
 }
 
-fn executable(line: &str, name: &str) -> Option<PathBuf> {
-    let artifact: Artifact = serde_json::from_str(line).ok()?;
-    artifact
-        .executable
-        .filter(|_| artifact.target.is_some_and(|target| target.name == name))
+/// Finds the path of a binary in the JSON messages of `cargo build`.
+fn executable(messages: &str, name: &str) -> Option<PathBuf> {
+    for message in Message::parse_stream(messages.as_bytes()) {
+        if let Message::CompilerArtifact(artifact) = message.expect("a string can be read")
+            && artifact.target.name == name
+            && let Some(path) = artifact.executable
+        {
+            return Some(path.into());
+        }
+    }
+    None
 }
 
 #[cfg(test)]
@@ -232,9 +188,13 @@ mod tests {
     #[test]
     fn the_project_is_found_from_its_folders() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-        assert_eq!(Project::above(root).unwrap().root, PathBuf::new());
-        assert_eq!(Project::above(&root.join("src/check")).unwrap().root, root);
-        let message = Project::above(Path::new("/")).unwrap_err().to_string();
+        assert_eq!(FuzzProject::above(root).unwrap().root, PathBuf::new());
+        assert_eq!(
+            FuzzProject::above(&root.join("src/check")).unwrap().root,
+            root
+        );
+
+        let message = FuzzProject::above(Path::new("/")).unwrap_err().to_string();
         assert_eq!(
             message,
             "could not find `fuzz/Cargo.toml` in `/` or any parent folder"
@@ -243,15 +203,12 @@ mod tests {
 
     #[test]
     fn a_target_is_built_with_the_features_that_it_needs() {
-        let package =
-            Package::read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz/Cargo.toml")).unwrap();
-        let features = |name| {
-            package
-                .features_for(name)
-                .map_err(|error| error.to_string())
-        };
-        assert_eq!(features("canary"), Ok(Some("canary".to_owned())));
-        let message = features("cannary").unwrap_err();
+        let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz/Cargo.toml");
+        let package = read_package(&manifest).unwrap();
+        let canary = find_binary(&package, "canary").unwrap();
+        assert_eq!(canary.required_features, ["canary"]);
+
+        let message = find_binary(&package, "cannary").unwrap_err().to_string();
         assert!(
             message.starts_with("no such target: `cannary`; expected one of "),
             "{message}"
@@ -264,9 +221,24 @@ mod tests {
 
     #[test]
     fn the_binary_is_read_from_the_messages_of_cargo() {
-        let line = r#"{"reason":"compiler-artifact","target":{"kind":["bin"],"name":"t"},"executable":"/x/t"}"#;
-        assert_eq!(executable(line, "t"), Some(PathBuf::from("/x/t")));
-        assert_eq!(executable(line, "other"), None);
-        assert_eq!(executable("warning: unused", "t"), None);
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
+        std::fs::create_dir_all(root.join("fuzz/src")).unwrap();
+
+        // Cargo reports the library first, under the same name.
+        for (path, text) in [
+            (
+                "fuzz/Cargo.toml",
+                "[package]\nname = 'tiny'\nedition = '2024'\n[workspace]",
+            ),
+            ("fuzz/src/lib.rs", ""),
+            ("fuzz/src/main.rs", "fn main() { print!(\"built\") }"),
+        ] {
+            std::fs::write(root.join(path), text).unwrap();
+        }
+
+        let project = FuzzProject { root: root.into() };
+        let binary = project.build("tiny").unwrap();
+        assert_eq!(Command::new(binary).output().unwrap().stdout, b"built");
     }
 }

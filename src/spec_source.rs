@@ -17,8 +17,9 @@ pub struct SpecSource {
 }
 
 impl SpecSource {
-    /// Finds the files of a spec. The default of `config` is the file `SPEC.cfg`, or a configuration in the spec's own
-    /// file. Other modules come from the folders of the spec and of its configuration, and from the folder `library`.
+    /// Finds the files of a spec. The default of `config` is the file `SPEC.cfg`, or a
+    /// configuration in the spec's own file. Other modules come from the folders of the spec and of
+    /// its configuration, and from the folder `library`.
     ///
     /// # Errors
     ///
@@ -38,16 +39,18 @@ impl SpecSource {
                 library.display()
             )));
         }
+
         let mut folders = vec![folder(spec), folder(&config)];
         folders.dedup();
-        // The loader joins each folder with the name. An absolute name selects this configuration in any case.
-        let absolute =
-            || std::path::absolute(&config).map(|path| path.to_string_lossy().into_owned());
+
+        // The loader joins each folder with the name. An absolute name selects this configuration
+        // in any case.
         let config = if folders.len() == 1 {
             name(&config)
         } else {
-            absolute()?
+            std::path::absolute(&config)?.to_string_lossy().into_owned()
         };
+
         folders.extend(library.map(Path::to_owned));
         Ok(SpecSource {
             loader: Snapshot::new(Directories::new(folders)),
@@ -75,8 +78,8 @@ impl SpecSource {
     }
 }
 
-/// Creates inputs from values of the option `--env`. The spec may read files in `folders`, and in the folders of files that
-/// are values of variables.
+/// Creates inputs from values of the option `--env`. The spec may read files in `folders`, and in
+/// the folders of files that are values of variables.
 ///
 /// # Errors
 ///
@@ -105,11 +108,16 @@ pub fn inputs(env: &[String], mut folders: Vec<PathBuf>) -> Result<Inputs, Comma
 /// Returns `SPEC.cfg`, or the spec itself if only its own file has a configuration.
 fn default_config(spec: &Path) -> PathBuf {
     let config = spec.with_extension("cfg");
-    let contains_config =
-        || embedded_config(&fs::read_to_string(spec).ok()?, spec.file_stem()?.to_str()?);
-    if !config.exists() && contains_config().is_some() {
-        spec.to_owned()
-    } else {
-        config
+    if !config.exists() && contains_config(spec) {
+        return spec.to_owned();
     }
+    config
+}
+
+fn contains_config(spec: &Path) -> bool {
+    // If the spec cannot be read, the loader reports the error later.
+    let (Ok(text), Some(module)) = (fs::read_to_string(spec), spec.file_stem()) else {
+        return false;
+    };
+    embedded_config(&text, &module.to_string_lossy()).is_some()
 }

@@ -1,6 +1,7 @@
-//! Commands about a target. The program builds the binary of the target, and the binary does the work.
+//! Commands about a target. The program builds the binary of the target, and the binary does the
+//! work.
 
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsString;
 use std::fs;
 use std::path::PathBuf;
 
@@ -8,7 +9,7 @@ use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
 use modelfuzz_cli::{CommandError, Console, Exit, FuzzArgs, TargetCommand, not_there};
 
 use crate::Ended;
-use crate::project::{Project, run_program};
+use crate::project::{FuzzProject, run_program};
 
 /// Arguments that the binary of a target parses. The first one is the name of the target.
 #[derive(Args, Clone, Debug)]
@@ -37,50 +38,63 @@ pub struct MergeArgs {
     options: Vec<OsString>,
 }
 
-/// Returns the definition of a command that the binary of a target provides, as this program shows it.
+/// Returns a command whose subcommands are those of the binary of a target.
+pub fn commands() -> clap::Command {
+    TargetCommand::augment_subcommands(clap::Command::new("target"))
+}
+
+/// Returns the definition of a command that the binary of a target provides, as this program shows
+/// it.
 pub fn forwarded(command: &clap::Command) -> clap::Command {
     let forwarded = clap::Command::new(command.get_name().to_owned())
         .hide(command.is_hide_set())
         .disable_help_flag(true);
     let aliases: Vec<String> = command.get_visible_aliases().map(str::to_owned).collect();
-    // `augment_args` sets the description to the comment of `ForwardedArgs`, so the right one must follow.
-    let forwarded = ForwardedArgs::augment_args(forwarded.visible_aliases(aliases));
-    forwarded
-        .about(command.get_about().cloned().unwrap_or_default())
+
+    // `augment_args` sets the description to the comment of `ForwardedArgs`, so the right one must
+    // follow.
+    let about = command.get_about().expect("each command has a description");
+    ForwardedArgs::augment_args(forwarded.visible_aliases(aliases))
+        .about(about.clone())
         .override_help(help(command.clone(), ""))
 }
 
 /// Returns the help of a command that the binary of a target provides, without building one.
 fn help(command: clap::Command, flags: &str) -> String {
-    let (name, usage) = (command.get_name().to_owned(), usage(&command, flags));
+    let name = command.get_name().to_owned();
+    let usage = usage(&command, flags);
     let help = command.override_usage(usage).render_long_help();
     format!("{help}\nFor the options of one target, use `modelfuzz {name} <TARGET> --help`.\n")
 }
 
+/// Returns the usage line of a command, with `<TARGET>` before its arguments and `flags` after
+/// them.
 fn usage(command: &clap::Command, flags: &str) -> String {
     let name = command.get_name();
-    let own = command.clone().render_usage().to_string();
-    let own = own
-        .split_once(&format!("{name} "))
-        .map_or("[OPTIONS]", |(_, own)| own.trim_end());
-    format!("modelfuzz {name} <TARGET> {own}{flags}")
+    let usage = command.clone().render_usage().to_string();
+
+    let arguments = match usage.split_once(&format!("{name} ")) {
+        Some((_, arguments)) => arguments.trim_end(),
+        // The command has no arguments of its own, but the target has options.
+        None => "[OPTIONS]",
+    };
+    format!("modelfuzz {name} <TARGET> {arguments}{flags}")
 }
 
 /// Runs a command in the binary of a target.
 pub fn forward(matches: &ArgMatches, console: &mut Console<'_>) -> Ended {
-    let Some((name, matches)) = matches.subcommand() else {
-        return Ok(Exit::Usage.into());
-    };
-    let args = ForwardedArgs::from_arg_matches(matches)
-        .map_err(|error| CommandError::usage(error.to_string()))?;
-    let commands = TargetCommand::augment_subcommands(clap::Command::new("target"));
-    let Some(command) = commands.find_subcommand(name) else {
-        return Ok(Exit::Usage.into());
-    };
+    let (name, matches) = matches.subcommand().expect("clap requires a command");
+    let args = ForwardedArgs::from_arg_matches(matches).expect("any arguments can be forwarded");
+    let commands = commands();
+    let command = commands
+        .find_subcommand(name)
+        .expect("clap only accepts known commands");
+
     let Some((target, rest)) = split(command.clone(), "", args, console)? else {
         return Ok(Exit::Success.into());
     };
-    let binary = Project::find()?.build(&target)?;
+
+    let binary = FuzzProject::find()?.build(&target)?;
     run_program(&binary, std::iter::once(name.into()).chain(rest))
 }
 
@@ -90,19 +104,21 @@ pub fn run(args: ForwardedArgs, console: &mut Console<'_>) -> Ended {
     let Some((target, rest)) = split(command, " [-LIBFUZZER_FLAG=VALUE]...", args, console)? else {
         return Ok(Exit::Success.into());
     };
-    let project = Project::find()?;
+
+    let project = FuzzProject::find()?;
     let binary = project.build(&target)?;
-    let mut own = OsString::from("--project=");
-    own.push(if project.root.as_os_str().is_empty() {
-        OsStr::new(".")
+
+    let mut option = OsString::from("--project=");
+    if project.root.as_os_str().is_empty() {
+        option.push(".");
     } else {
-        project.root.as_os_str()
-    });
-    run_program(&binary, std::iter::once(own).chain(rest))
+        option.push(&project.root);
+    }
+    run_program(&binary, std::iter::once(option).chain(rest))
 }
 
-/// Splits forwarded arguments into the name of the target and the rest. Prints the help of the command and returns `None`
-/// if there is no target and the user asks for help.
+/// Splits forwarded arguments into the name of the target and the rest. Prints the help of the
+/// command and returns `None` if there is no target and the user asks for help.
 fn split(
     command: clap::Command,
     flags: &str,
@@ -111,11 +127,8 @@ fn split(
 ) -> Result<Option<(String, Vec<OsString>)>, CommandError> {
     let usage = usage(&command, flags);
     let mut arguments = args.arguments.into_iter();
-    let first = arguments.next().map(|first| {
-        first
-            .into_string()
-            .unwrap_or_else(|first| first.display().to_string())
-    });
+    let first = arguments.next().map(|first| first.display().to_string());
+
     match first.as_deref() {
         Some("--help" | "-h") => {
             write!(console.out, "{}", help(command, flags))?;
@@ -135,12 +148,11 @@ fn split(
 
 /// Adds schedules from several corpora to one, if they reach something that it does not reach.
 pub fn merge(args: &MergeArgs) -> Ended {
-    let real = |path: &PathBuf| fs::canonicalize(path).ok();
     for folder in &args.from {
         if !folder.is_dir() {
             return Err(not_there(folder));
         }
-        if real(folder).is_some() && real(folder) == real(&args.into) {
+        if args.into.exists() && fs::canonicalize(folder)? == fs::canonicalize(&args.into)? {
             let message = format!(
                 "cannot merge {} into itself; name a new folder to prune a corpus",
                 folder.display()
@@ -148,25 +160,20 @@ pub fn merge(args: &MergeArgs) -> Ended {
             return Err(CommandError::usage(message));
         }
     }
-    let binary = Project::find()?.build(&args.target)?;
-    let failed = |error| {
-        CommandError::usage(format!(
-            "could not create the folder {}: {error}",
-            args.into.display()
-        ))
-    };
-    fs::create_dir_all(&args.into).map_err(failed)?;
-    // libFuzzer's greedy merge keeps about half as many inputs as its older merge, for the same features.
-    let flags =
-        std::iter::once(OsString::from("-set_cover_merge=1")).chain(args.options.iter().cloned());
-    run_program(
-        &binary,
-        flags.chain(
-            std::iter::once(&args.into)
-                .chain(&args.from)
-                .map(OsString::from),
-        ),
-    )
+
+    let binary = FuzzProject::find()?.build(&args.target)?;
+    fs::create_dir_all(&args.into).map_err(|error| {
+        let folder = args.into.display();
+        CommandError::usage(format!("could not create the folder {folder}: {error}"))
+    })?;
+
+    // libFuzzer's greedy merge keeps about half as many inputs as its older merge, for the same
+    // features.
+    let mut arguments = vec![OsString::from("-set_cover_merge=1")];
+    arguments.extend_from_slice(&args.options);
+    arguments.push(OsString::from(&args.into));
+    arguments.extend(args.from.iter().map(OsString::from));
+    run_program(&binary, arguments)
 }
 
 #[cfg(test)]
@@ -185,8 +192,8 @@ mod tests {
         let args = ForwardedArgs {
             arguments: line.split_whitespace().map(OsString::from).collect(),
         };
-        let commands = TargetCommand::augment_subcommands(clap::Command::new("target"));
-        let command = commands.find_subcommand("replay").unwrap().clone();
+
+        let command = commands().find_subcommand("replay").unwrap().clone();
         let split = split(command, "", args, &mut console).map_err(|error| error.to_string());
         (split, String::from_utf8(out).unwrap())
     }
@@ -201,6 +208,7 @@ mod tests {
                 vec!["file".into(), "--nodes=3".into()]
             )))
         );
+
         let usage = "\n\nUsage: modelfuzz replay <TARGET> [OPTIONS] <FILE>";
         assert_eq!(
             split_line("--nodes=3").0,

@@ -5,9 +5,10 @@ use modelfuzz_tla::hash::Set;
 use modelfuzz_tla::source::Span;
 use modelfuzz_tla::{Definitions, pretty};
 
-use super::names::shorten_expression;
+use super::names::{distinct_names, is_word_char, shorten_expression};
 
-/// The number of nested definitions to follow. A definition below is an action, even if it only lists other actions.
+/// The number of nested definitions to follow. A definition below is an action, even if it only
+/// lists other actions.
 const MAX_DEPTH: usize = 8;
 
 /// The events that the simulated cluster reports. Their names cannot change.
@@ -33,7 +34,8 @@ pub enum Domain {
 pub struct Parameter {
     /// The name in the definition of the action.
     pub name: String,
-    /// The set of possible values, as the spec writes it. If the other parameters determine the value, this is the value.
+    /// The set of possible values, as the spec writes it. If the other parameters determine the
+    /// value, this is the value.
     pub range: String,
     /// Whether the other parameters determine the value, as in `Handle(m.mdest, m)`.
     pub is_determined: bool,
@@ -44,12 +46,8 @@ pub struct Parameter {
 impl Parameter {
     /// Returns the condition on the value, such as `m \in messages` or `i = m.mdest`.
     pub fn condition(&self) -> String {
-        format!(
-            "{} {} {}",
-            self.name,
-            if self.is_determined { "=" } else { "\\in" },
-            self.range
-        )
+        let operator = if self.is_determined { "=" } else { "\\in" };
+        format!("{} {operator} {}", self.name, self.range)
     }
 }
 
@@ -62,11 +60,32 @@ pub struct Action {
     pub event: String,
     /// The parameters of the operator that matches the events.
     pub parameters: Vec<Parameter>,
-    /// The definition of this operator, such as `m \in msgs /\ Receive(m)`. `None` if the operator is the action itself.
+    /// The definition of this operator, such as `m \in msgs /\ Receive(m)`. `None` if the operator
+    /// is the action itself.
     ///
-    /// modelfuzz only evaluates the operator that matches an event, and not the next-state relation. So the operator must
-    /// repeat the conditions around the action that depend on the state.
+    /// modelfuzz only evaluates the operator that matches an event, and not the next-state
+    /// relation. So the operator must repeat the conditions around the action that depend on the
+    /// state.
     pub definition: Option<String>,
+}
+
+impl Action {
+    /// Returns the parameters with their names in generated code, which are in snake case.
+    pub fn named_parameters(&self) -> impl Iterator<Item = (String, &Parameter)> {
+        let names = self.parameters.iter().map(|parameter| &*parameter.name);
+        distinct_names(names).into_iter().zip(&self.parameters)
+    }
+
+    /// Returns the end of a comment about the action, such as `, where i \in Node`. Each condition
+    /// is between two `quote`s.
+    pub fn where_clause(&self, quote: &str) -> String {
+        let mut text = String::new();
+        for parameter in &self.parameters {
+            text += if text.is_empty() { ", where " } else { ", " };
+            text += &format!("{quote}{}{quote}", parameter.condition());
+        }
+        text
+    }
 }
 
 impl std::fmt::Display for Action {
@@ -111,27 +130,32 @@ enum Part<'a> {
     Let,
 }
 
-/// The parts around an expression, from the outermost to the innermost, and whether each part depends on the state.
+/// The parts around an expression, from the outermost to the innermost, and whether each part
+/// depends on the state.
 type Scope<'a> = Vec<(Part<'a>, bool)>;
 
 impl<'a> ActionFinder<'a> {
-    /// Finds the actions of a next-state relation. If the relation is only a name, its definition is searched.
-    pub fn find(&mut self, next: &'a Expr) {
-        let definition = match &*next.kind {
-            ExprKind::Apply { op, args } if args.is_empty() => self.definitions.get(&op.name.name),
-            _ => None,
-        };
-        self.visit(
-            definition.map_or(next, |definition| &definition.body),
-            &mut Vec::new(),
-            0,
-        );
+    /// Finds the actions of a next-state relation. If the relation is only a name, its definition
+    /// is searched.
+    pub fn find(&mut self, mut next: &'a Expr) {
+        if let ExprKind::Apply { op, args } = &*next.kind
+            && args.is_empty()
+            && let Some(definition) = self.definitions.get(&op.name.name)
+        {
+            next = &definition.body;
+        }
+        self.visit(next, &mut Vec::new(), 0);
     }
 
     fn visit(&mut self, expr: &'a Expr, scope: &mut Scope<'a>, depth: usize) {
         let outside = scope.len();
+
         match &*expr.kind {
-            ExprKind::Or(parts) => parts.iter().for_each(|part| self.visit(part, scope, depth)),
+            ExprKind::Or(parts) => {
+                for part in parts {
+                    self.visit(part, scope, depth);
+                }
+            }
             ExprKind::Quantifier {
                 quantifier: Quantifier::Exists,
                 bounds,
@@ -163,10 +187,12 @@ impl<'a> ActionFinder<'a> {
             }
             _ => self.add_unnamed(expr),
         }
+
         scope.truncate(outside);
     }
 
-    /// Visits a conjunction, such as `leader = Nil /\ Elect(i)`. It is a step of `Elect(i)` if no other part is an action.
+    /// Visits a conjunction, such as `leader = Nil /\ Elect(i)`. It is a step of `Elect(i)` if no
+    /// other part is an action.
     fn visit_conjunction(
         &mut self,
         whole: &'a Expr,
@@ -174,32 +200,32 @@ impl<'a> ActionFinder<'a> {
         scope: &mut Scope<'a>,
         depth: usize,
     ) {
-        let mut steps = parts
+        let (steps, conditions): (Vec<usize>, Vec<usize>) =
+            (0..parts.len()).partition(|index| self.contains_action(&parts[*index]));
+        let [step] = steps[..] else {
+            self.add_unnamed(whole);
+            return;
+        };
+
+        let depends = conditions
             .iter()
-            .enumerate()
-            .filter(|(_, part)| self.contains_action(part));
-        match (steps.next(), steps.next()) {
-            (Some((position, step)), None) => {
-                let mut others = parts
-                    .iter()
-                    .enumerate()
-                    .filter(|(other, _)| *other != position);
-                let depends = others.any(|(_, part)| self.reads_state(part, scope));
-                scope.push((Part::Conjunction(parts, position), depends));
-                self.visit(step, scope, depth);
-            }
-            _ => self.add_unnamed(whole),
-        }
+            .any(|index| self.reads_state(&parts[*index], scope));
+        scope.push((Part::Conjunction(parts, step), depends));
+        self.visit(&parts[step], scope, depth);
     }
 
-    /// Returns whether an expression depends on the state, directly or through the quantifiers around it.
+    /// Returns whether an expression depends on the state, directly or through the quantifiers
+    /// around it.
     fn reads_state(&self, expr: &Expr, scope: &Scope<'_>) -> bool {
-        let is_bound = |word: &str| {
-            let mut depending = scope.iter().filter(|(_, depends)| *depends);
-            depending.any(|(part, _)| matches!(part, Part::Bound(bound) if binds(bound, word)))
-        };
-        words(&pretty::expression(expr))
-            .any(|word| self.state_names.contains(word) || is_bound(word))
+        let text = pretty::expression(expr);
+        if words(&text).any(|word| self.state_names.contains(word)) {
+            return true;
+        }
+
+        scope.iter().any(|(part, depends)| match part {
+            Part::Bound(bound) => *depends && words(&text).any(|word| binds(bound, word)),
+            Part::Conjunction(..) | Part::Let => false,
+        })
     }
 
     /// Returns whether one of the alternatives of an expression is a named action.
@@ -242,25 +268,19 @@ impl<'a> ActionFinder<'a> {
         scope: &mut Scope<'a>,
         depth: usize,
     ) {
-        let Some(definition) = self
-            .definitions
-            .get(name)
-            .filter(|_| self.action_names.contains(name))
-        else {
-            return self.add_unnamed(expr);
+        let definition = match self.definitions.get(name) {
+            Some(definition) if self.action_names.contains(name) => definition,
+            _ => return self.add_unnamed(expr),
         };
         if args.is_empty() && depth < MAX_DEPTH && self.only_lists_actions(&definition.body) {
             return self.visit(&definition.body, scope, depth + 1);
         }
-        let names: Vec<(&str, &Expr)> = definition
-            .params
+
+        let names = definition.params.iter().map(|param| &*param.name.name);
+        let named_args: Vec<(&str, &Expr)> = names.zip(args).collect();
+        let parameters = named_args
             .iter()
-            .map(|param| &*param.name.name)
-            .zip(args)
-            .collect();
-        let parameters = names
-            .iter()
-            .map(|(name, arg)| self.argument(name, arg, &names, scope))
+            .map(|(name, arg)| self.argument(name, arg, &named_args, scope))
             .collect();
         let plain = Action {
             name: name.to_owned(),
@@ -268,11 +288,12 @@ impl<'a> ActionFinder<'a> {
             parameters,
             definition: None,
         };
-        let is_free = !CLUSTER_EVENTS.contains(&name);
-        let guarded = is_free
-            .then(|| self.guarded(definition, expr, scope))
-            .flatten();
-        let action = guarded.unwrap_or_else(|| plain.clone());
+
+        let action = match self.guarded(definition, expr, scope) {
+            Some(guarded) if !CLUSTER_EVENTS.contains(&name) => guarded,
+            _ => plain.clone(),
+        };
+
         match self.actions.iter_mut().find(|action| action.name == name) {
             None => self.actions.push(action),
             // The action occurs several times, under different conditions.
@@ -281,64 +302,64 @@ impl<'a> ActionFinder<'a> {
         }
     }
 
-    /// Returns an action with an operator that repeats the conditions around a call of the action. Returns `None` if no
-    /// condition depends on the state, or if the action checks the conditions itself.
+    /// Returns an action with an operator that repeats the conditions around a call of the action.
+    /// Returns `None` if no condition depends on the state, or if the action checks the conditions
+    /// itself.
     fn guarded(&self, called: &OpDef, call: &Expr, scope: &Scope<'a>) -> Option<Action> {
         let own = own_conditions(called, call);
-        let (mut step, mut parameters, mut is_guarded) = (vec![call.clone()], Vec::new(), false);
+        let mut step = vec![call.clone()];
+        let mut parameters: Vec<Parameter> = Vec::new();
+
+        // The step grows from the call outwards.
         for (part, depends) in scope.iter().rev() {
             match part {
                 Part::Bound(bound) => {
                     let text = pretty::expression(&conjunction(step.clone()));
-                    let (names, conditions) = memberships(bound, &text);
-                    parameters.extend(
-                        names
-                            .iter()
-                            .rev()
-                            .map(|name| self.parameter(name, &reference(name), scope)),
-                    );
-                    let missing = conditions
-                        .into_iter()
-                        .filter(|one| *depends && !own.contains(&pretty::expression(one)));
-                    let missing: Vec<Expr> = missing.collect();
-                    is_guarded |= !missing.is_empty();
-                    step.splice(0..0, missing);
+                    let (names, mut conditions) = memberships(bound, &text);
+                    for name in names.iter().rev() {
+                        parameters.push(self.parameter(name, &reference(name), scope));
+                    }
+
+                    if *depends {
+                        conditions
+                            .retain(|condition| !own.contains(&pretty::expression(condition)));
+                        step = [conditions, step].concat();
+                    }
                 }
                 Part::Conjunction(parts, position) if *depends => {
-                    let (before, after) = (
-                        parts.iter().take(*position),
-                        parts.iter().skip(position + 1),
-                    );
-                    // A condition outside of a quantifier may bind the same name. A parameter must not have this name.
-                    let is_parameter =
-                        |word: &str| parameters.iter().any(|one: &Parameter| one.name == word);
-                    if before
-                        .clone()
-                        .chain(after.clone())
-                        .any(|one| words(&pretty::expression(one)).any(is_parameter))
-                    {
-                        continue;
+                    let before = &parts[..*position];
+                    let after = &parts[position + 1..];
+
+                    // A condition outside of a quantifier may bind the same name. A parameter must
+                    // not have this name.
+                    let mut conditions = before.iter().chain(after);
+                    if !conditions.any(|condition| mentions(condition, &parameters)) {
+                        step = [before, &step, after].concat();
                     }
-                    is_guarded = true;
-                    step = before.cloned().chain(step).chain(after.cloned()).collect();
                 }
                 Part::Conjunction(..) => {}
                 // The conditions may use definitions that the mapping module does not see.
                 Part::Let => return None,
             }
         }
-        parameters.reverse();
+
+        let has_conditions = step.len() > 1;
+        if !has_conditions {
+            return None;
+        }
+
         let name = called.name.name.to_string();
         let mut event = format!("{name}Event");
         while self.definitions.get(&event).is_some() {
             event.push('_');
         }
-        let definition = Some(pretty::expression(&conjunction(step)));
-        is_guarded.then_some(Action {
+
+        parameters.reverse();
+        Some(Action {
             name,
             event,
             parameters,
-            definition,
+            definition: Some(pretty::expression(&conjunction(step))),
         })
     }
 
@@ -354,52 +375,44 @@ impl<'a> ActionFinder<'a> {
         if !parameter.is_determined {
             return parameter;
         }
-        // The quantified names in the argument, such as `m` in `m.mdest`. Parameters may have other names for them.
+
+        // Find the quantifiers whose names occur in the argument, as `m` does in `m.mdest`.
         let text = pretty::expression(arg);
-        let bounds = scope.iter().filter_map(|(part, _)| {
-            if let Part::Bound(bound) = part {
-                Some(*bound)
-            } else {
-                None
+        let mut bounds = Vec::new();
+        for (part, _) in scope {
+            if let Part::Bound(bound) = part
+                && words(&text).any(|word| binds(bound, word))
+            {
+                bounds.push(*bound);
             }
-        });
-        let bounds: Vec<&Bound> = bounds
-            .filter(|bound| words(&text).any(|word| binds(bound, word)))
-            .collect();
-        let is_bound = |word: &str| bounds.iter().any(|bound| binds(bound, word));
-        let passed = |word: &str| {
-            let mut args = args
-                .iter()
-                .filter(|(_, arg)| is_bound(word) && pretty::expression(arg) == word);
-            args.next().map(|(name, _)| *name)
-        };
-        let is_passed = |word: &str| passed(word).is_some() || !is_bound(word);
-        if words(&text).all(is_passed) {
-            let renamed = text.split_inclusive(|c: char| !(c.is_alphanumeric() || c == '_'));
-            let rename = |piece: &str| {
-                let word = words(piece).next().unwrap_or_default();
-                piece.replacen(word, passed(word).unwrap_or(word), 1)
-            };
-            parameter.range = renamed.map(rename).collect();
+        }
+
+        if let Some(value) = in_terms_of_parameters(&text, &bounds, args) {
+            parameter.range = value;
         } else {
-            let sets: Vec<String> = bounds.iter().map(|bound| bound_text(bound)).collect();
-            (parameter.range, parameter.is_determined) =
-                (format!("{{{text} : {}}}", sets.join(", ")), false);
+            let sets: Vec<String> = bounds.into_iter().map(bound_text).collect();
+            parameter.range = format!("{{{text} : {}}}", sets.join(", "));
+            parameter.is_determined = false;
         }
         parameter
     }
 
+    /// Returns a parameter that ranges over a set if `arg` is a quantified name.
     fn parameter(&self, name: &str, arg: &Expr, scope: &Scope<'_>) -> Parameter {
         let text = pretty::expression(arg);
+
         // The innermost quantifier counts.
         let range = scope.iter().rev().find_map(|(part, _)| match part {
             Part::Bound(bound) if binds(bound, &text) => Some(range(bound)),
             _ => None,
         });
-        let domain = range
-            .as_deref()
-            .map_or(Domain::Other, |range| self.domain(range));
+
+        let domain = match &range {
+            Some(range) => self.domain(range),
+            None => Domain::Other,
+        };
         let is_determined = range.is_none();
+
         Parameter {
             name: name.to_owned(),
             range: shorten_expression(&range.unwrap_or(text)),
@@ -414,6 +427,7 @@ impl<'a> ActionFinder<'a> {
             self.nodes
                 .is_some_and(|nodes| set == nodes || set.starts_with(&format!("{nodes} \\ ")))
         };
+
         match range {
             "BOOLEAN" => Domain::Boolean,
             "Nat" | "Int" => Domain::Integer,
@@ -430,16 +444,45 @@ impl<'a> ActionFinder<'a> {
     }
 }
 
-/// Returns the conditions that an action checks itself, if the names in the call are the names of its parameters.
+/// Replaces each quantified name in `text` by the parameter that the name is passed to. Returns
+/// `None` if one of these names is not an argument.
+fn in_terms_of_parameters(text: &str, bounds: &[&Bound], args: &[(&str, &Expr)]) -> Option<String> {
+    let mut renamed = String::new();
+
+    // Each piece is a word and the character after the word.
+    for piece in text.split_inclusive(|c| !is_word_char(c)) {
+        let word = piece.trim_end_matches(|c| !is_word_char(c));
+        if bounds.iter().any(|bound| binds(bound, word)) {
+            let (parameter, _) = args
+                .iter()
+                .find(|(_, arg)| pretty::expression(arg) == word)?;
+            renamed += &piece.replacen(word, parameter, 1);
+        } else {
+            renamed += piece;
+        }
+    }
+    Some(renamed)
+}
+
+/// Returns whether an expression contains the name of one of the parameters.
+fn mentions(expr: &Expr, parameters: &[Parameter]) -> bool {
+    let text = pretty::expression(expr);
+    words(&text).any(|word| parameters.iter().any(|parameter| parameter.name == word))
+}
+
+/// Returns the conditions that an action checks itself, if the names in the call are the names of
+/// its parameters.
 fn own_conditions(called: &OpDef, call: &Expr) -> Vec<String> {
     let ExprKind::Apply { args, .. } = &*call.kind else {
-        return Vec::new();
+        unreachable!("a call applies an operator");
     };
+
     let same = called
         .params
         .iter()
         .zip(args)
         .all(|(param, arg)| *param.name.name == pretty::expression(arg));
+
     match &*called.body.kind {
         ExprKind::And(parts) if same => parts.iter().map(pretty::expression).collect(),
         _ => Vec::new(),
@@ -448,74 +491,69 @@ fn own_conditions(called: &OpDef, call: &Expr) -> Vec<String> {
 
 /// Returns the words of an expression, including the names of fields.
 fn words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c: char| !(c.is_alphanumeric() || c == '_'))
+    text.split(|c| !is_word_char(c))
+}
+
+fn bound_names(bound: &Bound) -> Vec<&str> {
+    let (Pattern::Names(names) | Pattern::Tuple(names)) = &bound.pattern;
+    names.iter().map(|name| &*name.name).collect()
 }
 
 fn binds(bound: &Bound, word: &str) -> bool {
-    let (Pattern::Names(names) | Pattern::Tuple(names)) = &bound.pattern;
-    names.iter().any(|name| *name.name == *word)
+    bound_names(bound).contains(&word)
+}
+
+/// Returns the set of a bound as text. The text is empty for `\E x : P`.
+fn set_text(bound: &Bound) -> String {
+    bound.set.as_ref().map_or(String::new(), pretty::expression)
 }
 
 /// Returns a bound as text, such as `x, y \in S`.
 fn bound_text(bound: &Bound) -> String {
-    let (Pattern::Names(names) | Pattern::Tuple(names)) = &bound.pattern;
-    let names: Vec<&str> = names.iter().map(|name| &*name.name).collect();
-    let set = bound
-        .set
-        .as_ref()
-        .map(pretty::expression)
-        .unwrap_or_default();
+    let names = bound_names(bound);
+    let set = set_text(bound);
     match &bound.pattern {
         Pattern::Names(_) => format!("{} \\in {set}", names.join(", ")),
         Pattern::Tuple(_) => format!("<<{}>> \\in {set}", names.join(", ")),
     }
 }
 
-/// Returns the set of a bound as text.
+/// Describes the values that a name of a bound can have.
 fn range(bound: &Bound) -> String {
-    let set = bound
-        .set
-        .as_ref()
-        .map(pretty::expression)
-        .unwrap_or_default();
+    let set = set_text(bound);
     match &bound.pattern {
         Pattern::Names(_) => set,
         Pattern::Tuple(_) => format!("a part of {set}"),
     }
 }
 
-/// Returns the names of a bound that a text contains, and the conditions that they are in the set of the bound, such as
-/// `x \in S`. The names of a tuple have one condition, `<<x, y>> \in S`.
+/// Returns the names of a bound that a text contains, and the conditions that they are in the set
+/// of the bound, such as `x \in S`. The names of a tuple have one condition, `<<x, y>> \in S`.
 fn memberships<'a>(bound: &'a Bound, text: &str) -> (Vec<&'a str>, Vec<Expr>) {
     let occurs = |name: &&str| words(text).any(|word| word == *name);
-    let (names, elements) = match &bound.pattern {
-        Pattern::Names(names) => {
-            let names: Vec<&str> = names
-                .iter()
-                .map(|name| &*name.name)
-                .filter(occurs)
-                .collect();
-            let elements = names.iter().map(|name| reference(name)).collect();
-            (names, elements)
+    let mut names = bound_names(bound);
+    if !names.iter().any(occurs) {
+        return (Vec::new(), Vec::new());
+    }
+
+    let elements = match bound.pattern {
+        Pattern::Names(_) => {
+            names.retain(occurs);
+            names.iter().copied().map(reference).collect()
         }
-        Pattern::Tuple(names) => {
-            let names: Vec<&str> = names.iter().map(|name| &*name.name).collect();
-            if !names.iter().any(occurs) {
-                return (Vec::new(), Vec::new());
-            }
-            let tuple = ExprKind::Tuple(names.iter().map(|name| reference(name)).collect());
-            (names, vec![expression(tuple)])
+        Pattern::Tuple(_) => {
+            let components = names.iter().copied().map(reference).collect();
+            vec![expression(ExprKind::Tuple(components))]
         }
     };
-    let set = bound.set.iter().cycle();
-    (
-        names,
-        elements
-            .into_iter()
-            .zip(set)
-            .map(|(element, set)| apply("\\in", vec![element, set.clone()]))
-            .collect(),
-    )
+
+    let mut conditions = Vec::new();
+    if let Some(set) = &bound.set {
+        for element in elements {
+            conditions.push(apply("\\in", vec![element, set.clone()]));
+        }
+    }
+    (names, conditions)
 }
 
 fn reference(name: &str) -> Expr {

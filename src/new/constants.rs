@@ -1,15 +1,18 @@
 //! Selects values for the constants of a spec.
 //!
-//! With a configuration for TLC, the values stay as they are, except for the names of nodes: events call the nodes `n1`,
-//! `n2` and so on. Without a configuration, the values are guessed.
+//! With a configuration for TLC, the values stay as they are, except for the names of nodes: events
+//! call the nodes `n1`, `n2` and so on. Without a configuration, the values are guessed.
 
 use std::collections::BTreeSet;
 
 use modelfuzz_tla::ast::{Ident, Module, Unit};
-use modelfuzz_tla::cfg::{Config, Constant, ConstantKind};
+use modelfuzz_tla::cfg::{Assignment, Config, Constant, ConstantKind};
 use modelfuzz_tla::{Spec, pretty};
 
-/// Common names for the set of nodes, in lower case. If a spec has several of them, the first one in this list counts.
+use super::names::is_word_char;
+
+/// Common names for the set of nodes, in lower case. If a spec has several of them, the first one
+/// in this list counts.
 const NODE_SETS: [&str; 14] = [
     "server",
     "servers",
@@ -30,10 +33,11 @@ const NODE_SETS: [&str; 14] = [
 /// The possible numbers of nodes in a cluster.
 const NODES: std::ops::RangeInclusive<usize> = 1..=16;
 
-/// The minimum number of nodes, unless the configuration already calls its nodes `n1`, `n2` and so on.
+/// The minimum number of nodes, unless the configuration already calls its nodes `n1`, `n2` and so
+/// on.
 ///
-/// Configurations for model checking often have only two nodes, because each node multiplies the number of states. Some
-/// bugs need three nodes, and fuzzing with three is hardly slower.
+/// Configurations for model checking often have only two nodes, because each node multiplies the
+/// number of states. Some bugs need three nodes, and fuzzing with three is hardly slower.
 const DEFAULT_NODES: u8 = 3;
 
 /// The constants of a spec and their values for fuzzing.
@@ -51,65 +55,45 @@ pub struct Constants {
 }
 
 impl Constants {
-    /// Copies the constants from a configuration for TLC and renames the nodes to `n1`, `n2` and so on.
+    /// Copies the constants from a configuration for TLC and renames the nodes to `n1`, `n2` and so
+    /// on.
     ///
-    /// If the configuration uses these names already, nothing changes, because its author has decided which node is which.
+    /// If the configuration uses these names already, nothing changes, because its author has
+    /// decided which node is which.
     pub fn from_config(config: &Config, modules: &[Module]) -> Constants {
         let integers = integer_nodes(modules);
-        let sets = config
-            .assignments
-            .iter()
-            .filter(|one| one.module.is_none() && one.args.is_empty());
-        let nodes: Vec<(&str, Vec<String>)> = sets
-            .filter_map(|one| Some((&*one.name.name, node_names(&one.value)?)))
-            .collect();
-        let named = NODE_SETS
-            .iter()
-            .find_map(|known| nodes.iter().find(|(name, _)| name.to_lowercase() == *known));
-        let chosen = named.or(nodes
-            .first()
-            .filter(|_| nodes.len() == 1 && integers.is_none()));
-        let numbered = numbered_nodes(config).filter(|numbered| {
-            chosen.is_none_or(|(_, names)| names.iter().any(|name| numbered.contains(name)))
-        });
-        let node_count = match (&numbered, chosen) {
-            (Some(numbered), _) => count_of(numbered.len()),
-            (None, Some((_, names))) => count_of(names.len()).max(DEFAULT_NODES),
-            (None, None) => DEFAULT_NODES,
+        let (name, members) = match node_constant(config, integers.is_some()) {
+            Some((name, members)) => (Some(name), members),
+            None => (None, Vec::new()),
         };
-        let renamed = chosen
-            .filter(|_| numbered.is_none())
-            .map_or(&[][..], |(_, names)| names);
-        let name = chosen.map(|(name, _)| *name);
-        let text = |kind: &ConstantKind| text(kind, renamed);
-        let assigned = config.assignments.iter().map(|one| {
-            let is_nodes = name == Some(&*one.name.name);
-            let value = if is_nodes && numbered.is_none() {
+
+        // The names `n1`, `n2` and so on only count if they belong to the set of nodes.
+        let numbered = numbered_nodes(config).filter(|numbered| {
+            name.is_none() || members.iter().any(|node| numbered.contains(node))
+        });
+        let (node_count, renamed) = match &numbered {
+            Some(numbered) => (count_of(numbered.len()), Vec::new()),
+            None => (count_of(members.len()).max(DEFAULT_NODES), members),
+        };
+
+        let mut lines = Vec::new();
+        for assignment in &config.assignments {
+            let value = if name == Some(&*assignment.name.name) && numbered.is_none() {
                 node_set(node_count)
             } else {
-                text(&one.value.kind)
+                text(&assignment.value.kind, &renamed)
             };
-            let args: Vec<String> = one.args.iter().map(|arg| text(&arg.kind)).collect();
-            let args = if args.is_empty() {
-                String::new()
-            } else {
-                format!("({})", args.join(", "))
-            };
-            format!(
-                "{}{args} = {}{value}",
-                one.name.name,
-                within(one.module.as_ref())
-            )
-        });
-        let substituted = config.substitutions.iter().map(|one| {
-            format!(
-                "{} <- {}{}",
-                one.name.name,
-                within(one.module.as_ref()),
-                one.replacement.name
-            )
-        });
-        let lines = assigned.chain(substituted).collect();
+            lines.push(assignment_line(assignment, &value, &renamed));
+        }
+        for substitution in &config.substitutions {
+            let module = within(substitution.module.as_ref());
+            let replacement = &substitution.replacement.name;
+            lines.push(format!(
+                "{} <- {module}{replacement}",
+                substitution.name.name
+            ));
+        }
+
         Constants {
             nodes: name.or(integers).map(str::to_owned),
             integer_nodes: name.is_none() && integers.is_some(),
@@ -121,64 +105,116 @@ impl Constants {
 
     /// Guesses the values of all constants from their names and from the text of the modules.
     pub fn guess(modules: &[Module], texts: &[&str]) -> Constants {
-        let (names, integers) = (declared(modules), integer_nodes(modules));
-        let nodes = NODE_SETS
-            .iter()
-            .find_map(|known| names.iter().find(|name| name.to_lowercase() == *known))
-            .copied();
-        let line = |name: &&str| match Usage::find(name, texts) {
-            _ if Some(*name) == nodes => format!("{name} = {}", node_set(DEFAULT_NODES)),
-            Usage::Number => format!("{name} = 3"),
-            Usage::Set => format!("{name} = {{1, 2, 3}}"),
-            Usage::Other => format!("{name} = {name}"),
-        };
+        let names = declared(modules);
+        let nodes = node_set_name(&names);
+        let integers = integer_nodes(modules);
+
+        let mut lines = Vec::new();
+        let mut guessed = Vec::new();
+        for name in names {
+            if Some(name) == nodes {
+                lines.push(format!("{name} = {}", node_set(DEFAULT_NODES)));
+                continue;
+            }
+
+            let value = match Usage::find(name, texts) {
+                Usage::Number => "3",
+                Usage::Set => "{1, 2, 3}",
+                // A model value.
+                Usage::Other => name,
+            };
+            lines.push(format!("{name} = {value}"));
+            guessed.push(name.to_owned());
+        }
+
         Constants {
             nodes: nodes.or(integers).map(str::to_owned),
             integer_nodes: nodes.is_none() && integers.is_some(),
             node_count: DEFAULT_NODES,
-            lines: names.iter().map(line).collect(),
-            guessed: names
-                .iter()
-                .filter(|name| Some(**name) != nodes)
-                .map(|name| (*name).to_owned())
-                .collect(),
+            lines,
+            guessed,
         }
     }
 
-    /// Counts the nodes if they are integers, because their number depends on the values of the constants.
+    /// Counts the nodes if they are integers, because their number depends on the values of the
+    /// constants.
     pub fn count_integer_nodes(&mut self, spec: &Spec) {
-        let set = self
-            .nodes
-            .as_ref()
-            .filter(|_| self.integer_nodes)
-            .and_then(|name| spec.constant(name));
-        let set = set.and_then(|set| set.enumerate(*NODES.end()).ok());
-        if let Some(set) = set.filter(|set| !set.is_empty()) {
+        if self.integer_nodes
+            && let Some(name) = &self.nodes
+            && let Some(value) = spec.constant(name)
+            && let Ok(set) = value.enumerate(*NODES.end())
+            && NODES.contains(&set.len())
+        {
             self.node_count = count_of(set.len());
         }
     }
 }
 
-/// Returns the operator that defines the nodes as integers, such as `Node == 1..N`.
-fn integer_nodes(modules: &[Module]) -> Option<&str> {
-    let units = modules
+/// Selects the name that most likely is the set of nodes.
+fn node_set_name<'a>(names: &[&'a str]) -> Option<&'a str> {
+    for common in NODE_SETS {
+        if let Some(name) = names.iter().find(|name| name.eq_ignore_ascii_case(common)) {
+            return Some(name);
+        }
+    }
+    None
+}
+
+/// Returns the name and the elements of the constant that is the set of nodes.
+fn node_constant(config: &Config, has_integer_nodes: bool) -> Option<(&str, Vec<String>)> {
+    let mut sets = Vec::new();
+    for assignment in &config.assignments {
+        if assignment.module.is_none()
+            && assignment.args.is_empty()
+            && let Some(members) = node_names(&assignment.value)
+        {
+            sets.push((&*assignment.name.name, members));
+        }
+    }
+
+    // If there is no other candidate, the name does not matter.
+    if sets.len() == 1 && !has_integer_nodes {
+        return sets.pop();
+    }
+
+    let names: Vec<&str> = sets.iter().map(|(name, _)| *name).collect();
+    let chosen = node_set_name(&names)?;
+    sets.into_iter().find(|(name, _)| *name == chosen)
+}
+
+/// Formats an assignment with another value.
+fn assignment_line(assignment: &Assignment, value: &str, renamed: &[String]) -> String {
+    let name = &assignment.name.name;
+    let module = within(assignment.module.as_ref());
+    if assignment.args.is_empty() {
+        return format!("{name} = {module}{value}");
+    }
+    format!(
+        "{name}({}) = {module}{value}",
+        list(&assignment.args, renamed)
+    )
+}
+
+/// Returns the units of all modules except the standard modules.
+fn user_units(modules: &[Module]) -> impl Iterator<Item = &Unit> {
+    modules
         .iter()
         .filter(|module| !module.standard)
-        .flat_map(|module| &module.units);
-    let intervals = units.filter_map(|unit| match unit {
-        Unit::Operator(definition) if pretty::expression(&definition.body).starts_with("1..") => {
-            Some(definition)
+        .flat_map(|module| &module.units)
+}
+
+/// Returns the operator that defines the nodes as integers, such as `Node == 1..N`.
+fn integer_nodes(modules: &[Module]) -> Option<&str> {
+    let mut intervals = Vec::new();
+    for unit in user_units(modules) {
+        if let Unit::Operator(definition) = unit
+            && definition.params.is_empty()
+            && pretty::expression(&definition.body).starts_with("1..")
+        {
+            intervals.push(&*definition.name.name);
         }
-        _ => None,
-    });
-    let names: Vec<&str> = intervals
-        .filter(|one| one.params.is_empty())
-        .map(|one| &*one.name.name)
-        .collect();
-    NODE_SETS
-        .iter()
-        .find_map(|known| names.iter().find(|name| name.to_lowercase() == *known))
-        .copied()
+    }
+    node_set_name(&intervals)
 }
 
 /// Returns the prefix `[Module] ` of a value that applies only to one module.
@@ -186,55 +222,60 @@ fn within(module: Option<&Ident>) -> String {
     module.map_or(String::new(), |module| format!("[{}] ", module.name))
 }
 
-/// Returns the names of the elements if a value can be the set of nodes: a set of model values or strings.
+/// Returns the names of the elements if a value can be the set of nodes: a set of model values or
+/// strings.
 fn node_names(value: &Constant) -> Option<Vec<String>> {
     let ConstantKind::Set(elements) = &value.kind else {
         return None;
     };
-    let named = |element: &Constant| {
-        matches!(
-            element.kind,
-            ConstantKind::ModelValue(_) | ConstantKind::String(_)
-        )
-    };
-    let names = || {
-        elements
-            .iter()
-            .map(|element| text(&element.kind, &[]))
-            .collect()
-    };
-    (NODES.contains(&elements.len()) && elements.iter().all(named)).then(names)
+    if !NODES.contains(&elements.len()) {
+        return None;
+    }
+
+    let mut names = Vec::new();
+    for element in elements {
+        match element.kind {
+            ConstantKind::ModelValue(_) | ConstantKind::String(_) => {
+                names.push(text(&element.kind, &[]))
+            }
+            _ => return None,
+        }
+    }
+    Some(names)
 }
 
 /// Returns the nodes of a configuration that calls them `n1`, `n2` and so on, without a gap.
 fn numbered_nodes(config: &Config) -> Option<BTreeSet<String>> {
     let mut values = BTreeSet::new();
-    config
-        .assignments
-        .iter()
-        .for_each(|one| model_values(&one.value.kind, &mut values));
-    let numbered: BTreeSet<String> = NODES
-        .map(|node| format!("n{node}"))
-        .take_while(|name| values.contains(name))
-        .collect();
-    let has_gap = NODES
-        .map(|node| format!("n{node}"))
-        .any(|name| values.contains(&name) && !numbered.contains(&name));
-    (!numbered.is_empty() && !has_gap).then_some(numbered)
+    for assignment in &config.assignments {
+        model_values(&assignment.value.kind, &mut values);
+    }
+
+    let names = NODES.map(|node| format!("n{node}"));
+    let numbered: BTreeSet<String> = names.filter(|name| values.contains(name)).collect();
+    let has_gap = (1..=numbered.len()).any(|node| !numbered.contains(&format!("n{node}")));
+    if numbered.is_empty() || has_gap {
+        return None;
+    }
+    Some(numbered)
 }
 
 fn model_values(kind: &ConstantKind, values: &mut BTreeSet<String>) {
     match kind {
-        ConstantKind::ModelValue(name) => _ = values.insert(name.to_string()),
-        ConstantKind::Set(elements) => elements
-            .iter()
-            .for_each(|element| model_values(&element.kind, values)),
+        ConstantKind::ModelValue(name) => {
+            values.insert(name.to_string());
+        }
+        ConstantKind::Set(elements) => {
+            for element in elements {
+                model_values(&element.kind, values);
+            }
+        }
         _ => {}
     }
 }
 
 fn count_of(count: usize) -> u8 {
-    u8::try_from(count).unwrap_or(DEFAULT_NODES)
+    u8::try_from(count).expect("a cluster has at most 16 nodes")
 }
 
 fn node_set(count: u8) -> String {
@@ -252,35 +293,31 @@ fn text(kind: &ConstantKind, renamed: &[String]) -> String {
         ConstantKind::Bool(true) => "TRUE".to_owned(),
         ConstantKind::Bool(false) => "FALSE".to_owned(),
         ConstantKind::ModelValue(name) => name.to_string(),
-        ConstantKind::Set(elements) => {
-            let elements: Vec<String> = elements
-                .iter()
-                .map(|element| text(&element.kind, renamed))
-                .collect();
-            format!("{{{}}}", elements.join(", "))
-        }
+        ConstantKind::Set(elements) => format!("{{{}}}", list(elements, renamed)),
     };
-    renamed
-        .iter()
-        .position(|name| *name == plain)
-        .map_or(plain, |place| format!("n{}", place + 1))
+
+    match renamed.iter().position(|name| *name == plain) {
+        Some(index) => format!("n{}", index + 1),
+        None => plain,
+    }
+}
+
+/// Formats values with commas between them.
+fn list(values: &[Constant], renamed: &[String]) -> String {
+    let texts = values.iter().map(|value| text(&value.kind, renamed));
+    texts.collect::<Vec<_>>().join(", ")
 }
 
 /// Returns the constants that modules declare, except operators with parameters.
 fn declared(modules: &[Module]) -> Vec<&str> {
-    let units = modules
-        .iter()
-        .filter(|module| !module.standard)
-        .flat_map(|module| &module.units);
-    let constants = units.filter_map(|unit| match unit {
-        Unit::Constants(constants) => Some(constants),
-        _ => None,
-    });
-    constants
-        .flatten()
-        .filter(|one| one.arity == 0)
-        .map(|one| &*one.name.name)
-        .collect()
+    let mut names = Vec::new();
+    for unit in user_units(modules) {
+        if let Unit::Constants(decls) = unit {
+            let values = decls.iter().filter(|decl| decl.arity == 0);
+            names.extend(values.map(|decl| &*decl.name.name));
+        }
+    }
+    names
 }
 
 /// The probable type of a constant, by the operators next to its name in the spec.
@@ -300,34 +337,36 @@ const BEFORE_SETS: [&str; 6] = ["\\in", "\\notin", "SUBSET", "->", "\\cup", "\\X
 const AFTER_SETS: [&str; 5] = ["->", "\\cup", "\\X", "\\", ":"];
 
 impl Usage {
-    /// Finds out how the text of a spec uses a constant. The result can be wrong, because comments count, too.
+    /// Finds out how the text of a spec uses a constant. The result can be wrong, because comments
+    /// count, too.
     fn find(name: &str, texts: &[&str]) -> Usage {
-        let all: Vec<(&str, &str)> = texts
-            .iter()
-            .flat_map(|text| neighbours(name, text))
-            .collect();
-        let is_number = |(before, after): &(&str, &str)| {
-            BEFORE_NUMBERS.contains(before) || (BEFORE_NUMBERS.contains(after) && *after != "-")
-        };
-        let is_set = |(before, after): &(&str, &str)| {
-            BEFORE_SETS.contains(before) || AFTER_SETS.contains(after)
-        };
-        match (all.iter().any(is_set), all.iter().any(is_number)) {
-            (true, _) => Usage::Set,
-            (_, true) => Usage::Number,
-            _ => Usage::Other,
+        let mut usage = Usage::Other;
+        for (before, after) in texts.iter().flat_map(|text| neighbours(name, text)) {
+            if BEFORE_SETS.contains(&before) || AFTER_SETS.contains(&after) {
+                return Usage::Set;
+            }
+            if BEFORE_NUMBERS.contains(&before) || (BEFORE_NUMBERS.contains(&after) && after != "-")
+            {
+                usage = Usage::Number;
+            }
         }
+        usage
     }
 }
 
 /// Returns the operators before and after each occurrence of a name.
-fn neighbours<'a>(name: &'a str, text: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
-    let is_word = |c: char| c.is_alphanumeric() || c == '_';
-    text.match_indices(name).filter_map(move |(at, _)| {
-        let (before, after) = (text.get(..at)?, text.get(at + name.len()..)?);
-        (!before.ends_with(is_word) && !after.starts_with(is_word))
-            .then(|| (last_of(before), first_of(after)))
-    })
+fn neighbours<'a>(name: &str, text: &'a str) -> Vec<(&'a str, &'a str)> {
+    let mut pairs = Vec::new();
+    for (start, _) in text.match_indices(name) {
+        let before = &text[..start];
+        let after = &text[start + name.len()..];
+
+        let is_whole_word = !before.ends_with(is_word_char) && !after.starts_with(is_word_char);
+        if is_whole_word {
+            pairs.push((last_of(before), first_of(after)));
+        }
+    }
+    pairs
 }
 
 fn is_symbol(c: char) -> bool {
@@ -337,31 +376,26 @@ fn is_symbol(c: char) -> bool {
 /// Returns the operator or the word at the end of a text.
 fn last_of(text: &str) -> &str {
     let text = text.trim_end();
-    let symbols = text.trim_end_matches(is_symbol);
-    if symbols.len() < text.len() {
-        return text.get(symbols.len()..).unwrap_or_default();
-    }
-    let word = text.trim_end_matches(char::is_alphanumeric);
-    let start = if word.ends_with('\\') {
-        word.len() - 1
+    let before = if text.ends_with(is_symbol) {
+        text.trim_end_matches(is_symbol)
     } else {
-        word.len()
+        // A backslash belongs to the word, as in `\in`.
+        let before = text.trim_end_matches(char::is_alphanumeric);
+        before.strip_suffix('\\').unwrap_or(before)
     };
-    text.get(start..).unwrap_or_default()
+    &text[before.len()..]
 }
 
 /// Returns the operator at the start of a text.
 fn first_of(text: &str) -> &str {
     let text = text.trim_start();
-    let rest = text.trim_start_matches(is_symbol);
-    let symbols = text.get(..text.len() - rest.len()).unwrap_or_default();
-    match symbols.ends_with('\\') {
-        true => {
-            let word = rest.trim_start_matches(char::is_alphanumeric);
-            text.get(..text.len() - word.len()).unwrap_or_default()
-        }
-        false => symbols,
+    let mut rest = text.trim_start_matches(is_symbol);
+
+    // A word after a backslash belongs to the operator, as in `\cup`.
+    if text[..text.len() - rest.len()].ends_with('\\') {
+        rest = rest.trim_start_matches(char::is_alphanumeric);
     }
+    &text[..text.len() - rest.len()]
 }
 
 #[cfg(test)]
@@ -412,10 +446,12 @@ mod tests {
             (3, "Primary = n2", "Others = {n1, n3}")
         );
         assert_eq!(lines[3], "Nil = s");
+
         assert_eq!(
             configured_lines("CONSTANTS n1 = n1 Proc = {a, b, c}").2[1],
             "Proc = {n1, n2, n3}"
         );
+
         let (_, count, lines) = configured_lines("CONSTANTS Proc = {n2, n1, n7} Last = n7");
         assert_eq!((count, lines[1].as_str()), (3, "Last = n3"));
     }

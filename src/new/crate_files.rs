@@ -8,7 +8,7 @@ use super::actions::{Action, Domain, Parameter};
 use super::c_files;
 use super::go_files;
 use super::mapping;
-use super::names::{distinct_names, type_name};
+use super::names::type_name;
 use super::outline::Outline;
 
 /// The language of the system under test.
@@ -25,8 +25,8 @@ pub enum System {
 /// The locations of files outside the target's crate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Place {
-    /// For each file of the spec, its path relative to the folder `src` of the crate. `None` if the file must be copied,
-    /// because it is not part of the project.
+    /// For each file of the spec, its path relative to the folder `src` of the crate. `None` if the
+    /// file must be copied, because it is not part of the project.
     pub spec: Vec<Option<String>>,
     /// The source of the crates of modelfuzz.
     pub source: Source,
@@ -47,10 +47,8 @@ impl Source {
         match self {
             Source::Version(version) => format!("version = \"{version}\""),
             Source::Folder(folder) => {
-                format!(
-                    "path = {}",
-                    toml_edit::value(folder.join("crates").join(name).to_string_lossy().as_ref())
-                )
+                let path = folder.join("crates").join(name);
+                format!("path = {}", toml_edit::value(&*path.to_string_lossy()))
             }
         }
     }
@@ -76,12 +74,13 @@ pub fn crate_files(
         ),
         ("tests/random_schedules.rs".to_owned(), test(name)),
     ];
-    let copied = outline
-        .files
-        .iter()
-        .zip(&place.spec)
-        .filter(|(_, path)| path.is_none());
-    files.extend(copied.map(|(file, _)| (format!("spec/{}", file.name), file.text.clone())));
+
+    for (file, path) in outline.files.iter().zip(&place.spec) {
+        if path.is_none() {
+            files.push((format!("spec/{}", file.name), file.text.clone()));
+        }
+    }
+
     files.extend(match system {
         System::Rust => rust_files(outline, name, place),
         System::C => c_files::files(outline, name, place),
@@ -97,14 +96,14 @@ pub fn crate_name(name: &str) -> String {
 
 fn manifest(name: &str, system: System, place: &Place) -> String {
     let build = match system {
-        System::Rust => "",
         System::C => "\n[build-dependencies]\ncc = \"1\"\n",
-        System::Go => "",
+        System::Rust | System::Go => "",
     };
     let go = match system {
         System::Go => format!("modelfuzz-go = {{ {} }}\n", place.source.entry("go")),
         _ => String::new(),
     };
+
     let values = [
         ("crate", crate_name(name)),
         ("target", place.source.entry("adapter")),
@@ -134,58 +133,26 @@ fn readme(outline: &Outline, name: &str, system: System) -> String {
             "If a constant is the set of nodes, its value\n   must be `{n1, n2, n3}`.".to_owned()
         }
     };
-    let guesses = match outline.guessed.is_empty() {
-        true => String::new(),
-        false => format!(
-            "   modelfuzz guessed the values of these constants: {}.\n",
-            outline.guessed.join(", ")
-        ),
-    };
-    let crashes = match mapping::has_crash(outline) {
-        true => String::new(),
-        false => format!(
+
+    let mut guesses = String::new();
+    if !outline.guessed.is_empty() {
+        let names = outline.guessed.join(", ");
+        guesses = format!("   modelfuzz guessed the values of these constants: {names}.\n");
+    }
+
+    let mut crashes = String::new();
+    if !mapping::has_crash(outline) {
+        crashes = format!(
             "\n   The spec has no action `Crash`, so nodes never crash.\n   \
              The end of `spec/{}.tla` explains how to enable crashes.\n",
             mapping::module_name(outline)
-        ),
-    };
-    let (files, system_file, dependency, report) = match system {
-        System::Rust => (
-            "| `src/node.rs` | the adapter, where you call your code |\n\
-             | `src/events.rs` | the events, with one function for each action of the spec |\n"
-                .to_owned(),
-            "src/node.rs".to_owned(),
-            "To use the crate of your project, add\n   `my_crate = { path = \"../..\" }` to `Cargo.toml`.",
-            "call `cx.emit` with a function of `src/events.rs`",
-        ),
-        System::C => (
-            format!(
-                "| `{name}.c` | the adapter, where you call your code |\n\
-                 | `modelfuzz.h` | the C interface between modelfuzz and your code |\n\
-                 | `build.rs` | the commands that compile the C code |\n"
-            ),
-            format!("{name}.c"),
-            "To compile a file of your project, add\n   `.file(\"../../my_code.c\")` to `build.rs`.",
-            "call the `report_` function of the action",
-        ),
-        System::Go => (
-            "| `go/main.go` | the node program, where you call your code |\n\
-             | `go/report.go` | the events, with one function for each action of the spec |\n\
-             | `go/modelfuzz/` | the package that connects the program to modelfuzz |\n\
-             | `build.rs` | the command that builds the program |\n"
-                .to_owned(),
-            "go/main.go".to_owned(),
-            "To use the module of your project, import it there\n   \
-             and run `go mod edit -replace=my/module=../../.. && go mod tidy` in the folder `go`.",
-            "call the function of the action in `go/report.go`",
-        ),
-    };
-    let rules = match system {
-        System::Go => "Your code may use goroutines, timers, the clock and random numbers.",
-        _ => "Your code must be deterministic: it must not use clocks, threads or random numbers.",
-    };
+        );
+    }
+
+    let guide = Guide::new(name, system);
+
     let values = [
-        ("rules", rules.to_owned()),
+        ("rules", guide.rules.to_owned()),
         ("name", name.to_owned()),
         ("crate", crate_name(name)),
         ("spec", outline.module.clone()),
@@ -195,13 +162,88 @@ fn readme(outline: &Outline, name: &str, system: System) -> String {
         ("guesses", guesses),
         ("crashes", crashes),
         ("actions", actions),
-        ("files", files),
-        ("system_file", system_file),
-        ("dependency", dependency.to_owned()),
-        ("report", report.to_owned()),
+        ("files", guide.files),
+        ("system_file", guide.system_file),
+        ("dependency", guide.dependency.to_owned()),
+        ("report", guide.report.to_owned()),
     ];
     fill(include_str!("templates/readme.md.txt"), &values)
 }
+
+/// The parts of the README that depend on the language.
+struct Guide {
+    files: String,
+    system_file: String,
+    dependency: &'static str,
+    rules: &'static str,
+    report: &'static str,
+}
+
+impl Guide {
+    fn new(name: &str, system: System) -> Guide {
+        let deterministic =
+            "Your code must be deterministic: it must not use clocks, threads or random numbers.";
+
+        match system {
+            System::Rust => Guide {
+                files: String::from(
+                    "\
+                    | `src/node.rs` | the adapter, where you call your code |\n\
+                    | `src/events.rs` | the events, with one function for each action |\n",
+                ),
+                system_file: "src/node.rs".to_owned(),
+                dependency: "To use the crate of your project, add\n   \
+                             `my_crate = { path = \"../..\" }` to `Cargo.toml`.",
+                rules: deterministic,
+                report: "call `cx.emit` with a function of `src/events.rs`",
+            },
+            System::C => Guide {
+                files: format!(
+                    "\
+                    | `{name}.c` | the adapter, where you call your code |\n\
+                    | `modelfuzz.h` | the C interface between modelfuzz and your code |\n\
+                    | `build.rs` | the commands that compile the C code |\n"
+                ),
+                system_file: format!("{name}.c"),
+                dependency: "To compile a file of your project, add\n   \
+                             `.file(\"../../my_code.c\")` to `build.rs`.",
+                rules: deterministic,
+                report: "call the `report_` function of the action",
+            },
+            System::Go => Guide {
+                files: String::from(
+                    "\
+                    | `go/main.go` | the node program, where you call your code |\n\
+                    | `go/report.go` | the events, with one function for each action |\n\
+                    | `go/modelfuzz/` | the package that connects the program to modelfuzz |\n\
+                    | `build.rs` | the command that builds the program |\n",
+                ),
+                system_file: "go/main.go".to_owned(),
+                dependency: "To use the module of your project, import it there\n   \
+                             and run `go mod edit -replace=my/module=../../.. && go mod tidy` \
+                             in the folder `go`.",
+                rules: "Your code may use goroutines, timers, the clock and random numbers.",
+                report: "call the function of the action in `go/report.go`",
+            },
+        }
+    }
+}
+
+/// The longest line that rustfmt accepts.
+const MAX_LINE_WIDTH: usize = 100;
+
+/// The longest tuple or chain of calls that rustfmt keeps in one line.
+const MAX_INLINE_WIDTH: usize = 60;
+
+/// The method that sets the default number of nodes.
+const DEFAULTS: &str = "    fn defaults(&self) -> Options {
+        Options {
+            nodes: {{nodes}},
+            ..Options::default()
+        }
+    }
+
+";
 
 /// The method that disables crashes.
 const LEFT_OUT_CHOICES: &str = "
@@ -211,23 +253,40 @@ const LEFT_OUT_CHOICES: &str = "
     }
 ";
 
-/// Returns `src/lib.rs`, which implements the trait `Target`. `system` has the values that depend on the language.
-pub fn library(
-    outline: &Outline,
-    name: &str,
-    place: &Place,
-    system: &[(&'static str, String)],
-) -> String {
+/// The parts of `src/lib.rs` that depend on the language.
+#[derive(Default)]
+pub struct SystemCode<'a> {
+    /// The declarations of modules, and the imports.
+    pub imports: &'a str,
+    /// The method `observe`, if the target has one.
+    pub observe: &'a str,
+    /// The body of the method `system`.
+    pub system: &'a str,
+    /// Whether the nodes have clocks, and connections that keep messages in order.
+    pub has_runtime: bool,
+}
+
+/// Returns an element of the array `MODULES`.
+fn module_entry(file: &str, path: &str) -> String {
+    let fields = [format!("\"{file}\""), format!("include_str!(\"{path}\")")];
+    let inline = fields.join(", ");
+    if inline.len() <= MAX_INLINE_WIDTH {
+        format!("    ({inline}),\n")
+    } else {
+        format!("    (\n        {},\n    ),\n", fields.join(",\n        "))
+    }
+}
+
+/// Returns `src/lib.rs`, which implements the trait `Target`.
+pub fn library(outline: &Outline, name: &str, place: &Place, code: &SystemCode<'_>) -> String {
     let root = mapping::module_name(outline);
-    let files = outline.files.iter().zip(&place.spec).map(|(file, path)| {
-        let copied = || format!("../spec/{}", file.name);
-        format!(
-            "    (\"{}\", include_str!(\"{}\")),\n",
-            file.name,
-            path.clone().unwrap_or_else(copied)
-        )
-    });
-    let mapping = format!("    (\"{root}.tla\", include_str!(\"../spec/{root}.tla\")),\n");
+    let mut files = String::new();
+    for (file, path) in outline.files.iter().zip(&place.spec) {
+        let copy = format!("../spec/{}", file.name);
+        files += &module_entry(&file.name, path.as_ref().unwrap_or(&copy));
+    }
+    files += &module_entry(&format!("{root}.tla"), &format!("../spec/{root}.tla"));
+
     let left_out = if mapping::has_crash(outline) {
         ""
     } else {
@@ -235,53 +294,57 @@ pub fn library(
     };
     let defaults = match outline.node_count {
         3 => String::new(),
-        nodes => format!(
-            "    fn defaults(&self) -> Options {{\n        Options {{ nodes: {nodes}, ..Options::default() }}\n    }}\n\n"
-        ),
+        nodes => fill(DEFAULTS, &[("nodes", nodes.to_string())]),
     };
-    let mut values = vec![
+    let (unused_reason, unused) = if code.has_runtime {
+        ("Messages arrive in order", "Kind::Duplicate, Kind::Reorder")
+    } else {
+        ("The system has no clock", "Kind::Tick")
+    };
+
+    let values = [
         ("name", name.to_owned()),
         ("type", type_name(name)),
         ("module", outline.module.clone()),
         ("root", root),
         ("count", (outline.files.len() + 1).to_string()),
         ("nodes", outline.node_count.to_string()),
-        ("files", files.chain([mapping]).collect()),
+        ("files", files),
         ("defaults", defaults),
         ("left_out", left_out.to_owned()),
+        ("unused", unused.to_owned()),
+        ("unused_reason", unused_reason.to_owned()),
+        ("imports", code.imports.to_owned()),
+        ("observe", code.observe.to_owned()),
+        ("system", code.system.to_owned()),
     ];
-    values.extend(system.iter().cloned());
     fill(include_str!("templates/target.rs.txt"), &values)
 }
 
 /// Returns the source files of a target whose system is written in Rust.
 fn rust_files(outline: &Outline, name: &str, place: &Place) -> Vec<(String, String)> {
     let node = format!("{}Node", type_name(name));
-    let system = [
-        ("modules", "pub mod events;\nmod node;\n\n".to_owned()),
-        (
-            "imports",
-            "use modelfuzz_adapter::cluster::{Cluster, System};\n".to_owned(),
+    let code = SystemCode {
+        imports: "pub mod events;\nmod node;\n\n\
+                  use modelfuzz_adapter::cluster::{Cluster, System};\n",
+        system: &format!(
+            "let cluster = Cluster::<node::{node}>::new(options.nodes, ())?;
+        Ok(Box::new(cluster))"
         ),
-        (
-            "system",
-            format!("Ok(Box::new(Cluster::<node::{node}>::new(options.nodes, ())?))"),
-        ),
-    ];
+        ..SystemCode::default()
+    };
+    let library = library(outline, name, place, &code);
+    let adapter = fill(include_str!("templates/node.rs.txt"), &[("node", node)]);
+
     vec![
-        (
-            "src/lib.rs".to_owned(),
-            library(outline, name, place, &system),
-        ),
-        (
-            "src/node.rs".to_owned(),
-            fill(include_str!("templates/node.rs.txt"), &[("node", node)]),
-        ),
+        ("src/lib.rs".to_owned(), library),
+        ("src/node.rs".to_owned(), adapter),
         ("src/events.rs".to_owned(), events(outline)),
     ]
 }
 
-/// Returns `src/events.rs`, which has a function for each action except `Crash`. The simulated cluster reports crashes.
+/// Returns `src/events.rs`, which has a function for each action except `Crash`. The simulated
+/// cluster reports crashes.
 fn events(outline: &Outline) -> String {
     let mut text = format!(
         "//! The events that nodes report. There is one function for each action of `{}.tla`.\n",
@@ -292,63 +355,66 @@ fn events(outline: &Outline) -> String {
             "//!\n//! `Crash` has no function, because the simulated cluster reports crashes.\n";
     }
     text += "\n";
-    let has_node = |parameter: &Parameter| matches!(parameter.domain, Domain::Node | Domain::Nodes);
-    if outline
-        .actions
-        .iter()
-        .any(|action| action.parameters.iter().any(has_node))
-    {
+
+    let mut functions = String::new();
+    let mut domains = Vec::new();
+    for (name, action) in outline.named_actions() {
+        if action.name != "Crash" {
+            functions += &event(&name, action);
+            domains.extend(action.parameters.iter().map(|parameter| parameter.domain));
+        }
+    }
+
+    // An unused import would cause a warning.
+    if domains.contains(&Domain::Node) || domains.contains(&Domain::Nodes) {
         text += "use modelfuzz_adapter::node::NodeId;\n";
     }
-    text += match outline
-        .actions
-        .iter()
-        .any(|action| !action.parameters.is_empty())
-    {
-        true => "use modelfuzz_adapter::trace::{Event, Value};\n",
-        false => "use modelfuzz_adapter::trace::Event;\n",
-    };
-    let names = distinct_names(outline.actions.iter().map(|action| action.name.as_str()));
-    let reported = names
-        .iter()
-        .zip(&outline.actions)
-        .filter(|(_, action)| action.name != "Crash");
-    reported.for_each(|(name, action)| text += &event(name, action));
-    text
+    if domains.is_empty() {
+        text += "use modelfuzz_adapter::trace::Event;\n";
+    } else {
+        text += "use modelfuzz_adapter::trace::{Event, Value};\n";
+    }
+
+    text + &functions
 }
 
 /// Returns the function that creates the event of an action.
 fn event(function: &str, action: &Action) -> String {
-    let names = distinct_names(action.parameters.iter().map(|one| one.name.as_str()));
-    let parameters = names.iter().zip(&action.parameters);
-    let ranges: Vec<String> = action
-        .parameters
-        .iter()
-        .map(|one| format!("`{}`", one.condition()))
-        .collect();
-    let ranges = if ranges.is_empty() {
-        String::new()
-    } else {
-        format!(", where {}", ranges.join(", "))
-    };
-    let declared: Vec<String> = parameters
-        .clone()
-        .map(|(name, one)| format!("{name}: {}", rust_type(one)))
-        .collect();
+    let mut parameters = Vec::new();
+    let mut body = String::new();
     let mut calls = vec![format!("Event::new(\"{}\")", action.event)];
-    calls.extend(
-        parameters.map(|(name, one)| format!(".with(\"{}\", {})", one.name, value(name, one))),
-    );
-    // rustfmt puts longer chains on several lines.
-    let separator = if calls.concat().len() > 60 {
-        "\n        "
+    for (name, parameter) in action.named_parameters() {
+        parameters.push(format!("{name}: {}", rust_type(parameter)));
+        if parameter.domain == Domain::Nodes {
+            body += &format!("let {name} = {name}.iter().copied().map(Value::Node);\n    ");
+        }
+        calls.push(format!(
+            ".with(\"{}\", {})",
+            parameter.name,
+            value(&name, parameter)
+        ));
+    }
+
+    // Long signatures and chains take several lines, as with rustfmt.
+    let mut signature = format!("pub fn {function}({}) -> Event {{", parameters.join(", "));
+    if signature.len() > MAX_LINE_WIDTH && !parameters.is_empty() {
+        let parameters = parameters.join(",\n    ");
+        signature = format!("pub fn {function}(\n    {parameters},\n) -> Event {{");
+    }
+    if calls.len() > 2 && calls.concat().len() > MAX_INLINE_WIDTH {
+        body += &calls.join("\n        ");
     } else {
-        ""
-    };
+        body += &calls.concat();
+    }
+
+    let conditions = action.where_clause("`");
     format!(
-        "\n/// Creates the event of a step `{action}`{ranges}.\npub fn {function}({}) -> Event {{\n    {}\n}}\n",
-        declared.join(", "),
-        calls.join(separator),
+        "
+/// Creates the event of a step `{action}`{conditions}.
+{signature}
+    {body}
+}}
+"
     )
 }
 
@@ -366,9 +432,7 @@ fn rust_type(parameter: &Parameter) -> &'static str {
 fn value(name: &str, parameter: &Parameter) -> String {
     match parameter.domain {
         Domain::Node => format!("Value::Node({name})"),
-        Domain::Nodes => {
-            format!("Value::Set({name}.iter().map(|node| Value::Node(*node)).collect())")
-        }
+        Domain::Nodes => format!("Value::Set({name}.collect())"),
         Domain::Integer => format!("Value::Int({name})"),
         Domain::Boolean => format!("Value::Bool({name})"),
         Domain::Other => name.to_owned(),
@@ -380,12 +444,16 @@ pub fn fill(template: &str, values: &[(&str, String)]) -> String {
     let mut filled = String::new();
     let mut rest = template;
     while let Some((before, after)) = rest.split_once("{{") {
+        let (name, after) = after.split_once("}}").expect("a placeholder is closed");
+        let Some((_, value)) = values.iter().find(|(known, _)| *known == name) else {
+            panic!("the placeholder `{name}` has no value");
+        };
+
         filled.push_str(before);
-        let (name, after) = after.split_once("}}").unwrap_or((after, ""));
-        let value = values.iter().find(|(known, _)| *known == name);
-        filled.push_str(value.map_or("", |(_, value)| value));
+        filled.push_str(value);
         rest = after;
     }
+
     filled.push_str(rest);
     filled
 }

@@ -1,8 +1,8 @@
 //! The source files of a target whose system is written in Go.
 
 use super::actions::{Action, Domain, Parameter};
-use super::crate_files::{Place, fill, library};
-use super::names::{camel, distinct_names};
+use super::crate_files::{Place, SystemCode, fill, library};
+use super::names::camel;
 use super::outline::Outline;
 
 /// The files of the Go package `modelfuzz`.
@@ -61,90 +61,67 @@ const SYSTEM: &str = r#"// The first start compiles the program and stores the r
 
 /// Returns the files, as pairs of path and text.
 pub fn files(outline: &Outline, name: &str, place: &Place) -> Vec<(String, String)> {
-    let imports = "use std::path::Path;\n\n\
-                   use modelfuzz_go::Program;\n\
-                   use modelfuzz_adapter::cluster::System;\n";
-    let system = [
-        ("imports", imports.to_owned()),
-        ("system", SYSTEM.to_owned()),
-    ];
+    let code = SystemCode {
+        imports: "use std::path::Path;\n\nuse modelfuzz_adapter::cluster::System;\n",
+        system: SYSTEM,
+        has_runtime: true,
+        ..SystemCode::default()
+    };
+    let library = library(outline, name, place, &code);
+    let build_script = include_str!("templates/go_build.rs.txt");
+
+    let manifest = format!("module {name}\n\ngo 1.26\n");
     let values = [
         ("name", name.to_owned()),
         ("module", outline.module.clone()),
     ];
-    let library = library(outline, name, place, &system)
-        .replace(
-            "The system has no clock, and clients never read.",
-            "Messages arrive in order, and clients never read.",
-        )
-        .replace(
-            "vec![Kind::Tick, Kind::Read]",
-            "vec![Kind::Duplicate, Kind::Reorder, Kind::Read]",
-        );
+    let main = fill(include_str!("templates/main.go.txt"), &values);
+
     let mut files = vec![
         ("src/lib.rs".to_owned(), library),
-        (
-            "build.rs".to_owned(),
-            include_str!("templates/go_build.rs.txt").to_owned(),
-        ),
-        (
-            "go/go.mod".to_owned(),
-            format!("module {name}\n\ngo 1.26\n"),
-        ),
-        (
-            "go/main.go".to_owned(),
-            fill(include_str!("templates/main.go.txt"), &values),
-        ),
+        ("build.rs".to_owned(), build_script.to_owned()),
+        ("go/go.mod".to_owned(), manifest),
+        ("go/main.go".to_owned(), main),
         ("go/report.go".to_owned(), reports(outline, name)),
     ];
     files.extend(PACKAGE.map(|(file, text)| (format!("go/modelfuzz/{file}"), text.to_owned())));
     files
 }
 
-/// Returns `go/report.go`, which has a function for each action except `Crash`. The simulated cluster reports crashes.
+/// Returns `go/report.go`, which has a function for each action except `Crash`. The simulated
+/// cluster reports crashes.
 fn reports(outline: &Outline, name: &str) -> String {
-    let names = distinct_names(outline.actions.iter().map(|action| action.name.as_str()));
-    let reported = names
-        .iter()
-        .zip(&outline.actions)
-        .filter(|(_, action)| action.name != "Crash");
-    let functions: String = reported
-        .map(|(name, action)| report(name, action))
-        .collect();
-    format!("package main\n\nimport \"{name}/modelfuzz\"\n{functions}")
-}
-
-fn report(function: &str, action: &Action) -> String {
-    let names = distinct_names(action.parameters.iter().map(|one| one.name.as_str()));
-    let names: Vec<String> = names.iter().map(|name| parameter_name(name)).collect();
-    let parameters = names.iter().zip(&action.parameters);
-    let ranges: Vec<String> = action.parameters.iter().map(Parameter::condition).collect();
-    let ranges = if ranges.is_empty() {
-        String::new()
-    } else {
-        format!(", where {}", ranges.join(", "))
-    };
-    let declared: Vec<String> = parameters
-        .clone()
-        .map(|(name, one)| format!("{name} {}", go_type(one)))
-        .collect();
-    let fields: String = parameters
-        .map(|(name, one)| format!(", \"{}\", {name}", one.name))
-        .collect();
-    let function = camel(function);
-    format!(
-        "\n// report{function} reports a step {action}{ranges}.\nfunc report{function}({}) {{\n\tmodelfuzz.Event(\"{}\"{fields})\n}}\n",
-        declared.join(", "),
-        action.event,
-    )
-}
-
-fn parameter_name(name: &str) -> String {
-    if RESERVED.contains(&name) {
-        format!("{name}_")
-    } else {
-        name.to_owned()
+    let mut text = format!("package main\n\nimport \"{name}/modelfuzz\"\n");
+    for (name, action) in outline.named_actions() {
+        if action.name != "Crash" {
+            text += &report(&name, action);
+        }
     }
+    text
+}
+
+/// Returns the function that reports the event of an action.
+fn report(action_name: &str, action: &Action) -> String {
+    let mut parameters = Vec::new();
+    let mut fields = String::new();
+    for (mut name, parameter) in action.named_parameters() {
+        if RESERVED.contains(&name.as_str()) {
+            name.push('_');
+        }
+        parameters.push(format!("{name} {}", go_type(parameter)));
+        fields += &format!(", \"{}\", {name}", parameter.name);
+    }
+
+    format!(
+        "\n// report{name} reports a step {action}{conditions}.\n\
+         func report{name}({parameters}) {{\n\
+         \tmodelfuzz.Event(\"{event}\"{fields})\n\
+         }}\n",
+        name = camel(action_name),
+        conditions = action.where_clause(""),
+        parameters = parameters.join(", "),
+        event = action.event,
+    )
 }
 
 fn go_type(parameter: &Parameter) -> &'static str {

@@ -4,27 +4,28 @@ mod actions;
 mod c_files;
 mod constants;
 mod crate_files;
+mod destination;
 mod go_files;
 mod mapping;
 mod names;
 mod outline;
 mod package;
-mod project;
 #[cfg(test)]
 mod tests;
 mod write;
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use modelfuzz_cli::{CommandError, Console, Exit, folder, name, regular};
 use modelfuzz_tla::loader::Directories;
 
 use crate::Ended;
+use crate::project::current_folder;
 use crate_files::{System, crate_files};
+use destination::Destination;
 use outline::Outline;
-use project::Project;
 use write::{ManifestUpdate, Written};
 
 /// Arguments of `new`.
@@ -53,12 +54,10 @@ fn parse_name(name: &str) -> Result<String, String> {
 
 /// Runs the command.
 pub fn run(args: &NewArgs, console: &mut Console<'_>) -> Ended {
-    let folder = std::env::current_dir();
-    let folder = folder.map_err(|error| {
-        CommandError::usage(format!("could not read the current folder: {error}"))
-    })?;
+    let destination = Destination::around(&current_folder()?);
     let outline = read_spec(args)?;
-    let written = create(args, &Project::around(&folder), &outline)?;
+    let written = create(args, &destination, &outline)?;
+
     print_result(args, &outline, &written, console)?;
     Ok(Exit::Success.into())
 }
@@ -66,64 +65,72 @@ pub fn run(args: &NewArgs, console: &mut Console<'_>) -> Ended {
 /// Reads the spec and its configuration. Other modules come from the folder of the spec.
 fn read_spec(args: &NewArgs) -> Result<Outline, CommandError> {
     regular(&args.spec)?;
-    let default = Some(args.spec.with_extension("cfg")).filter(|config| config.is_file());
-    let config = args.config.clone().or(default);
-    let config = config.map(|path| {
-        regular(&path)?;
-        let text = fs::read_to_string(&path);
-        let text = text.map_err(|error| {
-            CommandError::usage(format!("could not read {}: {error}", path.display()))
-        })?;
-        Ok::<_, CommandError>((path.display().to_string(), text))
-    });
-    let config = config.transpose()?;
-    let config = config
-        .as_ref()
-        .map(|(name, text)| (name.as_str(), text.as_str()));
     let loader = Directories::new(vec![folder(&args.spec)]);
-    Outline::read(&loader, &name(&args.spec), config).map_err(CommandError::usage)
+    let root = name(&args.spec);
+
+    let default = args.spec.with_extension("cfg");
+    let config = match &args.config {
+        Some(path) => path,
+        None if default.is_file() => &default,
+        None => return Outline::read(&loader, &root, None).map_err(CommandError::usage),
+    };
+
+    regular(config)?;
+    let text = fs::read_to_string(config).map_err(|error| read_error(config, &error))?;
+    Outline::read(&loader, &root, Some((&config.to_string_lossy(), &text)))
+        .map_err(CommandError::usage)
 }
 
-/// Writes the crate of the target and adds the target to the cargo-fuzz package. Changes no existing file except the
-/// manifest of the package.
-fn create(args: &NewArgs, project: &Project, outline: &Outline) -> Result<Written, CommandError> {
-    let place = project.place(&args.name, outline, args.modelfuzz.as_deref())?;
-    let _locked = write::lock(&project.root);
-    let (fuzz, manifest_path) = (project.fuzz(), project.manifest_path());
+fn read_error(path: &Path, error: &std::io::Error) -> CommandError {
+    CommandError::usage(format!("could not read {}: {error}", path.display()))
+}
+
+/// Writes the crate of the target and adds the target to the cargo-fuzz package. Changes no
+/// existing file except the manifest of the package.
+fn create(
+    args: &NewArgs,
+    destination: &Destination,
+    outline: &Outline,
+) -> Result<Written, CommandError> {
+    let name = &args.name;
+    let place = destination.place(name, outline, args.modelfuzz.as_deref())?;
+    let _lock = write::lock(&destination.root);
+
+    // Everything is generated and checked first, so that most errors leave no files behind.
+    let manifest_path = destination.manifest_path();
     write::check_writable(&manifest_path)?;
-    let manifest = package::add_target(&project.manifest()?, &args.name, &place);
-    let manifest = manifest.map_err(|error| {
-        CommandError::usage(format!(
-            "could not change {}: {error}",
-            manifest_path.display()
-        ))
-    })?;
-    let folder = fuzz.join(&args.name);
-    let files = crate_files(outline, &args.name, args.system, &place).into_iter();
-    let mut files: Vec<(PathBuf, String)> = files
-        .map(|(path, text)| (folder.join(path), text))
-        .collect();
-    files.push((
-        fuzz.join("fuzz_targets").join(format!("{}.rs", args.name)),
-        package::binary_source(&args.name),
-    ));
+    let manifest =
+        package::add_target(&destination.manifest()?, name, &place).map_err(|error| {
+            let path = manifest_path.display();
+            CommandError::usage(format!("could not change {path}: {error}"))
+        })?;
+
+    let fuzz = destination.fuzz();
+    let folder = fuzz.join(name);
+    let mut files = Vec::new();
+    for (path, text) in crate_files(outline, name, args.system, &place) {
+        files.push((folder.join(path), text));
+    }
+    let binary = fuzz.join(format!("fuzz_targets/{name}.rs"));
+    files.push((binary, package::binary_source(name)));
     write::check_new(&files, &folder)?;
+
     let update = ManifestUpdate::begin(&manifest_path, &manifest)?;
     let mut written = Written::new();
     for (path, text) in &files {
         write::create(path, text, &mut written)?;
     }
-    write::create_if_missing(
-        &fuzz.join(".gitignore"),
-        "artifacts\ncorpus\ncoverage\ntarget\n",
-        &mut written,
-    )?;
+    let ignored = "artifacts\ncorpus\ncoverage\ntarget\n";
+    write::create_if_missing(&fuzz.join(".gitignore"), ignored, &mut written)?;
     write::create_if_missing(&fuzz.join("Cargo.lock"), package::LOCK, &mut written)?;
+
+    // The manifest changes last, so it never names a crate that does not exist.
     update.finish(&mut written)?;
     Ok(written)
 }
 
-/// Prints the written files, the actions of the spec, everything that the user must check, and the next step.
+/// Prints the written files, the actions of the spec, everything that the user must check, and the
+/// next step.
 fn print_result(
     args: &NewArgs,
     outline: &Outline,
@@ -134,6 +141,7 @@ fn print_result(
     for path in written {
         writeln!(out, "wrote {}", path.display())?;
     }
+
     let actions: Vec<String> = outline.actions.iter().map(ToString::to_string).collect();
     let plural = if actions.len() == 1 { "" } else { "s" };
     writeln!(
@@ -143,6 +151,7 @@ fn print_result(
         actions.len(),
         actions.join(", ")
     )?;
+
     let mapping = mapping::module_name(outline);
     if !outline.unnamed.is_empty() {
         writeln!(
@@ -160,10 +169,13 @@ fn print_result(
     if let Some(note) = mapping::crash_note(outline) {
         writeln!(out, "note: {note}")?;
     }
+
     let name = &args.name;
     writeln!(
         out,
-        "\nThe target compiles, but its system does nothing yet. fuzz/{name}/README.md describes the next steps.\n\
-         To try the target, run `modelfuzz run {name} -runs=1000`. The first build takes several minutes."
+        "\nThe target compiles, but its system does nothing yet. \
+         fuzz/{name}/README.md describes the next steps.\n\
+         To try the target, run `modelfuzz run {name} -runs=1000`. \
+         The first build takes several minutes."
     )
 }

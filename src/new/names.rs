@@ -1,9 +1,7 @@
 //! Names and comments in generated files.
 
-use modelfuzz_tla::hash::Set;
-
-/// Names that a target cannot have. They are folders or features of a cargo-fuzz package, names that Rust reserves for
-/// crates, or folders in which cargo builds.
+/// Names that a target cannot have. They are folders or features of a cargo-fuzz package, names
+/// that Rust reserves for crates, or folders in which cargo builds.
 const RESERVED: [&str; 14] = [
     "artifacts",
     "build",
@@ -22,21 +20,24 @@ const RESERVED: [&str; 14] = [
 ];
 
 /// Types that the generated files import or that Rust always imports.
-const TYPES: &str = "AsMut AsRef Boot Box Clone Cluster Context Copy Debug Default DoubleEndedIterator Drop Durable Eq Err Event \
-                     ExactSizeIterator Execution Extend Fn FnMut FnOnce Foreign From FromIterator Hash Into IntoIterator Iterator Kind Node \
-                     NodeId None Observe Ok Option Options Ord PartialEq PartialOrd Path Program Random Result Rng Scheduler Self Send Settings Sized Some \
-                     SpecFiles String Sync System Target TargetError ToOwned ToString TryFrom TryInto Unpin Value Vec Write";
+const TYPES: &str = "\
+    AsMut AsRef Boot Box Clone Cluster Context Copy Debug Default DoubleEndedIterator Drop Durable \
+    Eq Err Event ExactSizeIterator Execution Extend Fn FnMut FnOnce Foreign From FromIterator Hash \
+    Into IntoIterator Iterator Kind Node NodeId None Observe Ok Option Options Ord PartialEq \
+    PartialOrd Path Program Random Result Rng Scheduler Self Send Settings Sized Some SpecFiles \
+    String Sync System Target TargetError ToOwned ToString TryFrom TryInto Unpin Value Vec Write";
 
 /// The keywords of Rust that could be names in a spec.
-const KEYWORDS: [&str; 49] = [
+const KEYWORDS: &[&str] = &[
     "abstract", "final", "override", "priv", "try", "typeof", "unsized", "virtual", "yield", "as",
     "async", "await", "become", "box", "break", "const", "continue", "crate", "do", "dyn", "else",
     "enum", "extern", "false", "fn", "for", "gen", "if", "impl", "in", "let", "loop", "macro",
     "match", "mod", "move", "mut", "pub", "ref", "return", "self", "static", "struct", "super",
-    "trait", "true", "type", "use", "where",
+    "trait", "true", "type", "unsafe", "use", "where", "while",
 ];
 
-/// Checks the name of a new target, which becomes the name of a folder, a crate, a feature and a binary.
+/// Checks the name of a new target, which becomes the name of a folder, a crate, a feature and a
+/// binary.
 ///
 /// # Errors
 ///
@@ -51,14 +52,20 @@ pub fn check_name(name: &str) -> Result<(), String> {
             "expected lower-case letters, digits and `_`, starting with a letter".to_owned(),
         );
     }
-    match RESERVED.contains(&name) || KEYWORDS.contains(&name) {
-        true => Err("this name is reserved by Rust, cargo or cargo-fuzz".to_owned()),
-        false => Ok(()),
+
+    if RESERVED.contains(&name) || KEYWORDS.contains(&name) {
+        return Err("this name is reserved by Rust, cargo or cargo-fuzz".to_owned());
     }
+    Ok(())
 }
 
-/// Returns the name of a target's type. `lock_service` becomes `LockService`, and `cluster` becomes `ClusterTarget`, because
-/// the generated files import another type `Cluster`.
+/// Returns whether a character can be part of a name in a spec.
+pub fn is_word_char(c: char) -> bool {
+    c.is_alphanumeric() || c == '_'
+}
+
+/// Returns the name of a target's type. `lock_service` becomes `LockService`, and `cluster` becomes
+/// `ClusterTarget`, because the generated files import another type `Cluster`.
 pub fn type_name(name: &str) -> String {
     let camel = camel(name);
     if TYPES.split(' ').any(|used| used == camel) {
@@ -70,17 +77,19 @@ pub fn type_name(name: &str) -> String {
 
 /// Converts a name to camel case: `handle_vote` becomes `HandleVote`.
 pub fn camel(name: &str) -> String {
-    let word = |word: &str| {
+    let mut camel = String::new();
+    for word in name.split('_') {
         let mut letters = word.chars();
-        letters
-            .next()
-            .map(|first| first.to_uppercase().chain(letters).collect::<String>())
-            .unwrap_or_default()
-    };
-    name.split('_').map(word).collect()
+        if let Some(first) = letters.next() {
+            camel.extend(first.to_uppercase());
+            camel.extend(letters);
+        }
+    }
+    camel
 }
 
-/// Converts a name to snake case: `HandleVote` becomes `handle_vote`. Keywords get an underscore: `self_`.
+/// Converts a name to snake case: `HandleVote` becomes `handle_vote`. Keywords get an underscore:
+/// `self_`.
 pub fn snake(name: &str) -> String {
     let mut snake = String::new();
     let mut before = '_';
@@ -93,9 +102,11 @@ pub fn snake(name: &str) -> String {
         if letter.is_uppercase() && (begins || ends_capitals) {
             snake.push('_');
         }
+
         snake.extend(letter.to_lowercase());
         before = letter;
     }
+
     if KEYWORDS.contains(&snake.as_str()) || snake.chars().all(|c| c == '_') {
         snake.push('_');
     }
@@ -104,18 +115,18 @@ pub fn snake(name: &str) -> String {
 
 /// Converts several names to snake case. If two results are equal, the second one gets a number.
 pub fn distinct_names<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
-    let mut taken: Set<String> = Set::default();
-    let distinct = |name: &str| {
+    let mut distinct = Vec::new();
+    for name in names {
         let plain = snake(name);
-        let numbered = (2..).map(|number: u32| format!("{}_{number}", plain.trim_end_matches('_')));
-        let free = std::iter::once(plain.clone())
-            .chain(numbered)
-            .find(|name| !taken.contains(name))
-            .unwrap_or_default();
-        taken.insert(free.clone());
-        free
-    };
-    names.map(distinct).collect()
+        let mut candidate = plain.clone();
+        let mut number = 1;
+        while distinct.contains(&candidate) {
+            number += 1;
+            candidate = format!("{}_{number}", plain.trim_end_matches('_'));
+        }
+        distinct.push(candidate);
+    }
+    distinct
 }
 
 /// The maximum length of an expression in a comment, in characters.
@@ -127,8 +138,9 @@ pub fn shorten_expression(text: &str) -> String {
         .replace("*/", "* /")
         .replace("*)", "* )")
         .replace(['\n', '\r'], " ");
+
     match text.char_indices().nth(MAX_EXPRESSION) {
-        Some((end, _)) => format!("{}...", text.get(..end).unwrap_or_default()),
+        Some((end, _)) => format!("{}...", &text[..end]),
         None => text,
     }
 }
@@ -140,29 +152,21 @@ mod tests {
     #[test]
     fn names_follow_the_conventions_of_rust() {
         assert_eq!(type_name("lock_service_2"), "LockService2");
-        assert_eq!(
-            [
-                "HandleVote",
-                "RMPrepare",
-                "self",
-                "i",
-                "Phase2a",
-                "A_B",
-                "type",
-                "ABC"
-            ]
-            .map(snake),
-            [
-                "handle_vote",
-                "rm_prepare",
-                "self_",
-                "i",
-                "phase2a",
-                "a_b",
-                "type_",
-                "abc"
-            ]
-        );
+
+        for (name, expected) in [
+            ("HandleVote", "handle_vote"),
+            ("RMPrepare", "rm_prepare"),
+            ("i", "i"),
+            ("Phase2a", "phase2a"),
+            ("A_B", "a_b"),
+            ("ABC", "abc"),
+            ("self", "self_"),
+            ("type", "type_"),
+            ("While", "while_"),
+            ("Unsafe", "unsafe_"),
+        ] {
+            assert_eq!(snake(name), expected);
+        }
     }
 
     #[test]

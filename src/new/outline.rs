@@ -5,12 +5,13 @@ use std::path::PathBuf;
 use modelfuzz_tla::ast::{Expr, ExprKind, Module};
 use modelfuzz_tla::cfg::{Config, parse_config};
 use modelfuzz_tla::level::Level;
-use modelfuzz_tla::loader::{LoadedModules, Loader, Memory, load_modules};
+use modelfuzz_tla::loader::{Loader, Memory, load_modules};
 use modelfuzz_tla::source::SourceMap;
-use modelfuzz_tla::{Definition, Definitions, LoadError, Spec};
+use modelfuzz_tla::{Definitions, LoadError, Spec};
 
 use super::actions::{Action, ActionFinder};
 use super::constants::Constants;
+use super::names::distinct_names;
 
 /// The file of a module.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,7 +49,8 @@ pub struct Outline {
 }
 
 impl Outline {
-    /// Reads a spec. `root` is the file name of its root module, and `config` the name and text of a configuration for TLC.
+    /// Reads a spec. `root` is the file name of its root module, and `config` the name and text of
+    /// a configuration for TLC.
     ///
     /// # Errors
     ///
@@ -58,66 +60,71 @@ impl Outline {
         root: &str,
         config: Option<(&str, &str)>,
     ) -> Result<Outline, String> {
-        let loaded = load_modules(loader, root);
-        let LoadedModules {
-            mut sources,
-            modules,
-            ..
-        } = loaded.map_err(|(sources, diagnostics)| {
+        let mut loaded = load_modules(loader, root).map_err(|(sources, diagnostics)| {
             LoadError {
                 sources,
                 diagnostics,
             }
             .render()
         })?;
-        let config = config
-            .map(|(name, text)| read_config(name, text, &mut sources))
-            .transpose()?;
-        let files = files(&modules, &sources);
-        let texts: Vec<&str> = files.iter().map(|file| file.text.as_str()).collect();
-        let none = Config::default();
-        let definitions = Definitions::new(&modules, config.as_ref().unwrap_or(&none), |_| false);
-        let mut constants = match &config {
-            Some(config) => Constants::from_config(config, &modules),
-            None => Constants::guess(&modules, &texts),
+        let modules = &loaded.modules;
+        let files = spec_files(modules, &loaded.sources);
+
+        let has_config = config.is_some();
+        let config = match config {
+            Some((name, text)) => read_config(name, text, &mut loaded.sources)?,
+            None => Config::default(),
         };
-        let behaviour =
-            behaviour(config.as_ref(), &definitions).map_err(|error| format!("{root}: {error}"))?;
-        let spec = spec(
-            &files,
-            &config_text(&constants, &behaviour, config.as_ref()),
-        );
-        let spec = spec.map_err(|error| error.render())?;
+        let definitions = Definitions::new(modules, &config, |_| false);
+
+        let (mut constants, behaviour) = if has_config {
+            (
+                Constants::from_config(&config, modules),
+                Behaviour::from_config(&config),
+            )
+        } else {
+            let texts: Vec<&str> = files.iter().map(|file| file.text.as_str()).collect();
+            (
+                Constants::guess(modules, &texts),
+                Behaviour::guess(&definitions),
+            )
+        };
+        let behaviour = behaviour.map_err(|error| format!("{root}: {error}"))?;
+
+        // The final configuration depends on the loaded spec, so the spec is loaded with a draft.
+        let draft = config_text(&constants, &behaviour, &config);
+        let spec = load_spec(&files, &draft).map_err(|error| error.render())?;
         constants.count_integer_nodes(&spec);
-        let mut text = config_text(&constants, &behaviour, config.as_ref());
-        let view = view(&spec).filter(|_| config.is_none_or(|config| config.view.is_none()));
-        text += &view.map_or(String::new(), |view| format!("VIEW {view}\n"));
-        let action_names = definition_names(&spec, Level::Action).collect();
+
+        let mut text = config_text(&constants, &behaviour, &config);
+        let view = if config.view.is_none() {
+            view(&spec)
+        } else {
+            None
+        };
+        if let Some(view) = view {
+            text += &format!("VIEW {view}\n");
+        }
+
         let variables: Vec<String> = spec.variables().iter().map(ToString::to_string).collect();
-        let state_names = definition_names(&spec, Level::State)
-            .chain(variables.iter().cloned())
-            .collect();
+        let state_names = definition_names(&spec, Level::State).chain(variables.clone());
         let mut finder = ActionFinder {
             definitions: &definitions,
-            action_names: &action_names,
-            state_names: &state_names,
+            action_names: &definition_names(&spec, Level::Action).collect(),
+            state_names: &state_names.collect(),
             nodes: constants.nodes.as_deref(),
             actions: Vec::new(),
             unnamed: Vec::new(),
         };
-        behaviour
-            .next(&definitions)
-            .into_iter()
-            .for_each(|next| finder.find(next));
-        let (actions, unnamed) = (finder.actions, finder.unnamed);
+        if let Some(next) = behaviour.next(&definitions) {
+            finder.find(next);
+        }
+
         Ok(Outline {
-            module: modules
-                .last()
-                .map(|root| root.name.name.to_string())
-                .unwrap_or_default(),
+            module: modules[loaded.root].name.name.to_string(),
             variables,
-            actions,
-            unnamed,
+            actions: finder.actions,
+            unnamed: finder.unnamed,
             nodes: constants.nodes,
             integer_nodes: constants.integer_nodes,
             node_count: constants.node_count,
@@ -127,31 +134,35 @@ impl Outline {
             files,
         })
     }
-}
 
-/// Selects the view for a configuration without one: the operator `View` of the spec, or an unused name that the mapping
-/// module will define.
-fn view(spec: &Spec) -> Option<&'static str> {
-    let is_view = |one: &Definition| {
-        &*one.name == "View" && one.params.is_empty() && one.level == Level::State
-    };
-    let taken = |name: &str| {
-        defines(spec, name)
-            || spec
-                .variables()
-                .iter()
-                .any(|variable| variable.to_string() == name)
-    };
-    match spec.definitions().iter().any(is_view) {
-        true => Some("View"),
-        false => ["View", "EventsView", "FuzzView"]
-            .into_iter()
-            .find(|name| !taken(name)),
+    /// Returns the actions with their names in generated code, which are in snake case.
+    pub fn named_actions(&self) -> impl Iterator<Item = (String, &Action)> {
+        let names = self.actions.iter().map(|action| action.name.as_str());
+        distinct_names(names).into_iter().zip(&self.actions)
     }
 }
 
+/// Selects the view for a configuration without one: the operator `View` of the spec, or an unused
+/// name that the mapping module will define.
+fn view(spec: &Spec) -> Option<&'static str> {
+    for def in spec.definitions() {
+        if &*def.name == "View" && def.params.is_empty() && def.level == Level::State {
+            return Some("View");
+        }
+    }
+
+    let is_variable = |name| {
+        spec.variables()
+            .iter()
+            .any(|variable| variable.to_string() == name)
+    };
+    ["View", "EventsView", "FuzzView"]
+        .into_iter()
+        .find(|name| !defines(spec, name) && !is_variable(*name))
+}
+
 fn defines(spec: &Spec, name: &str) -> bool {
-    spec.definitions().iter().any(|one| &*one.name == name) || spec.constant(name).is_some()
+    spec.definitions().iter().any(|def| &*def.name == name) || spec.constant(name).is_some()
 }
 
 /// The definition of a spec's behaviours.
@@ -163,63 +174,63 @@ enum Behaviour {
 }
 
 impl Behaviour {
-    /// Returns the next-state relation.
-    fn next<'a>(&self, definitions: &'a Definitions) -> Option<&'a Expr> {
-        match self {
-            Behaviour::Relations(_, next) => definitions.get(next.as_str()).map(|next| &next.body),
-            Behaviour::Formula(formula) => definitions
-                .get(formula.as_str())
-                .and_then(|formula| boxed(&formula.body)),
-        }
-    }
-}
-
-/// Returns the action `A` of a formula that contains `[][A]_v`.
-fn boxed(expr: &Expr) -> Option<&Expr> {
-    match &*expr.kind {
-        ExprKind::And(parts) => parts.iter().find_map(boxed),
-        ExprKind::Apply { args, .. } => args.iter().find_map(boxed),
-        ExprKind::Square { action, .. } => Some(action),
-        _ => None,
-    }
-}
-
-/// Finds the definition of the behaviours: the one in the configuration, or else `Init` and `Next`, or `Spec`.
-fn behaviour(config: Option<&Config>, definitions: &Definitions) -> Result<Behaviour, String> {
-    if let Some(config) = config {
-        return match (&config.specification, &config.init, &config.next) {
+    fn from_config(config: &Config) -> Result<Behaviour, &'static str> {
+        match (&config.specification, &config.init, &config.next) {
             (Some(formula), ..) => Ok(Behaviour::Formula(formula.name.to_string())),
             (None, Some(init), Some(next)) => Ok(Behaviour::Relations(
                 init.name.to_string(),
                 next.name.to_string(),
             )),
-            _ => Err("the configuration has neither INIT and NEXT nor SPECIFICATION".to_owned()),
-        };
+            _ => Err("the configuration has neither INIT and NEXT nor SPECIFICATION"),
+        }
     }
-    let has = |name: &str| definitions.get(name).is_some();
-    if has("Init") && has("Next") {
-        return Ok(Behaviour::Relations("Init".to_owned(), "Next".to_owned()));
+
+    /// Looks for the usual names: `Init` and `Next`, or `Spec`.
+    fn guess(definitions: &Definitions) -> Result<Behaviour, &'static str> {
+        if definitions.get("Init").is_some() && definitions.get("Next").is_some() {
+            return Ok(Behaviour::Relations("Init".to_owned(), "Next".to_owned()));
+        }
+        if definitions.get("Spec").is_some() {
+            return Ok(Behaviour::Formula("Spec".to_owned()));
+        }
+
+        Err("the module defines neither `Init` and `Next` nor `Spec`\n\
+             help: pass a configuration with INIT and NEXT, or with SPECIFICATION: \
+             `--config FILE.cfg`")
     }
-    match has("Spec") {
-        true => Ok(Behaviour::Formula("Spec".to_owned())),
-        false => Err("the module defines neither `Init` and `Next` nor `Spec`\n\
-             help: pass a configuration with INIT and NEXT, or with SPECIFICATION: `--config FILE.cfg`"
-            .to_owned()),
+
+    /// Returns the next-state relation.
+    fn next<'a>(&self, definitions: &'a Definitions) -> Option<&'a Expr> {
+        match self {
+            Behaviour::Relations(_, next) => Some(&definitions.get(next)?.body),
+            Behaviour::Formula(formula) => next_state_action(&definitions.get(formula)?.body),
+        }
     }
 }
 
-/// Returns the configuration for fuzzing. It omits the statements that only a model checker uses: constraints, symmetry,
-/// properties and the deadlock check.
-fn config_text(constants: &Constants, behaviour: &Behaviour, config: Option<&Config>) -> String {
+/// Returns the action `A` of a formula that contains `[][A]_v`.
+fn next_state_action(expr: &Expr) -> Option<&Expr> {
+    match &*expr.kind {
+        ExprKind::And(parts) => parts.iter().find_map(next_state_action),
+        ExprKind::Apply { args, .. } => args.iter().find_map(next_state_action),
+        ExprKind::Square { action, .. } => Some(action),
+        _ => None,
+    }
+}
+
+/// Returns the configuration for fuzzing. It omits the statements that only a model checker uses:
+/// constraints, symmetry, properties and the deadlock check.
+fn config_text(constants: &Constants, behaviour: &Behaviour, config: &Config) -> String {
     let mut text = format!(
         "\\* The configuration for {} nodes.\n",
         constants.node_count
     );
+
     if !constants.lines.is_empty() {
         text += "CONSTANTS\n";
     }
     for line in &constants.lines {
-        let name = line.split(' ').next().unwrap_or_default();
+        let (name, _) = line.split_once(' ').expect("a line has a name and a value");
         let note = if constants.guessed.iter().any(|guessed| guessed == name) {
             "  \\* TODO: check this value"
         } else {
@@ -227,59 +238,51 @@ fn config_text(constants: &Constants, behaviour: &Behaviour, config: Option<&Con
         };
         text += &format!("  {line}{note}\n");
     }
+
     text += &match behaviour {
         Behaviour::Relations(init, next) => format!("INIT {init}\nNEXT {next}\n"),
         Behaviour::Formula(formula) => format!("SPECIFICATION {formula}\n"),
     };
-    let Some(config) = config else { return text };
-    config
-        .view
-        .iter()
-        .for_each(|view| text += &format!("VIEW {}\n", view.name));
-    config
-        .invariants
-        .iter()
-        .for_each(|invariant| text += &format!("INVARIANT {}\n", invariant.name));
+    if let Some(view) = &config.view {
+        text += &format!("VIEW {}\n", view.name);
+    }
+    for invariant in &config.invariants {
+        text += &format!("INVARIANT {}\n", invariant.name);
+    }
     text
 }
 
 /// Returns the files of all modules except the standard modules.
-fn files(modules: &[Module], sources: &SourceMap) -> Vec<SpecFile> {
-    let file = |module: &Module| {
-        let file = sources.file(module.span.file)?;
-        let name = format!("{}.tla", module.name.name);
-        Some(SpecFile {
-            name,
+fn spec_files(modules: &[Module], sources: &SourceMap) -> Vec<SpecFile> {
+    let mut files = Vec::new();
+    for module in modules.iter().filter(|module| !module.standard) {
+        let file = sources.file(module.span.file).expect("a module has a file");
+        files.push(SpecFile {
+            name: format!("{}.tla", module.name.name),
             path: file.path.clone(),
             text: file.text.clone(),
-        })
-    };
-    modules
-        .iter()
-        .filter(|module| !module.standard)
-        .filter_map(file)
-        .collect()
+        });
+    }
+    files
 }
 
-fn spec(files: &[SpecFile], config: &str) -> Result<Spec, LoadError> {
-    let root = files
-        .last()
-        .map(|file| file.name.clone())
-        .unwrap_or_default();
+fn load_spec(files: &[SpecFile], config: &str) -> Result<Spec, LoadError> {
     let mut all: Vec<(String, String)> = files
         .iter()
         .map(|file| (file.name.clone(), file.text.clone()))
         .collect();
     all.push(("Fuzz.cfg".to_owned(), config.to_owned()));
-    Spec::load(&Memory::new(all), &root, "Fuzz.cfg")
+
+    let root = files.last().expect("a spec has a root module");
+    Spec::load(&Memory::new(all), &root.name, "Fuzz.cfg")
 }
 
 /// Returns the names of all definitions of a level.
 fn definition_names(spec: &Spec, level: Level) -> impl Iterator<Item = String> {
     let definitions = spec.definitions().into_iter();
     definitions
-        .filter(move |one| one.level == level)
-        .map(|one| one.name.to_string())
+        .filter(move |def| def.level == level)
+        .map(|def| def.name.to_string())
 }
 
 fn read_config(name: &str, text: &str, sources: &mut SourceMap) -> Result<Config, String> {

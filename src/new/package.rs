@@ -1,12 +1,12 @@
 //! The cargo-fuzz package in the folder `fuzz` of a project: its manifest and its binaries.
 
-use toml_edit::{Array, ArrayOfTables, DocumentMut, InlineTable, Item, Table, TableLike, value};
+use toml_edit::{Array, ArrayOfTables, DocumentMut, Item, Table, TableLike, value};
 
 use super::crate_files::{Place, crate_name, fill};
 use super::names::type_name;
 
-/// The lock file of modelfuzz. New packages start with these versions, because modelfuzz is tested with them. Cargo removes
-/// the entries that a package does not need.
+/// The lock file of modelfuzz. New packages start with these versions, because modelfuzz is tested
+/// with them. Cargo removes the entries that a package does not need.
 pub const LOCK: &str = include_str!("../../Cargo.lock");
 
 /// The crate that connects a target to libFuzzer.
@@ -30,39 +30,51 @@ pub fn manifest(project: &str) -> String {
     )
 }
 
-/// Returns whether a folder is a member of the workspace that a manifest in the parent folder defines.
+/// Returns whether a folder is a member of the workspace that a manifest in the parent folder
+/// defines.
 pub fn is_member(folder: &str, manifest: &str) -> bool {
-    let document: DocumentMut = manifest.parse().unwrap_or_default();
-    let names = |key: &str| {
-        let names = document
-            .get("workspace")
-            .and_then(|workspace| workspace.get(key)?.as_array());
-        let names = names.into_iter().flatten().filter_map(|name| name.as_str());
-        names
-            .map(|name| {
-                name.trim_start_matches("./")
-                    .trim_end_matches('/')
-                    .to_owned()
-            })
-            .collect::<Vec<_>>()
+    // Cargo will report an invalid manifest itself.
+    let Ok(document) = manifest.parse::<DocumentMut>() else {
+        return false;
     };
-    let matches = |pattern: &String| match pattern.split_once('*') {
-        Some((start, end)) => {
-            folder.len() >= start.len() + end.len()
-                && folder.starts_with(start)
-                && folder.ends_with(end)
-        }
-        None => pattern == folder,
-    };
-    names("members").iter().any(matches) && !names("exclude").iter().any(|name| name == folder)
+    if workspace_paths(&document, "exclude").contains(&folder) {
+        return false;
+    }
+
+    workspace_paths(&document, "members")
+        .iter()
+        .any(|pattern| matches_pattern(folder, pattern))
 }
 
-/// Adds a target to the manifest of a package: a binary, an optional dependency on the target's crate, and a feature that
-/// enables both. The rest of the manifest does not change.
+/// Returns the paths in an array of the table `workspace`.
+fn workspace_paths<'d>(document: &'d DocumentMut, key: &str) -> Vec<&'d str> {
+    let item = document.get("workspace").and_then(|table| table.get(key));
+    let Some(paths) = item.and_then(Item::as_array) else {
+        return Vec::new();
+    };
+
+    paths
+        .iter()
+        .filter_map(|path| path.as_str())
+        .map(|path| path.trim_start_matches("./").trim_end_matches('/'))
+        .collect()
+}
+
+/// Compares a name with a pattern that has at most one `*`.
+fn matches_pattern(name: &str, pattern: &str) -> bool {
+    match pattern.split_once('*') {
+        Some((start, end)) => name.starts_with(start) && name[start.len()..].ends_with(end),
+        None => name == pattern,
+    }
+}
+
+/// Adds a target to the manifest of a package: a binary, an optional dependency on the target's
+/// crate, and a feature that enables both. The rest of the manifest does not change.
 ///
 /// # Errors
 ///
-/// Returns an error if the manifest is invalid or already has a dependency, a feature or a binary with this name.
+/// Returns an error if the manifest is invalid or already has a dependency, a feature or a binary
+/// with this name.
 pub fn add_target(manifest: &str, name: &str, place: &Place) -> Result<String, String> {
     let mut document: DocumentMut = manifest
         .parse()
@@ -70,27 +82,25 @@ pub fn add_target(manifest: &str, name: &str, place: &Place) -> Result<String, S
     if !document.get("package").is_some_and(Item::is_table_like) {
         return Err("the manifest has no [package], but a cargo-fuzz package needs one".to_owned());
     }
-    let exists = |kind: &str, name: &str| {
-        Err(format!(
-            "the package already has the {kind} `{name}`\nhelp: choose another name for the target"
-        ))
-    };
+
     let target = crate_name(name);
     let dependencies = table(&mut document, "dependencies")?;
     if dependencies.contains_key(&target) {
-        return exists("dependency", &target);
+        return Err(name_is_taken("dependency", &target));
     }
     if !dependencies.contains_key(LIBFUZZER) {
-        dependencies.insert(LIBFUZZER, inline_table(&place.source.entry("libfuzzer"))?);
+        dependencies.insert(LIBFUZZER, inline_table(&place.source.entry("libfuzzer")));
     }
-    let entries = format!("path = {}\noptional = true", value(name));
-    table(&mut document, "dependencies")?.insert(&target, inline_table(&entries)?);
+    let entries = format!("path = {}, optional = true", value(name));
+    dependencies.insert(&target, inline_table(&entries));
+
     let features = table(&mut document, "features")?;
     if features.contains_key(name) {
-        return exists("feature", name);
+        return Err(name_is_taken("feature", name));
     }
     features.insert(name, value(Array::from_iter([format!("dep:{target}")])));
     add_default_feature(&mut document, name)?;
+
     let binaries = document
         .entry("bin")
         .or_insert_with(|| Item::ArrayOfTables(ArrayOfTables::new()));
@@ -101,10 +111,15 @@ pub fn add_target(manifest: &str, name: &str, place: &Place) -> Result<String, S
         .iter()
         .any(|binary| binary.get("name").and_then(Item::as_str) == Some(name))
     {
-        return exists("binary", name);
+        return Err(name_is_taken("binary", name));
     }
     binaries.push(binary(name));
+
     Ok(with_line_ends_of(manifest, document.to_string()))
+}
+
+fn name_is_taken(kind: &str, name: &str) -> String {
+    format!("the package already has the {kind} `{name}`\nhelp: choose another name for the target")
 }
 
 /// Returns a table of the manifest. Creates the table if necessary.
@@ -123,6 +138,7 @@ fn add_default_feature(document: &mut DocumentMut, name: &str) -> Result<(), Str
     let default = default
         .as_array_mut()
         .ok_or("expected the feature `default` to be an array")?;
+
     if !default.iter().any(|feature| feature.as_str() == Some(name)) {
         default.push(name);
     }
@@ -135,31 +151,25 @@ fn binary(name: &str) -> Table {
     binary.insert("name", value(name));
     binary.insert("path", value(format!("fuzz_targets/{name}.rs")));
     binary.insert("required-features", value(Array::from_iter([name])));
-    ["test", "doc", "bench"].iter().for_each(|key| {
+    for key in ["test", "doc", "bench"] {
         binary.insert(key, value(false));
-    });
+    }
     binary
 }
 
-/// Converts lines such as `path = "lock"` to an inline table.
-fn inline_table(entries: &str) -> Result<Item, String> {
-    let parsed: DocumentMut = entries
-        .parse()
-        .map_err(|error| format!("`{entries}`: {error}"))?;
-    let values = parsed
-        .iter()
-        .filter_map(|(key, item)| Some((key, item.as_value()?.clone().decorated(" ", ""))));
-    let mut table: InlineTable = values.collect();
-    table.fmt();
-    Ok(value(table))
+/// Converts entries such as `path = "lock"` to an inline table.
+fn inline_table(entries: &str) -> Item {
+    let table = format!("{{ {entries} }}");
+    Item::Value(table.parse().expect("the entries are valid TOML"))
 }
 
 /// Ends the lines of a text with CR LF if all lines of the old text do.
 fn with_line_ends_of(old: &str, text: String) -> String {
     let returns = old.matches("\r\n").count();
-    match returns > 0 && returns == old.matches('\n').count() {
-        true => text.replace("\r\n", "\n").replace('\n', "\r\n"),
-        false => text,
+    if returns > 0 && returns == old.matches('\n').count() {
+        text.replace("\r\n", "\n").replace('\n', "\r\n")
+    } else {
+        text
     }
 }
 
@@ -189,36 +199,45 @@ mod tests {
             ),
             "{text}"
         );
-        let binary = "[[bin]]\nname = \"lock\"\npath = \"fuzz_targets/lock.rs\"\nrequired-features = [\"lock\"]\ntest = false\n";
+
+        let binary = "[[bin]]\nname = \"lock\"\npath = \"fuzz_targets/lock.rs\"\n\
+                      required-features = [\"lock\"]\ntest = false\n";
         assert!(text.contains(binary), "{text}");
         assert!(text.contains("\ndefault = [\"lock\"]\n"), "{text}");
         assert!(text.contains("\nlock = [\"dep:lock_target\"]\n"), "{text}");
+
         let again = add_target(&text, "lock", &place()).unwrap_err();
         assert_eq!(
             again,
-            "the package already has the dependency `lock_target`\nhelp: choose another name for the target"
+            "the package already has the dependency `lock_target`\n\
+             help: choose another name for the target"
         );
     }
 
     #[test]
     fn the_rest_of_the_manifest_does_not_change() {
-        let before = "# mine\n[package]\nname = \"x\" # so\n\n[dependencies]\na = \"1\"\nmodelfuzz-libfuzzer.workspace = true\n\n[[bin]]\nname = \"b\"\n";
+        let before = "# mine\n[package]\nname = \"x\" # so\n\n\
+                      [dependencies]\na = \"1\"\nmodelfuzz-libfuzzer.workspace = true\n\n\
+                      [[bin]]\nname = \"b\"\n";
         let after = add_target(before, "lock", &place()).unwrap();
         for line in before.lines() {
             assert!(after.contains(line), "{line}: {after}");
         }
         assert_eq!(after.matches("modelfuzz-libfuzzer").count(), 1);
+
         let ends = add_target("[package]\r\nname = \"x\"\r\n", "lock", &place()).unwrap();
         assert_eq!(
             ends.matches('\n').count(),
             ends.matches("\r\n").count(),
             "{ends}"
         );
+
         let taken = add_target(before, "b", &place()).unwrap_err();
         assert!(
             taken.starts_with("the package already has the binary `b`\n"),
             "{taken}"
         );
+
         let taken = add_target(
             "[package]\nname = \"x\"\n[features]\nb = []\n",
             "b",
@@ -251,6 +270,7 @@ mod tests {
         ] {
             assert!(includes(members), "{members}");
         }
+
         for others in [
             "members = [\"crates/*\", \"*z9\"]",
             "members = [\"*\"]\nexclude = [\"fuzz\"]",

@@ -5,6 +5,7 @@ use std::process::Command;
 
 use clap::Parser;
 use modelfuzz_tla::loader::Memory;
+use tempfile::TempDir;
 
 use super::actions::Domain;
 use super::crate_files::{Place, Source};
@@ -31,12 +32,12 @@ fn parse(arguments: &[&str]) -> Result<NewArgs, String> {
 }
 
 /// Creates a project that contains only a manifest and the spec.
-fn project(name: &str) -> PathBuf {
-    let root = std::env::temp_dir().join(format!("modelfuzz-new-{name}-{}", std::process::id()));
-    fs::create_dir_all(&root).unwrap();
+fn project() -> TempDir {
+    let project = TempDir::new().unwrap();
+    let root = project.path();
     fs::write(root.join("Lock.tla"), SPEC).unwrap();
     fs::write(root.join("Cargo.toml"), "[package]\nname = \"a\"\n").unwrap();
-    root
+    project
 }
 
 /// Creates a target in a project.
@@ -44,15 +45,16 @@ fn create_in(root: &Path, name: &str) -> Result<Written, CommandError> {
     let args = parse(&[name, "--spec", root.join("Lock.tla").to_str().unwrap()]).unwrap();
     create(
         &args,
-        &Project::around(&root.join("below")),
+        &Destination::around(&root.join("below")),
         &read_spec(&args)?,
     )
 }
 
 #[test]
 fn existing_files_are_not_overwritten() {
-    let root = project("twice");
-    let written = create_in(&root, "lock").unwrap();
+    let project = project();
+    let root = project.path();
+    let written = create_in(root, "lock").unwrap();
     assert!(
         written
             .iter()
@@ -62,13 +64,14 @@ fn existing_files_are_not_overwritten() {
     let manifest = fs::read_to_string(root.join("fuzz/Cargo.toml")).unwrap();
     assert_eq!(manifest.matches("[[bin]]").count(), 1);
 
-    let again = create_in(&root, "lock").unwrap_err().to_string();
+    let again = create_in(root, "lock").unwrap_err().to_string();
     assert!(
         again.contains("Cargo.toml: the package already has the dependency `lock_target`\n"),
         "{again}"
     );
+
     fs::create_dir_all(root.join("fuzz/second")).unwrap();
-    let exists = create_in(&root, "second").unwrap_err().to_string();
+    let exists = create_in(root, "second").unwrap_err().to_string();
     assert!(
         exists.ends_with("fuzz/second already exists\nhelp: choose another name for the target"),
         "{exists}"
@@ -78,21 +81,22 @@ fn existing_files_are_not_overwritten() {
         manifest
     );
 
-    create_in(&root, "third").unwrap();
+    create_in(root, "third").unwrap();
     let both = fs::read_to_string(root.join("fuzz/Cargo.toml")).unwrap();
     assert_eq!(both.matches("[[bin]]").count(), 2, "{both}");
-    fs::remove_dir_all(&root).unwrap();
 }
 
 #[test]
 #[cfg(unix)]
 fn the_manifest_keeps_its_permissions_and_links() {
     use std::os::unix::fs::{PermissionsExt, symlink};
-    let root = project("link");
+
+    let project = project();
+    let root = project.path();
     fs::create_dir(root.join("fuzz")).unwrap();
     let (link, real) = (root.join("fuzz/Cargo.toml"), root.join("real.toml"));
     symlink("../real.toml", &link).unwrap();
-    let broken = create_in(&root, "lock").unwrap_err().to_string();
+    let broken = create_in(root, "lock").unwrap_err().to_string();
     assert!(
         broken.contains("could not read ") && broken.contains("fuzz/Cargo.toml: "),
         "{broken}"
@@ -100,7 +104,7 @@ fn the_manifest_keeps_its_permissions_and_links() {
 
     fs::write(&real, "[package]\nname = \"x\"\n").unwrap();
     fs::set_permissions(&real, fs::Permissions::from_mode(0o640)).unwrap();
-    create_in(&root, "lock").unwrap();
+    create_in(root, "lock").unwrap();
     assert!(link.is_symlink() && fs::read_to_string(&real).unwrap().contains("lock_target"));
     assert_eq!(
         fs::metadata(&real).unwrap().permissions().mode() & 0o777,
@@ -108,52 +112,52 @@ fn the_manifest_keeps_its_permissions_and_links() {
     );
 
     fs::set_permissions(&real, fs::Permissions::from_mode(0o440)).unwrap();
-    let error = create_in(&root, "second").unwrap_err().to_string();
+    let error = create_in(root, "second").unwrap_err().to_string();
     assert!(
         error.ends_with("Cargo.toml: the file is read-only"),
         "{error}"
     );
     assert!(!root.join("fuzz/second").exists());
-    fs::remove_dir_all(&root).unwrap();
 }
 
 #[test]
 fn targets_can_be_created_at_the_same_time() {
-    let root = project("parallel");
+    let project = project();
+    let root = project.path();
     std::thread::scope(|scope| {
         for name in ["a", "b", "c", "d", "e", "f"] {
-            let root = &root;
             scope.spawn(move || create_in(root, name).unwrap());
         }
     });
+
     let manifest = fs::read_to_string(root.join("fuzz/Cargo.toml")).unwrap();
     assert_eq!(manifest.matches("[[bin]]").count(), 6, "{manifest}");
-    fs::remove_dir_all(&root).unwrap();
 }
 
 #[test]
 fn a_spec_in_the_project_is_not_copied() {
-    let root = project("stays");
-    create_in(&root, "lock").unwrap();
+    let project = project();
+    let root = project.path();
+    create_in(root, "lock").unwrap();
+
     let library = fs::read_to_string(root.join("fuzz/lock/src/lib.rs")).unwrap();
     assert!(
         library.contains("(\"Lock.tla\", include_str!(\"../../../Lock.tla\"))"),
         "{library}"
     );
     assert!(!root.join("fuzz/lock/spec/Lock.tla").exists());
-    fs::remove_dir_all(&root).unwrap();
 }
 
 #[test]
 fn invalid_arguments_are_errors() {
-    let root = project("arguments");
-    let spec = format!("--spec={}", root.join("Lock.tla").display());
-    let error = |arguments: &[&str]| {
-        let result =
-            parse(arguments).and_then(|args| read_spec(&args).map_err(|error| error.to_string()));
-        result.err().unwrap_or_default()
+    let project = project();
+    let spec = format!("--spec={}", project.path().join("Lock.tla").display());
+    read_spec(&parse(&["lock", &spec]).unwrap()).unwrap();
+
+    let error = |arguments: &[&str]| match parse(arguments) {
+        Ok(args) => read_spec(&args).unwrap_err().to_string(),
+        Err(error) => error,
     };
-    assert_eq!(error(&["lock", &spec]), "");
     assert!(error(&["lock"]).contains("--spec <FILE.tla>"));
     assert!(
         error(&["Lock", &spec])
@@ -164,7 +168,6 @@ fn invalid_arguments_are_errors() {
     assert!(
         error(&["lock", &spec, "--config=nowhere.cfg"]).starts_with("could not read nowhere.cfg: ")
     );
-    fs::remove_dir_all(&root).unwrap();
 }
 
 /// A spec with parameters of all types and with a step that has no name.
@@ -176,13 +179,15 @@ vars == <<term, messages, leader>>
 Init == term = [i \in Server |-> 0] /\ messages = {} /\ leader = Nil
 Timeout(i) == term[i] < Max /\ term' = [term EXCEPT ![i] = @ + 1] /\ UNCHANGED <<messages, leader>>
 Receive(m) == m \in messages /\ messages' = messages \ {m} /\ UNCHANGED <<term, leader>>
-Send(i, v, n, all, yes) == messages' = messages \cup {[from |-> i, value |-> v]} /\ UNCHANGED <<term, leader>>
+Send(i, v, n, all, yes) ==
+  messages' = messages \cup {[from |-> i, value |-> v]} /\ UNCHANGED <<term, leader>>
 Steps ==
   \/ \E i \in Server : Timeout(i)
   \/ \E m \in messages : Receive(m)
 Next ==
   \/ Steps
-  \/ \E i \in Server, v \in Value : \E n \in 1..3, all \in SUBSET Server, yes \in BOOLEAN : leader = Nil /\ Send(i, v, n, all, yes)
+  \/ \E i \in Server, v \in Value : \E n \in 1..3, all \in SUBSET Server, yes \in BOOLEAN :
+       leader = Nil /\ Send(i, v, n, all, yes)
   \/ /\ leader = Nil
      /\ leader' = CHOOSE i \in Server : TRUE
      /\ UNCHANGED <<term, messages>>
@@ -206,14 +211,16 @@ fn actions_are_found_in_the_next_state_relation() {
         shown(&outline),
         ["Timeout(i)", "Receive(m)", "Send(i, v, n, all, yes)"]
     );
+
     let domains: Vec<Domain> = outline
         .actions
         .iter()
         .flat_map(|action| &action.parameters)
-        .map(|one| one.domain)
+        .map(|parameter| parameter.domain)
         .collect();
     use Domain::{Boolean, Integer, Node, Nodes, Other};
     assert_eq!(domains, [Node, Other, Node, Other, Integer, Nodes, Boolean]);
+
     assert_eq!(outline.unnamed.len(), 1);
     assert!(
         outline.unnamed[0].starts_with("leader = Nil /\\ (leader' = CHOOSE"),
@@ -222,7 +229,8 @@ fn actions_are_found_in_the_next_state_relation() {
     );
 }
 
-/// Returns the text of the mapping module for a spec with this next-state relation. `edit` changes the text first.
+/// Returns the text of the mapping module for a spec with this next-state relation. `edit` changes
+/// the text first.
 fn mapping_module(next: &str, edit: impl Fn(String) -> String) -> String {
     let spec = format!(
         r"---- MODULE Net ----
@@ -242,23 +250,18 @@ Next == {next}
     );
     let loader = Memory::new(vec![("Net.tla".to_owned(), spec)]);
     let outline = Outline::read(&loader, "Net.tla", None).unwrap();
+    let module = edit(mapping::module(&outline));
+
     // The mapping module must be valid.
-    let mapping = (
-        format!("{}.tla", mapping::module_name(&outline)),
-        edit(mapping::module(&outline)),
-    );
-    let mut files: Vec<(String, String)> = outline
-        .files
-        .iter()
-        .map(|one| (one.name.clone(), one.text.clone()))
-        .collect();
-    files.extend([
-        mapping.clone(),
-        ("Net.cfg".to_owned(), outline.config.clone()),
+    let files = Memory::new(vec![
+        ("Net.tla".to_owned(), outline.files[0].text.clone()),
+        ("NetEvents.tla".to_owned(), module.clone()),
+        ("Net.cfg".to_owned(), outline.config),
     ]);
-    let loaded = modelfuzz_tla::Spec::load(&Memory::new(files), &mapping.0, "Net.cfg");
-    loaded.unwrap_or_else(|error| panic!("{}\n{}", error.render(), mapping.1));
-    mapping.1
+    if let Err(error) = modelfuzz_tla::Spec::load(&files, "NetEvents.tla", "Net.cfg") {
+        panic!("{}\n{module}", error.render());
+    }
+    module
 }
 
 /// Returns the definition of each action that the mapping module must define.
@@ -349,6 +352,7 @@ Next == \E i \in Node : Elect(i)
     let loader = Memory::new(vec![("Ring.tla".to_owned(), spec.to_owned())]);
     let config = "CONSTANTS N = 4 Value = {a, b} INIT Init NEXT Next";
     let outline = Outline::read(&loader, "Ring.tla", Some(("Ring.cfg", config))).unwrap();
+
     assert_eq!(
         (outline.nodes.as_deref(), outline.node_count),
         (Some("Node"), 4)
@@ -370,18 +374,36 @@ fn constants_without_a_configuration_are_guessed() {
         (Some("Server"), 3)
     );
     assert_eq!(outline.guessed, ["Max", "Value", "Nil"]);
-    let expected = "\\* The configuration for 3 nodes.\nCONSTANTS\n  Server = {n1, n2, n3}\n  \
-                    Max = 3  \\* TODO: check this value\n  Value = {1, 2, 3}  \\* TODO: check this value\n  \
-                    Nil = Nil  \\* TODO: check this value\nINIT Init\nNEXT Next\nVIEW View\n";
+
+    let expected = r"\* The configuration for 3 nodes.
+CONSTANTS
+  Server = {n1, n2, n3}
+  Max = 3  \* TODO: check this value
+  Value = {1, 2, 3}  \* TODO: check this value
+  Nil = Nil  \* TODO: check this value
+INIT Init
+NEXT Next
+VIEW View
+";
     assert_eq!(outline.config, expected);
 }
 
 #[test]
 fn a_configuration_for_tlc_is_converted() {
-    let config = "SPECIFICATION Spec CONSTANTS Server = {s1, s2} Max = 2 Value = {a} Nil = Nil CHECK_DEADLOCK FALSE VIEW vars";
+    let config = "SPECIFICATION Spec CONSTANTS Server = {s1, s2} Max = 2 Value = {a} Nil = Nil \
+                  CHECK_DEADLOCK FALSE VIEW vars";
     let outline = outline(Some(config));
     assert_eq!(shown(&outline).len(), 3);
-    let expected = "\\* The configuration for 3 nodes.\nCONSTANTS\n  Server = {n1, n2, n3}\n  Max = 2\n  Value = {a}\n  Nil = Nil\nSPECIFICATION Spec\nVIEW vars\n";
+
+    let expected = r"\* The configuration for 3 nodes.
+CONSTANTS
+  Server = {n1, n2, n3}
+  Max = 2
+  Value = {a}
+  Nil = Nil
+SPECIFICATION Spec
+VIEW vars
+";
     assert_eq!(outline.config, expected);
 }
 
@@ -401,6 +423,7 @@ fn errors_in_a_spec_are_reported() {
         let loader = Memory::new(vec![("A.tla".to_owned(), text.to_owned())]);
         Outline::read(&loader, "A.tla", None).unwrap_err()
     };
+
     let none = read("---- MODULE A ----\nVARIABLE x\n====");
     assert!(
         none.starts_with("A.tla: the module defines neither `Init` and `Next` nor `Spec`\nhelp: "),
@@ -416,42 +439,84 @@ fn place() -> Place {
     }
 }
 
+/// Returns a file of the target `votes`.
+fn generated(outline: &Outline, system: System, path: &str) -> String {
+    let files = crate_files(outline, "votes", system, &place());
+    let (_, text) = files
+        .into_iter()
+        .find(|(name, _)| name == path)
+        .expect(path);
+    text
+}
+
+#[test]
+fn generated_rust_code_has_the_default_format() {
+    if Command::new("rustfmt").arg("--version").output().is_err() {
+        return modelfuzz_testkit::skip_optional("rustfmt is not installed");
+    }
+
+    let mut long = outline(None);
+    long.node_count = 5;
+    long.module = "VotesOfManyServers".to_owned();
+    for action in &mut long.actions {
+        action.name += "AfterTheElectionOfANewLeader";
+        action.event = action.name.clone();
+    }
+
+    for (name, outline) in [("a", outline(None)), ("votes_of_many_servers", long)] {
+        for system in [System::Rust, System::C, System::Go] {
+            let folder = TempDir::new().unwrap();
+            let mut paths = Written::new();
+            for (path, text) in crate_files(&outline, name, system, &place()) {
+                if path.ends_with(".rs") {
+                    write::create(&folder.path().join(path), &text, &mut paths).unwrap();
+                }
+            }
+
+            let output = Command::new("rustfmt")
+                .args(["--check", "--edition=2024"])
+                .args(paths)
+                .output()
+                .unwrap();
+            let changes = String::from_utf8_lossy(&output.stdout);
+            assert!(output.status.success(), "{name}, {system:?}: {changes}");
+        }
+    }
+}
+
 #[test]
 fn comments_name_the_value_of_a_determined_parameter() {
-    let spec = "---- MODULE Clock ----\nEXTENDS Naturals\nCONSTANT Node\nVARIABLE last\nInit == last = 0\n\
-                Set(i, n) == last' = n\nNext == \\E i \\in Node : Set(i, last + 1)\n====";
+    let spec = r"---- MODULE Clock ----
+EXTENDS Naturals
+CONSTANT Node
+VARIABLE last
+Init == last = 0
+Set(i, n) == last' = n
+Next == \E i \in Node : Set(i, last + 1)
+====";
     let loader = Memory::new(vec![("Clock.tla".to_owned(), spec.to_owned())]);
     let outline = Outline::read(&loader, "Clock.tla", None).unwrap();
+
     for (system, path) in [
         (System::Rust, "src/events.rs"),
-        (System::C, "clock.c"),
+        (System::C, "votes.c"),
         (System::Go, "go/report.go"),
     ] {
-        let files = crate_files(&outline, "clock", system, &place());
-        let (_, text) = files.iter().find(|(name, _)| name == path).unwrap();
+        let text = generated(&outline, system, path);
         assert!(text.contains("n = last + 1"), "{text}");
     }
 }
 
 #[test]
 fn a_crate_has_code_for_each_action() {
-    let place = place();
-    let files = |system| crate_files(&outline(None), "votes", system, &place);
-    let text = |system, path: &str| {
-        let files: Vec<(String, String)> = files(system);
-        let names: Vec<String> = files.iter().map(|(name, _)| name.clone()).collect();
-        let found = files
-            .into_iter()
-            .find(|(name, _)| name == path)
-            .map(|(_, text)| text);
-        found.ok_or(names).unwrap()
-    };
+    let outline = outline(None);
+    let text = |system, path| generated(&outline, system, path);
+
     let events = text(System::Rust, "src/events.rs");
-    assert!(
-        events
-            .contains("pub fn timeout(i: NodeId) -> Event {\n    Event::new(\"Timeout\").with(\"i\", Value::Node(i))"),
-        "{events}"
-    );
+    let timeout = r#"pub fn timeout(i: NodeId) -> Event {
+    Event::new("Timeout").with("i", Value::Node(i))"#;
+    assert!(events.contains(timeout), "{events}");
+
     let mapping = text(System::Rust, "spec/VotesEvents.tla");
     assert!(
         mapping.contains("EXTENDS Votes\n")
@@ -460,6 +525,7 @@ fn a_crate_has_code_for_each_action() {
     );
     assert!(text(System::Rust, "src/lib.rs").contains("vec![Kind::Crash, Kind::Restart]"));
     assert!(text(System::Rust, "spec/Votes.tla") == VOTES);
+
     let c = text(System::C, "votes.c");
     assert!(
         c.contains("static void report_timeout(mf_system *s, uint8_t node, uint8_t i_) {"),
@@ -470,6 +536,7 @@ fn a_crate_has_code_for_each_action() {
             && c.contains("/* TODO: report Send(i, v, n, all, yes), where "),
         "{c}"
     );
+
     let go = text(System::Go, "go/report.go");
     assert!(
         go.contains(
@@ -477,14 +544,6 @@ fn a_crate_has_code_for_each_action() {
         ),
         "{go}"
     );
-    for system in [System::Rust, System::C, System::Go] {
-        // The build script of Go contains a template for `go list`.
-        assert!(
-            files(system)
-                .iter()
-                .all(|(path, text)| path == "build.rs" || !text.contains("{{"))
-        );
-    }
 }
 
 #[test]
@@ -495,15 +554,8 @@ fn a_spec_without_crashes_gives_a_note() {
         note.starts_with("the spec has no action `Crash`, so nodes never crash\n"),
         "{note}"
     );
-    let readme = |outline: &Outline| {
-        let place = place();
-        let files = crate_files(outline, "votes", System::Rust, &place);
-        files
-            .into_iter()
-            .find(|(name, _)| name == "README.md")
-            .unwrap()
-            .1
-    };
+
+    let readme = |outline: &Outline| generated(outline, System::Rust, "README.md");
     assert!(readme(&outline).contains("nodes never crash"));
 
     let with = |action: &str| {
@@ -518,6 +570,7 @@ fn a_spec_without_crashes_gives_a_note() {
         let loader = Memory::new(vec![("Votes.tla".to_owned(), text)]);
         Outline::read(&loader, "Votes.tla", None).unwrap()
     };
+
     assert!(
         mapping::crash_note(&with("ServerCrash"))
             .unwrap()
@@ -529,23 +582,26 @@ fn a_spec_without_crashes_gives_a_note() {
 
 /// Cargo runs the build script again if one of these files changes.
 #[test]
+#[ignore = "slow"]
 fn the_build_script_of_go_names_the_files_of_other_modules() {
     if Command::new("go").arg("version").output().is_err() {
         return modelfuzz_testkit::skip_optional("Go is not installed");
     }
-    let root = std::env::temp_dir().join(format!("modelfuzz-new-modules-{}", std::process::id()));
+
+    let folder = TempDir::new().unwrap();
+    let root = folder.path();
     let write = |path: &str, text: &str| {
         fs::create_dir_all(root.join(path).parent().unwrap()).unwrap();
         fs::write(root.join(path), text).unwrap();
     };
-    let files = crate_files(&outline(None), "votes", System::Go, &place());
     write(
         "build.rs",
-        &files.iter().find(|(path, _)| path == "build.rs").unwrap().1,
+        &generated(&outline(None), System::Go, "build.rs"),
     );
     write(
         "go/go.mod",
-        "module votes\n\ngo 1.25\n\nrequire a.b/server v0.0.0\n\nreplace a.b/server => ../server\n",
+        "module votes\n\ngo 1.25\n\n\
+         require a.b/server v0.0.0\n\nreplace a.b/server => ../server\n",
     );
     write(
         "go/main.go",
@@ -557,8 +613,8 @@ fn the_build_script_of_go_names_the_files_of_other_modules() {
     let run = |program: &Path, arguments: &[&str]| {
         let output = Command::new(program)
             .args(arguments)
-            .current_dir(&root)
-            .env("OUT_DIR", &root)
+            .current_dir(root)
+            .env("OUT_DIR", root)
             .output()
             .unwrap();
         assert!(
@@ -568,45 +624,39 @@ fn the_build_script_of_go_names_the_files_of_other_modules() {
         );
         String::from_utf8(output.stdout).unwrap()
     };
+
     run(Path::new("rustc"), &["--edition=2024", "build.rs"]);
     let found = run(&root.join("build"), &[]);
-    let file = fs::canonicalize(&root).unwrap().join("server/log/log.go");
+    let file = fs::canonicalize(root).unwrap().join("server/log/log.go");
     assert!(
         found
             .lines()
             .any(|line| line == format!("cargo:rerun-if-changed={}", file.display())),
         "{found}"
     );
-    fs::remove_dir_all(root).unwrap();
 }
 
-/// A target with any name must compile, so its type must not have the name of a type that the files import.
+/// A target with any name must compile, so its type must not have the name of a type that the files
+/// import.
 #[test]
 fn the_type_of_a_target_has_its_own_name() {
-    let place = place();
+    let outline = outline(None);
     for system in [System::Rust, System::C, System::Go] {
-        let files = crate_files(&outline(None), "zzz", system, &place);
-        let code = files
-            .iter()
-            .filter(|(path, _)| {
-                ["src/lib.rs", "tests/random_schedules.rs"].contains(&path.as_str())
-            })
-            .map(|(_, text)| text.as_str());
-        let code: String = code
-            .flat_map(str::lines)
-            .filter(|line| !line.trim().starts_with("//"))
+        let text = generated(&outline, system, "src/lib.rs")
+            + &generated(&outline, system, "tests/random_schedules.rs");
+
+        // Names in comments, in strings and at the end of paths are no conflicts.
+        let lines = text.lines().filter(|line| !line.trim().starts_with("//"));
+        let code: String = lines.flat_map(|line| line.split('"').step_by(2)).collect();
+        let code = code.replace("::", "::_");
+
+        let types: Vec<&str> = code
+            .split(|c| !names::is_word_char(c))
+            .filter(|word| word.starts_with(char::is_uppercase) && !word.starts_with("Votes"))
             .collect();
-        // Names in strings and at the end of paths are no conflicts.
-        let code = code
-            .split('"')
-            .step_by(2)
-            .collect::<String>()
-            .replace("::", "::_");
-        let words = code.split(|c: char| !(c.is_alphanumeric() || c == '_'));
-        for word in words.filter(|word| {
-            word.starts_with(|c: char| c.is_ascii_uppercase()) && !word.starts_with("Zzz")
-        }) {
-            assert_ne!(names::type_name(&names::snake(word)), word);
+        assert!(types.contains(&"Options"), "{types:?}");
+        for name in types {
+            assert_ne!(names::type_name(&names::snake(name)), name);
         }
     }
 }

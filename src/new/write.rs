@@ -1,10 +1,13 @@
 //! Writes the files of a new target without overwriting any file.
 
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use modelfuzz_cli::{self as files, CommandError};
+use modelfuzz_cli::CommandError;
+use tempfile::NamedTempFile;
+
+use super::read_error;
 
 /// The paths of all written files, in order.
 pub type Written = Vec<PathBuf>;
@@ -15,10 +18,9 @@ pub type Written = Vec<PathBuf>;
 ///
 /// Returns an error that names the first existing path.
 pub fn check_new(files: &[(PathBuf, String)], folder: &Path) -> Result<(), CommandError> {
-    let all = [folder]
-        .into_iter()
-        .chain(files.iter().map(|(path, _)| path.as_path()));
-    for path in all {
+    let paths = files.iter().map(|(path, _)| path.as_path());
+    for path in std::iter::once(folder).chain(paths) {
+        // Unlike `exists`, this also finds broken links.
         if path.symlink_metadata().is_ok() {
             let path = path.display();
             return Err(CommandError::usage(format!(
@@ -35,9 +37,11 @@ pub fn check_new(files: &[(PathBuf, String)], folder: &Path) -> Result<(), Comma
 ///
 /// Returns an error if the file exists or cannot be written.
 pub fn create(path: &Path, text: &str, written: &mut Written) -> Result<(), CommandError> {
-    let folder = path.parent().map_or(Ok(()), fs::create_dir_all);
-    let result = folder.and_then(|()| files::create(path, text.as_bytes()));
-    result.map_err(|error| write_error(path, &error, written))?;
+    let folder = path.parent().expect("a file is in a folder");
+    fs::create_dir_all(folder)
+        .and_then(|()| modelfuzz_cli::create(path, text.as_bytes()))
+        .map_err(|error| write_error(path, &error, written))?;
+
     written.push(path.to_owned());
     Ok(())
 }
@@ -59,7 +63,8 @@ pub fn create_if_missing(
     }
 }
 
-/// Locks a project until the result is dropped, so that two processes do not change the manifest at the same time.
+/// Locks a project until the result is dropped, so that two processes do not change the manifest at
+/// the same time.
 ///
 /// Returns `None` if the system cannot lock folders.
 pub fn lock(root: &Path) -> Option<File> {
@@ -68,15 +73,16 @@ pub fn lock(root: &Path) -> Option<File> {
     Some(folder)
 }
 
-/// A changed manifest. The text is in a temporary file until [`ManifestUpdate::finish`] replaces the old manifest.
+/// A changed manifest. The text is in a temporary file until [`ManifestUpdate::finish`] replaces
+/// the old manifest.
 ///
 /// The new manifest has the permissions of the old one, and links to the manifest stay links.
 #[derive(Debug)]
 pub struct ManifestUpdate<'a> {
     path: &'a Path,
     text: &'a str,
-    /// The paths of the old manifest and of the temporary file. `None` if there is no old manifest.
-    replaced: Option<(PathBuf, PathBuf)>,
+    /// The real path of the old manifest, and the temporary file. `None` if the manifest is new.
+    replaced: Option<(PathBuf, NamedTempFile)>,
 }
 
 impl<'a> ManifestUpdate<'a> {
@@ -86,11 +92,12 @@ impl<'a> ManifestUpdate<'a> {
     ///
     /// Returns an error if the folder is not writable.
     pub fn begin(path: &'a Path, text: &'a str) -> Result<ManifestUpdate<'a>, CommandError> {
-        let replaced = path
-            .exists()
-            .then(|| write_temporary(path, text))
-            .transpose();
-        let replaced = replaced.map_err(|error| write_error(path, &error, &[]))?;
+        let replaced = if path.exists() {
+            Some(write_temporary(path, text).map_err(|error| write_error(path, &error, &[]))?)
+        } else {
+            None
+        };
+
         Ok(ManifestUpdate {
             path,
             text,
@@ -103,35 +110,27 @@ impl<'a> ManifestUpdate<'a> {
     /// # Errors
     ///
     /// Returns an error if the manifest cannot be written. The old manifest does not change then.
-    pub fn finish(mut self, written: &mut Written) -> Result<(), CommandError> {
-        let Some((old, temporary)) = self.replaced.take() else {
+    pub fn finish(self, written: &mut Written) -> Result<(), CommandError> {
+        let Some((old, temporary)) = self.replaced else {
             return create(self.path, self.text, written);
         };
-        let renamed =
-            fs::rename(&temporary, old).inspect_err(|_| drop(fs::remove_file(&temporary)));
-        renamed.map_err(|error| write_error(self.path, &error, written))?;
+
+        temporary
+            .persist(old)
+            .map_err(|failure| write_error(self.path, &failure.error, written))?;
         written.push(self.path.to_owned());
         Ok(())
     }
 }
 
-impl Drop for ManifestUpdate<'_> {
-    /// Removes the temporary file if an error prevented the update.
-    fn drop(&mut self) {
-        if let Some((_, temporary)) = &self.replaced {
-            let _ = fs::remove_file(temporary);
-        }
-    }
-}
-
-fn write_temporary(path: &Path, text: &str) -> io::Result<(PathBuf, PathBuf)> {
+fn write_temporary(path: &Path, text: &str) -> io::Result<(PathBuf, NamedTempFile)> {
+    // A file can only be renamed within its file system, so it is created next to the old file.
     let old = fs::canonicalize(path)?;
-    // The process ID avoids a collision with the file of a process that was killed.
-    let temporary = old.with_extension(format!("toml.{}", std::process::id()));
-    files::create(&temporary, text.as_bytes())?;
-    let copied =
-        fs::metadata(&old).and_then(|old| fs::set_permissions(&temporary, old.permissions()));
-    copied.inspect_err(|_| drop(fs::remove_file(&temporary)))?;
+    let mut temporary = NamedTempFile::new_in(old.parent().expect("a file is in a folder"))?;
+
+    temporary.write_all(text.as_bytes())?;
+    temporary.as_file().sync_all()?;
+    fs::set_permissions(&temporary, fs::metadata(&old)?.permissions())?;
     Ok((old, temporary))
 }
 
@@ -144,28 +143,21 @@ pub fn check_writable(path: &Path) -> Result<(), CommandError> {
     if path.symlink_metadata().is_err() {
         return Ok(());
     }
-    let shown = path.display();
-    let found = fs::metadata(path)
-        .map_err(|error| CommandError::usage(format!("could not read {shown}: {error}")))?;
-    match found.permissions().readonly() {
-        true => Err(CommandError::usage(format!(
-            "could not write {shown}: the file is read-only"
-        ))),
-        false => Ok(()),
+
+    let metadata = fs::metadata(path).map_err(|error| read_error(path, &error))?;
+    if metadata.permissions().readonly() {
+        let message = format!("could not write {}: the file is read-only", path.display());
+        return Err(CommandError::usage(message));
     }
+    Ok(())
 }
 
 fn write_error(path: &Path, error: &io::Error, written: &[PathBuf]) -> CommandError {
-    let written: Vec<String> = written
-        .iter()
-        .map(|path| path.display().to_string())
-        .collect();
-    let note = match written.is_empty() {
-        true => String::new(),
-        false => format!(
-            "\nnote: these files were already written: {}",
-            written.join(", ")
-        ),
-    };
-    CommandError::usage(format!("could not write {}: {error}{note}", path.display()))
+    let mut message = format!("could not write {}: {error}", path.display());
+    if !written.is_empty() {
+        let paths: Vec<_> = written.iter().map(|path| path.to_string_lossy()).collect();
+        message += "\nnote: these files were already written: ";
+        message += &paths.join(", ");
+    }
+    CommandError::usage(message)
 }
