@@ -68,10 +68,7 @@ pub fn crate_files(
             format!("spec/{}.tla", mapping::module_name(outline)),
             mapping::module(outline),
         ),
-        (
-            format!("spec/Nodes{}.cfg", outline.node_count),
-            outline.config.clone(),
-        ),
+        ("spec/Fuzz.cfg".to_owned(), outline.config.clone()),
         ("tests/random_schedules.rs".to_owned(), test(name)),
     ];
 
@@ -157,7 +154,6 @@ fn readme(outline: &Outline, name: &str, system: System) -> String {
         ("crate", crate_name(name)),
         ("spec", outline.module.clone()),
         ("module", mapping::module_name(outline)),
-        ("nodes", outline.node_count.to_string()),
         ("node_set", node_set),
         ("guesses", guesses),
         ("crashes", crashes),
@@ -308,9 +304,9 @@ pub fn library(outline: &Outline, name: &str, place: &Place, code: &SystemCode<'
         ("module", outline.module.clone()),
         ("root", root),
         ("count", (outline.files.len() + 1).to_string()),
-        ("nodes", outline.node_count.to_string()),
         ("files", files),
         ("defaults", defaults),
+        ("select_nodes", select_nodes(outline)),
         ("left_out", left_out.to_owned()),
         ("unused", unused.to_owned()),
         ("unused_reason", unused_reason.to_owned()),
@@ -319,6 +315,21 @@ pub fn library(outline: &Outline, name: &str, place: &Place, code: &SystemCode<'
         ("system", code.system.to_owned()),
     ];
     fill(include_str!("templates/target.rs.txt"), &values)
+}
+
+/// Returns the end of the method `spec`, which applies the option `--nodes`.
+fn select_nodes(outline: &Outline) -> String {
+    if let Some(constant) = &outline.resizable_nodes {
+        return format!("spec.with_nodes(\"{constant}\", options.nodes)");
+    }
+
+    let nodes = outline.node_count;
+    [
+        "// The configuration fits one number of nodes. `SpecFiles::with_nodes` allows others.",
+        &format!("modelfuzz_adapter::cluster::check_nodes(options.nodes, {nodes}..={nodes})?;"),
+        "Ok(spec)",
+    ]
+    .join("\n        ")
 }
 
 /// Returns the source files of a target whose system is written in Rust.

@@ -65,6 +65,10 @@ pub fn run(args: &NewArgs, console: &mut Console<'_>) -> Ended {
 /// Reads the spec and its configuration. Other modules come from the folder of the spec.
 fn read_spec(args: &NewArgs) -> Result<Outline, CommandError> {
     regular(&args.spec)?;
+    if args.config.is_none() {
+        crate::spec_source::check_default_config(&args.spec)?;
+    }
+
     let loader = Directories::new(vec![folder(&args.spec)]);
     let root = name(&args.spec);
 
@@ -160,10 +164,10 @@ fn print_result(
         )?;
     }
     if !outline.guessed.is_empty() {
-        let (guessed, nodes) = (outline.guessed.join(", "), outline.node_count);
+        let guessed = outline.guessed.join(", ");
         writeln!(
             out,
-            "note: modelfuzz guessed the values of these constants; check Nodes{nodes}.cfg: {guessed}"
+            "note: modelfuzz guessed the values of these constants; check Fuzz.cfg: {guessed}"
         )?;
     }
     if let Some(note) = mapping::crash_note(outline) {

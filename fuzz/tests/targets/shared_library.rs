@@ -70,7 +70,7 @@ fn run(bug: &str, arguments: &str, code: i32) -> (Folder, Output) {
 fn a_correct_library_passes_and_its_injected_bug_is_found() {
     let folder = Folder::new();
     compile(&folder, "targets/c_register/register.c", &[]);
-    for file in ["Register.tla", "Nodes3.cfg"] {
+    for file in ["Register.tla", "Fuzz.cfg"] {
         std::fs::copy(
             repository("targets/c_register").join(file),
             folder.path().join(file),
@@ -79,7 +79,7 @@ fn a_correct_library_passes_and_its_injected_bug_is_found() {
     }
 
     let run = |arguments: &str, code: i32| {
-        let options = "--library=libsystem.so --spec=Register.tla --config=Nodes3.cfg";
+        let options = "--library=libsystem.so --spec=Register.tla --config=Fuzz.cfg";
         folder.run("shared_library", &format!("{arguments} {options}"), code)
     };
 

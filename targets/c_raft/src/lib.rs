@@ -4,7 +4,7 @@
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 use raft_spec::known_bugs::{self, NOTHING};
 use raft_spec::{EVENTS, PAPER, RAFT};
 
@@ -12,15 +12,10 @@ use raft_spec::{EVENTS, PAPER, RAFT};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct CRaft;
 
+const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
+
 /// Whether this build contains the system, which needs the library.
 pub const IS_BUILT: bool = cfg!(libraft);
-
-/// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] = [
-    (3, include_str!("../Nodes3.cfg")),
-    (4, include_str!("../Nodes4.cfg")),
-    (5, include_str!("../Nodes5.cfg")),
-];
 
 /// The module that describes how C-Raft differs from Raft.tla.
 const MAPPING: (&str, &str) = ("CRaft.tla", include_str!("../CRaft.tla"));
@@ -61,13 +56,10 @@ impl Target for CRaft {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let file = format!("Nodes{}.cfg", options.nodes);
-        let config = known_bugs::configure(configuration(options.nodes)?, options, &KNOWN_BUGS)?;
-        Ok(SpecFiles::new(
-            RAFT.into_iter().chain([EVENTS, PAPER, MAPPING]),
-            MAPPING.0,
-            (&file, &config),
-        ))
+        let config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;
+        let modules = RAFT.into_iter().chain([EVENTS, PAPER, MAPPING]);
+
+        SpecFiles::new(modules, MAPPING.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     }
 
     /// In the spec, messages can be lost or duplicated at any time. Ignored messages change nothing, and all servers
@@ -85,11 +77,7 @@ impl Target for CRaft {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        configuration(options.nodes)?;
-        let bug = options
-            .extra
-            .get("patch-bug")
-            .map_or(NOTHING, String::as_str);
+        let bug = options.extra_or("patch-bug", NOTHING);
         match bug {
             NOTHING => system(options.nodes, Vec::new()),
             PATCHED => system(
@@ -108,22 +96,17 @@ impl Target for CRaft {
 #[cfg(libraft)]
 fn system(nodes: u8, options: Vec<(String, String)>) -> Result<Box<dyn System>, TargetError> {
     use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
+
     let library = modelfuzz_adapter::linked_library!()?;
-    Ok(Box::new(Foreign::new(
-        nodes,
-        Settings {
-            library,
-            seed: 0,
-            options,
-        },
-    )?))
+    let settings = Settings {
+        library,
+        seed: 0,
+        options,
+    };
+    Ok(Box::new(Foreign::new(nodes, settings)?))
 }
 
 #[cfg(not(libraft))]
 fn system(_: u8, _: Vec<(String, String)>) -> Result<Box<dyn System>, TargetError> {
     Err("this build does not contain C-Raft: install libraft-dev (Debian) and build again".into())
-}
-
-fn configuration(nodes: u8) -> Result<&'static str, TargetError> {
-    target::configuration("c_raft", nodes, &CONFIGURATIONS)
 }

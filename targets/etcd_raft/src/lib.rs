@@ -3,25 +3,20 @@
 
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, PAPER, Parts, RAFT, RETRIED_READS};
 
 /// The target `etcd_raft`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct EtcdRaft;
 
+const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
+
 /// Whether this build contains the system, which needs Go.
 pub const IS_BUILT: bool = cfg!(go);
 
 /// Whether the library identifies a read by the context of the request. Releases before 3.7 do.
 pub const CONTEXTS_NAME_READS: bool = cfg!(contexts_name_reads);
-
-/// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] = [
-    (3, include_str!("../Nodes3.cfg")),
-    (4, include_str!("../Nodes4.cfg")),
-    (5, include_str!("../Nodes5.cfg")),
-];
 
 /// The module that describes how etcd's messages differ from those in Raft.tla.
 const MAPPING: (&str, &str) = ("EtcdRaft.tla", include_str!("../EtcdRaft.tla"));
@@ -46,21 +41,19 @@ impl Target for EtcdRaft {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let file = format!("Nodes{}.cfg", options.nodes);
         let config = configuration(options)?;
         let parts = Parts::from_options(options)?.modules();
-        let root = if parts.is_empty() {
-            MAPPING
-        } else {
-            WITH_PARTS
-        };
-        let with_parts = (!parts.is_empty()).then_some(WITH_PARTS);
-        let modules = RAFT
-            .into_iter()
-            .chain([EVENTS, PAPER, MAPPING])
-            .chain(parts.iter().copied())
-            .chain(with_parts);
-        Ok(SpecFiles::new(modules, root.0, (&file, &config)))
+
+        let mut modules = RAFT.to_vec();
+        modules.extend([EVENTS, PAPER, MAPPING]);
+        let mut root = MAPPING;
+        if !parts.is_empty() {
+            modules.extend(parts);
+            modules.push(WITH_PARTS);
+            root = WITH_PARTS;
+        }
+
+        SpecFiles::new(modules, root.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     }
 
     /// In the spec, messages can be lost or duplicated at any time. Ignored messages change nothing.
@@ -73,7 +66,9 @@ impl Target for EtcdRaft {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // A run without the model must reject invalid options too.
         configuration(options)?;
+
         system(options)
     }
 }
@@ -81,6 +76,7 @@ impl Target for EtcdRaft {
 #[cfg(go)]
 fn system(options: &Options) -> Result<Box<dyn System>, TargetError> {
     use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
+
     let library = modelfuzz_adapter::linked_library!()?;
     let settings = Settings {
         library,
@@ -99,7 +95,6 @@ fn system(_: &Options) -> Result<Box<dyn System>, TargetError> {
 }
 
 fn configuration(options: &Options) -> Result<String, TargetError> {
-    let config = target::configuration("etcd_raft", options.nodes, &CONFIGURATIONS)?;
     // Since release 3.7, heartbeats contain the number of reads in the current term, so a repeated read is a new read in
     // the spec. Before 3.7, heartbeats contained the context, which is the same for a repeated read.
     let retried_reads = if CONTEXTS_NAME_READS {
@@ -107,5 +102,5 @@ fn configuration(options: &Options) -> Result<String, TargetError> {
     } else {
         "INVARIANTS\n  ReadsAreFresh\n"
     };
-    Ok(Parts::from_options(options)?.configure(config, retried_reads))
+    Ok(Parts::from_options(options)?.configure(CONFIG.1, retried_reads))
 }

@@ -5,22 +5,17 @@ use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::{Entry, Observation, Observe, declared};
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::trace::{Event, Fields};
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, RAFT, known_bugs};
 
 /// The target `hashicorp_raft`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct HashicorpRaft;
 
+const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
+
 /// Whether this build contains the system, which needs Go.
 pub const IS_BUILT: bool = cfg!(go);
-
-/// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] = [
-    (3, include_str!("../Nodes3.cfg")),
-    (4, include_str!("../Nodes4.cfg")),
-    (5, include_str!("../Nodes5.cfg")),
-];
 
 /// The known bugs that `--ignore-bug` may name, and their names in the spec.
 const KNOWN_BUGS: [(&str, &str); 5] = [
@@ -74,11 +69,9 @@ impl Target for HashicorpRaft {
 
     fn defaults(&self) -> Options {
         let mut extra = known_bugs::defaults();
-        extra.extend(
-            PARTS
-                .iter()
-                .map(|(name, _, _)| ((*name).to_owned(), "off".to_owned())),
-        );
+        for (name, _, _) in PARTS {
+            extra.insert(name.to_owned(), "off".to_owned());
+        }
         extra.insert(PROGRAM.0.to_owned(), String::new());
         Options {
             extra,
@@ -99,13 +92,10 @@ impl Target for HashicorpRaft {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let file = format!("Nodes{}.cfg", options.nodes);
         let config = configuration(options)?;
-        Ok(SpecFiles::new(
-            RAFT.into_iter().chain([EVENTS, STEPS]),
-            STEPS.0,
-            (&file, &config),
-        ))
+        let modules = RAFT.into_iter().chain([EVENTS, STEPS]);
+
+        SpecFiles::new(modules, STEPS.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     }
 
     /// In the spec, messages can be lost at any time. All nodes start with the same log.
@@ -123,7 +113,9 @@ impl Target for HashicorpRaft {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // A run without the model must reject invalid options too.
         configuration(options)?;
+
         system(options)
     }
 }
@@ -131,22 +123,22 @@ impl Target for HashicorpRaft {
 #[cfg(go)]
 fn system(options: &Options) -> Result<Box<dyn System>, TargetError> {
     use std::path::Path;
+
     let included: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm"));
     let cache = Path::new(env!("OUT_DIR"));
     let program = match options.extra.get(PROGRAM.0).filter(|file| !file.is_empty()) {
         Some(file) => {
             let program =
                 std::fs::read(file).map_err(|error| format!("could not read {file}: {error}"))?;
-            modelfuzz_go::Program::load(&program, cache)
+            // SAFETY: only this target writes to its `OUT_DIR`.
+            unsafe { modelfuzz_go::Program::load(&program, cache) }
                 .map_err(|error| format!("{file}: {error}"))?
         }
-        None => modelfuzz_go::Program::load(included, cache)?,
+        // SAFETY: only this target writes to its `OUT_DIR`.
+        None => unsafe { modelfuzz_go::Program::load(included, cache) }?,
     };
-    let options_of_node: Vec<_> = options
-        .extra
-        .iter()
-        .map(|(name, value)| (name.clone(), value.clone()))
-        .collect();
+
+    let options_of_node: Vec<_> = options.extra.clone().into_iter().collect();
     modelfuzz_go::cluster(&program, options.nodes, &options_of_node)
 }
 
@@ -159,75 +151,63 @@ fn system(_: &Options) -> Result<Box<dyn System>, TargetError> {
 }
 
 fn configuration(options: &Options) -> Result<String, TargetError> {
-    let config = target::configuration("hashicorp_raft", options.nodes, &CONFIGURATIONS)?;
-    let mut config = known_bugs::configure(config, options, &KNOWN_BUGS)?;
+    let mut config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;
+
     for (name, _, addition) in PARTS {
-        match options.extra.get(name).map_or("off", String::as_str) {
-            "off" => {}
-            "on" => config.push_str(addition),
-            value => {
-                return Err(TargetError::invalid_value(name, value, "on or off"));
-            }
+        if options.is_on(name)? {
+            config.push_str(addition);
         }
     }
-    let changes_members = options
-        .extra
-        .get("membership")
-        .is_some_and(|value| value == "on");
-    Ok(if changes_members {
-        config.replace(STORED, "")
-    } else {
-        config
-    })
+    if options.is_on("membership")? {
+        config = config.replace(STORED, "");
+    }
+    Ok(config)
 }
 
 /// Translates events that only this target has, and leaves the others to the Raft targets.
 fn observe(event: &Event, seen: &mut Vec<Observation>) {
-    let of = Fields(&event.fields);
-    let node = of.node("i");
+    let fields = Fields(&event.fields);
+    let node = fields.node("i");
+
     match event.name.as_ref() {
         "AppendNoOp" => {
             let entry = Entry {
-                term: of.number("term"),
+                term: fields.number("term"),
                 value: 0,
             };
             seen.push(Observation::Stored {
                 node,
-                index: of.number("index"),
+                index: fields.number("index"),
                 entry,
             });
         }
         "StoreEntries" => {
-            let (message, first) = (of.record("m"), of.number("first"));
-            let entries = message
-                .items("mentries")
-                .iter()
-                .zip(message.number("mprevLogIndex") + 1..);
-            seen.extend(
-                entries
-                    .filter(|(_, index)| *index >= first)
-                    .map(|(entry, index)| {
-                        let of = Fields::from_record(entry);
-                        Observation::Stored {
-                            node,
-                            index,
-                            entry: Entry {
-                                term: of.number("term"),
-                                value: of.number("value"),
-                            },
-                        }
-                    }),
-            );
+            let message = fields.record("m");
+            let indexes = message.number("mprevLogIndex") + 1..;
+
+            for (index, entry) in indexes.zip(message.items("mentries")) {
+                // The node has the earlier entries already.
+                if index < fields.number("first") {
+                    continue;
+                }
+
+                let entry = Fields::from_record(entry);
+                let entry = Entry {
+                    term: entry.number("term"),
+                    value: entry.number("value"),
+                };
+                seen.push(Observation::Stored { node, index, entry });
+            }
         }
         "StoreSnapshot" => {
             seen.push(Observation::Installed {
                 node,
-                index: of.record("m").number("mlastIndex"),
+                index: fields.record("m").number("mlastIndex"),
             });
         }
         "DeleteEntries" => seen.push(Observation::Ends {
             node,
-            last: of.number("from").saturating_sub(1),
+            last: fields.number("from").saturating_sub(1),
         }),
         _ => {
             raft_spec::observe(event, seen);

@@ -3,25 +3,25 @@
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::{Entry, Observation, Observe};
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::trace::{Event, Fields, Value};
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError, configuration};
+use modelfuzz_adapter::trace::{Event, Fields};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 
 /// The target `nats_server`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NatsServer;
 
+const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
+
 /// Whether this build contains the system, which needs Go.
 pub const IS_BUILT: bool = cfg!(go);
-
-/// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 1] = [(3, include_str!("../Nodes3.cfg"))];
 
 /// The options of this target, with their default values and help.
 const OPTIONS: [(&str, &str, &str); 2] = [
     (
         "sync",
         "always",
-        "when servers sync their files: always, or after an interval, which is the default of nats-server",
+        "when servers sync their files: always, or after an interval, \
+         which is the default of nats-server",
     ),
     (
         "log",
@@ -58,13 +58,9 @@ impl Target for NatsServer {
         matches!(option, "sync" | "log")
     }
 
-    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let config = configuration("nats_server", options.nodes, &CONFIGURATIONS)?;
-        Ok(SpecFiles::new(
-            [("Stream.tla", include_str!("../Stream.tla"))],
-            "Stream.tla",
-            ("Nodes3.cfg", config),
-        ))
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
+        let module = ("Stream.tla", include_str!("../Stream.tla"));
+        Ok(SpecFiles::new([module], module.0, CONFIG))
     }
 
     fn ignored_events(&self) -> &'static [&'static str] {
@@ -81,18 +77,16 @@ impl Target for NatsServer {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        configuration("nats_server", options.nodes, &CONFIGURATIONS)?;
-        for (name, values) in [("sync", ["always", "interval"]), ("log", ["on", "off"])] {
-            let value = options.extra.get(name).map_or(values[0], String::as_str);
-            if !values.contains(&value) {
-                let [one, other] = values;
-                return Err(TargetError::invalid_value(
-                    name,
-                    value,
-                    format!("{one} or {other}"),
-                ));
-            }
+        options.is_on("log")?;
+        let sync = options.extra_or("sync", "always");
+        if !matches!(sync, "always" | "interval") {
+            return Err(TargetError::invalid_value(
+                "sync",
+                sync,
+                "always or interval",
+            ));
         }
+
         system(options)
     }
 }
@@ -100,12 +94,11 @@ impl Target for NatsServer {
 #[cfg(go)]
 fn system(options: &Options) -> Result<Box<dyn System>, TargetError> {
     let program: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm"));
-    let program = modelfuzz_go::Program::load(program, std::path::Path::new(env!("OUT_DIR")))?;
-    let options_of_node: Vec<_> = options
-        .extra
-        .iter()
-        .map(|(name, value)| (name.clone(), value.clone()))
-        .collect();
+    let cache = std::path::Path::new(env!("OUT_DIR"));
+    // SAFETY: only this target writes to its `OUT_DIR`.
+    let program = unsafe { modelfuzz_go::Program::load(program, cache) }?;
+
+    let options_of_node: Vec<_> = options.extra.clone().into_iter().collect();
     modelfuzz_go::cluster(&program, options.nodes, &options_of_node)
 }
 
@@ -119,27 +112,24 @@ fn system(_: &Options) -> Result<Box<dyn System>, TargetError> {
 
 /// Translates events into observations.
 fn observe(event: &Event, seen: &mut Vec<Observation>) {
-    let of = Fields(&event.fields);
-    let node = of.node("i");
+    let fields = Fields(&event.fields);
+    let node = fields.node("i");
+
     match event.name.as_ref() {
         "Publish" => seen.push(Observation::WriteAsked {
-            value: of.number("v"),
+            value: fields.number("v"),
         }),
         "Confirm" => seen.push(Observation::WriteDone {
-            value: of.number("v"),
+            value: fields.number("v"),
         }),
         "Store" => {
-            let messages = of
-                .items("messages")
-                .iter()
-                .map(Value::to_uint)
-                .zip(of.number("first")..);
-            let stored = |(value, index)| Observation::Stored {
-                node,
-                index,
-                entry: Entry { term: 0, value },
-            };
-            seen.extend(messages.map(stored));
+            for (index, message) in (fields.number("first")..).zip(fields.items("messages")) {
+                let entry = Entry {
+                    term: 0,
+                    value: message.to_uint(),
+                };
+                seen.push(Observation::Stored { node, index, entry });
+            }
         }
         "Recover" => seen.push(Observation::Restarted { node }),
         _ => {}

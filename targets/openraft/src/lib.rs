@@ -17,7 +17,7 @@ mod watched;
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, RAFT, known_bugs};
 
 use injected_bugs::Bug;
@@ -27,12 +27,7 @@ use node::{Server, Settings};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OpenRaft;
 
-/// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] = [
-    (3, include_str!("../Nodes3.cfg")),
-    (4, include_str!("../Nodes4.cfg")),
-    (5, include_str!("../Nodes5.cfg")),
-];
+const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
 /// The known bugs that `--ignore-bug` may name, and their names in the spec.
 const KNOWN_BUGS: [(&str, &str); 1] = [("late_entries", "LateEntries")];
@@ -61,12 +56,10 @@ impl Target for OpenRaft {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let file = format!("Nodes{}.cfg", options.nodes);
-        Ok(SpecFiles::new(
-            RAFT.into_iter().chain([EVENTS, ROOT]),
-            ROOT.0,
-            (&file, &configuration(options)?),
-        ))
+        let config = configuration(options)?;
+        let modules = RAFT.into_iter().chain([EVENTS, ROOT]);
+
+        SpecFiles::new(modules, ROOT.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     }
 
     /// In the spec, messages can be lost or duplicated at any time. Ignored messages change nothing.
@@ -83,12 +76,10 @@ impl Target for OpenRaft {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // A run without the model must reject invalid options too.
         configuration(options)?;
-        let bug = options
-            .injected_bug
-            .as_deref()
-            .map(Bug::from_name)
-            .transpose()?;
+
+        let bug = Bug::from_options(options)?;
         let settings = Settings {
             bug,
             config: server::configuration()?,
@@ -99,6 +90,5 @@ impl Target for OpenRaft {
 }
 
 fn configuration(options: &Options) -> Result<String, TargetError> {
-    let config = target::configuration("openraft", options.nodes, &CONFIGURATIONS)?;
-    known_bugs::configure(config, options, &KNOWN_BUGS)
+    known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)
 }

@@ -14,7 +14,7 @@ mod storage;
 
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, Parts, RAFT, RETRIED_READS, WITH_PARTS, known_bugs};
 use slog::{Discard, Logger};
 
@@ -25,12 +25,7 @@ use node::{RaftNode, Settings};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RaftRs;
 
-/// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] = [
-    (3, include_str!("../Nodes3.cfg")),
-    (4, include_str!("../Nodes4.cfg")),
-    (5, include_str!("../Nodes5.cfg")),
-];
+const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
 /// The known bugs that `--ignore-bug` may name, and their names in the spec.
 const KNOWN_BUGS: [(&str, &str); 1] = [("next_index_not_above_match", "NextIndexNotAboveMatch")];
@@ -72,14 +67,11 @@ impl Target for RaftRs {
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let config = configuration(options)?;
-        let file = format!("Nodes{}.cfg", options.nodes);
         let parts = Parts::from_options(options)?.modules();
         let root = if parts.is_empty() { EVENTS } else { WITH_PARTS };
-        let modules = RAFT
-            .into_iter()
-            .chain([EVENTS])
-            .chain(parts.iter().copied());
-        Ok(SpecFiles::new(modules, root.0, (&file, &config)))
+        let modules = [&RAFT[..], &[EVENTS], parts].concat();
+
+        SpecFiles::new(modules, root.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     }
 
     /// In the spec, messages can be lost or duplicated at any time. Ignored messages change nothing.
@@ -92,12 +84,10 @@ impl Target for RaftRs {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // A run without the model must reject invalid options too.
         configuration(options)?;
-        let bug = options
-            .injected_bug
-            .as_deref()
-            .map(Bug::from_name)
-            .transpose()?;
+
+        let bug = Bug::from_options(options)?;
         let settings = Settings {
             parts: Parts::from_options(options)?,
             bug,
@@ -108,7 +98,6 @@ impl Target for RaftRs {
 }
 
 fn configuration(options: &Options) -> Result<String, TargetError> {
-    let config = target::configuration("raft_rs", options.nodes, &CONFIGURATIONS)?;
-    let config = known_bugs::configure(config, options, &KNOWN_BUGS)?;
+    let config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;
     Ok(Parts::from_options(options)?.configure(&config, RETRIED_READS))
 }

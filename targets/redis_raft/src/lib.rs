@@ -4,22 +4,17 @@
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, PAPER, RAFT, known_bugs};
 
 /// The target `redis_raft`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RedisRaft;
 
+const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
+
 /// Whether this build contains the system, which needs the library.
 pub const IS_BUILT: bool = cfg!(redis_raft);
-
-/// The configurations of the spec, by number of nodes.
-const CONFIGURATIONS: [(u8, &str); 3] = [
-    (3, include_str!("../Nodes3.cfg")),
-    (4, include_str!("../Nodes4.cfg")),
-    (5, include_str!("../Nodes5.cfg")),
-];
 
 /// The module that describes how the library differs from Raft.tla.
 const MAPPING: (&str, &str) = ("RedisRaft.tla", include_str!("../RedisRaft.tla"));
@@ -47,13 +42,10 @@ impl Target for RedisRaft {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let file = format!("Nodes{}.cfg", options.nodes);
-        let config = known_bugs::configure(configuration(options.nodes)?, options, &KNOWN_BUGS)?;
-        Ok(SpecFiles::new(
-            RAFT.into_iter().chain([EVENTS, PAPER, MAPPING]),
-            MAPPING.0,
-            (&file, &config),
-        ))
+        let config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;
+        let modules = RAFT.into_iter().chain([EVENTS, PAPER, MAPPING]);
+
+        SpecFiles::new(modules, MAPPING.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     }
 
     /// In the spec, messages can be lost or duplicated at any time. Ignored messages change nothing.
@@ -70,7 +62,6 @@ impl Target for RedisRaft {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        configuration(options.nodes)?;
         system(options.nodes)
     }
 }
@@ -78,25 +69,21 @@ impl Target for RedisRaft {
 #[cfg(redis_raft)]
 fn system(nodes: u8) -> Result<Box<dyn System>, TargetError> {
     use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
+
     let library = modelfuzz_adapter::linked_library!()?;
-    Ok(Box::new(Foreign::new(
-        nodes,
-        Settings {
-            library,
-            seed: 0,
-            options: Vec::new(),
-        },
-    )?))
+    let settings = Settings {
+        library,
+        seed: 0,
+        options: Vec::new(),
+    };
+    Ok(Box::new(Foreign::new(nodes, settings)?))
 }
 
 #[cfg(not(redis_raft))]
 fn system(_: u8) -> Result<Box<dyn System>, TargetError> {
-    let missing = "this build does not contain RedisRaft's library: set the environment variable REDIS_RAFT_DIR to a folder ";
-    Err(TargetError::Other(format!(
-        "{missing}that contains its raft.h, raft_types.h and libraft.a, and build again"
-    )))
-}
-
-fn configuration(nodes: u8) -> Result<&'static str, TargetError> {
-    target::configuration("redis_raft", nodes, &CONFIGURATIONS)
+    Err(TargetError::other(
+        "this build does not contain RedisRaft's library: set the environment variable \
+         REDIS_RAFT_DIR to a folder that contains its raft.h, raft_types.h and libraft.a, \
+         and build again",
+    ))
 }

@@ -19,6 +19,8 @@ use node::Server;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OmniPaxosEarly;
 
+const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
+
 const NOTHING: &str = "nothing";
 
 /// The known bug that can be ignored. Otherwise, it would hide all others.
@@ -38,13 +40,10 @@ impl Target for OmniPaxosEarly {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let file = format!("Nodes{}.cfg", options.nodes);
-        let module = ("ReplicatedLog.tla", include_str!("../ReplicatedLog.tla"));
-        Ok(SpecFiles::new(
-            [module],
-            module.0,
-            (&file, &configuration(options)?),
-        ))
+let config = configuration(options)?;
+let modules = [("ReplicatedLog.tla", include_str!("../ReplicatedLog.tla"))];
+
+SpecFiles::new(modules, "ReplicatedLog.tla", (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     }
 
     /// Only the checks without a spec use these events.
@@ -68,25 +67,15 @@ impl Target for OmniPaxosEarly {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+// A run without the model must reject invalid options too.
         configuration(options)?;
+
         Ok(Box::new(Cluster::<Server>::new(options.nodes, ())?))
     }
 }
 
 fn configuration(options: &Options) -> Result<String, TargetError> {
-    let config = match options.nodes {
-        3 => include_str!("../Nodes3.cfg"),
-        5 => include_str!("../Nodes5.cfg"),
-        nodes => {
-            return Err(TargetError::Other(format!(
-                "omnipaxos_early has no configuration for {nodes} nodes: give 3 or 5 nodes"
-            )));
-        }
-    };
-    let allowed = match options
-        .extra
-        .get("ignore-bug")
-        .map_or(NOTHING, String::as_str)
+    let allowed = match options.extra_or("ignore-bug", NOTHING)
     {
         NOTHING => "",
         DECIDED_GOES_BACK => "\"DecidedGoesBack\"",
@@ -94,5 +83,7 @@ fn configuration(options: &Options) -> Result<String, TargetError> {
             return Err(TargetError::invalid_value("ignore-bug", other, format!("{NOTHING} or {DECIDED_GOES_BACK}")));
         }
     };
-    Ok(config.replace("KnownBugs = {}", &format!("KnownBugs = {{{allowed}}}")))
+
+let constant = format!("KnownBugs = {{{allowed}}}");
+Ok(CONFIG.1.replace("KnownBugs = {}", &constant))
 }

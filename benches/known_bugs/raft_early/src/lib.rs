@@ -13,7 +13,7 @@ mod storage;
 
 use modelfuzz_adapter::cluster::{Cluster, System};
 use modelfuzz_adapter::observation::Observe;
-use modelfuzz_adapter::{self as target, Options, SpecFiles, Target, TargetError};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, PAPER, PRE_VOTE, RAFT, known_bugs};
 
 use message::HAS_COMMIT_INDEX;
@@ -24,11 +24,7 @@ use options::{SWITCHES, Settings};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RaftEarly;
 
-/// The configurations of the spec, by the number of nodes.
-const CONFIGURATIONS: [(u8, &str); 2] = [
-    (3, include_str!("../Nodes3.cfg")),
-    (5, include_str!("../Nodes5.cfg")),
-];
+const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 
 /// The known bugs that can be ignored, with their names in the spec.
 const KNOWN_BUGS: [(&str, &str); 1] = [("next_index_not_above_match", "NextIndexNotAboveMatch")];
@@ -48,11 +44,8 @@ impl Target for RaftEarly {
 
     fn defaults(&self) -> Options {
         let mut extra = known_bugs::defaults();
-        extra.extend(
-            SWITCHES
-                .iter()
-                .map(|name| ((*name).to_owned(), "off".to_owned())),
-        );
+        for name in SWITCHES { extra.insert(name.to_owned(), "off".to_owned()); }
+
         Options {
             extra,
             ..Options::default()
@@ -60,16 +53,10 @@ impl Target for RaftEarly {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-        let file = format!("Nodes{}.cfg", options.nodes);
-        let modules = RAFT
-            .into_iter()
-            .chain([EVENTS, PAPER, PRE_VOTE])
-            .chain(MODULES);
-        Ok(SpecFiles::new(
-            modules,
-            "EarlyRaft.tla",
-            (&file, &configuration(options)?),
-        ))
+let config = configuration(options)?;
+let modules = [&RAFT[..], &[EVENTS, PAPER, PRE_VOTE], &MODULES].concat();
+
+SpecFiles::new(modules, "EarlyRaft.tla", (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     }
 
     /// The network of the spec may lose and duplicate messages at any time.
@@ -82,7 +69,9 @@ impl Target for RaftEarly {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+// A run without the model must reject invalid options too.
         configuration(options)?;
+
         Ok(Box::new(Cluster::<RaftNode>::new(
             options.nodes,
             Settings::of(options)?,
@@ -91,9 +80,9 @@ impl Target for RaftEarly {
 }
 
 fn configuration(options: &Options) -> Result<String, TargetError> {
-    let config = target::configuration("raft_early", options.nodes, &CONFIGURATIONS)?;
-    let mut config = known_bugs::configure(config, options, &KNOWN_BUGS)?;
+    let mut config = known_bugs::configure(CONFIG.1, options, &KNOWN_BUGS)?;
     let settings = Settings::of(options)?;
+
     if !HAS_COMMIT_INDEX {
         config += include_str!("../Before6.cfg");
     }
