@@ -241,4 +241,37 @@ mod tests {
         let binary = project.build("tiny").unwrap();
         assert_eq!(Command::new(binary).output().unwrap().stdout, b"built");
     }
+
+    /// Returns the dependencies of a package in this repository, with their enabled features.
+    fn features(arguments: &[&str]) -> std::collections::BTreeMap<String, String> {
+        let output = Command::new("cargo")
+            .args(["tree", "--locked", "--no-dedupe", "--prefix=none"])
+            .args(["--edges=normal,no-proc-macro", "--format={p}|{f}"])
+            .args(arguments)
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{output:?}");
+
+        let text = String::from_utf8(output.stdout).unwrap();
+        text.lines()
+            .map(|line| line.split_once('|').unwrap())
+            .map(|(package, features)| (package.to_owned(), features.to_owned()))
+            .collect()
+    }
+
+    /// Cargo compiles a package again if its features differ, and all packages that depend on it.
+    #[test]
+    fn the_first_run_reuses_the_build_of_the_program() {
+        let mut program = features(&["--package=modelfuzz"]);
+        let mut target = features(&[
+            "--manifest-path=fuzz/Cargo.toml",
+            "--no-default-features",
+            "--features=raft_rs",
+        ]);
+        program.retain(|package, _| target.contains_key(package));
+        target.retain(|package, _| program.contains_key(package));
+
+        assert!(!program.is_empty());
+        assert_eq!(program, target);
+    }
 }
