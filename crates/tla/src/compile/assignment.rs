@@ -134,6 +134,18 @@ impl<'t> Compiler<'t> {
     /// Collects the variables in an expression. Returns false if it is not a variable or a tuple of
     /// variables.
     fn all_variables(&mut self, expr: &'t tree::Expr, env: &Env<'t>, vars: &mut Vec<u32>) -> bool {
+        // A wrong "no" is safe: the expression is then compiled part by part.
+        self.analyse(false, |compiler| {
+            compiler.collect_variables(expr, env, vars)
+        })
+    }
+
+    fn collect_variables(
+        &mut self,
+        expr: &'t tree::Expr,
+        env: &Env<'t>,
+        vars: &mut Vec<u32>,
+    ) -> bool {
         match &*expr.kind {
             ExprKind::Tuple(parts) => parts.iter().all(|part| self.all_variables(part, env, vars)),
             ExprKind::Call(Callee::Def(id, path), args) if args.is_empty() => {
@@ -181,6 +193,16 @@ impl<'t> Compiler<'t> {
     /// Checks whether an expression may assign primed variables. `seen` contains the definitions
     /// that are being examined.
     pub(super) fn assigns(
+        &mut self,
+        expr: &'t tree::Expr,
+        env: &Env<'t>,
+        seen: &mut Vec<DefId>,
+    ) -> bool {
+        // A wrong "yes" is safe, because a condition is also a valid action.
+        self.analyse(true, |compiler| compiler.has_assignment(expr, env, seen))
+    }
+
+    fn has_assignment(
         &mut self,
         expr: &'t tree::Expr,
         env: &Env<'t>,

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use crate::diagnostic::Diagnostic;
 use crate::resolve::tree::{self, Body, Callee, ExprKind, LocalId, Pattern, Quantifier};
 use crate::source::Span;
 
@@ -12,6 +13,9 @@ use super::{Compiler, Result};
 
 /// The error for a name without a set, as in `\E x : p`.
 pub(super) const UNBOUNDED: &str = "a name without a set cannot be evaluated: write x \\in S";
+
+/// The maximum number of names in one quantifier. The evaluators recurse once for each name.
+const MAX_BINDERS: usize = 256;
 
 /// Bound names with their slots.
 pub(super) struct Bound<'t> {
@@ -129,6 +133,11 @@ impl<'t> Compiler<'t> {
             let Some(set) = &binder.set else {
                 return Ok(None);
             };
+            if codes.len() == MAX_BINDERS {
+                let message = format!("more than {MAX_BINDERS} names are bound at once");
+                return Err(Diagnostic::new(set.span, message).note("bind a function instead"));
+            }
+
             let set = self.expr(set, env)?;
             bound.info.add(&set.info);
             let target = self.target(&binder.pattern, &mut bound);

@@ -92,6 +92,16 @@ impl<'t> Compiler<'t> {
 
     /// Collects the conjuncts that do not depend on the names of the quantifier.
     fn collect_early(&mut self, expr: &'t tree::Expr, env: &Env<'t>, search: &mut EarlySearch<'t>) {
+        // Early conditions only save time, so the search may stop anywhere.
+        self.analyse((), |compiler| compiler.collect_conjuncts(expr, env, search))
+    }
+
+    fn collect_conjuncts(
+        &mut self,
+        expr: &'t tree::Expr,
+        env: &Env<'t>,
+        search: &mut EarlySearch<'t>,
+    ) {
         if let ExprKind::And(parts) | ExprKind::Builtin(Builtin::And, parts) = &*expr.kind {
             for part in parts {
                 self.collect_early(part, env, search);

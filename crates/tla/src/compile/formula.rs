@@ -240,7 +240,8 @@ fn combine(builtin: Builtin, args: Vec<Formula>) -> Option<Formula> {
 }
 
 fn unsupported(span: Span) -> Diagnostic {
-    Diagnostic::new(span, "this temporal formula cannot be checked")
-        .note("supported are [], <>, ~>, WF, SF, quantifiers over constant sets, and the \
-            operators of logic")
+    Diagnostic::new(span, "this temporal formula cannot be checked").note(
+        "supported are [], <>, ~>, WF, SF, quantifiers over constant sets, and the \
+            operators of logic",
+    )
 }

@@ -49,6 +49,9 @@ const MAX_INLINE_DEPTH: u32 = 100;
 /// The maximum depth of nested expressions: inlined calls, and the expression in the innermost one.
 const MAX_NESTING: u32 = MAX_INLINE_DEPTH + modelfuzz_syntax::DEPTH_LIMIT + 50;
 
+/// The maximum depth to which an analysis follows expressions and definitions.
+const MAX_ANALYSIS_DEPTH: u32 = 1_000;
+
 /// The amount of code for one entry point after which further calls become units.
 const MAX_INLINE_SITES: usize = 40_000;
 
@@ -84,6 +87,7 @@ pub struct Compiler<'t> {
     /// The inlined call that contains the current code.
     call: Option<u32>,
     nesting: u32,
+    analysis_depth: u32,
     /// Whether this is the initial predicate, which assigns variables without a prime.
     init: bool,
     /// Whether conditions are decomposed as in TLC, so that both count the same successors.
@@ -148,6 +152,7 @@ impl<'t> Compiler<'t> {
             frame: Frame::new(0, 0),
             call: None,
             nesting: 0,
+            analysis_depth: 0,
             init: false,
             exact: false,
             primed: false,
@@ -360,6 +365,19 @@ impl<'t> Compiler<'t> {
         let outer = std::mem::replace(&mut self.primed, primed);
         let result = make(self);
         self.primed = outer;
+        result
+    }
+
+    /// Runs one level of a recursive analysis. Returns `fallback` instead if a long chain of
+    /// definitions could overflow the stack.
+    fn analyse<T>(&mut self, fallback: T, step: impl FnOnce(&mut Self) -> T) -> T {
+        if self.analysis_depth >= MAX_ANALYSIS_DEPTH {
+            return fallback;
+        }
+
+        self.analysis_depth += 1;
+        let result = step(self);
+        self.analysis_depth -= 1;
         result
     }
 

@@ -22,6 +22,11 @@ const MAX_INSTANCES: usize = 10_000;
 impl<'t> Compiler<'t> {
     /// Checks whether an expression contains temporal operators.
     pub(super) fn is_temporal(&mut self, expr: &'t Expr, env: &Env<'t>) -> bool {
+        // A wrong "no" is safe: compiling the expression then reports an error.
+        self.analyse(false, |compiler| compiler.has_temporal_operator(expr, env))
+    }
+
+    fn has_temporal_operator(&mut self, expr: &'t Expr, env: &Env<'t>) -> bool {
         match &*expr.kind {
             ExprKind::Fairness(..)
             | ExprKind::Builtin(

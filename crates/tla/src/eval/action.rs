@@ -215,6 +215,8 @@ impl<'r> Machine<'r> {
     #[inline]
     fn unchanged(&mut self, vars: &'r [VarId], site: Site) -> Eval<bool> {
         for var in vars {
+            // A replacement can put UNCHANGED into the initial predicate, which has no state.
+            let value = self.variable(*var, site)?;
             match &mut self.next[*var as usize] {
                 place @ Next::Unknown => {
                     *place = Next::Same;
@@ -222,7 +224,6 @@ impl<'r> Machine<'r> {
                 }
                 Next::Same => {}
                 _ => {
-                    let value = self.variable(*var, site)?;
                     if !self.is_assigned(*var, value, site)? {
                         return Ok(false);
                     }

@@ -136,7 +136,8 @@ impl Spec {
     /// ====";
     /// let config = "INIT Init NEXT Next INVARIANT Small";
     /// let files = [("Counter.tla", module), ("Counter.cfg", config)];
-    /// let loader = Memory::new(files.map(|(name, text)| (name.to_owned(), text.to_owned())).to_vec());
+    /// let files = files.map(|(name, text)| (name.to_owned(), text.to_owned()));
+    /// let loader = Memory::new(files.to_vec());
     ///
     /// let spec = Spec::load(&loader, "Counter.tla", "Counter.cfg")?;
     /// assert_eq!(spec.invariants().len(), 1);

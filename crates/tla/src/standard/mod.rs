@@ -194,6 +194,7 @@ static NATIVES: &[(&str, &[Native])] = &[
     ("TLC", tlc::TLC),
     ("TLCExt", tlc::TLC_EXT),
     ("Toolbox", tlc::TOOLBOX),
+    ("Apalache", sequences::APALACHE),
     ("BagsExt", bags::BAGS_EXT),
     ("Bitwise", numbers::BITWISE),
     ("CSV", io::CSV),

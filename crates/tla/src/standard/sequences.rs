@@ -227,6 +227,12 @@ fn replaced<T: Clone + PartialEq>(new: &[T], old: &[T], whole: &[T], mut times: 
     out
 }
 
+/// The built-in operators of `Apalache`.
+pub(super) static APALACHE: &[Native] = &[
+    operator("FoldElements", &[2, 0, 0], Form::Higher(Higher::FoldSet)),
+    operator("ApaFoldSeqLeft", &[2, 0, 0], Form::Higher(Higher::FoldLeft)),
+];
+
 /// The built-in operators of `Functions`.
 pub(super) static FUNCTIONS: &[Native] = &[
     strict("Range", &[0], range),

@@ -138,3 +138,23 @@ fn definitions_that_double_do_not_explode() {
         (32768 + 15 * 16384).to_string()
     );
 }
+
+#[test]
+fn analyses_of_long_chains_of_definitions_do_not_overflow_the_stack() {
+    let mut body = "VARIABLE x\nD0(a) == x = a\n".to_owned();
+    for n in 1..=10_000 {
+        body += &format!("D{n}(a) == D{}(a)\n", n - 1);
+    }
+    body += r"P == [](\E k \in {0} : D10000(k))";
+
+    let spec = super::spec(&body, "PROPERTY P");
+    assert_eq!(spec.properties().always.len(), 1);
+}
+
+#[test]
+fn too_many_bound_names_are_an_error() {
+    let names: Vec<String> = (0..300).map(|n| format!("a{n}")).collect();
+    let body = format!(r"ASSUME \E {} \in {{1}} : TRUE", names.join(", "));
+
+    assert!(super::load_errors(&body, "").contains("more than 256 names"));
+}

@@ -395,6 +395,16 @@ fn natives_agree_with_their_definitions() {
         ("FiniteSetsExt", "ProductSet", &["{}", "{1, 2, 5}"]),
         ("FiniteSetsExt", "Max", &["{1, 2, 5}"]),
         ("Functions", "IsInjective", &["<<1, 1>>", "<<1, 2>>"]),
+        (
+            "Apalache",
+            "ApaFoldSet",
+            &["LAMBDA a, b : 2 * a + b, 0, 1..3"],
+        ),
+        (
+            "Apalache",
+            "ApaFoldSeqLeft",
+            &["LAMBDA a, b : 2 * a + b, 0, <<3, 1>>"],
+        ),
         ("BagsExt", "FoldBag", &["-, 0, <<2, 1>>"]),
         ("Bitwise", "&", &["12, 10", "0, 7"]),
         ("Bitwise", "^^", &["12, 10", "1, 8"]),

@@ -26,7 +26,8 @@ A(s) == /\ Len(log[s]) < 2
         /\ Send([to |-> s, n |-> Sum({1, x})])
         /\ UNCHANGED x
 B == I(2)!Up /\ UNCHANGED <<log, bag>>
-C == \E s \in S : \E m \in DOMAIN bag : m.to = s /\ bag' = [n \in DOMAIN bag \ {m} |-> bag[n]] /\ UNCHANGED <<x, log>>
+C == \E s \in S : \E m \in DOMAIN bag : m.to = s
+        /\ bag' = [n \in DOMAIN bag \ {m} |-> bag[n]] /\ UNCHANGED <<x, log>>
 D == CASE x = 1 -> x' \in {0, 2} /\ UNCHANGED <<log, bag>> [] OTHER -> FALSE
 Next == (\E s \in S : A(s)) \/ B \/ C \/ D \/ (ENABLED B /\ x > 5 /\ UNCHANGED vars)
 Spec == Init /\ [][Next]_vars

@@ -64,3 +64,12 @@ fn invalid_replacements_are_errors() {
         assert!(errors.contains(message), "{statements}: {errors}");
     }
 }
+
+#[test]
+fn an_action_in_the_initial_predicate_is_an_error() {
+    let body = format!("{BODY}\nStay == [FALSE]_x");
+    let spec = spec(&body, &config("CONSTANT Init <- Stay"));
+
+    let error = Evaluator::new(&spec).initial_states(&spec).unwrap_err();
+    assert_eq!(error.message, "variable `x` has no value here");
+}

@@ -10,7 +10,8 @@ Log == ndJsonDeserialize(IOEnv.JSON)
 VARIABLES l, sum, hidden
 vars == <<l, sum, hidden>>
 Init == l = 1 /\ sum = 0 /\ hidden = 0
-Add == \E n \in 0..3 : l <= Len(Log) /\ sum' = sum + n /\ sum' = Log[l].sum /\ l' = l + 1 /\ UNCHANGED hidden
+Add == \E n \in 0..3 : l <= Len(Log) /\ sum' = sum + n /\ sum' = Log[l].sum
+        /\ l' = l + 1 /\ UNCHANGED hidden
 Hide == hidden < 2 /\ hidden' = hidden + 1 /\ UNCHANGED <<l, sum>>
 Next == Add \/ Hide
 Spec == Init /\ [][Next]_vars
