@@ -247,7 +247,7 @@ fn links_do_not_turn_other_files_into_modules_or_configurations() {
     home.write("data/Shared.tla", "---- MODULE Shared ----\n====");
     home.link("data/Shared.cfg", "../private.cfg");
     home.run("check data/Shared.tla").assert(2, "symbolic link");
-    home.run("new target --spec=data/Shared.tla")
+    home.run("new example --spec=data/Shared.tla")
         .assert(2, "symbolic link");
 
     // Projects share modules by links.
@@ -269,12 +269,10 @@ fn a_search_stops_at_the_limits_of_time_and_memory() {
 
 #[test]
 fn one_operator_cannot_escape_the_limit_of_memory() {
-    let doubled = r#"LET f[n \in Nat] == IF n = 0 THEN "a" ELSE f[n - 1] \o f[n - 1] IN f[20]"#;
-    let expr =
-        format!(r"LET S == INSTANCE SequencesExt IN S!FlattenSeq([i \in 1..3000 |-> {doubled}])");
+    let expr = "RandomSetOfSubsets(2^60, 1000, 1..1000)";
 
     Home::new()
-        .print(&expr, "--memory=20")
+        .print(expr, "--memory=20")
         .assert(4, "far beyond '--memory'");
 }
 
