@@ -40,14 +40,14 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
         )?;
     }
 
-    let mut minimiser = Minimiser {
+    let mut minimizer = Minimizer {
         target,
         settings: &input.settings,
         limits: args.limits,
         runner: input.runner(target)?,
         child,
     };
-    let Some((minimised, time)) = minimiser.minimise(&input.schedule, in_child)? else {
+    let Some((minimized, time)) = minimizer.minimize(&input.schedule, in_child)? else {
         return Err(CommandError::usage(format!(
             "{path} does not fail with these options; pass the options with which the failure was \
              found"
@@ -55,27 +55,27 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
     };
 
     // Print the result first, so that it is not lost if the file cannot be written.
-    if !minimised.schedule.0.is_empty() {
-        writeln!(console.out, "{}\n", minimised.schedule)?;
+    if !minimized.schedule.0.is_empty() {
+        writeln!(console.out, "{}\n", minimized.schedule)?;
     }
-    writeln!(console.out, "failure: {}", minimised.class)?;
-    if !minimised.complete {
+    writeln!(console.out, "failure: {}", minimized.class)?;
+    if !minimized.complete {
         writeln!(
             console.err,
             "note: a limit was reached; --executions and --seconds raise the limits"
         )?;
     }
 
-    files::write_schedule(out.as_ref(), &minimised.schedule)?;
-    let file = minimiser.repro_file(&minimised, in_child)?;
+    files::write_schedule(out.as_ref(), &minimized.schedule)?;
+    let file = minimizer.repro_file(&minimized, in_child)?;
     files::write_text_beside(out.as_ref(), &file)?;
 
     writeln!(
         console.out,
         "minimised from {} to {} choices in {} executions, {} ms\nreplay: {}",
         input.schedule.0.len(),
-        minimised.schedule.0.len(),
-        minimised.executions,
+        minimized.schedule.0.len(),
+        minimized.executions,
         time.as_millis(),
         shell_command(&["replay", target.name(), &out], &file.options)
     )?;
@@ -105,14 +105,14 @@ pub(super) fn triage(target: &dyn Target, args: &TriageArgs, console: &mut Conso
         schedules.push(schedule);
     }
 
-    let mut minimiser = Minimiser {
+    let mut minimizer = Minimizer {
         target,
         settings: &settings,
         limits: args.limits,
         runner: Runner::new(target, &settings.options)?,
         child: ChildRunner::new(target, &settings, args.limits.timeout),
     };
-    let outcomes = minimiser.run_all(&schedules)?;
+    let outcomes = minimizer.run_all(&schedules)?;
 
     let mut groups: BTreeMap<Class, Vec<FailingFile>> = BTreeMap::new();
     let mut passed = 0;
@@ -129,7 +129,7 @@ pub(super) fn triage(target: &dyn Target, args: &TriageArgs, console: &mut Conso
     }
 
     for (class, group) in &groups {
-        minimiser.minimise_group(class, group, out.as_deref(), console)?;
+        minimizer.minimize_group(class, group, out.as_deref(), console)?;
     }
     writeln!(
         console.out,
@@ -152,7 +152,7 @@ struct FailingFile {
 }
 
 /// The settings and runners that both commands need.
-struct Minimiser<'a> {
+struct Minimizer<'a> {
     target: &'a dyn Target,
     settings: &'a Settings,
     limits: SearchLimits,
@@ -160,7 +160,7 @@ struct Minimiser<'a> {
     child: ChildRunner,
 }
 
-impl Minimiser<'_> {
+impl Minimizer<'_> {
     /// Runs schedules in a child process, if this program can start one.
     fn run_all(&mut self, schedules: &[Schedule]) -> Result<Vec<ChildOutcome>, CommandError> {
         if let Some(outcomes) = self.child.run_all(schedules)? {
@@ -180,7 +180,7 @@ impl Minimiser<'_> {
     /// Minimises a schedule. Returns the result and the time, or `None` if the schedule does not
     /// fail.
     #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
-    fn minimise(
+    fn minimize(
         &mut self,
         schedule: &Schedule,
         in_child: bool,
@@ -188,32 +188,32 @@ impl Minimiser<'_> {
         let start = Instant::now();
         let max_executions = self.limits.executions;
         let mut search = Search {
-            minimiser: self,
+            minimizer: self,
             in_child,
             start,
         };
 
-        let minimised = minimize::minimize(&mut search, schedule, max_executions)?;
-        Ok(minimised.map(|minimised| (minimised, start.elapsed())))
+        let minimized = minimize::minimize(&mut search, schedule, max_executions)?;
+        Ok(minimized.map(|minimized| (minimized, start.elapsed())))
     }
 
     /// Describes a minimised schedule. The events are known only if the schedule can run in this
     /// process.
     fn repro_file(
         &mut self,
-        minimised: &Minimized,
+        minimized: &Minimized,
         in_child: bool,
     ) -> Result<ReproFile, CommandError> {
         if in_child {
-            let file = ReproFile::new(self.target, self.settings, &minimised.schedule);
-            return Ok(file.with_class(&minimised.class));
+            let file = ReproFile::new(self.target, self.settings, &minimized.schedule);
+            return Ok(file.with_class(&minimized.class));
         }
-        self.runner.repro_file(self.settings, &minimised.schedule)
+        self.runner.repro_file(self.settings, &minimized.schedule)
     }
 
     /// Minimises the shortest schedule of a group, prints the result, and writes it to the folder
     /// `out`.
-    fn minimise_group(
+    fn minimize_group(
         &mut self,
         class: &Class,
         group: &[FailingFile],
@@ -226,8 +226,8 @@ impl Minimiser<'_> {
             .expect("a group has a file");
         let path = &shortest.path;
 
-        let minimised = match self.minimise(&shortest.schedule, shortest.died)? {
-            Some((minimised, _)) if minimised.class == *class => minimised,
+        let minimized = match self.minimize(&shortest.schedule, shortest.died)? {
+            Some((minimized, _)) if minimized.class == *class => minimized,
             _ => {
                 return Err(CommandError::Internal(format!(
                     "{path} does not fail in the same way each time; `modelfuzz replay` shows \
@@ -236,7 +236,7 @@ impl Minimiser<'_> {
             }
         };
 
-        let choices = &minimised.schedule.0;
+        let choices = &minimized.schedule.0;
         writeln!(
             console.out,
             "{class}\n  {} files, such as {path}; minimised to {} choices:",
@@ -248,7 +248,7 @@ impl Minimiser<'_> {
         }
 
         if let Some(folder) = out {
-            let file = self.repro_file(&minimised, shortest.died)?;
+            let file = self.repro_file(&minimized, shortest.died)?;
             let written = files::write_failure(folder, &file)?;
             writeln!(console.out, "  wrote {}", written.display())?;
         }
@@ -259,7 +259,7 @@ impl Minimiser<'_> {
 
 /// One search for a smaller schedule.
 struct Search<'a, 'b> {
-    minimiser: &'a mut Minimiser<'b>,
+    minimizer: &'a mut Minimizer<'b>,
     in_child: bool,
     start: Instant,
 }
@@ -269,13 +269,13 @@ impl minimize::Runner for Search<'_, '_> {
 
     fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
         if self.in_child {
-            self.minimiser.child.failed_run(schedule)
+            self.minimizer.child.failed_run(schedule)
         } else {
-            self.minimiser.runner.failed_run(schedule)
+            self.minimizer.runner.failed_run(schedule)
         }
     }
 
     fn may_go_on(&mut self) -> bool {
-        self.start.elapsed() < Duration::from_secs(self.minimiser.limits.seconds)
+        self.start.elapsed() < Duration::from_secs(self.minimizer.limits.seconds)
     }
 }

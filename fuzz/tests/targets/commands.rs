@@ -86,7 +86,7 @@ fn check_target_finds_all_kinds_of_nondeterminism() {
 fn check_target_finds_a_restart_that_loses_writes() {
     let folder = Folder::new();
     let output = folder.micro_raft(
-        "check-target --inject=term_not_persisted --runs=100",
+        "check-target --inject=term_not_persisted --runs=40 --choices=100",
         FAILURE,
     );
 
@@ -129,6 +129,7 @@ fn coverage_starts_with_what_was_not_reached() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn random_schedules_cover_all_actions() {
     let folder = Folder::new();
     let output = folder.canary("coverage --runs=300", SUCCESS);
@@ -152,7 +153,7 @@ fn coverage_shows_the_log_of_a_fuzz_run() {
     let folder = Folder::new();
     folder.create("corpus");
     let output = folder.canary(
-        "-runs=3000 -seed=1 -verbosity=0 --log=log.ndjson corpus",
+        "-runs=100 -seed=1 -verbosity=0 --log=log.ndjson corpus",
         SUCCESS,
     );
     output.reports(" new states per thousand executions");

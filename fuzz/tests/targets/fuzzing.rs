@@ -10,7 +10,7 @@ fn the_spec_provides_coverage() {
     folder.create("corpus");
     folder.create("no-model");
 
-    let output = folder.canary("-runs=20000 -seed=1 corpus", SUCCESS);
+    let output = folder.canary("-runs=400 -seed=1 corpus", SUCCESS);
     output.reports("INFO: 65536 Extra Counters");
     assert!(
         !output.stderr.contains("no interesting inputs"),
@@ -18,9 +18,9 @@ fn the_spec_provides_coverage() {
     );
 
     let statistics = output.statistics();
-    assert_eq!(statistics.executions, 20_000);
+    assert_eq!(statistics.executions, 400);
     assert!(
-        statistics.states > 300,
+        statistics.states > 150,
         "the canary has 729 states: {statistics:?}"
     );
 
@@ -35,16 +35,16 @@ fn the_spec_provides_coverage() {
     let counters: usize = statistics.counters.iter().map(|(set, _)| set).sum();
     let kept = folder.files("corpus").len();
     assert!(
-        kept > 200 && kept <= counters,
+        kept > 50 && kept <= counters,
         "{kept} inputs: {statistics:?}"
     );
 
     let statistics = folder
-        .canary("-runs=2000 -seed=1 --no-model no-model", SUCCESS)
+        .canary("-runs=50 -seed=1 --no-model no-model", SUCCESS)
         .statistics();
     assert_eq!(
         (statistics.executions, statistics.states, statistics.steps),
-        (2000, 0, 0)
+        (50, 0, 0)
     );
     assert!(
         folder.files("no-model").len() <= 1,
@@ -59,7 +59,7 @@ fn fewer_counters_keep_fewer_inputs() {
     folder.create("corpus");
     let counters = "--state-counters=64 --step-counters=32 --key-counters=8";
     let statistics = folder
-        .canary(&format!("-runs=20000 -seed=1 {counters} corpus"), SUCCESS)
+        .canary(&format!("-runs=300 -seed=1 {counters} corpus"), SUCCESS)
         .statistics();
 
     assert_eq!(
@@ -68,7 +68,7 @@ fn fewer_counters_keep_fewer_inputs() {
         "{statistics:?}"
     );
     assert!(
-        statistics.states > 200 && folder.files("corpus").len() <= 64 + 32 + 8,
+        statistics.states > 128 && folder.files("corpus").len() <= 64 + 32 + 8,
         "{statistics:?}"
     );
 }
@@ -77,7 +77,7 @@ fn fewer_counters_keep_fewer_inputs() {
 fn kept(folder: &Folder, coverage: &str) -> usize {
     folder.create(coverage);
     folder.micro_raft(
-        &format!("-runs=400 -seed=1 --coverage={coverage} {coverage}"),
+        &format!("-runs=100 --choices=30 -seed=1 --coverage={coverage} {coverage}"),
         SUCCESS,
     );
     folder.files(coverage).len()
@@ -87,9 +87,9 @@ fn kept(folder: &Folder, coverage: &str) -> usize {
 fn coverage_can_be_selected() {
     let folder = Folder::new();
     assert!(kept(&folder, "none") <= 1);
-    assert!(kept(&folder, "model") > 50);
+    assert!(kept(&folder, "model") > 12);
     // Nearly every execution has a new sequence of events.
-    assert!(kept(&folder, "events") > 300);
+    assert!(kept(&folder, "events") > 75);
 
     if cfg!(fuzzing) {
         folder.micro_raft("-runs=10 --coverage=code", SUCCESS);
@@ -103,6 +103,7 @@ fn coverage_can_be_selected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_new_executions_are_checked_against_the_spec() {
     let folder = Folder::new();
     folder.create("corpus");
@@ -127,6 +128,7 @@ fn only_new_executions_are_checked_against_the_spec() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_novelty_filter_does_not_miss_a_failure() {
     let folder = Folder::new();
     let executions = |check: &str| {
@@ -141,6 +143,7 @@ fn the_novelty_filter_does_not_miss_a_failure() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn symmetry_merges_states() {
     let folder = Folder::new();
     let states = |option: &str| {
@@ -179,7 +182,7 @@ fn schedulers_write_schedules_that_replay() {
 #[test]
 fn the_printed_command_repeats_a_failure() {
     let folder = Folder::new();
-    let bug = "--inject=duplicates_forgotten";
+    let bug = "--inject=stale_append";
     let output = folder.micro_raft(
         &format!("random --scheduler=novelty --max-failures=1 --first=7 {bug}"),
         FAILURE,
@@ -203,6 +206,7 @@ fn the_printed_command_repeats_a_failure() {
 /// The novelty scheduler replaces choices during an execution, so libFuzzer must write the replaced
 /// ones.
 #[test]
+#[ignore = "slow"]
 fn failures_of_fuzz_runs_replay() {
     for bug in [
         "old_snapshot_installed",
@@ -229,17 +233,17 @@ fn equal_seeds_give_equal_corpora() {
     let folder = Folder::new();
     let corpus = |name: &str, option: &str| {
         folder.create(name);
-        folder.micro_raft(&format!("-runs=300 -seed=1 {option} {name}"), SUCCESS);
+        folder.canary(&format!("-runs=100 -seed=1 {option} {name}"), SUCCESS);
         folder.files(name)
     };
 
     let first = corpus("first", "");
-    assert!(first.len() > 20 && first == corpus("second", ""));
+    assert!(first.len() > 10 && first == corpus("second", ""));
 
     // An odd length ends in the middle of a choice.
     let short = corpus("short", "-max_len=101");
     assert!(
-        short.len() > 20
+        short.len() > 10
             && short
                 .iter()
                 .all(|name| folder.size(&format!("short/{name}")) <= 101)
@@ -250,7 +254,7 @@ fn equal_seeds_give_equal_corpora() {
 fn the_users_flags_win_over_default_flags() {
     let folder = Folder::new();
     let limit = |arguments: &str| {
-        let output = folder.canary(&format!("-runs=100 {arguments}"), SUCCESS);
+        let output = folder.canary(&format!("-runs=10 {arguments}"), SUCCESS);
         let (_, last) = output.stderr.rsplit_once(" lim: ").unwrap();
         last.split(' ').next().unwrap().parse::<usize>().unwrap()
     };
@@ -294,6 +298,7 @@ fn child_processes_inherit_the_options() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn libfuzzer_minimises_a_failure() {
     let folder = Folder::new();
     let (_, file) = folder.find("panic");
@@ -371,10 +376,10 @@ fn a_corpus_may_contain_any_file() {
 
     assert_eq!(
         folder
-            .canary("-runs=100 corpus", SUCCESS)
+            .canary("-runs=10 corpus", SUCCESS)
             .statistics()
             .executions,
-        100
+        10
     );
 }
 

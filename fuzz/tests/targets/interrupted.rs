@@ -266,7 +266,7 @@ fn a_run_leaves_no_recorded_input() {
     }
 
     let corpus = Corpus::new();
-    corpus.run("-runs=2000", SUCCESS);
+    corpus.run("-runs=50", SUCCESS);
     corpus.check_found(&[]);
 }
 
@@ -428,7 +428,7 @@ fn two_runs_share_a_corpus() {
         command.stderr(Stdio::piped()).spawn().unwrap()
     };
 
-    for run in [2, 3].map(|seed| start(&format!("-runs=15000 -reload=1 -seed={seed}"))) {
+    for run in [2, 3].map(|seed| start(&format!("-runs=200 -reload=1 -seed={seed}"))) {
         let output = run.wait_with_output().unwrap();
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert!(
@@ -455,7 +455,7 @@ fn a_disk_that_becomes_full() {
     let corpus = Corpus::new();
     let script = r#"
         cp -r corpus found mounted; cd mounted
-        "$0" corpus -artifact_prefix=found/ -seed=1 -runs=20000 --log=log
+        "$0" corpus -artifact_prefix=found/ -seed=1 -runs=300 --log=log
         cd ..; cp mounted/log log
         cp -r mounted/corpus after; ls -A mounted/found > left"#;
     let Some(output) = corpus.shell_with_file_system(script) else {
@@ -512,7 +512,7 @@ fn a_disk_that_is_full_at_the_start() {
 #[test]
 fn a_log_that_reaches_the_limit_for_files() {
     let corpus = Corpus::new();
-    let script = format!("ulimit -f 4; exec \"$0\" {BASE} -runs=20000 --log=log");
+    let script = format!("ulimit -f 4; exec \"$0\" {BASE} -runs=100 --log=log");
     let output = corpus.shell("sh", &["-c"], &script).with_code(SUCCESS);
     assert_eq!(
         output

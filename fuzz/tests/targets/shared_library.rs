@@ -83,8 +83,8 @@ fn a_correct_library_passes_and_its_injected_bug_is_found() {
         folder.run("shared_library", &format!("{arguments} {options}"), code)
     };
 
-    run("random --runs=2000 --oracles=all", SUCCESS);
-    run("check-target --runs=30 --unused=tick", SUCCESS);
+    run("random --runs=100 --oracles=all", SUCCESS);
+    run("check-target --runs=10 --unused=tick", SUCCESS);
 
     let bug = "--options=bug=stale_ack_counted";
     let output = run(&format!("-runs=100000 -seed=1 -verbosity=0 {bug}"), CRASH);

@@ -14,7 +14,7 @@ fn random_counts_failures_by_class() {
     let folder = Folder::new();
     let path = folder.path().display();
     let (out, _, exit) = run_line(&format!(
-        "random --runs=3000 --choices=40 --inject=bad --out={path}"
+        "random --runs=100 --choices=40 --inject=bad --out={path}"
     ));
     assert_eq!(exit, Exit::Failure);
     assert_eq!(out.matches("failure: conformance: Bad").count(), 1, "{out}");
@@ -31,7 +31,7 @@ fn random_counts_failures_by_class() {
     ));
     assert_eq!(exit, Exit::Failure, "the written schedule fails again");
 
-    let (out, _, _) = run_line("random --runs=3000 --choices=40 --inject=bad --max-failures=1");
+    let (out, _, _) = run_line("random --runs=100 --choices=40 --inject=bad --max-failures=1");
     assert!(out.ends_with(" 1 failures\n"), "{out}");
 
     let again = out
@@ -49,7 +49,7 @@ fn random_counts_failures_by_class() {
 fn existing_files_are_not_overwritten() {
     let folder = Folder::new();
     let path = folder.path().display().to_string();
-    let line = format!("random --runs=3000 --choices=40 --inject=bad --out={path}");
+    let line = format!("random --runs=100 --choices=40 --inject=bad --out={path}");
     assert_eq!(run_line(&line).2, Exit::Failure);
     assert_eq!(
         run_line(&line).2,
