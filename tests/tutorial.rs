@@ -209,12 +209,9 @@ impl Target for Lock {
         &[("forgetful", "the server writes nothing to its disk")]
     }
 
-    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
-        Ok(SpecFiles::new(
-            [("Lock.tla", SPEC)],
-            "Lock.tla",
-            ("Lock.cfg", CONFIG),
-        ))
+    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
+        SpecFiles::new([("Lock.tla", SPEC)], "Lock.tla", ("Lock.cfg", CONFIG))
+            .with_nodes("Node", options.nodes)
     }
 
     fn ignored_events(&self) -> &'static [&'static str] {

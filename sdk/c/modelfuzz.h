@@ -27,8 +27,7 @@ extern "C" {
 /* The version of this interface. modelfuzz rejects libraries with another version. */
 #define MF_ABI 1u
 
-/* ---- Input: modelfuzz to library
- * --------------------------------------------------------------------------------- */
+/* ---- Input: modelfuzz to library ---- */
 
 /* The settings of a cluster. */
 typedef struct mf_config {
@@ -47,8 +46,9 @@ enum mf_kind {
     MF_WRITE = 4,   /* handle a write of a client; the values of an execution are 1, 2, 3, ... */
     MF_READ = 5,    /* handle a read of a client; `value` is its number: 1, 2, 3, ... */
     MF_SYNC = 6,    /* everything that the node wrote (MF_WROTE) is now durable */
-    MF_CRASH = 7,  /* crash: clear the memory; unsynced writes are kept if `value` is 1, and lost if
-                      it is 0;  modelfuzz ignores the records of this step */
+    /* Crash: clear the memory. Unsynced writes are kept if `value` is 1, and lost if it is 0.
+     * modelfuzz ignores the records of this step. */
+    MF_CRASH = 7,
     MF_RESTART = 8 /* restart from the disk */
 };
 
@@ -68,20 +68,25 @@ typedef struct mf_step {
 /* The bits of mf_accepts: what a node accepts now. */
 enum mf_accept { MF_WRITES = 1, MF_READS = 2, MF_TICKS = 4 };
 
-/* ---- Output: library to modelfuzz
- * -------------------------------------------------------------------------------- */
+/* ---- Output: library to modelfuzz ---- */
 
-/* The output is a sequence of records, which consist of 64-bit words. The first word of a record
- * contains: bits 0-31  the number of words that follow bits 32-47 enum mf_record bits 48-55 the
- * node bits 56-63 the receiver (MF_SEND, MF_SEND_SYNCED), otherwise 0 */
+/* The output is a sequence of records, which consist of 64-bit words. The first word contains:
+ *
+ *   bits 0-31   the number of words that follow
+ *   bits 32-47  enum mf_record
+ *   bits 48-55  the node
+ *   bits 56-63  the receiver (MF_SEND, MF_SEND_SYNCED), otherwise 0
+ */
 enum mf_record {
-    MF_EVENT = 1, /* an event: the number of its name, then one value for each field */
-    MF_SEND = 2,  /* a message to another node: its length in bytes, then the bytes, padded to whole
-                     words */
-    MF_SEND_SYNCED = 3, /* the same, but modelfuzz sends the message only after everything written
-                           so far is durable. If the library creates the message only in MF_SYNC, it
-                           can send a number here and replace it by the message later */
-    MF_WROTE = 4        /* the node wrote to its disk; nothing follows */
+    /* An event: the number of its name, then one value for each field. */
+    MF_EVENT = 1,
+    /* A message to another node: its length in bytes, then the bytes, padded to whole words. */
+    MF_SEND = 2,
+    /* A message that modelfuzz sends after everything written so far is durable. If the library
+     * creates the message only in MF_SYNC, it can send a number here and look it up later. */
+    MF_SEND_SYNCED = 3,
+    /* The node wrote to its disk. Nothing follows. */
+    MF_WROTE = 4
 };
 
 /* A value starts with a tag. Bits 0-7 of the tag are the kind of the value, and the other bits are
@@ -94,15 +99,12 @@ enum mf_value {
     MF_STRING = 4,   /* the number is the name that contains the string */
     MF_SEQ = 5,      /* the number is the length of a sequence; the values follow */
     MF_SET = 6,      /* the number is the size of a set; the values follow */
-    MF_FIELDS =
-        7 /* the number of fields in a record; each field is the number of its name and a value */
+    MF_FIELDS = 7    /* the number is the size of a record; pairs of name and value follow */
 };
 
-/* ---- Helpers for writing words (libraries do not have to use them)
- * ----------------------------------------------- */
+/* ---- Helpers for writing words (libraries do not have to use them) ---- */
 
-/* A growing list of words. Initialise it with {0}. mf_clear keeps the memory, and mf_free frees it.
- */
+/* A growing list of words. Initialise it with {0}. Only mf_free frees its memory. */
 typedef struct mf_words {
     uint64_t *at;
     size_t length, capacity;
@@ -115,11 +117,14 @@ static inline void mf_put(mf_words *w, uint64_t word) {
         if (!w->at)
             abort();
     }
+
     w->at[w->length++] = word;
 }
+
 static inline void mf_clear(mf_words *w) {
     w->length = 0;
 }
+
 static inline void mf_free(mf_words *w) {
     free(w->at);
     w->at = NULL;
@@ -130,9 +135,12 @@ static inline void mf_free(mf_words *w) {
  * words until the next call. */
 static inline const uint64_t *mf_hand_out(mf_words *out, mf_words *returned, size_t *words) {
     mf_words written = *out;
-    *out = *returned, *returned = written;
+    *out = *returned;
+    *returned = written;
     mf_clear(out);
-    return *words = written.length, written.at;
+
+    *words = written.length;
+    return written.at;
 }
 
 /* Starts a record. Pass the result to mf_end to end it. */
@@ -140,6 +148,7 @@ static inline size_t mf_begin(mf_words *w, enum mf_record kind, uint8_t node, ui
     mf_put(w, (uint64_t)kind << 32 | (uint64_t)node << 48 | (uint64_t)to << 56);
     return w->length - 1;
 }
+
 static inline void mf_end(mf_words *w, size_t begun) {
     w->at[begun] |= (uint64_t)(w->length - begun - 1) & 0xffffffffu;
 }
@@ -150,31 +159,40 @@ static inline size_t mf_event(mf_words *w, uint8_t node, uint32_t name) {
     mf_put(w, name);
     return begun;
 }
+
 static inline void mf_bool(mf_words *w, int truth) {
     mf_put(w, MF_BOOL | (uint64_t)(truth != 0) << 8);
 }
+
 static inline void mf_int(mf_words *w, int64_t number) {
     mf_put(w, MF_INT);
     mf_put(w, (uint64_t)number);
 }
+
 static inline void mf_node(mf_words *w, uint8_t node) {
     mf_put(w, MF_NODE | (uint64_t)node << 8);
 }
+
 static inline void mf_constant(mf_words *w, uint32_t name) {
     mf_put(w, MF_CONSTANT | (uint64_t)name << 8);
 }
+
 static inline void mf_string(mf_words *w, uint32_t name) {
     mf_put(w, MF_STRING | (uint64_t)name << 8);
 }
+
 static inline void mf_seq(mf_words *w, uint32_t items) {
     mf_put(w, MF_SEQ | (uint64_t)items << 8);
 }
+
 static inline void mf_set(mf_words *w, uint32_t items) {
     mf_put(w, MF_SET | (uint64_t)items << 8);
 }
+
 static inline void mf_fields(mf_words *w, uint32_t fields) {
     mf_put(w, MF_FIELDS | (uint64_t)fields << 8);
 }
+
 static inline void mf_field(mf_words *w, uint32_t name) {
     mf_put(w, name);
 }
@@ -182,8 +200,10 @@ static inline void mf_field(mf_words *w, uint32_t name) {
 /* Writes a record for a message. `kind` is MF_SEND or MF_SEND_SYNCED. */
 static inline void mf_send(mf_words *w, enum mf_record kind, uint8_t from, uint8_t to,
                            const void *bytes, uint32_t length) {
-    size_t begun = mf_begin(w, kind, from, to), words = ((size_t)length + 7) / 8;
+    size_t begun = mf_begin(w, kind, from, to);
+    size_t words = ((size_t)length + 7) / 8;
     mf_put(w, length);
+
     for (size_t i = 0; i < words; i++) {
         uint64_t word = 0;
         size_t left = length - 8 * i;
@@ -192,6 +212,7 @@ static inline void mf_send(mf_words *w, enum mf_record kind, uint8_t from, uint8
     }
     mf_end(w, begun);
 }
+
 static inline void mf_wrote(mf_words *w, uint8_t node) {
     mf_begin(w, MF_WROTE, node, 0);
 }
@@ -199,8 +220,7 @@ static inline void mf_wrote(mf_words *w, uint8_t node) {
 /* A cluster. The library defines this type. */
 typedef struct mf_system mf_system;
 
-/* ---- Functions that the library must export
- * ---------------------------------------------------------------------- */
+/* ---- Functions that the library must export ---- */
 
 /* cgo declares the functions itself, without const. Go code therefore defines MF_TYPES_ONLY. */
 #ifndef MF_TYPES_ONLY
@@ -209,20 +229,29 @@ typedef struct mf_system mf_system;
 uint32_t mf_abi(void);
 
 /* Returns the names that words refer to by number, one on each line. The first line has number 0.
- * The text must stay valid. event NAME FIELD ...    an event with its fields name NAME a constant,
- * a string, or a field of a record observe NAME FIELD ...  an event for the checks that need no
- * spec; the fields are nodes and integers: Stored node index term value    the node stores an entry
- * in its log Ends node last                  the log of the node ends at this index Decided node
- * index voters       the node saw that a majority of the set `voters` stores the entries up to the
- * index Committed node index            the node knows that the entries up to the index are
- * committed Applied node index term value   the node applied an entry Installed node index the node
- * installed a snapshot of the entries up to the index Leader node term                the node
- * became the leader of a term, view or ballot Restarted node                  the node restarted
- *     WriteAsked value                a client sent a write
- *     WriteDone value                 a client received the confirmation of its write
- *     ReadAsked read                  a client sent a read
- *     ReadDone read register          a client received the value of a register
- *     ReadDone read log               a client received the sequence of all values */
+ * The text must stay valid.
+ *
+ *   event NAME FIELD ...    an event with its fields
+ *   name NAME               a constant, a string, or a field of a record
+ *   observe NAME FIELD ...  an observation: an event for the checks that need no spec
+ *
+ * The fields of observations are nodes and integers:
+ *
+ *   Stored node index term value   the node stores an entry in its log
+ *   Ends node last                 the log of the node ends at this index
+ *   Decided node index voters      the node saw that a majority of the set `voters` stores the
+ *                                  entries up to the index
+ *   Committed node index           the node knows that the entries up to the index are committed
+ *   Applied node index term value  the node applied an entry
+ *   Installed node index           the node installed a snapshot of the entries up to the index
+ *   Leader node term               the node became the leader of a term, view or ballot
+ *   Restarted node                 the node restarted
+ *   WriteAsked value               a client sent a write
+ *   WriteDone value                a client received the confirmation of its write
+ *   ReadAsked read                 a client sent a read
+ *   ReadDone read register         a client received the value of a register
+ *   ReadDone read log              a client received the sequence of all values
+ */
 const char *mf_schema(void);
 
 /* Creates a cluster. Its nodes wait for MF_START. After an error, returns NULL, and mf_error(NULL)

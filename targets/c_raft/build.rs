@@ -20,6 +20,7 @@ fn main() {
     println!("cargo:rerun-if-changed=../../specs/raft/c");
     println!("cargo:rerun-if-changed=../../sdk/c/modelfuzz.h");
     println!("cargo:rustc-check-cfg=cfg(libraft)");
+
     match has_library() {
         Ok(true) => {
             cc::Build::new()
@@ -36,23 +37,24 @@ fn main() {
     }
 }
 
-/// Prints the reason for which the system is missing. The missing file makes cargo run this script again in the next
-/// build.
+/// Prints the reason for which the system is missing. The missing file makes cargo run this script
+/// again in the next build.
 fn leave_out(why: &str) {
     println!("cargo:warning=c_raft is left out: {why}");
     println!("cargo:rerun-if-changed=/usr/include/raft.h");
 }
 
-/// Returns whether the C compiler finds the headers of C-Raft. Other libraries also have a `raft.h`, but without this
-/// type.
+/// Returns whether the C compiler finds the headers of C-Raft. Other libraries also have a
+/// `raft.h`, but without this type.
 fn has_library() -> Result<bool, std::io::Error> {
     let compiler = cc::Build::new().get_compiler();
-    let out = std::env::var("OUT_DIR").unwrap_or_default();
+    let out = std::env::var("OUT_DIR").expect("cargo sets OUT_DIR");
     let (probe, object) = (format!("{out}/probe.c"), format!("{out}/probe.o"));
     std::fs::write(
         &probe,
         "#include <raft.h>\nint probe(struct raft_io *io) { return io->version; }\n",
     )?;
+
     let output = compiler
         .to_command()
         .args(["-c", "-o", &object, &probe])

@@ -3,6 +3,7 @@
 fn main() {
     println!("cargo:rerun-if-changed=register.c");
     println!("cargo:rerun-if-changed=../../sdk/c/modelfuzz.h");
+
     cc::Build::new()
         .file("register.c")
         .include("../../sdk/c")

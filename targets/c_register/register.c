@@ -2,7 +2,7 @@
  * README.md describes it. */
 #include "modelfuzz.h"
 
-enum { PRIMARY = 0, NODES_MAX = 16 };
+enum { PRIMARY = 0, MAX_NODES = 16 };
 
 /* The numbers of the names in the schema. */
 enum {
@@ -57,20 +57,24 @@ typedef struct node {
 
 struct mf_system {
     uint32_t nodes;
-    node node[NODES_MAX];
+    node node[MAX_NODES];
     mf_words out, returned; /* the current records, and the records of the last mf_take */
     const char *bug;
 };
 
 static void put_message(mf_words *out, const message *m) {
     mf_fields(out, 3);
-    mf_field(out, FROM), mf_node(out, (uint8_t)m->from);
-    mf_field(out, VERSION), mf_int(out, (int64_t)m->version);
-    mf_field(out, VALUE), mf_int(out, (int64_t)m->value);
+    mf_field(out, FROM);
+    mf_node(out, (uint8_t)m->from);
+    mf_field(out, VERSION);
+    mf_int(out, (int64_t)m->version);
+    mf_field(out, VALUE);
+    mf_int(out, (int64_t)m->value);
 }
 
 /* Writes an event of a node with up to two numbers. */
-static void about(mf_system *s, uint32_t name, uint8_t i, int numbers, uint64_t one, uint64_t two) {
+static void node_event(mf_system *s, uint32_t name, uint8_t i, int numbers, uint64_t one,
+                       uint64_t two) {
     size_t event = mf_event(&s->out, i, name);
     mf_node(&s->out, i);
     if (numbers > 0)
@@ -83,7 +87,8 @@ static void about(mf_system *s, uint32_t name, uint8_t i, int numbers, uint64_t 
 /* Writes an event with one number. */
 static void report(mf_system *s, uint32_t name, uint64_t number) {
     size_t event = mf_event(&s->out, PRIMARY, name);
-    mf_int(&s->out, (int64_t)number), mf_end(&s->out, event);
+    mf_int(&s->out, (int64_t)number);
+    mf_end(&s->out, event);
 }
 
 /* The primary sends its entry to every backup. */
@@ -96,11 +101,15 @@ static void send_all(mf_system *s, enum mf_record when) {
 static void write_value(mf_system *s, uint64_t value) {
     node *p = &s->node[PRIMARY];
     p->stored = (entry){p->stored.version + 1, value};
-    p->acks = 1, p->committed = s->nodes == 1;
+    p->acks = 1;
+    p->committed = s->nodes == 1;
+
     report(s, WRITE, value);
     report(s, ASKED, value);
-    about(s, HAS, PRIMARY, 2, p->stored.version, value);
+    node_event(s, HAS, PRIMARY, 2, p->stored.version, value);
+
     mf_wrote(&s->out, PRIMARY);
+    /* A backup must not get an entry that the primary can still lose. */
     send_all(s, strcmp(s->bug, "store_before_sync") == 0 ? MF_SEND : MF_SEND_SYNCED);
 }
 
@@ -109,13 +118,18 @@ static void handle_store(mf_system *s, uint8_t i, const message *m) {
     node *n = &s->node[i];
     message ack = {m->version, m->value, i};
     int newer = m->version > n->stored.version;
+
     size_t event = mf_event(&s->out, i, STORE);
-    mf_node(&s->out, i), put_message(&s->out, m), mf_end(&s->out, event);
+    mf_node(&s->out, i);
+    put_message(&s->out, m);
+    mf_end(&s->out, event);
+
     if (newer) {
         n->stored = (entry){m->version, m->value};
-        about(s, HAS, i, 2, m->version, m->value);
+        node_event(s, HAS, i, 2, m->version, m->value);
         mf_wrote(&s->out, i);
     }
+
     int waits = newer && strcmp(s->bug, "ack_before_sync") != 0;
     mf_send(&s->out, waits ? MF_SEND_SYNCED : MF_SEND, i, PRIMARY, &ack, sizeof ack);
 }
@@ -124,9 +138,12 @@ static void handle_store(mf_system *s, uint8_t i, const message *m) {
 static void handle_stored(mf_system *s, const message *m) {
     node *p = &s->node[PRIMARY];
     size_t event = mf_event(&s->out, PRIMARY, STORED);
-    put_message(&s->out, m), mf_end(&s->out, event);
+    put_message(&s->out, m);
+    mf_end(&s->out, event);
+
     if (m->version != p->stored.version && strcmp(s->bug, "stale_ack_counted") != 0)
         return;
+
     p->acks |= 1u << m->from;
     if (!p->committed && 2 * (uint32_t)__builtin_popcount(p->acks) > s->nodes) {
         p->committed = 1;
@@ -137,21 +154,24 @@ static void handle_stored(mf_system *s, const message *m) {
 static void read_value(mf_system *s, uint64_t number) {
     report(s, READ, s->node[PRIMARY].stored.value);
     report(s, READ_ASKED, number);
+
     size_t event = mf_event(&s->out, PRIMARY, READ_DONE);
-    mf_int(&s->out, (int64_t)number), mf_int(&s->out, (int64_t)s->node[PRIMARY].stored.value),
-        mf_end(&s->out, event);
+    mf_int(&s->out, (int64_t)number);
+    mf_int(&s->out, (int64_t)s->node[PRIMARY].stored.value);
+    mf_end(&s->out, event);
 }
 
 static void restart(mf_system *s, uint8_t i) {
     node *n = &s->node[i];
     *n = (node){.stored = n->safe, .safe = n->safe, .acks = 1, .committed = n->safe.version == 0};
-    about(s, RESTART, i, 1, n->stored.version, 0);
-    about(s, ENDS, i, 1, n->stored.version, 0);
+    node_event(s, RESTART, i, 1, n->stored.version, 0);
+    node_event(s, ENDS, i, 1, n->stored.version, 0);
 }
 
 static void apply(mf_system *s, const mf_step *step) {
     node *n = &s->node[step->node];
     message m;
+
     switch (step->kind) {
     case MF_START:
         n->committed = 1;
@@ -164,7 +184,7 @@ static void apply(mf_system *s, const mf_step *step) {
             handle_store(s, step->node, &m);
         break;
     case MF_TIMEOUT:
-        about(s, TIMEOUT, step->node, 0, 0, 0);
+        node_event(s, TIMEOUT, step->node, 0, 0, 0);
         if (step->node == PRIMARY && !n->committed)
             send_all(s, MF_SEND);
         break;
@@ -176,7 +196,7 @@ static void apply(mf_system *s, const mf_step *step) {
         break;
     case MF_SYNC:
         n->safe = n->stored;
-        about(s, SYNC, step->node, 0, 0, 0);
+        node_event(s, SYNC, step->node, 0, 0, 0);
         break;
     case MF_CRASH:
         if (step->value)
@@ -186,27 +206,44 @@ static void apply(mf_system *s, const mf_step *step) {
         restart(s, step->node);
         break;
     default:
-        break; /* there are no ticks: see mf_accepts */
+        abort(); /* mf_accepts allows no ticks */
     }
 }
 
 uint32_t mf_abi(void) {
     return MF_ABI;
 }
+
 const char *mf_schema(void) {
     return schema;
 }
 
-mf_system *mf_create(const mf_config *config) {
+/* Returns the injected bug that the options name, "" for no bug, or NULL for an unknown bug. */
+static const char *find_bug(const char *options) {
     static const char *const bugs[] = {"", "store_before_sync", "ack_before_sync",
                                        "stale_ack_counted"};
-    const char *bug = strncmp(config->options, "bug=", 4) == 0 ? config->options + 4 : "";
-    size_t length = strcspn(bug, "\n"), known = 0;
-    while (known < 4 && (strlen(bugs[known]) != length || strncmp(bugs[known], bug, length) != 0))
-        known++;
-    mf_system *s = known < 4 ? (mf_system *)calloc(1, sizeof *s) : NULL;
-    if (s)
-        s->nodes = config->nodes, s->bug = bugs[known];
+    const char *name = strncmp(options, "bug=", 4) == 0 ? options + 4 : "";
+    size_t length = strcspn(name, "\n");
+
+    for (size_t i = 0; i < sizeof bugs / sizeof *bugs; i++) {
+        if (strlen(bugs[i]) == length && strncmp(bugs[i], name, length) == 0)
+            return bugs[i];
+    }
+
+    return NULL;
+}
+
+mf_system *mf_create(const mf_config *config) {
+    const char *bug = find_bug(config->options);
+    if (!bug)
+        return NULL;
+
+    mf_system *s = (mf_system *)calloc(1, sizeof *s);
+    if (!s)
+        return NULL;
+
+    s->nodes = config->nodes;
+    s->bug = bug;
     return s;
 }
 
@@ -226,8 +263,11 @@ uint32_t mf_accepts(mf_system *s, uint8_t i) {
 
 const uint64_t *mf_describe(mf_system *s, const void *bytes, uint32_t length, size_t *words) {
     message m;
-    if (length != sizeof m)
-        return *words = 0, NULL;
+    if (length != sizeof m) {
+        *words = 0;
+        return NULL;
+    }
+
     memcpy(&m, bytes, sizeof m);
     mf_clear(&s->returned);
     put_message(&s->returned, &m);
@@ -244,7 +284,8 @@ uint64_t mf_digest(mf_system *s) {
         for (size_t k = 0; k < sizeof all / sizeof *all; k++)
             hash = (hash ^ all[k]) * 1099511628211u;
     }
-    return hash | 1;
+
+    return hash | 1; /* 0 means that there is no digest */
 }
 
 const char *mf_check(mf_system *s) {
@@ -257,9 +298,14 @@ const char *mf_check(mf_system *s) {
 const char *mf_error(mf_system *s) {
     return s ? "no step fails" : "options: bug=store_before_sync|ack_before_sync|stale_ack_counted";
 }
+
 void mf_reset(mf_system *s) {
-    memset(s->node, 0, sizeof s->node), mf_clear(&s->out);
+    memset(s->node, 0, sizeof s->node);
+    mf_clear(&s->out);
 }
+
 void mf_destroy(mf_system *s) {
-    mf_free(&s->out), mf_free(&s->returned), free(s);
+    mf_free(&s->out);
+    mf_free(&s->returned);
+    free(s);
 }

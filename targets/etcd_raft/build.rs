@@ -1,8 +1,8 @@
 //! Builds the system if Go is installed, and sets `cfg(go)`.
 //!
-//! The environment variable `ETCD_RAFT_VERSION` selects the release of the library. The default is the newest one.
-//! `cfg(contexts_name_reads)` is set for releases before 3.7. If cargo-fuzz builds with code coverage, the library
-//! registers its own counters with libFuzzer.
+//! The environment variable `ETCD_RAFT_VERSION` selects the release of the library. The default is
+//! the newest one. `cfg(contexts_name_reads)` is set for releases before 3.7. If cargo-fuzz builds
+//! with code coverage, the library registers its own counters with libFuzzer.
 
 #![allow(
     clippy::disallowed_methods,
@@ -15,8 +15,10 @@ use std::process::Command;
 /// The environment variable that selects the release.
 const VARIABLE: &str = "ETCD_RAFT_VERSION";
 
-/// The releases. Older releases have a module file and a build tag of their own.
-const RELEASES: [(&str, Option<(&str, &str)>); 2] =
+/// The module file and the build tag of a release, or `None` for the newest release.
+type Release = Option<(&'static str, &'static str)>;
+
+const RELEASES: [(&str, Release); 2] =
     [("3.7.0", None), ("3.6.0", Some(("go.3_6.mod", "raft_3_6")))];
 
 fn main() {
@@ -26,8 +28,9 @@ fn main() {
     println!("cargo:rerun-if-env-changed={VARIABLE}");
     println!("cargo:rustc-check-cfg=cfg(go)");
     println!("cargo:rustc-check-cfg=cfg(contexts_name_reads)");
-    let out = PathBuf::from(std::env::var_os("OUT_DIR").unwrap_or_default());
-    match release().and_then(|release| build(release, &out).map(|()| release)) {
+
+    let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
+    match build(&out) {
         Ok(release) => {
             println!("cargo:rustc-cfg=go");
             if release.is_some() {
@@ -43,57 +46,63 @@ fn main() {
     }
 }
 
-/// Returns the module file and the build tag of the selected release.
-fn release() -> Result<Option<(&'static str, &'static str)>, String> {
-    let wanted = std::env::var(VARIABLE).unwrap_or_default();
-    let found = RELEASES
-        .iter()
-        .find(|(version, _)| wanted.is_empty() || *version == wanted);
-    found.map(|(_, files)| *files).ok_or_else(|| {
-        let known = RELEASES.map(|(version, _)| version).join(" or ");
-        format!("invalid value `{wanted}` for {VARIABLE}: expected {known}")
-    })
-}
-
-/// Builds the library with the installed Go, or with the one that `.ci/setup` installs. If this fails, returns the
-/// reason.
-fn build(release: Option<(&str, &str)>, out: &Path) -> Result<(), String> {
-    let installed = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/tools/go/bin/go");
-    build_with(Path::new("go"), release, out).or_else(|why| {
-        if installed.is_file() {
-            build_with(&installed, release, out)
-        } else {
-            Err(why)
+fn selected_release() -> Result<Release, String> {
+    let wanted = std::env::var_os(VARIABLE).unwrap_or_default();
+    for (version, release) in RELEASES {
+        if wanted.is_empty() || wanted == version {
+            return Ok(release);
         }
-    })
+    }
+
+    let known = RELEASES.map(|(version, _)| version).join(" or ");
+    Err(format!(
+        "invalid value `{}` for {VARIABLE}: expected {known}",
+        wanted.display()
+    ))
 }
 
-fn build_with(program: &Path, release: Option<(&str, &str)>, out: &Path) -> Result<(), String> {
+/// Builds the selected release with the Go of this machine, or with the Go of `.ci/setup`.
+fn build(out: &Path) -> Result<Release, String> {
+    let release = selected_release()?;
+    let fallback = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/tools/go/bin/go");
+
+    if let Err(error) = build_with(Path::new("go"), release, out) {
+        if !fallback.is_file() {
+            return Err(error);
+        }
+        build_with(&fallback, release, out)?;
+    }
+    Ok(release)
+}
+
+fn build_with(program: &Path, release: Release, out: &Path) -> Result<(), String> {
     let mut go = Command::new(program);
     go.args(["build", "-buildmode=c-archive", "-trimpath"]);
+
     let mut tags = Vec::new();
     if let Some((file, tag)) = release {
         go.args(["-modfile", file]);
         tags.push(tag);
     }
-    // cargo-fuzz links the program with libFuzzer, which needs the coverage counters. Only the raft library has
-    // counters, not the adapter.
+
+    // cargo-fuzz links the program with libFuzzer, which needs the coverage counters. Only the raft
+    // library has counters, not the adapter.
     if std::env::var_os("CARGO_CFG_FUZZING").is_some() {
         go.arg("-gcflags=go.etcd.io/raft/v3/...=-d=libfuzzer");
         tags.push("libfuzzer");
     }
+
     go.arg(format!("-tags={}", tags.join(",")));
     go.arg("-o").arg(out.join("libetcd_raft.a")).arg(".");
     go.current_dir("go").env("CGO_ENABLED", "1");
+
     let output = go
         .output()
         .map_err(|error| format!("go cannot be run ({error}); it needs Go 1.26 or newer"))?;
-    let errors = String::from_utf8_lossy(&output.stderr)
-        .trim()
-        .replace('\n', "; ");
-    if output.status.success() {
-        Ok(())
-    } else {
-        Err(format!("go build: {errors}"))
+    if !output.status.success() {
+        // A warning of a build script has only one line.
+        let errors = String::from_utf8_lossy(&output.stderr);
+        return Err(format!("go build: {}", errors.trim().replace('\n', "; ")));
     }
+    Ok(())
 }

@@ -1,4 +1,5 @@
-//! Compiles the adapter if `REDIS_RAFT_DIR` names the folder of the library, and sets `cfg(redis_raft)`.
+//! Compiles the adapter if `REDIS_RAFT_DIR` names the folder of the library, and sets
+//! `cfg(redis_raft)`.
 
 #![allow(
     clippy::disallowed_methods,
@@ -24,10 +25,12 @@ fn main() {
     println!("cargo:rerun-if-changed=../../sdk/c/modelfuzz.h");
     println!("cargo:rerun-if-env-changed=REDIS_RAFT_DIR");
     println!("cargo:rustc-check-cfg=cfg(redis_raft)");
+
     let Some(folder) = std::env::var_os("REDIS_RAFT_DIR").map(PathBuf::from) else {
         return;
     };
     println!("cargo:rerun-if-changed={}", folder.display());
+
     match build(&folder) {
         Ok(()) => println!("cargo:rustc-cfg=redis_raft"),
         Err(why) => println!("cargo:warning=redis_raft is left out: {why}"),
@@ -42,20 +45,21 @@ fn build(folder: &Path) -> Result<(), String> {
             return Err(format!("REDIS_RAFT_DIR={} has no {file}", folder.display()));
         }
     }
+
     // Other libraries are called `raft`, too, so this one gets a different name.
-    let out = PathBuf::from(std::env::var_os("OUT_DIR").unwrap_or_default());
+    let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
     let copied = std::fs::copy(&library, out.join("libredis_raft_library.a"));
     copied.map_err(|error| format!("{} cannot be copied: {error}", library.display()))?;
-    let mut adapter = cc::Build::new();
-    adapter
+
+    cc::Build::new()
         .include(folder)
         .files(SOURCES)
         .includes(["../../sdk/c", "../../specs/raft/c"])
         .warnings(true)
-        .extra_warnings(true);
-    adapter
+        .extra_warnings(true)
         .try_compile("redis_raft")
         .map_err(|error| error.to_string())?;
+
     println!("cargo:rustc-link-search=native={}", out.display());
     println!("cargo:rustc-link-lib=static=redis_raft_library");
     Ok(())

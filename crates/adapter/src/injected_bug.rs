@@ -1,9 +1,11 @@
-//! A target's table of injected bugs: bugs that are put into the system on purpose, to test that fuzzing finds them.
+//! A target's table of injected bugs: bugs that are put into the system on purpose, to test that
+//! fuzzing finds them.
 
-/// Defines the injected bugs of a target. Each bug has a name for `--inject` and a line that describes it.
+/// Defines the injected bugs of a target. Each bug has a name for `--inject` and a line that
+/// describes it.
 ///
-/// The macro defines the enum `Bug` with the functions `Bug::from_name` and `Bug::from_options`, and the constant `DESCRIPTIONS` for
-/// [`Target::injected_bugs`](crate::Target::injected_bugs):
+/// The macro defines the enum `Bug` with the functions `Bug::from_name` and `Bug::from_options`,
+/// and the constant `DESCRIPTIONS` for [`Target::injected_bugs`](crate::Target::injected_bugs):
 ///
 /// ```
 /// modelfuzz_adapter::injected_bugs! {

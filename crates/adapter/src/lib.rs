@@ -1,7 +1,7 @@
 //! Everything that an adapter needs to make a system a fuzz target of modelfuzz.
 //!
-//! An adapter implements two traits. [`cluster::Node`] connects one node of the system to the simulated cluster, and
-//! [`Target`] brings the system and its TLA+ spec together.
+//! An adapter implements two traits. [`cluster::Node`] connects one node of the system to the
+//! simulated cluster, and [`Target`] brings the system and its TLA+ spec together.
 //!
 //! This example is a system without messages. Each node stores the last value that a client wrote:
 //!
@@ -91,7 +91,8 @@
 //! # Ok::<(), TargetError>(())
 //! ```
 //!
-//! The fuzzer checks that each event is a step of the action with the same name: here, `Write(n2, 1)`.
+//! The fuzzer checks that each event is a step of the action with the same name: here,
+//! `Write(n2, 1)`.
 
 pub mod cluster;
 mod error;

@@ -31,7 +31,8 @@ pub type Observe = fn(&Event, &mut Vec<Observation>);
 /// An entry of a replicated log. Two entries are equal if both fields are equal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Entry {
-    /// The term, view, ballot or round in which the entry was proposed. It is 0 in systems without terms.
+    /// The term, view, ballot or round in which the entry was proposed. It is 0 in systems without
+    /// terms.
     pub term: u64,
     /// The value that a client wrote, or 0 if the entry comes from no client.
     pub value: u64,
@@ -179,8 +180,9 @@ impl ReadResult {
 
 /// Translates the events that libraries behind the C interface report as observations.
 ///
-/// The name of such an event is [`OBSERVATION`] followed by the name of a variant of [`Observation`], for example
-/// `observe Applied`. Its fields have the names of the variant's fields. A missing field counts as zero or empty.
+/// The name of such an event is [`OBSERVATION`] followed by the name of a variant of
+/// [`Observation`], for example `observe Applied`. Its fields have the names of the variant's
+/// fields. A missing field counts as zero or empty.
 pub fn declared(event: &Event, observations: &mut Vec<Observation>) {
     if let Some(name) = event.name.strip_prefix(OBSERVATION) {
         observations.extend(parse_observation(name, &Fields(&event.fields)));

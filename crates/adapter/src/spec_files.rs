@@ -10,7 +10,8 @@ use crate::node::NodeId;
 /// The files of a spec. The binary of a target contains them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SpecFiles {
-    /// The modules (`Protocol.tla`) and configurations (`Protocol.cfg`), as pairs of file name and text.
+    /// The modules (`Protocol.tla`) and configurations (`Protocol.cfg`), as pairs of file name and
+    /// text.
     pub files: Vec<(String, String)>,
     /// The file name of the root module: the mapping module if there is one, otherwise the spec.
     pub root: String,

@@ -22,9 +22,11 @@ pub struct Options {
     pub model: bool,
     /// The oracles that check executions.
     pub oracles: Selection,
-    /// The maximum number of model states that may match a trace. An execution with more matching states is abandoned.
+    /// The maximum number of model states that may match a trace. An execution with more matching
+    /// states is abandoned.
     pub frontier: usize,
-    /// The operator of the root module to use as the view, instead of the view in the configuration.
+    /// The operator of the root module to use as the view, instead of the view in the
+    /// configuration.
     pub view: Option<String>,
     /// Whether views that differ only in the names of nodes count as equal.
     pub symmetry: bool,
@@ -78,7 +80,8 @@ impl Options {
 ///
 /// The documentation of the [crate](crate) has a complete example.
 pub trait Target {
-    /// Returns the name of the target. Its folder under `targets/` and its fuzz target have the same name.
+    /// Returns the name of the target. Its folder under `targets/` and its fuzz target have the
+    /// same name.
     fn name(&self) -> &'static str;
 
     /// Returns the options that apply if the user sets none.
@@ -139,7 +142,8 @@ pub trait Target {
         Vec::new()
     }
 
-    /// Lists the kinds of choice that executions skip because the spec does not describe them, for example crashes.
+    /// Lists the kinds of choice that executions skip because the spec does not describe them, for
+    /// example crashes.
     fn left_out_choices(&self, _: &Options) -> Vec<Kind> {
         Vec::new()
     }
@@ -156,7 +160,8 @@ pub trait Target {
         None
     }
 
-    /// Writes a script that repeats a schedule without modelfuzz, so that others can check a failure.
+    /// Writes a script that repeats a schedule without modelfuzz, so that others can check a
+    /// failure.
     ///
     /// # Errors
     ///
@@ -171,8 +176,8 @@ pub trait Target {
 
     /// Returns whether the system takes longer than its model.
     ///
-    /// If so, the model checks every execution of a fuzz run. Otherwise modelfuzz first runs each schedule without the
-    /// model, and again with the model if the events are new.
+    /// If so, the model checks every execution of a fuzz run. Otherwise modelfuzz first runs each
+    /// schedule without the model, and again with the model if the events are new.
     fn is_slow(&self) -> bool {
         false
     }

@@ -17,8 +17,9 @@ pub type Trace = Vec<Event>;
 
 /// One step of the protocol that the system reports.
 ///
-/// The spec, or its mapping module, has an action with the name of the event. The fields of the event are the arguments
-/// of the action, by name. Fields that are not parameters of the action appear only in reports.
+/// The spec, or its mapping module, has an action with the name of the event. The fields of the
+/// event are the arguments of the action, by name. Fields that are not parameters of the action
+/// appear only in reports.
 ///
 /// ```
 /// use modelfuzz_adapter::node::NodeId;
@@ -36,8 +37,8 @@ pub struct Event {
     pub name: Text,
     /// Names and values of the fields, in the order in which they are printed.
     pub fields: Vec<(Text, Value)>,
-    /// Whether the node reported the event when its disk was synced. Such an event completes an earlier choice. Only
-    /// reports show this, so equal events may differ in it.
+    /// Whether the node reported the event when its disk was synced. Such an event completes an
+    /// earlier choice. Only reports show this, so equal events may differ in it.
     pub after_sync: bool,
 }
 
@@ -167,7 +168,8 @@ impl Value {
     }
 }
 
-/// Compares names. Equal names usually have the same address, which is faster to compare than their text.
+/// Compares names. Equal names usually have the same address, which is faster to compare than their
+/// text.
 fn same_text(a: &Text, b: &Text) -> bool {
     a.len() == b.len() && (std::ptr::eq(a.as_ptr(), b.as_ptr()) || a == b)
 }
@@ -197,8 +199,8 @@ fn same_fields(a: &[(Text, Value)], b: &[(Text, Value)]) -> bool {
     std::iter::zip(a, b).all(|((name_a, a), (name_b, b))| a == b && same_text(name_a, name_b))
 }
 
-/// Leaves out the names of record fields: events with the same name have the same field names, and hashing each event
-/// must be fast.
+/// Leaves out the names of record fields: events with the same name have the same field names, and
+/// hashing each event must be fast.
 impl Hash for Value {
     fn hash<H: Hasher>(&self, state: &mut H) {
         match self {
@@ -283,7 +285,8 @@ impl<'a> Fields<'a> {
         self.get(name).map_or(0, Value::to_uint)
     }
 
-    /// Returns the node in a field. If the field holds no node, the result is `n256`, which no cluster has.
+    /// Returns the node in a field. If the field holds no node, the result is `n256`, which no
+    /// cluster has.
     pub fn node(&self, name: &str) -> NodeId {
         self.get(name)
             .and_then(Value::to_node)

@@ -18,6 +18,7 @@
 #![allow(clippy::unwrap_used, reason = "a failed test panics")]
 
 mod determinism;
+mod sizes;
 mod stories;
 pub mod tlc;
 
@@ -31,6 +32,7 @@ use modelfuzz_adapter::{Options, Target};
 use modelfuzz_engine::execution::Execution;
 
 pub use determinism::{check_determinism, random_traces};
+pub use sizes::check_sizes;
 pub use stories::{check_cluster_stories, check_stories};
 
 /// Returns the default options of a target with some changes, for example `retry-reads=on`.

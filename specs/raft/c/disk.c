@@ -4,6 +4,7 @@
 static void reserve(rt_log *log, uint32_t entries) {
     if (entries <= log->capacity)
         return;
+
     while (log->capacity < entries)
         log->capacity = log->capacity ? 2 * log->capacity : 32;
     log->at = (rt_entry *)realloc(log->at, log->capacity * sizeof *log->at);
@@ -51,9 +52,11 @@ uint64_t rt_disk_digest(const rt_disk *disk, uint64_t hash) {
 
 void rt_disk_wipe(rt_disk *disk) {
     disk->log.last = disk->safe.last = 0;
-    disk->term = 0, disk->vote = RT_NONE;
+    disk->term = 0;
+    disk->vote = RT_NONE;
 }
 
 void rt_disk_free(rt_disk *disk) {
-    free(disk->log.at), free(disk->safe.at);
+    free(disk->log.at);
+    free(disk->safe.at);
 }

@@ -9,7 +9,7 @@ static void put_node(mf_words *out, int node) {
 }
 
 /* Starts an event whose first field is the node. */
-static size_t about(rt_cluster *c, uint32_t name, uint8_t node) {
+static size_t node_event(rt_cluster *c, uint32_t name, uint8_t node) {
     size_t event = mf_event(&c->out, node, name);
     mf_node(&c->out, node);
     return event;
@@ -20,19 +20,19 @@ static const rt_message *sent(const rt_cluster *c, size_t i) {
 }
 
 /* Writes the set of messages of the step that have a kind, or that have any other kind. */
-static uint32_t put_sent(rt_cluster *c, int kind, int of_it) {
+static void put_sent(rt_cluster *c, int kind, int has_kind) {
     uint32_t count = 0;
     for (size_t i = 0; i < c->sent.length; i++)
-        count += (sent(c, i)->kind == kind) == of_it;
+        count += (sent(c, i)->kind == kind) == has_kind;
+
     mf_set(&c->out, count);
     for (size_t i = 0; i < c->sent.length; i++)
-        if ((sent(c, i)->kind == kind) == of_it)
+        if ((sent(c, i)->kind == kind) == has_kind)
             rt_put_message(c, &c->out, sent(c, i));
-    return count;
 }
 
 void rt_timeout(rt_cluster *c, uint8_t node) {
-    size_t event = about(c, TIMEOUT, node);
+    size_t event = node_event(c, TIMEOUT, node);
     put_sent(c, RT_VOTE_REQUEST, 1);
     mf_end(&c->out, event);
 }
@@ -47,13 +47,17 @@ static void put_reply(rt_cluster *c, int kind) {
     mf_constant(&c->out, NIL);
 }
 
-int rt_request(rt_cluster *c, const rt_message *m, const rt_standing *after) {
-    int votes = m->kind == RT_VOTE_REQUEST, answer = votes ? RT_VOTE_RESPONSE : RT_APPEND_RESPONSE;
+int rt_request(rt_cluster *c, const rt_message *m, const rt_status *after) {
+    int votes = m->kind == RT_VOTE_REQUEST;
+    int answer = votes ? RT_VOTE_RESPONSE : RT_APPEND_RESPONSE;
+
     size_t event = mf_event(&c->out, m->to, votes ? RECEIVE_VOTE_REQUEST : RECEIVE_APPEND_REQUEST);
     rt_put_message(c, &c->out, m);
     put_reply(c, answer);
-    if (!votes)
-        mf_int(&c->out, (int64_t)after->last), mf_int(&c->out, (int64_t)after->commit);
+    if (!votes) {
+        mf_int(&c->out, (int64_t)after->last);
+        mf_int(&c->out, (int64_t)after->commit);
+    }
     mf_end(&c->out, event);
     return answer;
 }
@@ -71,13 +75,17 @@ static uint64_t next_before_sending(const rt_cluster *c, uint8_t to, uint64_t ne
 
 void rt_ignored(rt_cluster *c, const rt_message *m) {
     size_t event = mf_event(&c->out, m->to, IGNORED);
-    rt_put_message(c, &c->out, m), mf_end(&c->out, event);
+    rt_put_message(c, &c->out, m);
+    mf_end(&c->out, event);
 }
 
-void rt_response(rt_cluster *c, const rt_message *m, const rt_standing *before, uint64_t next) {
+void rt_response(rt_cluster *c, const rt_message *m, const rt_status *before, uint64_t next) {
     int votes = m->kind == RT_VOTE_RESPONSE;
-    if (m->term < before->term)
-        return rt_ignored(c, m);
+    if (m->term < before->term) {
+        rt_ignored(c, m);
+        return;
+    }
+
     size_t event = mf_event(&c->out, m->to, votes ? HANDLE_VOTE_RESPONSE : HANDLE_APPEND_RESPONSE);
     rt_put_message(c, &c->out, m);
     if (!votes)
@@ -85,22 +93,26 @@ void rt_response(rt_cluster *c, const rt_message *m, const rt_standing *before, 
     mf_end(&c->out, event);
 }
 
-void rt_client_request(rt_cluster *c, uint8_t node, uint64_t value, const rt_standing *after) {
-    size_t event = about(c, CLIENT_REQUEST, node);
-    mf_int(&c->out, (int64_t)value), mf_int(&c->out, (int64_t)after->last),
-        mf_int(&c->out, (int64_t)after->term);
+void rt_client_request(rt_cluster *c, uint8_t node, uint64_t value, const rt_status *after) {
+    size_t event = node_event(c, CLIENT_REQUEST, node);
+    mf_int(&c->out, (int64_t)value);
+    mf_int(&c->out, (int64_t)after->last);
+    mf_int(&c->out, (int64_t)after->term);
     mf_end(&c->out, event);
 }
 
-static void put_standing(mf_words *out, const rt_standing *s, uint64_t commit) {
-    mf_int(out, (int64_t)s->term), put_node(out, s->vote), mf_int(out, (int64_t)s->last);
-    mf_int(out, (int64_t)s->last_term), mf_int(out, (int64_t)commit);
+static void put_status(mf_words *out, const rt_status *s, uint64_t commit) {
+    mf_int(out, (int64_t)s->term);
+    put_node(out, s->vote);
+    mf_int(out, (int64_t)s->last);
+    mf_int(out, (int64_t)s->last_term);
+    mf_int(out, (int64_t)commit);
 }
 
-void rt_synced(rt_cluster *c, uint8_t node, const rt_standing *now, uint64_t commit,
+void rt_synced(rt_cluster *c, uint8_t node, const rt_status *now, uint64_t commit,
                const rt_message *reply) {
-    size_t event = about(c, DISK_SYNCED, node);
-    put_standing(&c->out, now, commit);
+    size_t event = node_event(c, DISK_SYNCED, node);
+    put_status(&c->out, now, commit);
     mf_set(&c->out, reply != NULL);
     if (reply)
         rt_put_message(c, &c->out, reply);
@@ -108,33 +120,36 @@ void rt_synced(rt_cluster *c, uint8_t node, const rt_standing *now, uint64_t com
 }
 
 void rt_started(rt_cluster *c, uint8_t node, const rt_log *log) {
-    size_t event = about(c, STARTED, node);
+    size_t event = node_event(c, STARTED, node);
     rt_put_entries(&c->out, log->at, log->last);
     mf_end(&c->out, event);
 }
 
-void rt_restarted(rt_cluster *c, uint8_t node, const rt_standing *now, const rt_log *log) {
-    size_t event = about(c, RESTARTED, node);
-    put_standing(&c->out, now, now->commit);
+void rt_restarted(rt_cluster *c, uint8_t node, const rt_status *now, const rt_log *log) {
+    size_t event = node_event(c, RESTARTED, node);
+    put_status(&c->out, now, now->commit);
     rt_put_entries(&c->out, log->at, log->last);
     mf_end(&c->out, event);
 }
 
-static void role(rt_cluster *c, uint8_t node, const rt_standing *before, const rt_standing *after,
-                 int appends) {
-    int led = before->role == RT_LEADER, leads = after->role == RT_LEADER,
-        same = before->term == after->term;
+static void report_role(rt_cluster *c, uint8_t node, const rt_status *before,
+                        const rt_status *after, int appends) {
+    int led = before->role == RT_LEADER;
+    int leads = after->role == RT_LEADER;
+    int same = before->term == after->term;
+
     if (leads && !(led && same)) {
-        size_t event = about(c, BECOME_LEADER, node);
-        mf_int(&c->out, (int64_t)after->term), mf_int(&c->out, appends ? (int64_t)after->last : 0);
+        size_t event = node_event(c, BECOME_LEADER, node);
+        mf_int(&c->out, (int64_t)after->term);
+        mf_int(&c->out, appends ? (int64_t)after->last : 0);
         mf_end(&c->out, event);
     } else if (led && !leads && same) {
-        mf_end(&c->out, about(c, RESIGN, node));
+        mf_end(&c->out, node_event(c, RESIGN, node));
     }
 }
 
-static void commits(rt_cluster *c, uint8_t node, uint64_t commit) {
-    size_t event = about(c, ADVANCE_COMMIT, node);
+static void report_commit(rt_cluster *c, uint8_t node, uint64_t commit) {
+    size_t event = node_event(c, ADVANCE_COMMIT, node);
     mf_int(&c->out, (int64_t)commit);
     mf_set(&c->out, c->nodes);
     for (uint32_t i = 0; i < c->nodes; i++)
@@ -142,8 +157,8 @@ static void commits(rt_cluster *c, uint8_t node, uint64_t commit) {
     mf_end(&c->out, event);
 }
 
-static void applies(rt_cluster *c, uint8_t node) {
-    size_t event = about(c, APPLY, node);
+static void report_applied(rt_cluster *c, uint8_t node) {
+    size_t event = node_event(c, APPLY, node);
     mf_int(&c->out, (int64_t)c->applied_from);
     rt_put_entries(&c->out, (const rt_entry *)c->applied.at, (uint32_t)c->applied.length / 2);
     mf_seq(&c->out, (uint32_t)c->done.length);
@@ -154,29 +169,32 @@ static void applies(rt_cluster *c, uint8_t node) {
 
 /* The library synced the disk during the step. A follower has already updated its commit index, and
  * a leader does so later. */
-static void syncs(rt_cluster *c, uint8_t node, const rt_standing *before,
-                  const rt_standing *after) {
+static void report_sync(rt_cluster *c, uint8_t node, const rt_status *before,
+                        const rt_status *after) {
     const rt_message *reply = NULL;
     for (size_t i = 0; i < c->sent.length; i++)
         if (sent(c, i)->kind == RT_APPEND_RESPONSE)
             reply = sent(c, i);
+
     rt_synced(c, node, after, after->role == RT_LEADER ? before->commit : after->commit, reply);
 }
 
-void rt_rest(rt_cluster *c, uint8_t node, const rt_standing *before, const rt_standing *after,
+void rt_rest(rt_cluster *c, uint8_t node, const rt_status *before, const rt_status *after,
              int explained, int appends) {
-    role(c, node, before, after, appends);
+    report_role(c, node, before, after, appends);
     if (c->synced)
-        syncs(c, node, before, after);
+        report_sync(c, node, before, after);
     if (after->role == RT_LEADER && after->commit > before->commit)
-        commits(c, node, after->commit);
+        report_commit(c, node, after->commit);
+
     for (size_t i = 0; i < c->sent.length; i++)
         if (sent(c, i)->kind != explained) {
-            size_t event = about(c, SEND, node);
+            size_t event = node_event(c, SEND, node);
             put_sent(c, explained, 0);
             mf_end(&c->out, event);
             break;
         }
+
     if (c->applied.length)
-        applies(c, node);
+        report_applied(c, node);
 }

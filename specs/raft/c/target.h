@@ -6,10 +6,9 @@
 
 #include "modelfuzz.h"
 
-enum { RT_NODES_MAX = 16, RT_NONE = -1 };
+enum { RT_MAX_NODES = 16, RT_NONE = -1 };
 
-/* ---- Logs and disks
- * ---------------------------------------------------------------------------------------------- */
+/* ---- Logs and disks ---- */
 
 /* An entry of a log. The value is 0 if the entry comes from no client. */
 typedef struct rt_entry {
@@ -38,9 +37,7 @@ uint64_t rt_disk_digest(const rt_disk *disk, uint64_t hash);
 void rt_disk_wipe(rt_disk *disk); /* does not free the memory */
 void rt_disk_free(rt_disk *disk);
 
-/* ---- Messages
- * ----------------------------------------------------------------------------------------------------
- */
+/* ---- Messages ---- */
 
 enum rt_kind { RT_VOTE_REQUEST, RT_VOTE_RESPONSE, RT_APPEND_REQUEST, RT_APPEND_RESPONSE };
 
@@ -65,17 +62,15 @@ typedef struct rt_store {
     rt_log entries;
 } rt_store;
 
-/* ---- Clusters
- * ----------------------------------------------------------------------------------------------------
- */
+/* ---- Clusters ---- */
 
 enum rt_role { RT_FOLLOWER, RT_CANDIDATE, RT_LEADER };
 
 /* The part of a node's state that is compared before and after a step. */
-typedef struct rt_standing {
+typedef struct rt_status {
     uint64_t term, commit, last, last_term;
     int vote, role;
-} rt_standing;
+} rt_status;
 
 /* The common part of a cluster. It must be the first field of the adapter's mf_system. */
 typedef struct rt_cluster {
@@ -105,9 +100,7 @@ void rt_apply(rt_cluster *cluster, uint64_t index, rt_entry entry);
 /* Sends the messages of the step. Empty replies wait for the disk. */
 void rt_post(rt_cluster *cluster, uint8_t node);
 
-/* ---- Events
- * ------------------------------------------------------------------------------------------------------
- */
+/* ---- Events ---- */
 
 extern const char rt_schema[];
 
@@ -120,19 +113,19 @@ const uint64_t *rt_describe(rt_cluster *cluster, const void *bytes,
 void rt_ignored(rt_cluster *cluster, const rt_message *response);
 void rt_timeout(rt_cluster *cluster, uint8_t node);
 int rt_request(rt_cluster *cluster, const rt_message *request,
-               const rt_standing *after); /* returns the kind of the reply */
-void rt_response(rt_cluster *cluster, const rt_message *response, const rt_standing *before,
+               const rt_status *after); /* returns the kind of the reply */
+void rt_response(rt_cluster *cluster, const rt_message *response, const rt_status *before,
                  uint64_t next);
-void rt_client_request(rt_cluster *cluster, uint8_t node, uint64_t value, const rt_standing *after);
-void rt_synced(rt_cluster *cluster, uint8_t node, const rt_standing *now, uint64_t commit,
+void rt_client_request(rt_cluster *cluster, uint8_t node, uint64_t value, const rt_status *after);
+void rt_synced(rt_cluster *cluster, uint8_t node, const rt_status *now, uint64_t commit,
                const rt_message *reply);
 void rt_started(rt_cluster *cluster, uint8_t node, const rt_log *log);
-void rt_restarted(rt_cluster *cluster, uint8_t node, const rt_standing *now, const rt_log *log);
+void rt_restarted(rt_cluster *cluster, uint8_t node, const rt_status *now, const rt_log *log);
 
 /* Writes the remaining events of a step: new roles, commits, sent messages and applied entries.
  * `explained` is the kind of the messages that an earlier event contains, or RT_NONE. `appends`
  * says whether a new leader appends an entry. */
-void rt_rest(rt_cluster *cluster, uint8_t node, const rt_standing *before, const rt_standing *after,
+void rt_rest(rt_cluster *cluster, uint8_t node, const rt_status *before, const rt_status *after,
              int explained, int appends);
 
 #endif

@@ -1,4 +1,5 @@
-//! The option `ignore-bug`: it makes the spec accept known bugs of an implementation, so that fuzzing continues past them.
+//! The option `ignore-bug`: it makes the spec accept known bugs of an implementation, so that
+//! fuzzing continues past them.
 
 use std::collections::BTreeMap;
 
@@ -21,8 +22,8 @@ pub fn defaults() -> BTreeMap<String, String> {
     BTreeMap::from([(OPTION.to_owned(), NOTHING.to_owned())])
 }
 
-/// Adds the ignored bugs to the constant `KnownBugs` of a configuration. `known` contains the name of each bug for users
-/// and its name in the spec.
+/// Adds the ignored bugs to the constant `KnownBugs` of a configuration. `known` contains the name
+/// of each bug for users and its name in the spec.
 ///
 /// # Errors
 ///

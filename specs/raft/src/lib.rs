@@ -1,7 +1,20 @@
 //! The spec that the Raft targets share, and the translation of its events into observations.
 //!
-//! The targets report the events in `RaftEvents.tla`. If a system differs from the spec, its configuration or a module
-//! that extends the spec says how.
+//! The targets report the events in `RaftEvents.tla`. If a system differs from the spec, its
+//! configuration or a module that extends the spec says how.
+//!
+//! A target combines the shared modules with its own configuration:
+//!
+//! ```
+//! use modelfuzz_adapter::SpecFiles;
+//! use raft_spec::{EVENTS, RAFT};
+//!
+//! let config = ("Fuzz.cfg", "CONSTANT Server = {n1, n2, n3}");
+//! let modules = RAFT.into_iter().chain([EVENTS]);
+//! let spec = SpecFiles::new(modules, EVENTS.0, config).with_nodes("Server", 5)?;
+//! assert_eq!(spec.root, "RaftEvents.tla");
+//! # Ok::<(), modelfuzz_adapter::TargetError>(())
+//! ```
 
 pub mod known_bugs;
 mod modules;

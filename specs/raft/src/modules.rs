@@ -10,14 +10,16 @@ macro_rules! module {
     };
 }
 
-/// The module `RaftSafety` and the modules that it extends. They do not depend on how servers use their disks.
+/// The module `RaftSafety` and the modules that it extends. They do not depend on how servers use
+/// their disks.
 pub const SHARED: [(&str, &str); 3] = [
     module!("RaftLogs"),
     module!("RaftServers"),
     module!("RaftSafety"),
 ];
 
-/// The module `Raft` and the modules that it extends: the protocol with disks that write asynchronously.
+/// The module `Raft` and the modules that it extends: the protocol with disks that write
+/// asynchronously.
 pub const RAFT: [(&str, &str); 8] = [
     SHARED[0],
     SHARED[1],
@@ -52,5 +54,6 @@ pub(crate) const PARTS: [(&str, &str); 7] = [
     module!("RaftTransfer"),
 ];
 
-/// An addition to the configuration for clients that repeat reads, in systems that identify a read by its context.
+/// An addition to the configuration for clients that repeat reads, in systems that identify a read
+/// by its context.
 pub const RETRIED_READS: &str = include_str!("../RetriedReads.cfg");

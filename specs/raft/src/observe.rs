@@ -6,11 +6,14 @@ use modelfuzz_adapter::trace::{Event, Fields, Value};
 
 /// Translates an event of `RaftEvents.tla`.
 pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
-    let of = Fields(&event.fields);
-    let node = of.node("i");
+    let fields = Fields(&event.fields);
+    let node = fields.node("i");
+
     match event.name.as_ref() {
         "BecomeLeader" => {
-            let (term, index) = (of.number("term"), of.number("last"));
+            let term = fields.number("term");
+            let index = fields.number("last");
+
             // Some systems append no entry when a leader is elected. The index is 0 then.
             if index > 0 {
                 seen.push(Observation::Stored {
@@ -22,160 +25,172 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
             seen.push(Observation::Leader { node, term });
         }
         "ClientRequest" => {
-            let (value, index) = (of.number("v"), of.number("index"));
-            seen.push(Observation::WriteAsked { value });
-            seen.push(Observation::Stored {
-                node,
-                index,
-                entry: Entry {
-                    term: of.number("term"),
-                    value,
-                },
-            });
+            let entry = Entry {
+                term: fields.number("term"),
+                value: fields.number("v"),
+            };
+            let index = fields.number("index");
+            seen.push(Observation::WriteAsked { value: entry.value });
+            seen.push(Observation::Stored { node, index, entry });
         }
         "ChangeMembers" | "RefuseChange" | "EnterJoint" | "LeaveJoint" | "LeaveByItself" => {
             let entry = Entry {
-                term: of.number("term"),
-                value: of.number("v"),
+                term: fields.number("term"),
+                value: fields.number("v"),
             };
             seen.push(Observation::Stored {
                 node,
-                index: of.number("index"),
+                index: fields.number("index"),
                 entry,
             });
         }
-        "HandleAppendRequest" => received_entries(&of, seen),
+        "HandleAppendRequest" => received_entries(&fields, seen),
         "ReceiveAppendRequest" => {
             // The reply waits for the disk.
-            if !matches!(of.get("reply"), Some(Value::Record(_))) {
-                stored_entries(&of, seen);
+            if !matches!(fields.get("reply"), Some(Value::Record(_))) {
+                stored_entries(&fields, seen);
             }
-            received_entries(&of, seen);
+            received_entries(&fields, seen);
         }
-        "HandleSnapshotRequest" => received_snapshot(&of, seen),
+        "HandleSnapshotRequest" => received_snapshot(&fields, seen),
         "HandleHeartbeatRequest" => {
             seen.push(Observation::Committed {
-                node: of.record("m").node("mdest"),
-                index: of.number("commit"),
+                node: fields.record("m").node("mdest"),
+                index: fields.number("commit"),
             });
         }
-        "AdvanceCommit" => {
-            let index = of.number("c");
-            // In joint consensus, each half needs a majority.
-            for half in ["voters", "outgoing"]
-                .into_iter()
-                .filter(|half| *half == "voters" || of.get(half).is_some())
-            {
-                let voters = of.items(half).iter().filter_map(Value::to_node).collect();
-                seen.push(Observation::Decided {
-                    node,
-                    index,
-                    voters,
-                });
-            }
-            seen.push(Observation::Committed { node, index });
-        }
+        "AdvanceCommit" => advanced_commit(&fields, node, seen),
         "Apply" => {
-            let entries = of
-                .items("entries")
-                .iter()
-                .map(entry)
-                .zip(of.number("first")..);
-            seen.extend(entries.map(|(entry, index)| Observation::Applied { node, index, entry }));
-            seen.extend(of.items("done").iter().map(|value| Observation::WriteDone {
-                value: value.to_uint(),
-            }));
+            for (index, entry) in numbered(fields.items("entries"), fields.number("first")) {
+                seen.push(Observation::Applied { node, index, entry });
+            }
+            for value in fields.items("done").iter().map(Value::to_uint) {
+                seen.push(Observation::WriteDone { value });
+            }
         }
         "ClientRead" => seen.push(Observation::ReadAsked {
-            read: of.number("r"),
+            read: fields.number("r"),
         }),
         "ReadDone" => {
-            let values = of.items("values").iter().map(Value::to_uint).collect();
+            let values = fields.items("values").iter().map(Value::to_uint).collect();
             seen.push(Observation::ReadDone {
-                read: of.number("r"),
+                read: fields.number("r"),
                 seen: ReadResult::Log(values),
             });
         }
-        "Started" => has_log(&of, node, seen),
+        "Started" => stored_log(&fields, node, seen),
         "Restarted" => {
             seen.push(Observation::Restarted { node });
             // Lost entries may have replaced others, which are back now.
-            has_log(&of, node, seen);
+            stored_log(&fields, node, seen);
             seen.push(Observation::Ends {
                 node,
-                last: of.number("last"),
+                last: fields.number("last"),
             });
         }
         _ => {}
     }
 }
 
+fn advanced_commit(fields: &Fields<'_>, node: NodeId, seen: &mut Vec<Observation>) {
+    let index = fields.number("c");
+    let decided_by = |half| Observation::Decided {
+        node,
+        index,
+        voters: fields
+            .items(half)
+            .iter()
+            .filter_map(Value::to_node)
+            .collect(),
+    };
+
+    seen.push(decided_by("voters"));
+    // In joint consensus, the old members need a majority too.
+    if fields.get("outgoing").is_some() {
+        seen.push(decided_by("outgoing"));
+    }
+    seen.push(Observation::Committed { node, index });
+}
+
 /// Observes the log of a node, starting at the first entry that is not compacted.
-fn has_log(of: &Fields<'_>, node: NodeId, seen: &mut Vec<Observation>) {
-    let entries = of
-        .items("log")
-        .iter()
-        .map(entry)
-        .zip(of.number("first").max(1)..);
-    seen.extend(entries.map(|(entry, index)| Observation::Stored { node, index, entry }));
+fn stored_log(fields: &Fields<'_>, node: NodeId, seen: &mut Vec<Observation>) {
+    // The event has no field `first` if nothing is compacted.
+    let first = fields.number("first").max(1);
+    for (index, entry) in numbered(fields.items("log"), first) {
+        seen.push(Observation::Stored { node, index, entry });
+    }
 }
 
 /// Observes all entries of a message whose reply waits for the disk.
-fn stored_entries(of: &Fields<'_>, seen: &mut Vec<Observation>) {
-    let message = of.record("m");
+fn stored_entries(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
+    let message = fields.record("m");
     let node = message.node("mdest");
-    let entries = message
-        .items("mentries")
-        .iter()
-        .map(entry)
-        .zip(message.number("mprevLogIndex") + 1..);
-    seen.extend(entries.map(|(entry, index)| Observation::Stored { node, index, entry }));
+    for (index, entry) in entries_of(&message) {
+        seen.push(Observation::Stored { node, index, entry });
+    }
 }
 
 /// Observes the entries of a message up to the index that matches according to the reply.
-fn received_entries(of: &Fields<'_>, seen: &mut Vec<Observation>) {
-    let (message, reply) = (of.record("m"), of.record("reply"));
+fn received_entries(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
+    let message = fields.record("m");
+    let reply = fields.record("reply");
     let node = message.node("mdest");
+
     if reply.get("msuccess") == Some(&Value::Bool(true)) {
-        let entries = message
-            .items("mentries")
-            .iter()
-            .map(entry)
-            .zip(message.number("mprevLogIndex") + 1..);
-        let matching = entries.take_while(|(_, index)| *index <= reply.number("mindex"));
-        seen.extend(matching.map(|(entry, index)| Observation::Stored { node, index, entry }));
+        let last_matching = reply.number("mindex");
+        for (index, entry) in entries_of(&message) {
+            if index <= last_matching {
+                seen.push(Observation::Stored { node, index, entry });
+            }
+        }
     }
+
     seen.push(Observation::Ends {
         node,
-        last: of.number("last"),
+        last: fields.number("last"),
     });
     seen.push(Observation::Committed {
         node,
-        index: of.number("commit"),
+        index: fields.number("commit"),
     });
 }
 
-/// `restored` says whether the snapshot replaced the log.
-fn received_snapshot(of: &Fields<'_>, seen: &mut Vec<Observation>) {
-    let message = of.record("m");
-    let (node, index) = (message.node("mdest"), message.number("mlastIndex"));
-    if of.get("restored") == Some(&Value::Bool(true)) {
+/// Observes a snapshot request. The field `restored` says whether the snapshot replaced the log.
+fn received_snapshot(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
+    let message = fields.record("m");
+    let node = message.node("mdest");
+    let index = message.number("mlastIndex");
+
+    if fields.get("restored") == Some(&Value::Bool(true)) {
         seen.push(Observation::Installed { node, index });
     }
     seen.push(Observation::Ends {
         node,
-        last: of.number("last"),
+        last: fields.number("last"),
     });
     seen.push(Observation::Committed {
         node,
-        index: of.number("commit"),
+        index: fields.number("commit"),
     });
 }
 
+/// Lists the entries of an append request with their indices.
+fn entries_of(message: &Fields<'_>) -> impl Iterator<Item = (u64, Entry)> {
+    numbered(
+        message.items("mentries"),
+        message.number("mprevLogIndex") + 1,
+    )
+}
+
+/// Lists entries with their indices, which start at `first`.
+fn numbered(entries: &[Value], first: u64) -> impl Iterator<Item = (u64, Entry)> {
+    (first..).zip(entries.iter().map(entry))
+}
+
 fn entry(value: &Value) -> Entry {
-    let of = Fields::from_record(value);
+    let fields = Fields::from_record(value);
     Entry {
-        term: of.number("term"),
-        value: of.number("value"),
+        term: fields.number("term"),
+        value: fields.number("value"),
     }
 }

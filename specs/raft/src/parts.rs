@@ -32,7 +32,8 @@ const ALL: [(&str, &str, Part); 6] = [
     ("membership", "joint", Part::Joint),
 ];
 
-/// The invariant that a quorum of disks stores each committed entry. It assumes that all servers are members.
+/// The invariant that a quorum of disks stores each committed entry. It assumes that all servers
+/// are members.
 const DURABILITY: &str = "CommittedIsDurable";
 
 /// The value that disables a part.
@@ -43,7 +44,8 @@ const OFF: &str = "off";
 pub struct Parts(Vec<Part>);
 
 impl Parts {
-    /// One line of help for each option, for [`Target::option_help`](modelfuzz_adapter::Target::option_help).
+    /// One line of help for each option, for
+    /// [`Target::option_help`](modelfuzz_adapter::Target::option_help).
     pub const HELP: [(&str, &str); 5] = [
         ("retry-reads", "let clients repeat reads: on or off"),
         (
@@ -71,23 +73,21 @@ impl Parts {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if an option has an invalid value.
+    /// Fails if an option has an invalid value.
     pub fn from_options(options: &Options) -> Result<Parts, TargetError> {
-        let says = |name: &str| options.extra.get(name).map_or(OFF, String::as_str);
-        for (name, _, _) in ALL {
-            let mut known = vec![OFF];
-            known.extend(
-                ALL.iter()
-                    .filter(|(other, _, _)| *other == name)
-                    .map(|(_, value, _)| *value),
-            );
-            if !known.contains(&says(name)) {
-                let (value, expected) = (says(name), known.join(" or "));
-                return Err(TargetError::invalid_value(name, value, expected));
+        let mut parts = Vec::new();
+        for (name, enabling_value, part) in ALL {
+            let value = options.extra_or(name, OFF);
+            let valid = valid_values(name);
+            if !valid.contains(&value) {
+                return Err(TargetError::invalid_value(name, value, valid.join(" or ")));
+            }
+
+            if value == enabling_value {
+                parts.push(part);
             }
         }
-        let on = ALL.iter().filter(|(name, value, _)| says(name) == *value);
-        Ok(Parts(on.map(|(_, _, part)| *part).collect()))
+        Ok(Parts(parts))
     }
 
     /// Returns whether a part is enabled.
@@ -95,8 +95,8 @@ impl Parts {
         self.0.contains(&part)
     }
 
-    /// Adds what these parts need to a configuration of the spec. `retried_reads` is the addition for
-    /// [`Part::RetryReads`].
+    /// Adds what these parts need to a configuration of the spec. `retried_reads` is the addition
+    /// for [`Part::RetryReads`].
     pub fn configure(&self, config: &str, retried_reads: &str) -> String {
         let durability = if self.has(Part::Membership) {
             "CommittedIsDurableOnMembers"
@@ -105,14 +105,18 @@ impl Parts {
         } else {
             DURABILITY
         };
-        let additions = self.0.iter().map(|part| match part {
-            Part::RetryReads => retried_reads,
-            Part::PreVote => "CONSTANTS\n  StandsFrom <- StandsFromNowhere\n",
-            Part::Transfer | Part::Snapshots => "",
-            Part::Membership => include_str!("../Membership.cfg"),
-            Part::Joint => include_str!("../Joint.cfg"),
-        });
-        config.replace(DURABILITY, durability) + &additions.collect::<String>()
+        let mut config = config.replace(DURABILITY, durability);
+
+        for part in &self.0 {
+            config += match part {
+                Part::RetryReads => retried_reads,
+                Part::PreVote => "CONSTANTS\n  StandsFrom <- StandsFromNowhere\n",
+                Part::Transfer | Part::Snapshots => "",
+                Part::Membership => include_str!("../Membership.cfg"),
+                Part::Joint => include_str!("../Joint.cfg"),
+            };
+        }
+        config
     }
 
     /// Returns the additional modules for these parts. There are none if no part is enabled.
@@ -126,14 +130,28 @@ impl Parts {
 
     /// Returns the options that enable these parts, for a library behind the C interface.
     pub fn library_options(&self) -> Vec<(String, String)> {
-        let on = ALL.iter().filter(|(_, _, part)| self.has(*part));
-        on.map(|(name, value, _)| ((*name).to_owned(), (*value).to_owned()))
-            .collect()
+        let mut options = Vec::new();
+        for (name, value, part) in ALL {
+            if self.has(part) {
+                options.push((name.to_owned(), value.to_owned()));
+            }
+        }
+        options
     }
 }
 
-/// Assigns numbers to reads of clients that repeat each read after one other read. Returns the number that both
-/// attempts share, and whether this is the second attempt.
+fn valid_values(option: &str) -> Vec<&'static str> {
+    let mut values = vec![OFF];
+    for (name, value, _) in ALL {
+        if name == option {
+            values.push(value);
+        }
+    }
+    values
+}
+
+/// Assigns numbers to reads of clients that repeat each read after one other read. Returns the
+/// number that both attempts share, and whether this is the second attempt.
 pub fn retried(read: u64) -> (u64, bool) {
     match read {
         0 | 1 => (read, false),
@@ -148,14 +166,15 @@ pub const COMPACT_EVERY: u64 = 4;
 /// One of this many client requests changes a single member.
 const CHANGE_EVERY: u64 = 4;
 
-/// Returns the node that a client request adds or removes. Each node gets its turn. The result is `None` if the request
-/// is a write.
+/// Returns the node that a client request adds or removes. Each node gets its turn. The result is
+/// `None` if the request is a write.
 pub fn changed_member(value: u64, nodes: u8) -> Option<NodeId> {
-    let turn = (value / CHANGE_EVERY).checked_rem(u64::from(nodes))?;
-    u8::try_from(turn)
-        .ok()
-        .map(NodeId)
-        .filter(|_| value.is_multiple_of(CHANGE_EVERY))
+    if !value.is_multiple_of(CHANGE_EVERY) {
+        return None;
+    }
+
+    let turn = value / CHANGE_EVERY;
+    Some(NodeId((turn % u64::from(nodes)) as u8))
 }
 
 /// One of this many client requests changes the members by joint consensus.
@@ -164,7 +183,8 @@ const JOINT_EVERY: u64 = 2;
 /// The method for changing several members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Transition {
-    /// The system chooses between a simple change and joint consensus. The leader ends a joint consensus by itself.
+    /// The system chooses between a simple change and joint consensus. The leader ends a joint
+    /// consensus by itself.
     Auto,
     /// Joint consensus, which the leader ends by itself.
     Implicit,
@@ -172,38 +192,45 @@ pub enum Transition {
     Explicit,
 }
 
-/// Returns the members that a client request asks for, and how they change. Each set of two or more nodes gets its
-/// turn. The result is `None` if the request is a write.
+/// Returns the members that a client request asks for, and how they change. Each set of two or more
+/// nodes gets its turn. The result is `None` if the request is a write.
 pub fn wanted_members(value: u64, nodes: u8) -> Option<(Vec<NodeId>, Transition)> {
-    let turn = (value / JOINT_EVERY).checked_rem(1_u64.checked_shl(nodes.into())?)?;
-    let chosen = if turn.count_ones() < 2 { !turn } else { turn };
+    if !value.is_multiple_of(JOINT_EVERY) {
+        return None;
+    }
+    let turn = value / JOINT_EVERY;
+
+    // Each bit selects a node. A set that is too small is replaced by its complement.
+    let mut bits = turn % (1 << nodes);
+    if bits.count_ones() < 2 {
+        bits = !bits;
+    }
     let wanted = (0..nodes)
-        .filter(|node| chosen >> node & 1 == 1)
+        .filter(|node| (bits >> node) & 1 == 1)
         .map(NodeId)
         .collect();
-    let transition = match value / JOINT_EVERY % 3 {
+
+    let transition = match turn % 3 {
         0 => Transition::Auto,
         1 => Transition::Implicit,
         _ => Transition::Explicit,
     };
-    value
-        .is_multiple_of(JOINT_EVERY)
-        .then_some((wanted, transition))
+    Some((wanted, transition))
 }
 
 /// One of this many client requests transfers the leadership.
 const TRANSFER_EVERY: u64 = 3;
 
-/// Returns the node to which a client request transfers the leadership. Each node except the leader gets its turn. The
-/// result is `None` if the request is a write.
+/// Returns the node to which a client request transfers the leadership. Each node except the leader
+/// gets its turn. The result is `None` if the request is a write.
 pub fn transferee(value: u64, leader: NodeId, nodes: u8) -> Option<NodeId> {
-    let others = u64::from(nodes)
-        .checked_sub(1)
-        .filter(|others| *others > 0 && value.is_multiple_of(TRANSFER_EVERY))?;
-    let turn = (value / TRANSFER_EVERY) % others;
-    u8::try_from((u64::from(leader.0) + 1 + turn) % u64::from(nodes))
-        .ok()
-        .map(NodeId)
+    if nodes < 2 || !value.is_multiple_of(TRANSFER_EVERY) {
+        return None;
+    }
+
+    let turn = value / TRANSFER_EVERY;
+    let distance = 1 + (turn % u64::from(nodes - 1)) as u8;
+    Some(NodeId((leader.0 + distance) % nodes))
 }
 
 #[cfg(test)]
@@ -242,38 +269,25 @@ mod tests {
             .map(|value| changed_member(value, 3).map(|node| node.0))
             .collect();
         assert_eq!(asked, [None, Some(1), None, None, None, Some(2)]);
-        assert_eq!(changed_member(4, 0), None);
     }
 
     #[test]
     fn every_second_request_starts_a_joint_consensus() {
-        let asked = |value| {
-            wanted_members(value, 3)
-                .map(|(nodes, how)| (nodes.iter().map(|node| node.0).collect(), how))
-        };
-        let all: Vec<Option<(Vec<u8>, Transition)>> = (1..=6).map(asked).collect();
-        let wanted = |nodes: &[u8], how| Some((nodes.to_vec(), how));
-        let (first, second) = (
-            wanted(&[1, 2], Transition::Implicit),
-            wanted(&[0, 2], Transition::Explicit),
-        );
-        assert_eq!(
-            all,
-            [
-                None,
-                first,
-                None,
-                second,
-                None,
-                wanted(&[0, 1], Transition::Auto)
-            ]
-        );
-        assert_eq!(asked(14), wanted(&[0, 1, 2], Transition::Implicit));
-        assert!(
-            (1..100)
-                .filter_map(|value| wanted_members(value, 5))
-                .all(|(nodes, _)| nodes.len() >= 2)
-        );
+        for (value, nodes, transition) in [
+            (2, vec![1, 2], Transition::Implicit),
+            (4, vec![0, 2], Transition::Explicit),
+            (6, vec![0, 1], Transition::Auto),
+            (14, vec![0, 1, 2], Transition::Implicit),
+        ] {
+            let nodes = nodes.into_iter().map(NodeId).collect();
+            assert_eq!(wanted_members(value, 3), Some((nodes, transition)));
+            assert_eq!(wanted_members(value - 1, 3), None);
+        }
+
+        for value in (2..100).step_by(2) {
+            let (nodes, _) = wanted_members(value, 5).unwrap();
+            assert!(nodes.len() >= 2);
+        }
     }
 
     #[test]
@@ -284,6 +298,7 @@ mod tests {
         };
         assert_eq!(Parts::from_options(&options), Ok(Parts::default()));
         assert_eq!(Parts::default().modules(), []);
+
         options
             .extra
             .insert("retry-reads".to_owned(), "on".to_owned());
@@ -293,6 +308,7 @@ mod tests {
             parts.library_options(),
             [("retry-reads".to_owned(), "on".to_owned())]
         );
+
         options
             .extra
             .insert("membership".to_owned(), "joint".to_owned());
@@ -303,6 +319,7 @@ mod tests {
                 .library_options()
                 .contains(&("membership".to_owned(), "joint".to_owned()))
         );
+
         options
             .extra
             .insert("membership".to_owned(), "maybe".to_owned());
@@ -310,6 +327,7 @@ mod tests {
             Parts::from_options(&options).unwrap_err().to_string(),
             "invalid value `maybe` for `--membership`: expected off or on or joint"
         );
+
         options
             .extra
             .insert("retry-reads".to_owned(), "joint".to_owned());

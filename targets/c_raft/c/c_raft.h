@@ -15,7 +15,7 @@ typedef struct waiting {
     } done;
 } waiting;
 
-enum { WAITING_MAX = 64 };
+enum { MAX_WAITING = 64 };
 
 /* A server and its machine. */
 typedef struct node {
@@ -29,8 +29,8 @@ typedef struct node {
     raft_io_recv_cb receive;
     raft_time now; /* its clock, in milliseconds */
     rt_disk disk;
-    waiting sends[WAITING_MAX];   /* callbacks to call at the end of the step */
-    waiting appends[WAITING_MAX]; /* callbacks to call after the disk is synced */
+    waiting sends[MAX_WAITING];   /* callbacks to call at the end of the step */
+    waiting appends[MAX_WAITING]; /* callbacks to call after the disk is synced */
     unsigned sending, appending;
     int64_t held;     /* the number of the reply that the library sends then, or -1 */
     int64_t reply;    /* the same after the sync */
@@ -39,8 +39,8 @@ typedef struct node {
 
 struct mf_system {
     rt_cluster cluster;
-    node node[RT_NODES_MAX];
-    char address[RT_NODES_MAX][sizeof "4294967295"];
+    node node[RT_MAX_NODES];
+    char address[RT_MAX_NODES][sizeof "4294967295"];
     struct raft_buffer configuration; /* the first entry of every log, encoded by the library */
     int patched;                      /* whether the adapter corrects replies (--patch-bug) */
 };
@@ -48,6 +48,7 @@ struct mf_system {
 static inline node *of_io(struct raft_io *io) {
     return (node *)io->impl;
 }
+
 static inline int leads(const node *n) {
     return n->up && n->raft.state == RAFT_LEADER;
 }

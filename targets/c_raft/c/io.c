@@ -2,12 +2,13 @@
  * stores messages, and a simulated clock. */
 #include "c_raft.h"
 
-/* ---- Disk
- * --------------------------------------------------------------------------------------------------------
- */
+/* ---- Disk ---- */
 
 static int io_start_up(struct raft_io *io, raft_id id, const char *address) {
-    return (void)io, (void)id, (void)address, 0;
+    (void)io;
+    (void)id;
+    (void)address;
+    return 0;
 }
 
 /* Creates entries whose bytes are one batch, as the library requires. Entry 1 contains the
@@ -15,10 +16,13 @@ static int io_start_up(struct raft_io *io, raft_id id, const char *address) {
 struct raft_entry *io_entries(node *n, const rt_entry *entries, uint64_t first, uint32_t count) {
     if (count == 0)
         return NULL;
+
     const struct raft_buffer *configuration = &n->system->configuration;
     size_t bytes = 8 * (size_t)count + (first == 1 ? configuration->len : 0);
     struct raft_entry *made = (struct raft_entry *)raft_malloc(count * sizeof *made);
-    char *at = (char *)raft_malloc(bytes), *batch = at;
+    char *batch = (char *)raft_malloc(bytes);
+    char *at = batch;
+
     for (uint32_t i = 0; i < count; i++) {
         int is_command = first + i > 1;
         const void *from = is_command ? (const void *)&entries[i].value : configuration->base;
@@ -35,9 +39,12 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *vote,
                    struct raft_snapshot **snapshot, raft_index *start, struct raft_entry **entries,
                    size_t *count) {
     node *n = of_io(io);
-    *term = n->disk.term, *vote = (raft_id)(n->disk.vote + 1);
-    *snapshot = NULL, *start = 1;
-    *entries = io_entries(n, n->disk.log.at, 1, n->disk.log.last), *count = n->disk.log.last;
+    *term = n->disk.term;
+    *vote = (raft_id)(n->disk.vote + 1);
+    *snapshot = NULL;
+    *start = 1;
+    *entries = io_entries(n, n->disk.log.at, 1, n->disk.log.last);
+    *count = n->disk.log.last;
     return 0;
 }
 
@@ -45,7 +52,8 @@ static int io_begin(struct raft_io *io, unsigned interval, raft_io_tick_cb tick,
                     raft_io_recv_cb receive) {
     node *n = of_io(io);
     (void)interval;
-    n->tick = tick, n->receive = receive;
+    n->tick = tick;
+    n->receive = receive;
     return 0;
 }
 
@@ -61,7 +69,8 @@ static int io_bootstrap(struct raft_io *io, const struct raft_configuration *con
 
 static int io_set_term(struct raft_io *io, raft_term term) {
     node *n = of_io(io);
-    n->disk.term = term, n->disk.vote = RT_NONE;
+    n->disk.term = term;
+    n->disk.vote = RT_NONE;
     return 0;
 }
 
@@ -70,17 +79,22 @@ static int io_set_vote(struct raft_io *io, raft_id server) {
     return 0;
 }
 
+static rt_entry entry_of(const struct raft_entry *entry) {
+    rt_entry converted = {.term = entry->term};
+    if (entry->type == RAFT_COMMAND)
+        memcpy(&converted.value, entry->buf.base, sizeof converted.value);
+    return converted;
+}
+
 static int io_append(struct raft_io *io, struct raft_io_append *request,
                      const struct raft_entry entries[], unsigned count, raft_io_append_cb done) {
     node *n = of_io(io);
-    if (n->appending == WAITING_MAX)
+    if (n->appending == MAX_WAITING)
         return RAFT_TOOMANY;
-    for (unsigned i = 0; i < count; i++) {
-        rt_entry entry = {entries[i].term, 0};
-        if (entries[i].type == RAFT_COMMAND)
-            memcpy(&entry.value, entries[i].buf.base, sizeof entry.value);
-        rt_log_append(&n->disk.log, entry);
-    }
+
+    for (unsigned i = 0; i < count; i++)
+        rt_log_append(&n->disk.log, entry_of(&entries[i]));
+
     n->system->cluster.wrote = 1;
     n->appends[n->appending++] = (waiting){request, {.appended = done}};
     return 0;
@@ -100,29 +114,35 @@ void io_finish_appends(node *n, int status) {
     n->appending = 0;
 }
 
-/* ---- Network
- * -----------------------------------------------------------------------------------------------------
- */
+/* ---- Network ---- */
 
 static rt_message message_of(node *n, const struct raft_message *m) {
     rt_message made = {.from = n->id, .to = (uint8_t)(m->server_id - 1)};
     if (m->type == RAFT_IO_REQUEST_VOTE) {
         const struct raft_request_vote *v = &m->request_vote;
-        made.kind = RT_VOTE_REQUEST, made.term = v->term, made.index = v->last_log_index,
+        made.kind = RT_VOTE_REQUEST;
+        made.term = v->term;
+        made.index = v->last_log_index;
         made.before = v->last_log_term;
     } else if (m->type == RAFT_IO_REQUEST_VOTE_RESULT) {
         const struct raft_request_vote_result *v = &m->request_vote_result;
-        made.kind = RT_VOTE_RESPONSE, made.term = v->term, made.yes = v->vote_granted,
+        made.kind = RT_VOTE_RESPONSE;
+        made.term = v->term;
+        made.yes = v->vote_granted;
         made.tag = v->pre_vote;
     } else if (m->type == RAFT_IO_APPEND_ENTRIES) {
         const struct raft_append_entries *a = &m->append_entries;
-        made.kind = RT_APPEND_REQUEST, made.term = a->term, made.index = a->prev_log_index,
+        made.kind = RT_APPEND_REQUEST;
+        made.term = a->term;
+        made.index = a->prev_log_index;
         made.before = a->prev_log_term;
         made.commit = a->leader_commit;
     } else {
         const struct raft_append_entries_result *a = &m->append_entries_result;
-        made.kind = RT_APPEND_RESPONSE, made.term = a->term, made.yes = a->rejected == 0;
-        made.index = a->rejected ? a->rejected : a->last_log_index,
+        made.kind = RT_APPEND_RESPONSE;
+        made.term = a->term;
+        made.yes = a->rejected == 0;
+        made.index = a->rejected ? a->rejected : a->last_log_index;
         made.hint = a->rejected ? a->last_log_index : 0;
         if (n->system->patched && made.yes && made.index > n->vouched)
             made.index = n->vouched;
@@ -134,25 +154,26 @@ static int io_send(struct raft_io *io, struct raft_io_send *request, const struc
                    raft_io_send_cb done) {
     node *n = of_io(io);
     rt_cluster *c = &n->system->cluster;
+
     /* Snapshots and leadership transfers are not used. */
-    if (n->sending == WAITING_MAX || m->type == RAFT_IO_INSTALL_SNAPSHOT ||
+    if (n->sending == MAX_WAITING || m->type == RAFT_IO_INSTALL_SNAPSHOT ||
         m->type == RAFT_IO_TIMEOUT_NOW)
         return RAFT_NOCONNECTION;
+
     rt_message made = message_of(n, m);
     if (n->held >= 0 && made.kind == RT_APPEND_RESPONSE && made.to == c->store.at[n->held].to) {
+        /* The network already holds an empty reply: see hold_reply. */
         c->store.at[n->held] = made;
-        n->reply = n->held, n->held = -1;
+        n->reply = n->held;
+        n->held = -1;
     } else {
         rt_send(c, made);
-        for (unsigned i = 0; m->type == RAFT_IO_APPEND_ENTRIES && i < m->append_entries.n_entries;
-             i++) {
-            const struct raft_entry *e = &m->append_entries.entries[i];
-            rt_entry entry = {e->term, 0};
-            if (e->type == RAFT_COMMAND)
-                memcpy(&entry.value, e->buf.base, sizeof entry.value);
-            rt_entry_of(c, entry);
+        if (m->type == RAFT_IO_APPEND_ENTRIES) {
+            for (unsigned i = 0; i < m->append_entries.n_entries; i++)
+                rt_entry_of(c, entry_of(&m->append_entries.entries[i]));
         }
     }
+
     n->sends[n->sending++] = (waiting){request, {.sent = done}};
     return 0;
 }
@@ -163,9 +184,7 @@ void io_finish_sends(node *n, int status) {
     n->sending = 0;
 }
 
-/* ---- The rest
- * ----------------------------------------------------------------------------------------------------
- */
+/* ---- The rest ---- */
 
 /* The library requires that all its callbacks are called before it frees its memory. */
 static void io_close(struct raft_io *io, raft_io_close_cb closed) {
@@ -182,24 +201,40 @@ static raft_time io_time(struct raft_io *io) {
 
 /* The election timeout differs between servers, so that ticks alone can elect a leader. */
 static int io_random(struct raft_io *io, int least, int most) {
-    return least + (most - least) * of_io(io)->id / RT_NODES_MAX;
+    return least + (most - least) * of_io(io)->id / RT_MAX_NODES;
 }
 
 static int io_recover(struct raft_io *io, const struct raft_configuration *configuration) {
-    return (void)io, (void)configuration, RAFT_INVALID;
+    (void)io;
+    (void)configuration;
+    return RAFT_INVALID;
 }
+
 static int io_put_snapshot(struct raft_io *io, unsigned trailing,
                            struct raft_io_snapshot_put *request,
                            const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb done) {
-    return (void)io, (void)trailing, (void)request, (void)snapshot, (void)done, RAFT_IOERR;
+    (void)io;
+    (void)trailing;
+    (void)request;
+    (void)snapshot;
+    (void)done;
+    return RAFT_IOERR;
 }
+
 static int io_get_snapshot(struct raft_io *io, struct raft_io_snapshot_get *request,
                            raft_io_snapshot_get_cb done) {
-    return (void)io, (void)request, (void)done, RAFT_IOERR;
+    (void)io;
+    (void)request;
+    (void)done;
+    return RAFT_IOERR;
 }
+
 static int io_async_work(struct raft_io *io, struct raft_io_async_work *request,
                          raft_io_async_work_cb done) {
-    return (void)io, (void)request, (void)done, RAFT_IOERR;
+    (void)io;
+    (void)request;
+    (void)done;
+    return RAFT_IOERR;
 }
 
 void io_init(node *n) {

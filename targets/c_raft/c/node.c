@@ -3,42 +3,55 @@
 
 enum { NO_SNAPSHOTS = 1 << 30 };
 
-static rt_standing standing(node *n) {
+static rt_status status_of(node *n) {
     raft_index last = raft_last_index(&n->raft);
-    int role = n->raft.state == RAFT_LEADER      ? RT_LEADER
-               : n->raft.state == RAFT_CANDIDATE ? RT_CANDIDATE
-                                                 : RT_FOLLOWER;
-    return (rt_standing){n->raft.current_term,           n->raft.commit_index,       last,
-                         rt_term_at(&n->disk.log, last), (int)n->raft.voted_for - 1, role};
+    int role = RT_FOLLOWER;
+    if (n->raft.state == RAFT_LEADER)
+        role = RT_LEADER;
+    else if (n->raft.state == RAFT_CANDIDATE)
+        role = RT_CANDIDATE;
+
+    return (rt_status){
+        .term = n->raft.current_term,
+        .commit = n->raft.commit_index,
+        .last = last,
+        .last_term = rt_term_at(&n->disk.log, last),
+        .vote = (int)n->raft.voted_for - 1,
+        .role = role,
+    };
 }
 
-/* ---- The state machine
- * ------------------------------------------------------------------------------------------- */
+/* ---- The state machine ---- */
 
 static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *command, void **result) {
     node *n = (node *)fsm->data;
     raft_index index = n->raft.last_applied + 1;
     rt_entry entry = {rt_term_at(&n->disk.log, index), 0};
     memcpy(&entry.value, command->base, sizeof entry.value);
+
     rt_apply(&n->system->cluster, index, entry);
     *result = NULL;
     return 0;
 }
 
 static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer **buffers, unsigned *count) {
-    return (void)fsm, (void)buffers, (void)count, RAFT_BUSY;
-}
-static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buffer) {
-    return (void)fsm, (void)buffer, RAFT_IOERR;
+    (void)fsm;
+    (void)buffers;
+    (void)count;
+    return RAFT_BUSY;
 }
 
-/* ---- Steps
- * -------------------------------------------------------------------------------------------------------
- */
+static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buffer) {
+    (void)fsm;
+    (void)buffer;
+    return RAFT_IOERR;
+}
+
+/* ---- Steps ---- */
 
 /* Ends a step: reports the remaining events and sends the messages. */
-static void finish(node *n, const rt_standing *before, int explained) {
-    rt_standing after = standing(n);
+static void finish(node *n, const rt_status *before, int explained) {
+    rt_status after = status_of(n);
     rt_rest(&n->system->cluster, n->id, before, &after, explained, 0);
     rt_post(&n->system->cluster, n->id);
     io_finish_sends(n, 0);
@@ -46,14 +59,19 @@ static void finish(node *n, const rt_standing *before, int explained) {
 
 /* A disabled tracer. The library's own tracer may write to standard error. */
 static void emit(struct raft_tracer *tracer, const char *file, int line, const char *message) {
-    (void)tracer, (void)file, (void)line, (void)message;
+    (void)tracer;
+    (void)file;
+    (void)line;
+    (void)message;
 }
+
 static struct raft_tracer silent = {NULL, false, emit};
 
 static int bootstrap(node *n) {
     struct mf_system *s = n->system;
     struct raft_configuration all;
     raft_configuration_init(&all);
+
     int failed = 0;
     for (uint32_t i = 0; i < s->cluster.nodes && !failed; i++)
         failed = raft_configuration_add(&all, i + 1, s->address[i], RAFT_VOTER);
@@ -61,12 +79,15 @@ static int bootstrap(node *n) {
         failed = raft_configuration_encode(&all, &s->configuration);
     if (!failed)
         failed = raft_bootstrap(&n->raft, &all);
+
     raft_configuration_close(&all);
     return failed;
 }
 
 int node_start(node *n, int again) {
-    n->now = 0, n->sending = n->appending = 0, n->held = n->reply = -1;
+    n->now = 0;
+    n->sending = n->appending = 0;
+    n->held = n->reply = -1;
     io_init(n);
     memset(&n->raft, 0, sizeof n->raft);
     n->fsm = (struct raft_fsm){.version = 1,
@@ -74,16 +95,20 @@ int node_start(node *n, int again) {
                                .apply = fsm_apply,
                                .snapshot = fsm_snapshot,
                                .restore = fsm_restore};
+
     int failed = raft_init(&n->raft, &n->io, &n->fsm, n->id + 1u, n->system->address[n->id]);
     if (failed)
         return failed;
-    n->raft.tracer = &silent, n->up = 1;
+    n->raft.tracer = &silent;
+    n->up = 1;
     raft_set_snapshot_threshold(&n->raft, NO_SNAPSHOTS);
+
     if (!again)
         failed = bootstrap(n);
     if (!failed)
         failed = raft_start(&n->raft);
-    rt_standing now = standing(n);
+
+    rt_status now = status_of(n);
     if (again)
         rt_restarted(&n->system->cluster, n->id, &now, &n->disk.log);
     else
@@ -140,16 +165,19 @@ static uint64_t next_index(const node *n, uint8_t to) {
 }
 
 void node_receive(node *n, const rt_message *message) {
+    /* The message is copied, because sending a reply can move the store. */
     rt_message m = *message;
     if (m.empty)
         return;
-    rt_standing before = standing(n);
+
+    rt_status before = status_of(n);
     struct raft_message handed = received(n, &m);
     n->vouched = m.index + m.count;
     n->receive(&n->io, &handed);
     if (m.kind == RT_APPEND_REQUEST)
         hold_reply(n, &m);
-    rt_standing after = standing(n);
+
+    rt_status after = status_of(n);
     int explained = RT_NONE;
     if (m.kind == RT_VOTE_REQUEST || m.kind == RT_APPEND_REQUEST)
         explained = rt_request(&n->system->cluster, &m, &after);
@@ -160,9 +188,10 @@ void node_receive(node *n, const rt_message *message) {
 
 /* Advances the clock and calls the library's tick function. */
 static void pass(node *n, raft_time milliseconds) {
-    rt_standing before = standing(n);
+    rt_status before = status_of(n);
     n->now += milliseconds;
     n->tick(&n->io);
+
     int starts_election = n->raft.state == RAFT_CANDIDATE && n->raft.current_term > before.term;
     if (starts_election)
         rt_timeout(&n->system->cluster, n->id);
@@ -175,9 +204,12 @@ void node_tick(node *n) {
 
 /* A timeout of a leader is a heartbeat. Other servers start an election. */
 void node_time_out(node *n) {
+    if (n->raft.state == RAFT_LEADER) {
+        node_tick(n);
+        return;
+    }
+
     raft_time waited = n->now - n->raft.election_timer_start;
-    if (n->raft.state == RAFT_LEADER)
-        return pass(n, n->raft.heartbeat_timeout);
     unsigned least = n->raft.state == RAFT_CANDIDATE
                          ? n->raft.candidate_state.randomized_election_timeout
                          : n->raft.follower_state.randomized_election_timeout;
@@ -201,16 +233,21 @@ static void written(struct raft_apply *request, int status, void *result) {
 }
 
 void node_write(node *n, uint64_t value) {
-    rt_standing before = standing(n);
+    rt_status before = status_of(n);
     asked *request = (asked *)calloc(1, sizeof *request);
     struct raft_buffer command = {raft_malloc(sizeof value), sizeof value};
     if (!request || !command.base)
         abort();
+
     memcpy(command.base, &value, sizeof value);
-    request->node = n, request->value = value;
-    if (raft_apply(&n->raft, &request->apply, &command, 1, written) != 0)
-        free(request), raft_free(command.base);
-    rt_standing after = standing(n);
+    request->node = n;
+    request->value = value;
+    if (raft_apply(&n->raft, &request->apply, &command, 1, written) != 0) {
+        free(request);
+        raft_free(command.base);
+    }
+
+    rt_status after = status_of(n);
     if (after.last > before.last)
         rt_client_request(&n->system->cluster, n->id, value, &after);
     finish(n, &before, RT_NONE);
@@ -220,19 +257,19 @@ void node_write(node *n, uint64_t value) {
  * entries, which is a separate event. */
 void node_sync(node *n) {
     rt_cluster *c = &n->system->cluster;
-    rt_standing before = standing(n);
+    rt_status before = status_of(n);
     rt_disk_sync(&n->disk);
+
     n->reply = -1;
     io_finish_appends(n, 0);
     n->held = -1;
+
     rt_synced(c, n->id, &before, leads(n) ? before.commit : n->raft.commit_index,
               n->reply < 0 ? NULL : &c->store.at[n->reply]);
     finish(n, &before, RT_NONE);
 }
 
-/* ---- Digest
- * ------------------------------------------------------------------------------------------------------
- */
+/* ---- Digest ---- */
 
 static uint64_t mix(uint64_t hash, uint64_t word) {
     return (hash ^ word) * 1099511628211u;
@@ -242,6 +279,7 @@ uint64_t node_digest(const node *n, uint64_t hash) {
     hash = rt_disk_digest(&n->disk, mix(hash, (uint64_t)n->up));
     if (!n->up)
         return hash;
+
     hash = mix(mix(mix(hash, n->raft.state), n->raft.commit_index), n->raft.last_applied);
     hash = mix(hash, n->now - n->raft.election_timer_start);
     for (uint32_t i = 0; leads(n) && i < n->system->cluster.nodes; i++) {

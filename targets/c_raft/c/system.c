@@ -8,6 +8,7 @@ static const char patch[] = "patch-bug=success_echoes_last_index\n";
 uint32_t mf_abi(void) {
     return MF_ABI;
 }
+
 const char *mf_schema(void) {
     return rt_schema;
 }
@@ -15,12 +16,16 @@ const char *mf_schema(void) {
 mf_system *mf_create(const mf_config *config) {
     if (*config->options && strcmp(config->options, patch) != 0)
         return NULL;
+
     mf_system *s = (mf_system *)calloc(1, sizeof *s);
     if (!s)
         return NULL;
-    s->cluster.nodes = config->nodes, s->patched = *config->options != 0;
+
+    s->cluster.nodes = config->nodes;
+    s->patched = *config->options != 0;
     for (uint32_t i = 0; i < config->nodes; i++) {
-        s->node[i].system = s, s->node[i].id = (uint8_t)i;
+        s->node[i].system = s;
+        s->node[i].id = (uint8_t)i;
         snprintf(s->address[i], sizeof s->address[i], "%u", i + 1);
         rt_disk_wipe(&s->node[i].disk);
     }
@@ -41,20 +46,28 @@ static int apply(mf_system *s, const mf_step *step) {
     case MF_RESTART:
         return node_start(n, 1);
     case MF_RECEIVE:
-        return node_receive(n, rt_message_of(&s->cluster, step->bytes)), 0;
+        node_receive(n, rt_message_of(&s->cluster, step->bytes));
+        break;
     case MF_TIMEOUT:
-        return node_time_out(n), 0;
+        node_time_out(n);
+        break;
     case MF_TICK:
-        return node_tick(n), 0;
+        node_tick(n);
+        break;
     case MF_WRITE:
-        return node_write(n, step->value), 0;
+        node_write(n, step->value);
+        break;
     case MF_SYNC:
-        return node_sync(n), 0;
+        node_sync(n);
+        break;
     case MF_CRASH:
-        return crash(n, step->value != 0), 0;
+        crash(n, step->value != 0);
+        break;
     default:
-        return 0; /* there are no reads: see mf_accepts */
+        abort(); /* mf_accepts allows no reads */
     }
+
+    return 0;
 }
 
 int32_t mf_apply(mf_system *s, const mf_step *steps, size_t count) {
@@ -73,14 +86,16 @@ uint32_t mf_accepts(mf_system *s, uint8_t node) {
 }
 
 const uint64_t *mf_describe(mf_system *s, const void *bytes, uint32_t length, size_t *words) {
-    return (void)length, rt_describe(&s->cluster, bytes, words);
+    (void)length;
+    return rt_describe(&s->cluster, bytes, words);
 }
 
 uint64_t mf_digest(mf_system *s) {
     uint64_t hash = 14695981039346656037u;
     for (uint32_t i = 0; i < s->cluster.nodes; i++)
         hash = node_digest(&s->node[i], hash);
-    return hash | 1;
+
+    return hash | 1; /* 0 means that there is no digest */
 }
 
 /* A server becomes unavailable after an internal error. */
@@ -109,6 +124,7 @@ void mf_destroy(mf_system *s) {
     mf_reset(s);
     for (uint32_t i = 0; i < s->cluster.nodes; i++)
         rt_disk_free(&s->node[i].disk);
+
     raft_free(s->configuration.base);
     rt_free(&s->cluster);
     free(s);

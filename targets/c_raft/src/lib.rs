@@ -1,7 +1,14 @@
-//! C-Raft (Debian's libraft) as a target. The library runs behind the C interface and is checked against the spec that
-//! the Raft targets share. README.md describes the adapter and the known bugs.
+//! C-Raft (Debian's libraft) as a target. The library runs behind the C interface and is checked
+//! against the spec that the Raft targets share. README.md describes the adapter and the known
+//! bugs.
+//!
+//! This command fuzzes a cluster of 5 nodes:
+//!
+//! ```text
+//! modelfuzz run c_raft --nodes=5
+//! ```
 
-use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::cluster::{System, check_nodes};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
@@ -62,8 +69,8 @@ impl Target for CRaft {
         SpecFiles::new(modules, MAPPING.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     }
 
-    /// In the spec, messages can be lost or duplicated at any time. Ignored messages change nothing, and all servers
-    /// start in the initial state.
+    /// In the spec, messages can be lost or duplicated at any time. Ignored messages change
+    /// nothing, and all servers start in the initial state.
     fn ignored_events(&self) -> &'static [&'static str] {
         &["DropMessage", "DuplicateMessage", "Ignored", "Started"]
     }
@@ -77,6 +84,9 @@ impl Target for CRaft {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // A single server leads without an election, which the spec does not allow.
+        check_nodes(options.nodes, 2..=16)?;
+
         let bug = options.extra_or("patch-bug", NOTHING);
         match bug {
             NOTHING => system(options.nodes, Vec::new()),

@@ -14,7 +14,8 @@ fn class(file: &str, changes: &[&str]) -> Option<String> {
     )
 }
 
-/// Checks the failure in a recorded schedule, and the failure if the bug with the name of the file is ignored.
+/// Checks the failure in a recorded schedule, and the failure if the bug with the name of the file
+/// is ignored.
 #[track_caller]
 fn check(file: &str, expected: &str, if_ignored: Option<&str>) {
     if is_built(IS_BUILT, "C-Raft") {
@@ -38,7 +39,8 @@ fn success_echoes_last_index() {
     );
 }
 
-/// Figure 8 of the Raft paper. If the spec accepts the step, a leader is elected that lacks a committed entry.
+/// Figure 8 of the Raft paper. If the spec accepts the step, a leader is elected that lacks a
+/// committed entry.
 #[test]
 fn old_term_committed() {
     let class = "conformance: AdvanceCommit needs log[i][c].term = currentTerm[i]";
@@ -61,6 +63,7 @@ fn refusal_reads_as_success() {
     let refusal = "conformance: ReceiveAppendRequest needs ~reply.msuccess";
     let old_term = "conformance: AdvanceCommit needs log[i][c].term = currentTerm[i]";
     check("refusal_reads_as_success", refusal, Some(old_term));
+
     if is_built(IS_BUILT, "C-Raft") {
         let both = class(
             "refusal_reads_as_success",
@@ -76,6 +79,7 @@ fn servers_apply_different_entries() {
     if !is_built(IS_BUILT, "C-Raft") {
         return;
     }
+
     let different = Some("agreement: two nodes apply different entries at an index");
     let cases = [
         ("success_echoes_last_index", "nothing", different),
@@ -91,6 +95,7 @@ fn servers_apply_different_entries() {
         ),
         ("old_term_committed", "success_echoes_last_index", different),
     ];
+
     for (file, patched, expected) in cases {
         let changes = [
             "model=off",

@@ -1,7 +1,14 @@
-//! A replicated register in C: an example of a system behind the C interface. README.md describes it.
+//! A replicated register in C: an example of a system behind the C interface. README.md describes
+//! it.
+//!
+//! This command fuzzes a cluster of 5 nodes:
+//!
+//! ```text
+//! modelfuzz run c_register --nodes=5
+//! ```
 
-use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};
+use modelfuzz_adapter::cluster::{System, check_nodes};
 use modelfuzz_adapter::linked_library;
 use modelfuzz_adapter::observation::{Observe, declared};
 use modelfuzz_adapter::schedule::Kind;
@@ -54,6 +61,9 @@ impl Target for CRegister {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // The primary confirms a write only when a backup answers.
+        check_nodes(options.nodes, 2..=16)?;
+
         let mut settings = Settings {
             library: linked_library!()?,
             seed: 0,

@@ -11,6 +11,7 @@ use std::hint;
 use std::sync::OnceLock;
 use std::time::SystemTime;
 
+use modelfuzz_adapter::TargetError;
 use modelfuzz_adapter::schedule::Rng;
 
 /// The names of the bugs and their descriptions.
@@ -65,8 +66,8 @@ impl Bug {
     ///
     /// # Errors
     ///
-    /// Returns a message for the user if there is no such bug.
-    pub fn from_name(name: &str) -> Result<Bug, String> {
+    /// Fails if there is no such bug.
+    pub fn from_name(name: &str) -> Result<Bug, TargetError> {
         Ok(match name {
             "forbidden" => Bug::Forbidden,
             "panic" => Bug::Fatal(panic),
@@ -83,12 +84,17 @@ impl Bug {
             "random-map" => Bug::Picked(by_map),
             "clock" => Bug::Picked(by_clock),
             "address" => Bug::Picked(by_address),
-            _ => return Err(format!("canary has no injected bug `{name}`")),
+            _ => {
+                return Err(TargetError::UnknownBug {
+                    target: "canary",
+                    name: name.to_owned(),
+                    known: NAMES,
+                });
+            }
         })
     }
 }
 
-#[expect(clippy::panic, reason = "the bug is to panic")]
 fn panic() {
     panic!("an injected panic");
 }
@@ -124,8 +130,8 @@ fn hang() {
 fn allocations() {
     let mut taken: Vec<Vec<u8>> = Vec::new();
     loop {
-        // These sizes are too large for the allocator's cache of each thread, and the blocks are freed in a different
-        // order.
+        // These sizes are too large for the allocator's cache of each thread, and the blocks are
+        // freed in a different order.
         taken.extend((0..64).map(|size| Vec::with_capacity(hint::black_box(2_000 + 100 * size))));
         for at in (0..32).rev() {
             taken.swap_remove(at);
@@ -148,18 +154,18 @@ fn exit() {
 /// Returns the first key of a map with randomly seeded hashes.
 pub fn by_map(registers: u8, _: u64) -> u8 {
     let map: HashMap<u8, ()> = (0..registers).map(|register| (register, ())).collect();
-    map.into_keys().next().unwrap_or(0)
+    map.into_keys().next().expect("there are registers")
 }
 
 pub fn by_clock(registers: u8, _: u64) -> u8 {
     let now = SystemTime::now()
         .duration_since(SystemTime::UNIX_EPOCH)
-        .unwrap_or_default();
+        .expect("the clock is after 1970");
     one_of(registers, now.as_nanos() as u64)
 }
 
-/// Derives a register from the address of an allocation. The address stays the same during a process, but differs
-/// between processes.
+/// Derives a register from the address of an allocation. The address stays the same during a
+/// process, but differs between processes.
 pub fn by_address(registers: u8, number: u64) -> u8 {
     static ALLOCATED: OnceLock<Vec<u8>> = OnceLock::new();
     let address = ALLOCATED.get_or_init(|| vec![registers; 4096]).as_ptr();
@@ -168,5 +174,5 @@ pub fn by_address(registers: u8, number: u64) -> u8 {
 
 /// Selects a register that depends on a number.
 fn one_of(registers: u8, number: u64) -> u8 {
-    u8::try_from(Rng::new(number).below(usize::from(registers))).unwrap_or(0)
+    Rng::new(number).below(usize::from(registers)) as u8
 }

@@ -1,5 +1,9 @@
-//! A tiny system for testing modelfuzz itself. Its injected bugs show that every kind of failure is found, is reported
-//! and leaves an input, whatever it does to the process.
+//! A tiny system for testing modelfuzz itself. Its injected bugs show that every kind of failure is
+//! found, is reported and leaves an input, whatever it does to the process.
+//!
+//! ```text
+//! modelfuzz run canary --inject=segfault
+//! ```
 
 mod injected_bugs;
 mod system;
@@ -64,6 +68,7 @@ impl Target for Canary {
                 options.nodes
             )));
         }
+
         let bug = options
             .injected_bug
             .as_deref()

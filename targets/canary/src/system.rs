@@ -1,3 +1,5 @@
+//! The system: three registers.
+
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
@@ -6,7 +8,8 @@ use modelfuzz_adapter::trace::{Event, Trace, Value};
 use crate::NODES;
 use crate::injected_bugs::Bug;
 
-/// Registers that count modulo 8. Their values can be copied to each other, and a crash resets them to 0.
+/// Registers that count modulo 8. Their values can be copied to each other, and a crash resets them
+/// to 0.
 #[derive(Debug)]
 pub struct Registers {
     value: [u8; NODES as usize],
@@ -37,45 +40,55 @@ impl Registers {
             _ => node,
         };
         let i = node.index();
-        self.up[i].then(|| {
-            self.value[i] = (self.value[i] + 1) % 8;
-            event("Add", &[("i", node)])
-        })
+        if !self.up[i] {
+            return None;
+        }
+
+        self.value[i] = (self.value[i] + 1) % 8;
+        Some(event("Add", node))
     }
 
     fn copy(&mut self, from: NodeId, to: NodeId) -> Option<Event> {
         let (i, j) = (from.index(), to.index());
-        let allowed = self.up[i] || matches!(self.bug, Some(Bug::Forbidden)) && self.value[j] == 5;
-        (allowed && self.up[j]).then(|| {
-            self.value[j] = self.value[i];
-            event("Copy", &[("i", from), ("j", to)])
-        })
+        let ignores_crash = matches!(self.bug, Some(Bug::Forbidden)) && self.value[j] == 5;
+        let can_read = self.up[i] || ignores_crash;
+        if !can_read || !self.up[j] {
+            return None;
+        }
+
+        self.value[j] = self.value[i];
+        Some(event("Copy", from).with("j", Value::Node(to)))
     }
 
     fn crash(&mut self, node: NodeId) -> Option<Event> {
         let i = node.index();
-        self.up[i].then(|| {
-            (self.value[i], self.up[i]) = (0, false);
-            event("Crash", &[("i", node)])
-        })
+        if !self.up[i] {
+            return None;
+        }
+
+        self.value[i] = 0;
+        self.up[i] = false;
+        Some(event("Crash", node))
     }
 
     fn restart(&mut self, node: NodeId) -> Option<Event> {
         let i = node.index();
-        (!self.up[i]).then(|| {
-            self.up[i] = true;
-            event("Restart", &[("i", node)])
-        })
+        if self.up[i] {
+            return None;
+        }
+
+        self.up[i] = true;
+        Some(event("Restart", node))
     }
 
-    /// Triggers the injected bug when the first register is 5 and the last register is down. A few choices lead to this
-    /// state.
-    fn strike(&self) {
+    /// Triggers the injected bug when the first register is 5 and the last register is down. A few
+    /// choices lead to this state.
+    fn trigger_bug(&self) {
         if self.value[0] == 5
             && !self.up[usize::from(NODES) - 1]
-            && let Some(Bug::Fatal(strike)) = self.bug
+            && let Some(Bug::Fatal(bug)) = self.bug
         {
-            strike();
+            bug();
         }
     }
 }
@@ -90,6 +103,7 @@ impl System for Registers {
             resets: self.resets + 1,
             ..Registers::new(self.bug)
         };
+
         if matches!(self.bug, Some(Bug::Nondeterminism)) && self.resets.is_multiple_of(2) {
             trace.extend(self.add(NodeId(0)));
         }
@@ -108,8 +122,9 @@ impl System for Registers {
         let Some(event) = event else {
             return Applied::Skipped;
         };
+
         trace.push(event);
-        self.strike();
+        self.trigger_bug();
         Applied::Done(resolved(choice))
     }
 }
@@ -142,10 +157,6 @@ fn resolved(choice: Choice) -> Choice {
     }
 }
 
-fn event(name: &'static str, fields: &[(&'static str, NodeId)]) -> Event {
-    fields
-        .iter()
-        .fold(Event::new(name), |event, (field, node)| {
-            event.with(*field, Value::Node(*node))
-        })
+fn event(name: &'static str, node: NodeId) -> Event {
+    Event::new(name).with("i", Value::Node(node))
 }

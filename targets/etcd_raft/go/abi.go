@@ -16,8 +16,8 @@ import (
 	"go.etcd.io/raft/v3"
 )
 
-// zeros replaces the random numbers of the library, which uses them only for election timeouts. It always returns the
-// minimum.
+// zeros replaces the random numbers of the library, which uses them only for election timeouts. It
+// always returns the minimum.
 type zeros struct{}
 
 func (zeros) Read(to []byte) (int, error) {
@@ -27,11 +27,13 @@ func (zeros) Read(to []byte) (int, error) {
 
 func init() {
 	rand.Reader = zeros{}
-	// Executions are short and use little memory. Collecting garbage more often would take more time than it saves.
+	// Executions are short and use little memory. Collecting garbage more often would take more
+	// time than it saves.
 	debug.SetGCPercent(1600)
 }
 
-// systems maps an address in C memory, which modelfuzz receives, to a cluster. Several threads may use clusters.
+// systems maps an address in C memory, which modelfuzz receives, to a cluster. Several threads may
+// use clusters.
 var systems sync.Map
 
 func of(handle *C.mf_system) *system {
@@ -49,10 +51,13 @@ func mf_schema() *C.char { return schemaText }
 
 //export mf_create
 func mf_create(config *C.mf_config) *C.mf_system {
-	roots := C.calloc(2, C.size_t(unsafe.Sizeof(unsafe.Pointer(nil))))
-	handle := (*C.mf_system)(roots)
+	// The handle holds the addresses of both lists of words: see words.root.
+	roots := (*[2]unsafe.Pointer)(C.calloc(2, C.size_t(unsafe.Sizeof(unsafe.Pointer(nil)))))
+	handle := (*C.mf_system)(unsafe.Pointer(roots))
+
 	s := newSystem(int(config.nodes), partsOf(C.GoString(config.options)))
-	s.out.root, s.returned.root = &(*[2]unsafe.Pointer)(roots)[0], &(*[2]unsafe.Pointer)(roots)[1]
+	s.out.root = &roots[0]
+	s.returned.root = &roots[1]
 	systems.Store(handle, s)
 	return handle
 }
@@ -96,6 +101,7 @@ func mf_take(handle *C.mf_system, count *C.size_t) *C.uint64_t {
 	s := of(handle)
 	s.out, s.returned = s.returned, s.out
 	s.out.length = 0
+
 	*count = C.size_t(s.returned.length)
 	return (*C.uint64_t)(unsafe.SliceData(s.returned.at))
 }
@@ -114,10 +120,16 @@ func mf_accepts(handle *C.mf_system, node C.uint8_t) C.uint32_t {
 }
 
 //export mf_describe
-func mf_describe(handle *C.mf_system, bytes unsafe.Pointer, length C.uint32_t, count *C.size_t) *C.uint64_t {
+func mf_describe(
+	handle *C.mf_system,
+	bytes unsafe.Pointer,
+	length C.uint32_t,
+	count *C.size_t,
+) *C.uint64_t {
 	s := of(handle)
 	s.returned.length = 0
 	described(s.sent[*(*uint64)(bytes)], s.reads)(&s.returned)
+
 	*count = C.size_t(s.returned.length)
 	return (*C.uint64_t)(unsafe.SliceData(s.returned.at))
 }
@@ -132,6 +144,7 @@ func mf_check(*C.mf_system) *C.char { return nil }
 func mf_error(handle *C.mf_system) *C.char {
 	s := of(handle)
 	C.free(s.failureText)
+
 	text := C.CString(s.failure)
 	s.failureText = unsafe.Pointer(text)
 	return text
@@ -146,6 +159,7 @@ func mf_destroy(handle *C.mf_system) {
 	C.free(s.failureText)
 	s.out.free()
 	s.returned.free()
+
 	systems.Delete(handle)
 	C.free(unsafe.Pointer(handle))
 }

@@ -6,8 +6,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// members contains the voters. In joint consensus, a quorum needs a majority of the new members and a majority of the
-// old members.
+// members contains the voters. In joint consensus, a quorum needs a majority of the new members and
+// a majority of the old members.
 type members struct {
 	voters, outgoing []uint64
 	// auto says whether the leader ends the joint consensus by itself.
@@ -51,11 +51,13 @@ func (c *change) simple() bool {
 	return len(c.singles) == 1 && c.transition == pb.ConfChangeTransitionAuto
 }
 
-// to returns the change from these members to others. During a joint consensus, this is the change that ends it.
+// to returns the change from these members to others. During a joint consensus, this is the change
+// that ends it.
 func (m members) to(wanted []uint64, transition pb.ConfChangeTransition, value uint64) *change {
 	if m.joint() {
 		return &change{value: value}
 	}
+
 	c := &change{value: value, transition: transition}
 	for _, id := range wanted {
 		if !slices.Contains(m.voters, id) {
@@ -75,8 +77,8 @@ func (c *change) auto() bool {
 	return len(c.singles) > 0 && c.transition != pb.ConfChangeTransitionJointExplicit
 }
 
-// those returns the nodes that the change adds or removes.
-func (c *change) those(added bool) func(*words) {
+// changedNodes returns the nodes that the change adds or removes.
+func (c *change) changedNodes(added bool) func(*words) {
 	var chosen []uint64
 	for _, one := range c.singles {
 		if one.adds() == added {
@@ -89,9 +91,16 @@ func (c *change) those(added bool) func(*words) {
 // fields returns the fields of an entry that describe the change in the spec.
 func (c *change) fields() []field {
 	if c.simple() {
-		return []field{{nameNode, nodeOrNil(c.singles[0].node)}, {nameAdds, boolean(c.singles[0].adds())}}
+		return []field{
+			{nameNode, nodeOrNil(c.singles[0].node)},
+			{nameAdds, boolean(c.singles[0].adds())},
+		}
 	}
-	return []field{{nameJoins, c.those(true)}, {nameLeaves, c.those(false)}, {nameAuto, boolean(c.auto())}}
+	return []field{
+		{nameJoins, c.changedNodes(true)},
+		{nameLeaves, c.changedNodes(false)},
+		{nameAuto, boolean(c.auto())},
+	}
 }
 
 func changesMembers(entry *entry) bool { return entry.GetType() != pb.EntryNormal }
@@ -101,9 +110,10 @@ func changeOf(entry *entry) *change {
 	if !changesMembers(entry) {
 		return nil
 	}
+
 	change, err := decoded(entry)
 	if err != nil {
-		panic("an entry that is no change of members: " + err.Error())
+		panic("could not decode a change of members: " + err.Error())
 	}
 	return change
 }

@@ -6,8 +6,8 @@ import (
 	"go.etcd.io/raft/v3"
 )
 
-// disk contains the data that a node writes: term, vote, commit index, log and snapshot. It implements raft's Storage.
-// Copies share their entries, because entries are never modified.
+// disk contains the data that a node writes: term, vote, commit index, log and snapshot. It
+// implements raft's Storage. Copies share their entries, because entries are never modified.
 type disk struct {
 	hardState
 	base    base
@@ -52,16 +52,20 @@ func (d *disk) write(ready raft.Ready) {
 	if !raft.IsEmptyHardState(ready.HardState) {
 		d.hardState = writtenState(ready)
 	}
+
 	if entries := entriesOf(ready.Entries); len(entries) > 0 {
 		kept := d.entries[:entries[0].GetIndex()-d.base.last-1]
+		// Clip forces a copy, because the synced disk shares the old entries.
 		d.entries = append(slices.Clip(kept), entries...)
 	}
 }
 
-// compact replaces the entries up to an index by a snapshot. The given members are those after this entry.
+// compact replaces the entries up to an index by a snapshot. The given members are those after this
+// entry.
 func (d *disk) compact(last uint64, members members) {
 	gone := d.entries[:last-d.base.last]
 	term := gone[len(gone)-1].GetTerm()
+
 	d.base = base{last, term, append(slices.Clip(d.base.written), written(gone)...), members}
 	d.entries = d.entries[len(gone):]
 }
@@ -75,8 +79,8 @@ func (d *disk) lastTerm() uint64 {
 	return d.entries[len(d.entries)-1].GetTerm()
 }
 
-// between returns the entries from lo up to hi-1. It returns at least one entry, and otherwise as many as fit into size
-// bytes.
+// between returns the entries from lo up to hi-1. It returns at least one entry, and otherwise as
+// many as fit into size bytes.
 func (d *disk) between(lo, hi, size uint64) ([]*entry, error) {
 	switch {
 	case lo <= d.base.last:
@@ -84,6 +88,7 @@ func (d *disk) between(lo, hi, size uint64) ([]*entry, error) {
 	case hi > d.last()+1:
 		return nil, raft.ErrUnavailable
 	}
+
 	chosen := d.entries[lo-d.base.last-1 : hi-d.base.last-1]
 	total := uint64(0)
 	for i, entry := range chosen {

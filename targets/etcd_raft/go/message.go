@@ -6,7 +6,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// number decodes a client's value or the number of a read from an entry or a context. It returns 0 if there is none.
+// number decodes a client's value or the number of a read from an entry or a context. It returns 0
+// if there is none.
 func number(data []byte) uint64 {
 	if len(data) != 8 {
 		return 0
@@ -21,11 +22,15 @@ func entries(all []*entry) func(*words) {
 	return func(w *words) {
 		w.tag(valueSeq, uint64(len(all)))
 		for _, entry := range all {
-			value, more := number(entry.GetData()), []field(nil)
+			value := number(entry.GetData())
+			var more []field
 			if change := changeOf(entry); change != nil {
-				value, more = change.value, change.fields()
+				value = change.value
+				more = change.fields()
 			}
-			w.fields(append([]field{{nameTerm, integer(entry.GetTerm())}, {nameValue, integer(value)}}, more...))
+
+			fields := []field{{nameTerm, integer(entry.GetTerm())}, {nameValue, integer(value)}}
+			w.fields(append(fields, more...))
 		}
 	}
 }
@@ -81,7 +86,8 @@ func kind(m *message, reads readBook) (uint64, []field) {
 			{nameMhint, integer(m.GetRejectHint())}, {nameMhintTerm, integer(m.GetLogTerm())}}
 	case pb.MsgHeartbeat:
 		return nameHeartbeatRequest, []field{
-			{nameMcommitIndex, integer(m.GetCommit())}, {nameMcontext, integer(reads.of(m.GetFrom(), m))}}
+			{nameMcommitIndex, integer(m.GetCommit())}, {nameMcontext,
+				integer(reads.of(m.GetFrom(), m))}}
 	case pb.MsgHeartbeatResp:
 		return nameHeartbeatResponse, []field{{nameMcontext, integer(reads.of(m.GetTo(), m))}}
 	case pb.MsgSnap:
@@ -96,16 +102,21 @@ func kind(m *message, reads readBook) (uint64, []field) {
 // fields returns the fields of a message with a snapshot.
 func (b base) fields() []field {
 	fields := []field{
-		{nameMlastIndex, integer(b.last)}, {nameMlastTerm, integer(b.term)}, {nameMwritten, numbers(b.written)},
+		{nameMlastIndex, integer(b.last)}, {nameMlastTerm, integer(b.term)}, {nameMwritten,
+			numbers(b.written)},
 		{nameMmembers, nodes(b.members.voters)}}
 	if b.members.joint() {
-		fields = append(fields, field{nameMoutgoing, nodes(b.members.outgoing)}, field{nameMauto, boolean(b.members.auto)})
+		fields = append(fields, field{nameMoutgoing, nodes(b.members.outgoing)},
+			field{nameMauto, boolean(b.members.auto)})
 	}
 	return fields
 }
 
 func voteRequest(m *message) []field {
-	return []field{{nameMlastLogIndex, integer(m.GetIndex())}, {nameMlastLogTerm, integer(m.GetLogTerm())}}
+	return []field{
+		{nameMlastLogIndex, integer(m.GetIndex())},
+		{nameMlastLogTerm, integer(m.GetLogTerm())},
+	}
 }
 
 // messages returns the set of selected messages.
@@ -117,6 +128,7 @@ func messages(all []outgoing, reads readBook, chosen func(pb.MessageType) bool) 
 				count++
 			}
 		}
+
 		w.tag(valueSet, count)
 		for _, sent := range all {
 			if chosen(sent.message.GetType()) {

@@ -5,8 +5,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// The timeouts of a node in ticks, and the limits for messages that a leader sends without an answer: two client
-// entries in a message and four messages.
+// The timeouts of a node in ticks, and the limits for messages that a leader sends without an
+// answer: two client entries in a message and four messages.
 const (
 	electionTick  = 10
 	heartbeatTick = 3
@@ -15,8 +15,8 @@ const (
 
 var maxSize = 2 * entrySize(newEntry(bytesOf(1)))
 
-// node is a node of raft. It follows the rules for Ready: data are stored before messages are sent and committed
-// entries are applied, and Advance is called afterwards.
+// node is a node of raft. It follows the rules for Ready: data are stored before messages are sent
+// and committed entries are applied, and Advance is called afterwards.
 type node struct {
 	id    uint8
 	parts parts
@@ -29,8 +29,8 @@ type node struct {
 	members members
 	// waiting is the Ready whose writes are not synced.
 	waiting *raft.Ready
-	// ready is the Ready whose committed entries are being applied, and left are the remaining entries. change is the next
-	// entry if it changes the members.
+	// ready is the Ready whose committed entries are being applied, and left are the remaining
+	// entries. change is the next entry if it changes the members.
 	ready  *raft.Ready
 	left   []*entry
 	change *entry
@@ -47,32 +47,41 @@ type outcome struct {
 	reads    []raft.ReadState
 	applied  []*entry
 	wrote    bool
-	// restored says whether a snapshot replaced the log. compacted says whether a snapshot replaced the beginning of the
-	// log.
+	// restored says whether a snapshot replaced the log. compacted says whether a snapshot replaced
+	// the beginning of the log.
 	restored, compacted bool
 }
 
-// standing is the part of a node's state that is compared before and after an action.
-type standing struct {
+// nodeStatus is the part of a node's state that is compared before and after an action.
+type nodeStatus struct {
 	hardState
 	last, lastTerm uint64
 	role           raft.StateType
 	lead           uint64
 }
 
-func (n *node) standing() standing {
+func (n *node) nodeStatus() nodeStatus {
 	status := n.raft.BasicStatus()
-	return standing{currentState(status), n.disk.last(), n.disk.lastTerm(), status.RaftState, status.Lead}
+	return nodeStatus{
+		currentState(status),
+		n.disk.last(),
+		n.disk.lastTerm(),
+		status.RaftState,
+		status.Lead,
+	}
 }
 
 // start starts the node from its disk.
 func (n *node) start(quiet raft.Logger) error {
-	n.disk, n.applied, n.members = n.safe, n.safe.base.last, n.safe.base.members
+	n.disk = n.safe
+	n.applied = n.safe.base.last
+	n.members = n.safe.base.members
 	n.waiting, n.ready, n.left, n.change = nil, nil, nil, nil
+
 	config := raft.Config{
 		ID: uint64(n.id) + 1,
-		// The timeouts differ, so that ticks alone can elect a leader. The library's random numbers are always 0 (see
-		// abi.go).
+		// The timeouts differ, so that ticks alone can elect a leader. The library's random numbers
+		// are always 0 (see abi.go).
 		ElectionTick:              electionTick + 2*int(n.id),
 		HeartbeatTick:             heartbeatTick,
 		Storage:                   &n.disk,
@@ -85,6 +94,7 @@ func (n *node) start(quiet raft.Logger) error {
 		Logger:                    quiet,
 		DisableProposalForwarding: true,
 	}
+
 	node, err := raft.NewRawNode(&config)
 	n.raft = node
 	return err
@@ -99,11 +109,13 @@ func (n *node) sync() {
 	}
 }
 
-// obey processes the library's requests, until one waits for the disk or the members change.
-func (n *node) obey() (out outcome) {
+// processReady processes the library's requests, until one waits for the disk or the members
+// change.
+func (n *node) processReady() (out outcome) {
 	for n.applies(&out) && n.waiting == nil && n.raft.HasReady() {
 		ready := n.raft.Ready()
 		n.disk.write(ready)
+
 		restores := !raft.IsEmptySnap(ready.Snapshot)
 		waits := ready.MustSync || restores
 		out.restored = out.restored || restores
@@ -111,6 +123,7 @@ func (n *node) obey() (out outcome) {
 			out.messages = append(out.messages, outgoing{message, waits})
 		}
 		out.reads = append(out.reads, ready.ReadStates...)
+
 		if waits {
 			out.wrote = true
 			n.waiting = &ready
@@ -129,11 +142,13 @@ func (n *node) finish(ready *raft.Ready) {
 	n.ready, n.left = ready, entriesOf(ready.CommittedEntries)
 }
 
-// applies applies committed entries and then calls Advance. It stops at an entry that changes the members.
+// applies applies committed entries and then calls Advance. It stops at an entry that changes the
+// members.
 func (n *node) applies(out *outcome) bool {
 	if n.ready == nil {
 		return true
 	}
+
 	for len(n.left) > 0 {
 		entry := n.left[0]
 		n.left = n.left[1:]
@@ -144,15 +159,17 @@ func (n *node) applies(out *outcome) bool {
 			return false
 		}
 	}
+
 	n.raft.Advance(*n.ready)
 	for _, message := range messagesOf(*n.ready) {
-		// The adapter does not know whether a snapshot arrives. If the snapshot is lost, the entries that follow do not
-		// match.
+		// The adapter does not know whether a snapshot arrives. If the snapshot is lost, the
+		// entries that follow do not match.
 		if message.GetType() == pb.MsgSnap {
 			n.raft.ReportSnapshot(message.GetTo(), raft.SnapshotFinish)
 		}
 	}
 	n.ready = nil
+
 	if n.parts.snapshots && n.applied >= n.disk.base.last+compactEvery {
 		n.disk.compact(n.applied, n.members)
 		out.compacted = true
@@ -170,12 +187,14 @@ func (n *node) leads() bool { return n.raft != nil && leads(n.raft) }
 
 func leads(node *raft.RawNode) bool { return node.BasicStatus().RaftState == raft.StateLeader }
 
-// reads returns whether the node answers reads. A leader delays reads until it has committed an entry of its term.
+// reads returns whether the node answers reads. A leader delays reads until it has committed an
+// entry of its term.
 func (n *node) reads() bool {
 	if !n.leads() {
 		return false
 	}
-	now := n.standing()
+
+	now := n.nodeStatus()
 	term, err := n.disk.Term(now.commit)
 	return err == nil && term == now.term
 }

@@ -21,8 +21,15 @@ func (p parts) changesMembers() bool { return p.membership || p.joint }
 func partsOf(options string) parts {
 	lines := strings.Split(options, "\n")
 	on := func(name string) bool { return slices.Contains(lines, name+"=on") }
-	return parts{on("retry-reads"), on("pre-vote"), on("transfer"), on("snapshots"), on("membership"),
-		slices.Contains(lines, "membership=joint")}
+
+	return parts{
+		retryReads: on("retry-reads"),
+		preVote:    on("pre-vote"),
+		transfer:   on("transfer"),
+		snapshots:  on("snapshots"),
+		membership: on("membership"),
+		joint:      slices.Contains(lines, "membership=joint"),
+	}
 }
 
 // compactEvery is the number of entries that a node applies before it compacts its log.
@@ -31,12 +38,13 @@ const compactEvery = 4
 // One of this many client requests asks for a transfer of the leadership.
 const transferEvery = 3
 
-// transferee returns the node to which a client request transfers the leadership, by raft's number. Each node except
-// the leader gets its turn. The result is 0 for a write.
+// transferee returns the node to which a client request transfers the leadership, by raft's number.
+// Each node except the leader gets its turn. The result is 0 for a write.
 func (p parts) transferee(value uint64, leader uint8, nodes int) uint64 {
 	if !p.transfer || nodes < 2 || value%transferEvery != 0 {
 		return 0
 	}
+
 	turn := (value / transferEvery) % uint64(nodes-1)
 	return (uint64(leader)+1+turn)%uint64(nodes) + 1
 }
@@ -44,8 +52,8 @@ func (p parts) transferee(value uint64, leader uint8, nodes int) uint64 {
 // One of this many client requests changes a single member.
 const changeEvery = 4
 
-// changedMember returns the node that a client request adds or removes, by raft's number. Each node gets its turn. The
-// result is 0 for a write.
+// changedMember returns the node that a client request adds or removes, by raft's number. Each node
+// gets its turn. The result is 0 for a write.
 func (p parts) changedMember(value uint64, nodes int) uint64 {
 	if !p.membership || value%changeEvery != 0 {
 		return 0
@@ -56,17 +64,20 @@ func (p parts) changedMember(value uint64, nodes int) uint64 {
 // One of this many client requests changes the members by joint consensus.
 const jointEvery = 2
 
-// wantedMembers returns the members that a client request asks for, by raft's numbers, and how they change. Each set of
-// two or more nodes gets its turn. The result is nil for a write.
+// wantedMembers returns the members that a client request asks for, by raft's numbers, and how they
+// change. Each set of two or more nodes gets its turn. The result is nil for a write.
 func (p parts) wantedMembers(value uint64, nodes int) ([]uint64, pb.ConfChangeTransition) {
 	if !p.joint || value%jointEvery != 0 {
 		return nil, 0
 	}
+
+	// Each bit selects a node. A set that is too small is replaced by its complement.
 	turn := value / jointEvery
 	chosen := turn % (1 << nodes)
 	if bits.OnesCount64(chosen) < 2 {
 		chosen = ^chosen
 	}
+
 	var wanted []uint64
 	for i := range nodes {
 		if chosen>>i&1 == 1 {

@@ -9,8 +9,8 @@ type asked struct {
 	done          bool
 }
 
-// readBook contains the reads of each leader, in order. If heartbeats contain the number of the read, starting at 1,
-// the spec uses this number. Otherwise, it uses the context.
+// readBook contains the reads of each leader, in order. If heartbeats contain the number of the
+// read, starting at 1, the spec uses this number. Otherwise, it uses the context.
 type readBook map[leadership][]asked
 
 func (b readBook) add(leader, term uint64, read asked) {
@@ -24,6 +24,7 @@ func (b readBook) of(leader uint64, m *message) uint64 {
 	if !countsReads {
 		return position
 	}
+
 	all := b[leadership{leader, m.GetTerm()}]
 	if position == 0 || position > uint64(len(all)) {
 		return 0
@@ -31,11 +32,13 @@ func (b readBook) of(leader uint64, m *message) uint64 {
 	return all[position-1].read
 }
 
-// answer returns the oldest unanswered read with a context, and marks it as answered. It returns 0 if there is none.
+// answer returns the oldest unanswered read with a context, and marks it as answered. It returns 0
+// if there is none.
 func (b readBook) answer(leader, term, context uint64) uint64 {
 	if !countsReads {
 		return context
 	}
+
 	all := b[leadership{leader, term}]
 	for i := range all {
 		if !all[i].done && all[i].context == context {
@@ -46,8 +49,8 @@ func (b readBook) answer(leader, term, context uint64) uint64 {
 	return 0
 }
 
-// retried returns the context of a read, for clients that repeat each read after one other read, and whether this is
-// the second attempt.
+// retried returns the context of a read, for clients that repeat each read after one other read,
+// and whether this is the second attempt.
 func retried(read uint64) (context uint64, again bool) {
 	switch {
 	case read <= 1:

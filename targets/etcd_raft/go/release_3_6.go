@@ -7,8 +7,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// This file contains the differences to release 3.7. In 3.6, messages are structs without getters, which are passed by
-// value.
+// This file contains the differences to release 3.7. In 3.6, messages are structs without getters,
+// which are passed by value.
 
 type (
 	message struct{ pb.Message }
@@ -33,8 +33,8 @@ func (e *entry) GetTerm() uint64       { return e.Term }
 func (e *entry) GetIndex() uint64      { return e.Index }
 func (e *entry) GetData() []byte       { return e.Data }
 
-// countsReads says whether heartbeats contain the number of the read in the current term. Otherwise, they contain its
-// context.
+// countsReads says whether heartbeats contain the number of the read in the current term.
+// Otherwise, they contain its context.
 const countsReads = false
 
 func messagesOf(ready raft.Ready) []*message {
@@ -62,7 +62,9 @@ func entrySize(entry *entry) uint64 { return uint64(entry.Size()) }
 // newEntry creates an entry of a client, to measure its size.
 func newEntry(data []byte) *entry { return &entry{pb.Entry{Term: 1, Index: 1, Data: data}} }
 
-func writtenState(ready raft.Ready) hardState { return hardState{ready.Term, ready.Vote, ready.Commit} }
+func writtenState(ready raft.Ready) hardState {
+	return hardState{ready.Term, ready.Vote, ready.Commit}
+}
 
 func currentState(status raft.BasicStatus) hardState {
 	return hardState{status.Term, status.Vote, status.Commit}
@@ -70,11 +72,12 @@ func currentState(status raft.BasicStatus) hardState {
 
 // InitialState returns the state from which a node starts.
 func (d *disk) InitialState() (pb.HardState, pb.ConfState, error) {
-	return pb.HardState{Term: d.term, Vote: d.vote, Commit: d.commit}, d.base.members.confState(), nil
+	return pb.HardState{Term: d.term, Vote: d.vote, Commit: d.commit}, d.base.members.confState(),
+		nil
 }
 
-// Entries returns the entries from lo up to hi-1. It returns at least one entry, and otherwise as many as fit into size
-// bytes.
+// Entries returns the entries from lo up to hi-1. It returns at least one entry, and otherwise as
+// many as fit into size bytes.
 func (d *disk) Entries(lo, hi, size uint64) ([]pb.Entry, error) {
 	chosen, err := d.between(lo, hi, size)
 	all := make([]pb.Entry, len(chosen))
@@ -84,18 +87,29 @@ func (d *disk) Entries(lo, hi, size uint64) ([]pb.Entry, error) {
 	return all, err
 }
 
-// Snapshot returns the snapshot that replaces the compacted entries. It is not needed before entries are compacted.
+// Snapshot returns the snapshot that replaces the compacted entries. It is not needed before
+// entries are compacted.
 func (d *disk) Snapshot() (pb.Snapshot, error) {
 	if d.base.last == 0 {
 		return pb.Snapshot{}, raft.ErrSnapshotTemporarilyUnavailable
 	}
-	metadata := pb.SnapshotMetadata{Index: d.base.last, Term: d.base.term, ConfState: d.base.members.confState()}
+
+	metadata := pb.SnapshotMetadata{
+		Index:     d.base.last,
+		Term:      d.base.term,
+		ConfState: d.base.members.confState(),
+	}
 	return pb.Snapshot{Data: d.base.data(), Metadata: metadata}, nil
 }
 
 func baseOf(snapshot *pb.Snapshot) base {
 	metadata := snapshot.Metadata
-	return base{metadata.Index, metadata.Term, numbersOf(snapshot.Data), membersOf(&metadata.ConfState)}
+	return base{
+		metadata.Index,
+		metadata.Term,
+		numbersOf(snapshot.Data),
+		membersOf(&metadata.ConfState),
+	}
 }
 
 func membersOf(state *pb.ConfState) members {
@@ -111,13 +125,14 @@ func decoded(entry *entry) (*change, error) {
 	var v1 pb.ConfChange
 	var v2 pb.ConfChangeV2
 	old := entry.Type == pb.EntryConfChange
-	err := error(nil)
+	var err error
 	if old {
 		err = v1.Unmarshal(entry.Data)
 		v2 = v1.AsV2()
 	} else {
 		err = v2.Unmarshal(entry.Data)
 	}
+
 	c := &change{value: number(v2.Context), transition: v2.Transition, old: old}
 	for _, one := range v2.Changes {
 		c.singles = append(c.singles, single{one.NodeID, one.Type})
@@ -131,6 +146,7 @@ func (c *change) encoded() pb.ConfChangeI {
 		one := c.singles[0]
 		return pb.ConfChange{Type: one.kind, NodeID: one.node, Context: bytesOf(c.value)}
 	}
+
 	v2 := pb.ConfChangeV2{Transition: c.transition, Context: c.context()}
 	for _, one := range c.singles {
 		v2.Changes = append(v2.Changes, pb.ConfChangeSingle{Type: one.kind, NodeID: one.node})

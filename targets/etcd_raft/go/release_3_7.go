@@ -8,15 +8,16 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// This file contains the differences to release 3.6. In 3.7, messages are pointers to structs with optional fields.
+// This file contains the differences to release 3.6. In 3.7, messages are pointers to structs with
+// optional fields.
 
 type (
 	message = pb.Message
 	entry   = pb.Entry
 )
 
-// countsReads says whether heartbeats contain the number of the read in the current term. Otherwise, they contain its
-// context.
+// countsReads says whether heartbeats contain the number of the read in the current term.
+// Otherwise, they contain its context.
 const countsReads = true
 
 func messagesOf(ready raft.Ready) []*message    { return ready.Messages }
@@ -46,15 +47,17 @@ func (d *disk) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	return state, d.base.members.confState(), nil
 }
 
-// Entries returns the entries from lo up to hi-1. It returns at least one entry, and otherwise as many as fit into size
-// bytes.
+// Entries returns the entries from lo up to hi-1. It returns at least one entry, and otherwise as
+// many as fit into size bytes.
 func (d *disk) Entries(lo, hi, size uint64) ([]*pb.Entry, error) { return d.between(lo, hi, size) }
 
-// Snapshot returns the snapshot that replaces the compacted entries. It is not needed before entries are compacted.
+// Snapshot returns the snapshot that replaces the compacted entries. It is not needed before
+// entries are compacted.
 func (d *disk) Snapshot() (*pb.Snapshot, error) {
 	if d.base.last == 0 {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
+
 	metadata := &pb.SnapshotMetadata{
 		Index: new(d.base.last), Term: new(d.base.term), ConfState: d.base.members.confState()}
 	return &pb.Snapshot{Data: d.base.data(), Metadata: metadata}, nil
@@ -62,7 +65,12 @@ func (d *disk) Snapshot() (*pb.Snapshot, error) {
 
 func baseOf(snapshot *pb.Snapshot) base {
 	metadata := snapshot.GetMetadata()
-	return base{metadata.GetIndex(), metadata.GetTerm(), numbersOf(snapshot.GetData()), membersOf(metadata.GetConfState())}
+	return base{
+		metadata.GetIndex(),
+		metadata.GetTerm(),
+		numbersOf(snapshot.GetData()),
+		membersOf(metadata.GetConfState()),
+	}
 }
 
 func membersOf(state *pb.ConfState) members {
@@ -85,6 +93,7 @@ func decoded(entry *entry) (*change, error) {
 	if err := proto.Unmarshal(entry.GetData(), raw); err != nil {
 		return nil, err
 	}
+
 	_, old := raw.AsV1()
 	v2 := raw.AsV2()
 	c := &change{value: number(v2.GetContext()), transition: v2.GetTransition(), old: old}
@@ -98,11 +107,19 @@ func decoded(entry *entry) (*change, error) {
 func (c *change) encoded() pb.ConfChangeI {
 	if c.old {
 		one := c.singles[0]
-		return &pb.ConfChange{Type: one.kind.Enum(), NodeId: new(one.node), Context: bytesOf(c.value)}
+		return &pb.ConfChange{
+			Type:    one.kind.Enum(),
+			NodeId:  new(one.node),
+			Context: bytesOf(c.value),
+		}
 	}
+
 	v2 := &pb.ConfChangeV2{Transition: c.transition.Enum(), Context: c.context()}
 	for _, one := range c.singles {
-		v2.Changes = append(v2.Changes, &pb.ConfChangeSingle{Type: one.kind.Enum(), NodeId: new(one.node)})
+		v2.Changes = append(v2.Changes, &pb.ConfChangeSingle{
+			Type:   one.kind.Enum(),
+			NodeId: new(one.node),
+		})
 	}
 	return v2
 }

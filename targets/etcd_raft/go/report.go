@@ -10,19 +10,21 @@ import (
 
 // report writes the events of an action, in the order of the steps in the spec.
 type report struct {
-	out    *words
-	reads  readBook
-	node   *node
-	before standing
-	after  standing
-	did    outcome
+	out     *words
+	reads   readBook
+	node    *node
+	before  nodeStatus
+	after   nodeStatus
+	outcome outcome
 }
 
-func (s *system) report(n *node, before standing, did outcome) report {
-	return report{&s.out, s.reads, n, before, n.standing(), did}
+func (s *system) report(n *node, before nodeStatus, did outcome) report {
+	return report{&s.out, s.reads, n, before, n.nodeStatus(), did}
 }
 
-func (r *report) event(name uint32, fields ...func(*words)) { r.out.event(r.node.id, name, fields...) }
+func (r *report) event(name uint32, fields ...func(*words)) {
+	r.out.event(r.node.id, name, fields...)
+}
 
 func (r *report) self() func(*words) { return nodeOrNil(uint64(r.node.id) + 1) }
 
@@ -35,32 +37,36 @@ func (r *report) rest(explained pb.MessageType) {
 		r.advanced()
 	}
 	r.left()
-	r.apart()
+
+	r.separateMessages()
 	more := func(kind pb.MessageType) bool {
 		return kind != explained && kind != pb.MsgTimeoutNow && kind != pb.MsgSnap
 	}
-	for _, sent := range r.did.messages {
+	for _, sent := range r.outcome.messages {
 		if more(sent.message.GetType()) {
-			r.event(eventSend, r.self(), messages(r.did.messages, r.reads, more))
+			r.event(eventSend, r.self(), messages(r.outcome.messages, r.reads, more))
 			break
 		}
 	}
-	for _, read := range r.did.reads {
+
+	for _, read := range r.outcome.reads {
 		answered := r.reads.answer(uint64(r.node.id)+1, r.after.term, number(read.RequestCtx))
-		r.event(eventReadDone, r.self(), integer(answered), integer(read.Index), r.values(read.Index))
+		r.event(eventReadDone, r.self(), integer(answered), integer(read.Index),
+			r.values(read.Index))
 	}
-	if len(r.did.applied) > 0 {
-		first := r.did.applied[0].GetIndex()
-		r.event(eventApply, r.self(), integer(first), entries(r.did.applied), r.done())
+	if len(r.outcome.applied) > 0 {
+		first := r.outcome.applied[0].GetIndex()
+		r.event(eventApply, r.self(), integer(first), entries(r.outcome.applied), r.done())
 	}
-	if r.did.compacted {
-		r.event(eventCompact, r.self(), integer(r.node.disk.base.last), integer(r.node.disk.base.term))
+	if r.outcome.compacted {
+		r.event(eventCompact, r.self(), integer(r.node.disk.base.last),
+			integer(r.node.disk.base.term))
 	}
 }
 
-// apart writes the messages of a leader that have separate events.
-func (r *report) apart() {
-	for _, sent := range r.did.messages {
+// separateMessages writes the messages of a leader that have separate events.
+func (r *report) separateMessages() {
+	for _, sent := range r.outcome.messages {
 		switch sent.message.GetType() {
 		case pb.MsgTimeoutNow:
 			r.event(eventSendTimeoutNow, r.self(), nodeOrNil(sent.message.GetTo()))
@@ -72,17 +78,21 @@ func (r *report) apart() {
 
 // role writes a new role. It returns the type of the messages that this event contains.
 func (r *report) role() pb.MessageType {
-	same := r.after.term == r.before.term
+	before, after := r.before.role, r.after.role
+	sameTerm := r.after.term == r.before.term
+	// A new term or a new leader comes from a message, whose event explains the new role.
+	gaveUp := sameTerm && after == raft.StateFollower && r.after.lead == 0
+
 	switch {
-	case same && r.before.role == raft.StateLeader && r.after.role == raft.StateFollower:
+	case sameTerm && before == raft.StateLeader && after == raft.StateFollower:
 		r.event(eventLeaderLeaves, r.self())
-	case r.before.role == raft.StatePreCandidate && r.after.role == raft.StateCandidate:
+	case before == raft.StatePreCandidate && after == raft.StateCandidate:
 		return r.asks(eventWinPreVote, pb.MsgVote)
-	case r.after.role == raft.StateLeader && !(same && r.before.role == raft.StateLeader):
+	case after == raft.StateLeader && !(sameTerm && before == raft.StateLeader):
 		r.event(eventBecomeLeader, r.self(), integer(r.after.term), integer(r.after.last))
-	case same && r.before.role == raft.StateCandidate && r.after.role == raft.StateFollower && r.after.lead == 0:
+	case gaveUp && before == raft.StateCandidate:
 		r.event(eventStepDown, r.self())
-	case same && r.before.role == raft.StatePreCandidate && r.after.role == raft.StateFollower && r.after.lead == 0:
+	case gaveUp && before == raft.StatePreCandidate:
 		r.event(eventLosePreVote, r.self())
 	}
 	return none
@@ -91,17 +101,19 @@ func (r *report) role() pb.MessageType {
 // asks writes that a node asks for votes. It returns the type of the requests.
 func (r *report) asks(name uint32, requests pb.MessageType) pb.MessageType {
 	chosen := func(kind pb.MessageType) bool { return kind == requests }
-	r.event(name, r.self(), messages(r.did.messages, r.reads, chosen))
+	r.event(name, r.self(), messages(r.outcome.messages, r.reads, chosen))
 	return requests
 }
 
 // sends returns whether messages of a type were sent.
 func (r *report) sends(kind pb.MessageType) bool {
-	return slices.ContainsFunc(r.did.messages, func(sent outgoing) bool { return sent.message.GetType() == kind })
+	return slices.ContainsFunc(r.outcome.messages, func(sent outgoing) bool {
+		return sent.message.GetType() == kind
+	})
 }
 
-// timeout writes that a node started an election, if it did. It returns the type of the messages that this event
-// contains.
+// timeout writes that a node started an election, if it did. It returns the type of the messages
+// that this event contains.
 func (r *report) timeout() pb.MessageType {
 	switch {
 	case r.sends(pb.MsgPreVote):
@@ -124,14 +136,16 @@ func (r *report) arrival(m *message) pb.MessageType {
 		r.event(eventHandleResponseOfOther, described(m, r.reads))
 		return none
 	}
+
 	switch m.GetType() {
 	case pb.MsgPreVote:
 		return r.request(eventHandlePreVoteRequest, m, pb.MsgPreVoteResp)
 	case pb.MsgSnap:
-		return r.request(eventHandleSnapshotRequest, m, pb.MsgAppResp, boolean(r.did.restored))
+		return r.request(eventHandleSnapshotRequest, m, pb.MsgAppResp, boolean(r.outcome.restored))
 	case pb.MsgTimeoutNow:
 		chosen := func(kind pb.MessageType) bool { return kind == pb.MsgVote }
-		r.event(eventHandleTimeoutNow, described(m, r.reads), messages(r.did.messages, r.reads, chosen))
+		r.event(eventHandleTimeoutNow, described(m, r.reads),
+			messages(r.outcome.messages, r.reads, chosen))
 		return pb.MsgVote
 	case pb.MsgPreVoteResp:
 		r.event(eventHandlePreVoteResponse, described(m, r.reads))
@@ -153,43 +167,58 @@ func (r *report) arrival(m *message) pb.MessageType {
 	return none
 }
 
-// earlier writes that a message of an earlier term arrived. The node ignores it or informs the leader about the later
-// term.
+// earlier writes that a message of an earlier term arrived. The node ignores it or informs the
+// leader about the later term.
 func (r *report) earlier(m *message) pb.MessageType {
 	leads := m.GetType() == pb.MsgApp || m.GetType() == pb.MsgHeartbeat
 	if leads && r.sends(pb.MsgAppResp) {
 		return r.request(eventHandleEarlierRequest, m, pb.MsgAppResp)
 	}
+
 	r.event(eventIgnored, described(m, r.reads))
 	return none
 }
 
-func (r *report) request(name uint32, m *message, answer pb.MessageType, more ...func(*words)) pb.MessageType {
+func (r *report) request(
+	name uint32,
+	m *message,
+	answer pb.MessageType,
+	more ...func(*words),
+) pb.MessageType {
 	reply, held := constant(nameNil), false
-	for _, sent := range r.did.messages {
+	for _, sent := range r.outcome.messages {
 		if sent.message.GetType() == answer {
 			reply, held = described(sent.message, r.reads), sent.held
 			break
 		}
 	}
-	fields := []func(*words){described(m, r.reads), reply, boolean(held), integer(r.after.last), integer(r.after.commit)}
+
+	fields := []func(*words){
+		described(m, r.reads),
+		reply,
+		boolean(held),
+		integer(r.after.last),
+		integer(r.after.commit),
+	}
 	r.event(name, append(fields, more...)...)
 	return answer
 }
 
-// next returns the index from which a leader continues to send entries to a node that answered. If the leader has
-// already sent entries in this action, this is the index before them.
+// next returns the index from which a leader continues to send entries to a node that answered. If
+// the leader has already sent entries in this action, this is the index before them.
 func (r *report) next(peer uint64) uint64 {
 	if r.after.role != raft.StateLeader {
 		return 0
 	}
+
 	next := uint64(0)
 	r.node.raft.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
 		if id == peer {
 			next = progress.Next
 		}
 	})
-	for _, sent := range r.did.messages {
+
+	for _, sent := range r.outcome.messages {
 		if sent.message.GetType() == pb.MsgApp && sent.message.GetTo() == peer {
 			return min(next, sent.message.GetIndex()+1)
 		}
@@ -202,17 +231,19 @@ func (r *report) done() func(*words) {
 	if r.after.role != raft.StateLeader {
 		return numbers(nil)
 	}
-	return numbers(written(r.did.applied))
+	return numbers(written(r.outcome.applied))
 }
 
 // values returns the result of a read after the entries up to an index are applied.
 func (r *report) values(index uint64) func(*words) {
 	disk := &r.node.disk
-	later := disk.entries[:max(disk.base.last, min(index, disk.last()))-disk.base.last]
+	last := max(disk.base.last, min(index, disk.last()))
+	later := disk.entries[:last-disk.base.last]
 	return numbers(append(slices.Clip(disk.base.written), written(later)...))
 }
 
-// written returns the writes of clients in some entries. The first entry of a new leader is not a write.
+// written returns the writes of clients in some entries. The first entry of a new leader is not a
+// write.
 func written(all []*entry) []uint64 {
 	var written []uint64
 	for _, entry := range all {
@@ -223,8 +254,8 @@ func written(all []*entry) []uint64 {
 	return written
 }
 
-// restarted writes that a node restarted, with the log on its disk. It contains the index of the first entry if it is
-// not 1.
+// restarted writes that a node restarted, with the log on its disk. It contains the index of the
+// first entry if it is not 1.
 func (r *report) restarted() {
 	fields := append(r.observed(), entries(r.node.disk.entries))
 	if first := r.node.disk.base.last + 1; first > 1 {
@@ -237,5 +268,12 @@ func (r *report) restarted() {
 // observed returns the fields for comparing a node's state with the spec.
 func (r *report) observed() []func(*words) {
 	b := r.before
-	return []func(*words){r.self(), integer(b.term), nodeOrNil(b.vote), integer(b.last), integer(b.lastTerm), integer(b.commit)}
+	return []func(*words){
+		r.self(),
+		integer(b.term),
+		nodeOrNil(b.vote),
+		integer(b.last),
+		integer(b.lastTerm),
+		integer(b.commit),
+	}
 }

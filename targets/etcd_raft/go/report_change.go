@@ -12,6 +12,7 @@ func (r *report) proposed(c *change) {
 	if r.after.last == r.before.last {
 		return
 	}
+
 	index, term := integer(r.after.last), integer(r.after.term)
 	log := r.node.disk.entries
 	switch {
@@ -19,11 +20,13 @@ func (r *report) proposed(c *change) {
 		r.event(eventRefuseChange, r.self(), index, term)
 	case c.simple():
 		one := c.singles[0]
-		r.event(eventChangeMembers, r.self(), integer(c.value), nodeOrNil(one.node), boolean(one.adds()), index, term)
+		r.event(eventChangeMembers, r.self(), integer(c.value), nodeOrNil(one.node),
+			boolean(one.adds()), index, term)
 	case len(c.singles) == 0:
 		r.event(eventLeaveJoint, r.self(), integer(c.value), index, term)
 	default:
-		r.event(eventEnterJoint, r.self(), integer(c.value), c.those(true), c.those(false), boolean(c.auto()), index, term)
+		r.event(eventEnterJoint, r.self(), integer(c.value), c.changedNodes(true),
+			c.changedNodes(false), boolean(c.auto()), index, term)
 	}
 }
 
@@ -33,6 +36,7 @@ func (r *report) left() {
 	if r.after.role != raft.StateLeader || r.after.last <= r.before.last || len(log) == 0 {
 		return
 	}
+
 	if c := changeOf(log[len(log)-1]); c != nil && len(c.singles) == 0 && c.value == 0 {
 		r.event(eventLeaveByItself, r.self(), integer(r.after.last), integer(r.after.term))
 	}
@@ -49,8 +53,8 @@ func (r *report) changed(index uint64) pb.MessageType {
 	return none
 }
 
-// advanced writes that a leader increased its commit index. The event contains the members of whom a majority must
-// store the entries. In joint consensus, both halves need a majority.
+// advanced writes that a leader increased its commit index. The event contains the members of whom
+// a majority must store the entries. In joint consensus, both halves need a majority.
 func (r *report) advanced() {
 	fields := []func(*words){r.self(), integer(r.after.commit), nodes(r.node.members.voters)}
 	if r.node.members.joint() {

@@ -36,10 +36,19 @@ func (s *system) reset() {
 	for i := range voters {
 		voters[i] = uint64(i) + 1
 	}
+
 	for _, n := range s.nodes {
-		*n = node{id: n.id, parts: s.parts, safe: disk{base: base{members: members{voters: voters}}}}
+		*n = node{
+			id:    n.id,
+			parts: s.parts,
+			safe:  disk{base: base{members: members{voters: voters}}},
+		}
 	}
-	s.sent, s.reads, s.out.length, s.failure = nil, readBook{}, 0, ""
+
+	s.sent = nil
+	s.reads = readBook{}
+	s.out.length = 0
+	s.failure = ""
 }
 
 // do lets a node act. If raft panics, the cluster cannot continue, and the panic is the failure.
@@ -49,22 +58,25 @@ func (s *system) do(n *node, step func(*system, *node)) (ok bool) {
 			s.failure, ok = fmt.Sprint(panicked), false
 		}
 	}()
+
 	step(s, n)
 	return true
 }
 
-// run calls raft, processes its requests and writes the events. If an applied entry changes the members, raft is called
-// again.
+// run calls raft, processes its requests and writes the events. If an applied entry changes the
+// members, raft is called again.
 func (s *system) run(n *node, step func(*raft.RawNode), reason func(*report) pb.MessageType) {
-	before := n.standing()
+	before := n.nodeStatus()
 	step(n.raft)
+
 	for {
-		did := s.report(n, before, n.obey())
+		did := s.report(n, before, n.processReady())
 		s.end(&did, reason(&did))
 		if n.change == nil {
 			return
 		}
-		before = n.standing()
+
+		before = n.nodeStatus()
 		n.changes()
 		index := n.applied
 		reason = func(r *report) pb.MessageType { return r.changed(index) }
@@ -83,6 +95,7 @@ func (s *system) start(n *node, again bool) {
 	if err := n.start(quiet{}); err != nil {
 		panic("raft does not start: " + err.Error())
 	}
+
 	s.run(n, func(*raft.RawNode) {}, func(r *report) pb.MessageType {
 		if again {
 			r.restarted()
@@ -101,8 +114,8 @@ func (s *system) pass(n *node, step func(*raft.RawNode)) {
 	s.run(n, step, (*report).timeout)
 }
 
-// timeout fires the timer of a node. It also aborts a leadership transfer. With pre-votes, there may be no further
-// elections, so an old leader learns about a new one only from heartbeats.
+// timeout fires the timer of a node. It also aborts a leadership transfer. With pre-votes, there
+// may be no further elections, so an old leader learns about a new one only from heartbeats.
 func (s *system) timeout(raft *raft.RawNode) {
 	for ticks := 0; ticks < heartbeatTick && s.parts.preVote && leads(raft); ticks++ {
 		raft.Tick()
@@ -127,10 +140,13 @@ func (s *system) write(n *node, value uint64) {
 		s.propose(n, n.members.to(wanted, how, value))
 		return
 	}
+
+	// If raft drops the proposal, the log does not grow.
 	step := func(raft *raft.RawNode) { _ = raft.Propose(bytesOf(value)) }
 	s.run(n, step, func(r *report) pb.MessageType {
 		if r.after.last > r.before.last {
-			r.event(eventClientRequest, r.self(), integer(value), integer(r.after.last), integer(r.after.term))
+			r.event(eventClientRequest, r.self(), integer(value), integer(r.after.last),
+				integer(r.after.term))
 		}
 		return none
 	})
@@ -145,6 +161,7 @@ func (s *system) change(n *node, value, member uint64) {
 		}
 		kind = pb.ConfChangeRemoveNode
 	}
+
 	s.propose(n, &change{value: value, singles: []single{{member, kind}}, old: true})
 }
 
@@ -153,6 +170,8 @@ func (s *system) propose(n *node, c *change) {
 	if len(c.singles) == 0 && !n.members.joint() {
 		return
 	}
+
+	// If raft drops the proposal, the log does not grow.
 	step := func(raft *raft.RawNode) { _ = raft.ProposeConfChange(c.encoded()) }
 	s.run(n, step, func(r *report) pb.MessageType {
 		r.proposed(c)
@@ -161,18 +180,23 @@ func (s *system) propose(n *node, c *change) {
 }
 
 func (s *system) read(n *node, id uint64) {
-	context, asks := id, uint32(eventClientRead)
+	context, again := id, false
 	if s.parts.retryReads {
-		again := false
-		if context, again = retried(id); !countsReads {
-			id = context
-			if again {
-				asks = eventRetryRead
-			}
+		context, again = retried(id)
+	}
+
+	// If heartbeats contain the context, both attempts are one read in the spec.
+	asks := uint32(eventClientRead)
+	if !countsReads {
+		id = context
+		if again {
+			asks = eventRetryRead
 		}
 	}
-	s.reads.add(uint64(n.id)+1, n.standing().term, asked{read: id, context: context})
-	s.run(n, func(raft *raft.RawNode) { raft.ReadIndex(bytesOf(context)) }, event(asks, integer(id)))
+
+	s.reads.add(uint64(n.id)+1, n.nodeStatus().term, asked{read: id, context: context})
+	s.run(n, func(raft *raft.RawNode) { raft.ReadIndex(bytesOf(context)) },
+		event(asks, integer(id)))
 }
 
 func (s *system) synced(n *node) {
@@ -185,15 +209,17 @@ func (s *system) synced(n *node) {
 // end writes the remaining events, and the messages and writes of the node.
 func (s *system) end(report *report, explained pb.MessageType) {
 	report.rest(explained)
-	if report.did.wrote {
+	if report.outcome.wrote {
 		s.out.record(recordWrote, report.node.id, 0, func() {})
 	}
-	for _, sent := range report.did.messages {
+
+	for _, sent := range report.outcome.messages {
 		kind := uint64(recordSend)
 		if sent.held {
 			kind = recordSendSynced
 		}
 		s.out.record(kind, report.node.id, uint8(sent.message.GetTo()-1), func() {
+			// The message is its number, which has eight bytes.
 			s.out.put(8)
 			s.out.put(uint64(len(s.sent)))
 		})
@@ -207,7 +233,7 @@ func (s *system) digest() uint64 {
 	for _, n := range s.nodes {
 		fmt.Fprintln(hash, n.id, n.raft != nil, n.safe.hardState, n.safe.base, n.safe.entries)
 		if n.raft != nil {
-			fmt.Fprintln(hash, n.standing(), n.members, n.disk.base, n.disk.entries)
+			fmt.Fprintln(hash, n.nodeStatus(), n.members, n.disk.base, n.disk.entries)
 		}
 	}
 	return hash.Sum64() | 1

@@ -24,11 +24,13 @@ const (
 	valueFields      = C.MF_FIELDS
 )
 
-// words is a list of words in C memory, because modelfuzz keeps a pointer to them until its next call.
+// words is a list of words in C memory, because modelfuzz keeps a pointer to them until its next
+// call.
 type words struct {
 	at     []uint64
 	length int
-	// root has the same address in C memory, because LeakSanitizer does not search the memory of Go.
+	// root has the same address in C memory, because LeakSanitizer does not search the memory of
+	// Go.
 	root *unsafe.Pointer
 }
 
@@ -101,7 +103,7 @@ func integer(number uint64) func(*words) {
 	}
 }
 
-// node writes a node by raft's number, which starts at 1. The number 0 is Nil.
+// nodeOrNil writes a node by raft's number, which starts at 1. The number 0 is Nil.
 func nodeOrNil(id uint64) func(*words) {
 	return func(w *words) {
 		if id == 0 {

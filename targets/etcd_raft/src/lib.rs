@@ -1,7 +1,13 @@
-//! etcd's raft library (go.etcd.io/raft) as a target. The library runs behind the C interface and is checked against
-//! the spec that the Raft targets share. README.md describes the adapter.
+//! etcd's raft library (go.etcd.io/raft) as a target. The library runs behind the C interface and
+//! is checked against the spec that the Raft targets share. README.md describes the adapter.
+//!
+//! This command fuzzes a cluster of 5 nodes:
+//!
+//! ```text
+//! modelfuzz run etcd_raft --nodes=5
+//! ```
 
-use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::cluster::{System, check_nodes};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, PAPER, Parts, RAFT, RETRIED_READS};
@@ -56,7 +62,8 @@ impl Target for EtcdRaft {
         SpecFiles::new(modules, root.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     }
 
-    /// In the spec, messages can be lost or duplicated at any time. Ignored messages change nothing.
+    /// In the spec, messages can be lost or duplicated at any time. Ignored messages change
+    /// nothing.
     fn ignored_events(&self) -> &'static [&'static str] {
         &["DropMessage", "DuplicateMessage", "Ignored"]
     }
@@ -66,6 +73,10 @@ impl Target for EtcdRaft {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // A joint consensus of two nodes can leave a single member, whose election the spec does
+        // not describe.
+        check_nodes(options.nodes, 3..=16)?;
+
         // A run without the model must reject invalid options too.
         configuration(options)?;
 
@@ -95,8 +106,9 @@ fn system(_: &Options) -> Result<Box<dyn System>, TargetError> {
 }
 
 fn configuration(options: &Options) -> Result<String, TargetError> {
-    // Since release 3.7, heartbeats contain the number of reads in the current term, so a repeated read is a new read in
-    // the spec. Before 3.7, heartbeats contained the context, which is the same for a repeated read.
+    // Since release 3.7, heartbeats contain the number of reads in the current term, so a repeated
+    // read is a new read in the spec. Before 3.7, heartbeats contained the context, which is the
+    // same for a repeated read.
     let retried_reads = if CONTEXTS_NAME_READS {
         RETRIED_READS
     } else {

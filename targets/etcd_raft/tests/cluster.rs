@@ -2,7 +2,7 @@
 
 use etcd_raft_target::{CONTEXTS_NAME_READS, EtcdRaft, IS_BUILT};
 use modelfuzz_adapter::Target;
-use modelfuzz_testkit::{check_determinism, failure, is_built, options};
+use modelfuzz_testkit::{check_determinism, check_sizes, failure, is_built, options};
 
 const GO: &str = "Go 1.26 or newer";
 
@@ -42,5 +42,12 @@ fn an_old_heartbeat_response_confirms_a_read_only_in_old_releases() {
             class.as_deref(),
             CONTEXTS_NAME_READS.then_some("invariant: ReadsAreFresh")
         );
+    }
+}
+
+#[test]
+fn small_and_large_clusters_work() {
+    if is_built(IS_BUILT, GO) {
+        check_sizes(&EtcdRaft, &[], 3..=16);
     }
 }

@@ -16,8 +16,10 @@ func (n *node) observe(o *raft.Observation) bool {
 	if !ok {
 		return false
 	}
+
 	n.committed()
 	n.role = role
+
 	switch role {
 	case raft.Follower:
 		modelfuzz.Event("BecomeFollower", "i", n.self())
@@ -43,15 +45,19 @@ func (n *node) stored(logs []*raft.Log) {
 	n.committed()
 	if n.role != raft.Leader {
 		last := logs[len(logs)-1].Index
-		modelfuzz.Event("StoreEntries", "i", n.self(), "first", logs[0].Index, "last", last, "m", n.links.handling)
+		modelfuzz.Event("StoreEntries", "i", n.self(), "first", logs[0].Index, "last", last,
+			"m", n.links.handling)
 		return
 	}
+
 	for _, log := range logs {
 		switch log.Type {
 		case raft.LogCommand:
-			modelfuzz.Event("ClientRequest", "i", n.self(), "v", valueOf(log), "index", log.Index, "term", log.Term)
+			modelfuzz.Event("ClientRequest", "i", n.self(), "v", valueOf(log), "index", log.Index,
+				"term", log.Term)
 		case raft.LogConfiguration:
-			modelfuzz.Event("ChangeMembers", "i", n.self(), "members", membersOf(log), "index", log.Index, "term", log.Term)
+			modelfuzz.Event("ChangeMembers", "i", n.self(), "members", membersOf(log),
+				"index", log.Index, "term", log.Term)
 		default:
 			modelfuzz.Event("AppendNoOp", "i", n.self(), "index", log.Index, "term", log.Term)
 		}
@@ -64,6 +70,7 @@ func (n *node) committed() {
 	if index <= n.commit {
 		return
 	}
+
 	n.commit = index
 	if n.role == raft.Leader {
 		n.committedTerm = n.raft.CurrentTerm()
@@ -102,22 +109,26 @@ func membersOf(log *raft.Log) modelfuzz.Set {
 func (n *node) Settled() {
 	n.committed()
 	n.applied()
+
 	if compacted := n.store.compacted; len(compacted) > 0 {
 		modelfuzz.Event("Compact", "i", n.self(), "last", compacted[len(compacted)-1].Index)
 		n.store.compacted = nil
 	}
+
 	for _, value := range n.machine.done {
 		modelfuzz.Event("observe WriteDone", "value", value)
 	}
 	n.machine.done = nil
 }
 
-// applied reports the entries that the node applied. The state machine does not get those without a value.
+// applied reports the entries that the node applied. The state machine does not get those without a
+// value.
 func (n *node) applied() {
 	last := n.raft.AppliedIndex()
 	if last <= n.reported {
 		return
 	}
+
 	logs := make([]*raft.Log, 0, last-n.reported)
 	commands := n.machine.applied
 	for index := n.reported + 1; index <= last; index++ {
@@ -125,6 +136,7 @@ func (n *node) applied() {
 			logs, commands = append(logs, commands[0]), commands[1:]
 			continue
 		}
+
 		log := n.store.entry(index)
 		if log.Type == raft.LogCommand {
 			panic("the state machine did not get entry " + strconv.FormatUint(index, 10))
@@ -132,9 +144,12 @@ func (n *node) applied() {
 		logs = append(logs, log)
 	}
 	if len(commands) > 0 {
-		panic("the state machine got entry " + strconv.FormatUint(commands[0].Index, 10) + " too early or twice")
+		index := strconv.FormatUint(commands[0].Index, 10)
+		panic("the state machine got entry " + index + " too early or twice")
 	}
-	modelfuzz.Event("Apply", "i", n.self(), "first", n.reported+1, "entries", entries(logs), "done", modelfuzz.Seq{})
+
+	modelfuzz.Event("Apply", "i", n.self(), "first", n.reported+1, "entries", entries(logs),
+		"done", modelfuzz.Seq{})
 	n.machine.applied, n.reported = nil, last
 }
 
@@ -145,6 +160,7 @@ func (n *node) started(again bool) {
 		modelfuzz.Event("Started", "i", n.self(), "log", entries(log))
 		return
 	}
+
 	term, _ := n.store.GetUint64([]byte("CurrentTerm"))
 	last := &raft.Log{}
 	if snapshot := n.store.snapshots.latest; snapshot != nil {
@@ -153,9 +169,11 @@ func (n *node) started(again bool) {
 	if len(log) > 0 && log[len(log)-1].Index >= last.Index {
 		last = log[len(log)-1]
 	}
+
 	n.commit = max(1, n.store.snapshots.index())
-	modelfuzz.Event("Restarted", "i", n.self(), "term", term, "vote", n.store.vote(), "last", last.Index,
-		"lastTerm", last.Term, "commit", n.commit, "log", entries(log), "first", first)
+	modelfuzz.Event("Restarted", "i", n.self(), "term", term, "vote", n.store.vote(),
+		"last", last.Index, "lastTerm", last.Term, "commit", n.commit,
+		"log", entries(log), "first", first)
 }
 
 // valueOf returns the value that a client wrote, or 0 if the entry comes from no client.
@@ -182,6 +200,7 @@ func entries(logs []*raft.Log) modelfuzz.Seq {
 func (n *node) handled(command any, request, reply modelfuzz.Value) {
 	n.committed()
 	last := n.raft.LastIndex()
+
 	name := ""
 	switch command.(type) {
 	case *raft.RequestVoteRequest:
@@ -195,7 +214,9 @@ func (n *node) handled(command any, request, reply modelfuzz.Value) {
 	default:
 		return
 	}
-	modelfuzz.Event(name, "m", request, "reply", reply, "held", false, "last", last, "commit", n.commit)
+
+	modelfuzz.Event(name, "m", request, "reply", reply, "held", false, "last", last,
+		"commit", n.commit)
 }
 
 // answered reports that a response arrived for which the node waits.

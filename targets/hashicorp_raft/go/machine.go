@@ -22,6 +22,7 @@ const snapshotEvery = 4
 func (m *machine) Apply(log *raft.Log) any {
 	m.applied = append(m.applied, log)
 	m.values = append(m.values, valueOf(log))
+
 	if m.node.parts.snapshots && log.Index >= m.node.store.snapshots.index()+snapshotEvery {
 		go m.node.raft.Snapshot()
 	}
@@ -43,11 +44,13 @@ func (m *machine) Restore(data io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
+
 	in := input{bytes}
 	m.values = make([]uint64, in.number())
 	for i := range m.values {
 		m.values[i] = in.number()
 	}
+
 	m.applied = nil
 	m.node.reported = m.node.store.snapshots.index()
 	return nil

@@ -1,5 +1,5 @@
-// The node program of the target hashicorp_raft: an unchanged github.com/hashicorp/raft, with a transport and stores that
-// modelfuzz controls.
+// The node program of the target hashicorp_raft: an unchanged github.com/hashicorp/raft, with a
+// transport and stores that modelfuzz controls.
 package main
 
 import (
@@ -9,7 +9,8 @@ import (
 
 func init() {
 	modelfuzz.Register(start)
-	// The codec of raft is slow the first time. Every start of a node begins after the init functions.
+	// The codec of raft is slow the first time. Every start of a node begins after the init
+	// functions.
 	raft.DecodeConfiguration(raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{}}}))
 }
 

@@ -62,12 +62,17 @@ func start(c modelfuzz.Cluster) modelfuzz.Node {
 	var servers raft.Configuration
 	for id := range c.Nodes {
 		address := addressOf(id)
-		servers.Servers = append(servers.Servers, raft.Server{ID: raft.ServerID(address), Address: address})
+		servers.Servers = append(servers.Servers, raft.Server{
+			ID:      raft.ServerID(address),
+			Address: address,
+		})
 	}
 	must(raft.BootstrapCluster(config, n.store, n.store, &n.store.snapshots, n.links, servers))
 	members[string(n.store.entry(1).Data)] = voters(servers)
+
 	n.store.load(c.Disk)
 	n.started(c.Restarted)
+
 	started, err := raft.NewRaft(config, n.machine, n.store, n.store, &n.store.snapshots, n.links)
 	must(err)
 	n.raft = started
@@ -91,6 +96,8 @@ func (n *node) Timeout() {
 		time.Sleep(200 * time.Millisecond)
 		return
 	}
+
+	// An earlier election does not count.
 	select {
 	case <-n.links.elections:
 	default:
@@ -110,6 +117,7 @@ func (n *node) Request(value uint64) {
 		go n.change(raft.ServerID(addressOf(member)), addressOf(member))
 		return
 	}
+
 	data := binary.LittleEndian.AppendUint64(nil, value)
 	go func() {
 		if n.raft.Apply(data, 0).Error() == nil {
@@ -118,24 +126,29 @@ func (n *node) Request(value uint64) {
 	}()
 }
 
-// Read reads the state machine. Its result must contain everything that was committed before, so the node first checks that
-// it is still the leader.
+// Read reads the state machine. Its result must contain everything that was committed before, so
+// the node first checks that it is still the leader.
 func (n *node) Read(number uint64) {
 	modelfuzz.Event("ClientRead", "i", n.self(), "r", number)
+
 	go func() {
-		if n.raft.VerifyLeader().Error() == nil {
-			values := modelfuzz.Seq{}
-			for _, value := range n.machine.values {
-				if value != 0 {
-					values = append(values, value)
-				}
-			}
-			modelfuzz.Event("ReadDone", "i", n.self(), "r", number, "index", n.raft.AppliedIndex(), "values", values)
+		if n.raft.VerifyLeader().Error() != nil {
+			return
 		}
+
+		values := modelfuzz.Seq{}
+		for _, value := range n.machine.values {
+			if value != 0 {
+				values = append(values, value)
+			}
+		}
+		modelfuzz.Event("ReadDone", "i", n.self(), "r", number, "index", n.raft.AppliedIndex(),
+			"values", values)
 	}()
 }
 
-// AcceptsReads returns whether a leader knows what is committed, because it committed an entry of its term.
+// AcceptsReads returns whether a leader knows what is committed, because it committed an entry of
+// its term.
 func (n *node) AcceptsReads() bool {
 	return n.role == raft.Leader && n.committedTerm == n.raft.CurrentTerm()
 }
@@ -143,7 +156,9 @@ func (n *node) AcceptsReads() bool {
 // change adds or removes a member. At least two members remain.
 func (n *node) change(id raft.ServerID, address raft.ServerAddress) {
 	members := n.raft.GetConfiguration().Configuration().Servers
-	isMember := slices.ContainsFunc(members, func(server raft.Server) bool { return server.ID == id })
+	isMember := slices.ContainsFunc(members,
+		func(server raft.Server) bool { return server.ID == id })
+
 	if !isMember {
 		n.raft.AddVoter(id, address, 0, time.Second)
 	} else if len(members) > 2 {

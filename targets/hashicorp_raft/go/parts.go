@@ -8,36 +8,46 @@ import (
 // parts are the options of the target: optional parts of raft, and known bugs to avoid.
 type parts struct {
 	preVote, transfer, snapshots, membership bool
-	// wholeVotes writes the term and the candidate of a vote in one record. raft writes them separately, so a crash can
-	// leave a new term with an old candidate.
+	// wholeVotes writes the term and the candidate of a vote in one record. raft writes them
+	// separately, so a crash can leave a new term with an old candidate.
 	wholeVotes bool
-	// refusesConflicts refuses a snapshot whose last entry differs from the one in the log. raft keeps the log, and then
-	// refuses all entries after the snapshot.
+	// refusesConflicts refuses a snapshot whose last entry differs from the one in the log. raft
+	// keeps the log, and then refuses all entries after the snapshot.
 	refusesConflicts bool
-	// refusesOlder refuses a snapshot without all entries that the node has applied. raft installs it, so its state machine
-	// goes back.
+	// refusesOlder refuses a snapshot without all entries that the node has applied. raft installs
+	// it, so its state machine goes back.
 	refusesOlder bool
-	// dropsTransfers drops a request to start an election if the node is already a candidate. raft accepts the request,
-	// and can then start an election without a majority.
+	// dropsTransfers drops a request to start an election if the node is already a candidate. raft
+	// accepts the request, and can then start an election without a majority.
 	dropsTransfers bool
 }
 
 func partsOf(options map[string]string) parts {
 	on := func(name string) bool { return options[name] == "on" }
 	ignored := strings.Split(options["ignore-bug"], ",")
-	return parts{on("pre-vote"), on("transfer"), on("snapshots"), on("membership"), slices.Contains(ignored, "torn_vote"),
-		slices.Contains(ignored, "snapshot_conflict"), slices.Contains(ignored, "older_snapshot"),
-		slices.Contains(ignored, "earlier_members")}
+
+	return parts{
+		preVote:          on("pre-vote"),
+		transfer:         on("transfer"),
+		snapshots:        on("snapshots"),
+		membership:       on("membership"),
+		wholeVotes:       slices.Contains(ignored, "torn_vote"),
+		refusesConflicts: slices.Contains(ignored, "snapshot_conflict"),
+		refusesOlder:     slices.Contains(ignored, "older_snapshot"),
+		dropsTransfers:   slices.Contains(ignored, "earlier_members"),
+	}
 }
 
 // One of this many client requests transfers the leadership.
 const transferEvery = 3
 
-// transferee returns the node to which a client request transfers the leadership. Each node except the leader gets its turn.
+// transferee returns the node to which a client request transfers the leadership. Each node except
+// the leader gets its turn.
 func (p parts) transferee(value uint64, leader, nodes int) (int, bool) {
 	if !p.transfer || nodes < 2 || value%transferEvery != 0 {
 		return 0, false
 	}
+
 	turn := int(value / transferEvery % uint64(nodes-1))
 	return (leader + 1 + turn) % nodes, true
 }

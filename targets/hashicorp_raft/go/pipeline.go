@@ -6,7 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// pipeline sends requests without waiting for the responses. raft uses it when a follower is up to date.
+// pipeline sends requests without waiting for the responses. raft uses it when a follower is up to
+// date.
 type pipeline struct {
 	links  *transport
 	to     raft.ServerAddress
@@ -37,15 +38,33 @@ func (p *pipelined) Error() error {
 	return p.err
 }
 
-func (t *transport) AppendEntriesPipeline(_ raft.ServerID, to raft.ServerAddress) (raft.AppendPipeline, error) {
-	p := &pipeline{t, to, make(chan *pipelined, maxPipelined), make(chan raft.AppendFuture, maxPipelined), make(chan struct{})}
+func (t *transport) AppendEntriesPipeline(
+	_ raft.ServerID,
+	to raft.ServerAddress,
+) (raft.AppendPipeline, error) {
+	p := &pipeline{
+		links:  t,
+		to:     to,
+		sent:   make(chan *pipelined, maxPipelined),
+		done:   make(chan raft.AppendFuture, maxPipelined),
+		closed: make(chan struct{}),
+	}
 	go p.decode()
 	return p, nil
 }
 
-func (p *pipeline) AppendEntries(request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	one := &pipelined{start: time.Now(), request: request, response: response, finished: make(chan struct{})}
+func (p *pipeline) AppendEntries(
+	request *raft.AppendEntriesRequest,
+	response *raft.AppendEntriesResponse,
+) (raft.AppendFuture, error) {
+	one := &pipelined{
+		start:    time.Now(),
+		request:  request,
+		response: response,
+		finished: make(chan struct{}),
+	}
 	one.wait = p.links.ask(p.to, request, nil)
+
 	select {
 	case p.sent <- one:
 		return one, nil
@@ -65,6 +84,7 @@ func (p *pipeline) decode() {
 			}
 			one.err = err
 			close(one.finished)
+
 			select {
 			case p.done <- one:
 			case <-p.closed:

@@ -22,9 +22,21 @@ type sink struct {
 	meta      raft.SnapshotMeta
 }
 
-func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration, configurationIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
-	meta := raft.SnapshotMeta{Version: version, ID: fmt.Sprint(term, "-", index), Index: index, Term: term,
-		Configuration: configuration, ConfigurationIndex: configurationIndex}
+func (s *snapshots) Create(
+	version raft.SnapshotVersion,
+	index, term uint64,
+	configuration raft.Configuration,
+	configurationIndex uint64,
+	_ raft.Transport,
+) (raft.SnapshotSink, error) {
+	meta := raft.SnapshotMeta{
+		Version:            version,
+		ID:                 fmt.Sprint(term, "-", index),
+		Index:              index,
+		Term:               term,
+		Configuration:      configuration,
+		ConfigurationIndex: configurationIndex,
+	}
 	return &sink{snapshots: s, meta: meta}, nil
 }
 
@@ -61,12 +73,20 @@ func (s *snapshots) index() uint64 {
 
 func (o output) snapshot(meta *raft.SnapshotMeta, data []byte) output {
 	o = o.number(uint64(meta.Version)).bytes([]byte(meta.ID)).number(meta.Index).number(meta.Term)
-	return o.bytes(raft.EncodeConfiguration(meta.Configuration)).number(meta.ConfigurationIndex).bytes(data)
+	return o.bytes(raft.EncodeConfiguration(meta.Configuration)).number(meta.ConfigurationIndex).
+		bytes(data)
 }
 
 func (in *input) snapshot() (*raft.SnapshotMeta, []byte) {
-	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersion(in.number()), ID: string(in.bytes()), Index: in.number(),
-		Term: in.number(), Configuration: raft.DecodeConfiguration(in.bytes()), ConfigurationIndex: in.number()}
+	meta := &raft.SnapshotMeta{
+		Version:            raft.SnapshotVersion(in.number()),
+		ID:                 string(in.bytes()),
+		Index:              in.number(),
+		Term:               in.number(),
+		Configuration:      raft.DecodeConfiguration(in.bytes()),
+		ConfigurationIndex: in.number(),
+	}
+
 	data := in.bytes()
 	meta.Size = int64(len(data))
 	return meta, data

@@ -8,7 +8,8 @@ import (
 	"modelfuzz"
 )
 
-// store has raft's log, its term and its vote. They are in memory, and each write also goes to the disk of the node.
+// store has raft's log, its term and its vote. They are in memory, and each write also goes to the
+// disk of the node.
 type store struct {
 	*raft.InmemStore
 	snapshots snapshots
@@ -59,20 +60,25 @@ func (s *store) repeat(in *input) {
 		must(s.DeleteRange(in.number(), in.number()))
 	case recordSnapshot:
 		s.snapshots.latest, s.snapshots.data = in.snapshot()
+	default:
+		panic("the disk has a record of an unknown kind")
 	}
 }
 
 // write writes a record to the disk.
 func (s *store) write(record []byte) {
+	if s.loading {
+		return
+	}
 	if s.reports() {
 		s.node.committed()
 	}
-	if !s.loading {
-		if s.held != nil {
-			record, s.held = append(s.held, record...), nil
-		}
-		modelfuzz.Write(record)
+
+	if s.held != nil {
+		record = append(s.held, record...)
+		s.held = nil
 	}
+	modelfuzz.Write(record)
 }
 
 // reports says whether raft runs, so that changes are steps of the protocol.
@@ -95,6 +101,7 @@ func (s *store) SetUint64(key []byte, value uint64) error {
 	} else {
 		s.write(record)
 	}
+
 	err := s.InmemStore.SetUint64(key, value)
 	if s.reports() && string(key) == "CurrentTerm" && value != old {
 		modelfuzz.Event("StoreTerm", "i", s.node.self(), "term", value)
@@ -122,16 +129,20 @@ func (s *store) StoreLogs(logs []*raft.Log) error {
 	return err
 }
 
-// DeleteRange deletes entries that differ from those of the leader, or entries that are in a snapshot.
+// DeleteRange deletes entries that differ from those of the leader, or entries that are in a
+// snapshot.
 func (s *store) DeleteRange(first, last uint64) error {
 	if !s.reports() {
 		return s.delete(first, last)
 	}
+
 	if first > s.node.raft.CommitIndex() && first > s.snapshots.index() {
 		err := s.delete(first, last)
-		modelfuzz.Event("DeleteEntries", "i", s.node.self(), "from", first, "m", s.node.links.handling)
+		modelfuzz.Event("DeleteEntries", "i", s.node.self(), "from", first,
+			"m", s.node.links.handling)
 		return err
 	}
+
 	// The entries are reported as applied before they are reported as compacted.
 	for index := first; index <= last; index++ {
 		log := new(raft.Log)
@@ -157,6 +168,7 @@ func (s *store) storeSnapshot(meta *raft.SnapshotMeta, data []byte) error {
 	if installing && s.node.parts.refusesOlder && meta.Index < s.node.raft.AppliedIndex() {
 		return errors.New("the state machine is newer than the snapshot")
 	}
+
 	s.write(buffer[:0].number(recordSnapshot).snapshot(meta, data))
 	s.snapshots.latest, s.snapshots.data = meta, data
 	if installing {
@@ -202,6 +214,7 @@ func (s *store) entry(index uint64) *raft.Log {
 			return log
 		}
 	}
+
 	log := new(raft.Log)
 	must(s.GetLog(index, log))
 	return log

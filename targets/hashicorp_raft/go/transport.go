@@ -16,8 +16,8 @@ import (
 type transport struct {
 	node     *node
 	requests chan raft.RPC
-	// calls is the number of the last call. It starts at a random number, so an answer to a call from before a crash belongs
-	// to no call.
+	// calls is the number of the last call. It starts at a random number, so an answer to a call
+	// from before a crash belongs to no call.
 	calls   uint64
 	waiting map[uint64]chan answer
 	// handling is the request that raft handles.
@@ -40,11 +40,19 @@ const callTimeout = 300 * time.Millisecond
 var errTimeout = errors.New("i/o timeout")
 
 func newTransport(n *node) *transport {
-	// Package math/rand returns the same numbers after each start, because its state is part of the saved program.
+	// Package math/rand returns the same numbers after each start, because its state is part of the
+	// saved program.
 	var first [8]byte
 	rand.Read(first[:])
-	return &transport{node: n, requests: make(chan raft.RPC, 64), calls: binary.LittleEndian.Uint64(first[:]),
-		waiting: map[uint64]chan answer{}, handling: modelfuzz.Encode(modelfuzz.Constant("Nil")), elections: make(chan struct{}, 1)}
+
+	return &transport{
+		node:      n,
+		requests:  make(chan raft.RPC, 64),
+		calls:     binary.LittleEndian.Uint64(first[:]),
+		waiting:   map[uint64]chan answer{},
+		handling:  modelfuzz.Encode(modelfuzz.Constant("Nil")),
+		elections: make(chan struct{}, 1),
+	}
 }
 
 // ask sends a request and returns a function that waits for the response.
@@ -52,6 +60,7 @@ func (t *transport) ask(to raft.ServerAddress, request any, data []byte) func() 
 	t.calls++
 	call, answers := t.calls, make(chan answer, 1)
 	t.waiting[call] = answers
+
 	message := content(t.node.id, idOf(to), request, nil)
 	t.node.committed()
 	switch request.(type) {
@@ -67,12 +76,15 @@ func (t *transport) ask(to raft.ServerAddress, request any, data []byte) func() 
 	case *raft.RequestPreVoteRequest:
 		t.startedElection()
 	}
+
 	body := buffer[:0].number(call).bool(false).command(request).bytes(data)
 	modelfuzz.Send(idOf(to), modelfuzz.Message{Body: body, Content: message})
+
 	timer := time.NewTimer(callTimeout)
 	return func() (any, error) {
 		defer delete(t.waiting, call)
 		defer timer.Stop()
+
 		select {
 		case answer := <-answers:
 			if answer.failure != "" {
@@ -106,25 +118,38 @@ func call[T any](t *transport, to raft.ServerAddress, request any, response *T, 
 func (t *transport) receive(from int, message modelfuzz.Message) {
 	in := input{message.Body}
 	call := in.number()
-	if in.bool() {
-		failure := string(in.bytes())
-		if answers := t.waiting[call]; answers != nil {
-			delete(t.waiting, call)
-			if failure != "" {
-				answers <- answer{failure: failure}
-				return
-			}
-			response := in.command()
-			t.node.answered(response, message.Content)
-			answers <- answer{response: response}
-		}
+	if isResponse := in.bool(); isResponse {
+		t.receiveResponse(call, in, message)
+	} else {
+		t.receiveRequest(from, call, in, message)
+	}
+}
+
+func (t *transport) receiveResponse(call uint64, in input, message modelfuzz.Message) {
+	failure := string(in.bytes())
+	answers := t.waiting[call]
+	if answers == nil {
+		// The call timed out, or it began before a crash.
 		return
 	}
+	delete(t.waiting, call)
+
+	if failure != "" {
+		answers <- answer{failure: failure}
+		return
+	}
+	response := in.command()
+	t.node.answered(response, message.Content)
+	answers <- answer{response: response}
+}
+
+func (t *transport) receiveRequest(from int, call uint64, in input, message modelfuzz.Message) {
 	command := in.command()
 	_, transfers := command.(*raft.TimeoutNowRequest)
 	if transfers && t.node.parts.dropsTransfers && t.node.raft.State() == raft.Candidate {
 		return
 	}
+
 	answers := make(chan raft.RPCResponse, 1)
 	t.handling = message.Content
 	_, t.installing = command.(*raft.InstallSnapshotRequest)
@@ -132,34 +157,64 @@ func (t *transport) receive(from int, message modelfuzz.Message) {
 		modelfuzz.Event("HandleTimeoutNow", "m", message.Content)
 	}
 	t.requests <- raft.RPC{Command: command, Reader: bytes.NewReader(in.bytes()), RespChan: answers}
+
 	go func() {
 		got := <-answers
 		t.installing = false
+
 		body := buffer[:0].number(call).bool(true)
 		if got.Error != nil {
 			body = body.bytes([]byte(got.Error.Error()))
-			modelfuzz.Send(from, modelfuzz.Message{Body: body, Content: modelfuzz.Encode(got.Error.Error())})
+			modelfuzz.Send(from, modelfuzz.Message{
+				Body:    body,
+				Content: modelfuzz.Encode(got.Error.Error()),
+			})
 			return
 		}
+
 		reply := content(t.node.id, from, got.Response, command)
 		t.node.handled(command, message.Content, reply)
-		modelfuzz.Send(from, modelfuzz.Message{Body: body.bytes(nil).command(got.Response), Content: reply})
+		modelfuzz.Send(from, modelfuzz.Message{
+			Body:    body.bytes(nil).command(got.Response),
+			Content: reply,
+		})
 	}()
 }
 
-func (t *transport) RequestVote(_ raft.ServerID, to raft.ServerAddress, request *raft.RequestVoteRequest, response *raft.RequestVoteResponse) error {
+func (t *transport) RequestVote(
+	_ raft.ServerID,
+	to raft.ServerAddress,
+	request *raft.RequestVoteRequest,
+	response *raft.RequestVoteResponse,
+) error {
 	return call(t, to, request, response, nil)
 }
 
-func (t *transport) RequestPreVote(_ raft.ServerID, to raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
+func (t *transport) RequestPreVote(
+	_ raft.ServerID,
+	to raft.ServerAddress,
+	request *raft.RequestPreVoteRequest,
+	response *raft.RequestPreVoteResponse,
+) error {
 	return call(t, to, request, response, nil)
 }
 
-func (t *transport) AppendEntries(_ raft.ServerID, to raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
+func (t *transport) AppendEntries(
+	_ raft.ServerID,
+	to raft.ServerAddress,
+	request *raft.AppendEntriesRequest,
+	response *raft.AppendEntriesResponse,
+) error {
 	return call(t, to, request, response, nil)
 }
 
-func (t *transport) InstallSnapshot(_ raft.ServerID, to raft.ServerAddress, request *raft.InstallSnapshotRequest, response *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *transport) InstallSnapshot(
+	_ raft.ServerID,
+	to raft.ServerAddress,
+	request *raft.InstallSnapshotRequest,
+	response *raft.InstallSnapshotResponse,
+	data io.Reader,
+) error {
 	snapshot, err := io.ReadAll(data)
 	if err != nil {
 		return err
@@ -167,14 +222,24 @@ func (t *transport) InstallSnapshot(_ raft.ServerID, to raft.ServerAddress, requ
 	return call(t, to, request, response, snapshot)
 }
 
-func (t *transport) TimeoutNow(_ raft.ServerID, to raft.ServerAddress, request *raft.TimeoutNowRequest, response *raft.TimeoutNowResponse) error {
+func (t *transport) TimeoutNow(
+	_ raft.ServerID,
+	to raft.ServerAddress,
+	request *raft.TimeoutNowRequest,
+	response *raft.TimeoutNowResponse,
+) error {
 	return call(t, to, request, response, nil)
 }
 
 func (t *transport) Consumer() <-chan raft.RPC     { return t.requests }
 func (t *transport) LocalAddr() raft.ServerAddress { return addressOf(t.node.id) }
+
 func (t *transport) EncodePeer(_ raft.ServerID, address raft.ServerAddress) []byte {
 	return []byte(address)
 }
-func (t *transport) DecodePeer(address []byte) raft.ServerAddress { return raft.ServerAddress(address) }
-func (t *transport) SetHeartbeatHandler(func(raft.RPC))           {}
+
+func (t *transport) DecodePeer(address []byte) raft.ServerAddress {
+	return raft.ServerAddress(address)
+}
+
+func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {}

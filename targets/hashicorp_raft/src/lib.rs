@@ -1,7 +1,13 @@
-//! hashicorp/raft as a target: an unmodified Go library with its goroutines, timers and random numbers. README.md describes
-//! the adapter.
+//! hashicorp/raft as a target: an unmodified Go library with its goroutines, timers and random
+//! numbers. README.md describes the adapter.
+//!
+//! This command fuzzes a cluster of 5 nodes:
+//!
+//! ```text
+//! modelfuzz run hashicorp_raft --nodes=5
+//! ```
 
-use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::cluster::{System, check_nodes};
 use modelfuzz_adapter::observation::{Entry, Observation, Observe, declared};
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::trace::{Event, Fields};
@@ -32,7 +38,8 @@ const PROGRAM: (&str, &str) = (
     "file with another node program, for example with a changed library",
 );
 
-/// The optional parts of raft. Each is an option that is `on` or `off`, and adds text to the configuration of the spec.
+/// The optional parts of raft. Each is an option that is `on` or `off`, and adds text to the
+/// configuration of the spec.
 const PARTS: [(&str, &str, &str); 4] = [
     (
         "pre-vote",
@@ -56,7 +63,8 @@ const PARTS: [(&str, &str, &str); 4] = [
     ),
 ];
 
-/// The invariant that a quorum of all nodes stores each committed entry. It assumes that all nodes are members.
+/// The invariant that a quorum of all nodes stores each committed entry. It assumes that all nodes
+/// are members.
 const STORED: &str = "  CommittedIsStored\n";
 
 /// The module with the steps of the library.
@@ -113,6 +121,9 @@ impl Target for HashicorpRaft {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // Other numbers are not tested.
+        check_nodes(options.nodes, 3..=5)?;
+
         // A run without the model must reject invalid options too.
         configuration(options)?;
 

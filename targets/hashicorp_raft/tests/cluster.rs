@@ -19,79 +19,63 @@ fn the_system_is_deterministic() {
         let options = options(&HashicorpRaft, &ALL_PARTS);
         let run = || random_traces(&HashicorpRaft, &options, 100);
         let traces = run();
+
         assert!(traces == run());
         assert!(traces.iter().any(|trace| trace.contains("AdvanceCommit")));
     }
 }
 
-/// FINDINGS.md describes the bugs.
+/// Checks that the recorded schedule of a bug fails, unless the bug is ignored.
+///
+/// `others` are the bugs that both runs ignore. FINDINGS.md describes the bugs.
+#[track_caller]
+fn check_bug(bug: &str, parts: &[&str], others: &str, expected: &str) {
+    let schedule = recorded_schedule(&HashicorpRaft, &format!("{bug}.txt"));
+    let class = |ignored: String| {
+        let mut options = options(&HashicorpRaft, parts);
+        options.extra.insert("ignore-bug".to_owned(), ignored);
+        failure(&HashicorpRaft, &schedule, &options)
+    };
+
+    let found = class(others.to_owned()).expect("the schedule fails");
+    assert!(found.starts_with(expected), "{found}");
+    assert_eq!(class(format!("{others},{bug}")), None);
+}
+
 #[test]
 fn known_bugs_are_found() {
     if !is_built(IS_BUILT, GO) {
         return;
     }
-    let class = |file: &str, changes: &[&str]| {
-        failure(
-            &HashicorpRaft,
-            &recorded_schedule(&HashicorpRaft, file),
-            &options(&HashicorpRaft, changes),
-        )
-    };
-    assert_eq!(
-        class("torn_vote.txt", &[]).as_deref(),
-        Some("conformance: Restarted needs votedFor[i] = vote")
+
+    check_bug(
+        "torn_vote",
+        &[],
+        "nothing",
+        "conformance: Restarted needs votedFor[i] = vote",
     );
-    assert_eq!(class("torn_vote.txt", &["ignore-bug=torn_vote"]), None);
-    let conflict =
-        "conformance: HandleSnapshotRequest needs reply.msuccess => last = Len(log[m.mdest])";
-    assert_eq!(
-        class(
-            "snapshot_conflict.txt",
-            &["snapshots=on", "ignore-bug=torn_vote"]
-        )
-        .as_deref(),
-        Some(conflict)
+    check_bug(
+        "snapshot_conflict",
+        &["snapshots=on"],
+        "torn_vote",
+        "conformance: HandleSnapshotRequest needs reply.msuccess => last = Len(log[m.mdest])",
     );
-    assert_eq!(
-        class(
-            "snapshot_conflict.txt",
-            &["snapshots=on", "ignore-bug=torn_vote,snapshot_conflict"]
-        ),
-        None
+    check_bug(
+        "older_snapshot",
+        &["snapshots=on"],
+        "nothing",
+        "conformance: StoreSnapshot needs m.mlastIndex >= commitIndex[i]",
     );
-    let older = "conformance: StoreSnapshot needs m.mlastIndex >= commitIndex[i]";
-    assert_eq!(
-        class("older_snapshot.txt", &["snapshots=on"]).as_deref(),
-        Some(older)
+    check_bug(
+        "stale_read",
+        &["pre-vote=on"],
+        "torn_vote",
+        "conformance: ReadDone needs",
     );
-    assert_eq!(
-        class(
-            "older_snapshot.txt",
-            &["snapshots=on", "ignore-bug=older_snapshot"]
-        ),
-        None
-    );
-    let stale =
-        class("stale_read.txt", &["pre-vote=on", "ignore-bug=torn_vote"]).unwrap_or_default();
-    assert!(stale.starts_with("conformance: ReadDone needs"), "{stale}");
-    assert_eq!(
-        class(
-            "stale_read.txt",
-            &["pre-vote=on", "ignore-bug=torn_vote,stale_read"]
-        ),
-        None
-    );
-    let parts = ["pre-vote=on", "transfer=on", "membership=on"];
-    let earlier = class("earlier_members.txt", &parts).unwrap_or_default();
-    assert!(
-        earlier.starts_with("conformance: StoreTerm needs"),
-        "{earlier}"
-    );
-    assert_eq!(
-        class(
-            "earlier_members.txt",
-            &[&parts[..], &["ignore-bug=earlier_members"]].concat()
-        ),
-        None
+    check_bug(
+        "earlier_members",
+        &["pre-vote=on", "transfer=on", "membership=on"],
+        "nothing",
+        "conformance: StoreTerm needs",
     );
 }

@@ -1,8 +1,9 @@
 //! Bugs that a patch adds to hashicorp/raft. Each must be found and minimised.
 //!
-//! `cargo test --release -p hashicorp_raft_target -- --ignored` runs the test, which takes some minutes.
+//! `cargo test --release -p hashicorp_raft_target -- --ignored` runs the test, which takes some
+//! minutes.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a failed test panics")]
+#![allow(clippy::unwrap_used, reason = "a failed test panics")]
 
 use std::convert::Infallible;
 use std::fs;
@@ -71,10 +72,10 @@ const BUGS: [Bug; 5] = [
 ];
 
 /// The maximum length of a minimised schedule.
-const CHOICES: usize = 15;
+const MAX_CHOICES: usize = 15;
 
 /// The maximum number of failures to minimise.
-const FAILURES: usize = 10;
+const MAX_FAILURES: usize = 10;
 
 fn go(arguments: &[&str]) -> Command {
     let mut go = modelfuzz_testkit::go();
@@ -88,16 +89,19 @@ fn build(bug: &Bug, folder: &Path) -> PathBuf {
     let found = go(&["list", "-m", "-f", "{{.Dir}}", "github.com/hashicorp/raft"])
         .output()
         .unwrap();
-    let (original, copy) = (
-        String::from_utf8(found.stdout).unwrap(),
-        folder.join(bug.name),
-    );
-    drop(fs::remove_dir_all(&copy));
+    assert!(found.status.success(), "{found:?}");
+    let original = String::from_utf8(found.stdout).unwrap();
+
+    let copy = folder.join(bug.name);
+    if copy.exists() {
+        fs::remove_dir_all(&copy).unwrap();
+    }
     let mut copies = Command::new("cp");
     copies
         .args(["-r", "--no-preserve=mode", original.trim()])
         .arg(&copy);
     assert!(copies.status().unwrap().success());
+
     let source = fs::read_to_string(copy.join(bug.file)).unwrap();
     assert_eq!(
         source.matches(bug.old).count(),
@@ -115,10 +119,9 @@ fn build(bug: &Bug, folder: &Path) -> PathBuf {
     );
     fs::write(&file, fs::read_to_string(&module).unwrap() + &replaced).unwrap();
     fs::copy(module.with_extension("sum"), file.with_extension("sum")).unwrap();
-    let (file, program) = (
-        format!("-modfile={}", file.display()),
-        folder.join(format!("{}.wasm", bug.name)),
-    );
+
+    let file = format!("-modfile={}", file.display());
+    let program = folder.join(format!("{}.wasm", bug.name));
     let mut go = go(&[
         "build",
         "-buildmode=c-shared",
@@ -126,15 +129,9 @@ fn build(bug: &Bug, folder: &Path) -> PathBuf {
         &file,
         "-o",
     ]);
-    assert!(
-        go.arg(&program)
-            .arg(".")
-            .env("GOOS", "wasip1")
-            .env("GOARCH", "wasm")
-            .status()
-            .unwrap()
-            .success()
-    );
+    go.arg(&program).arg(".");
+    go.env("GOOS", "wasip1").env("GOARCH", "wasm");
+    assert!(go.status().unwrap().success());
     program
 }
 
@@ -171,6 +168,7 @@ fn injected_bugs_are_found() {
     if !is_built(IS_BUILT, "Go 1.26 or newer") {
         return;
     }
+
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
     let mut results = Vec::new();
     for bug in &BUGS {
@@ -181,6 +179,7 @@ fn injected_bugs_are_found() {
             Execution::new(&HashicorpRaft, &options).unwrap_or_else(|error| panic!("{error}")),
         );
         let schedule = |seed| Random::with_macros(10).schedule(&mut Rng::new(seed), 120);
+
         // The minimiser ends at different schedules, so it starts from several executions.
         let mut smallest = usize::MAX;
         let mut failures = 0;
@@ -189,6 +188,7 @@ fn injected_bugs_are_found() {
             if !run.is_some_and(|run| run.class.to_string().contains(bug.found)) {
                 continue;
             }
+
             failures += 1;
             let Ok(minimised) = minimise(&mut runs, &schedule(seed), 20_000);
             let minimised = minimised.unwrap();
@@ -197,15 +197,17 @@ fn injected_bugs_are_found() {
                 "{}: execution {seed}, {choices} choices: {}",
                 bug.name, minimised.class
             );
+
             smallest = smallest.min(choices);
-            if smallest <= CHOICES || failures == FAILURES {
+            if smallest <= MAX_CHOICES || failures == MAX_FAILURES {
                 break;
             }
         }
         results.push((bug.name, smallest));
     }
+
     assert!(
-        results.iter().all(|(_, choices)| *choices <= CHOICES),
+        results.iter().all(|(_, choices)| *choices <= MAX_CHOICES),
         "{results:?}"
     );
 }

@@ -16,8 +16,9 @@ impl MicroRaft {
             read,
         } = message.body
         else {
-            return;
+            unreachable!("the message is an append request");
         };
+
         let accepted = self.accept_leader(message, cx) || self.has(Bug::StaleAppend);
         let attaches = accepted && self.attaches(prev, prev_term);
         let end = prev + entries.len() as u64;
@@ -39,6 +40,7 @@ impl MicroRaft {
                 read,
             }
         } else {
+            // The term of the reply tells the sender that it is no longer the leader.
             Body::AppendResponse {
                 success: false,
                 index: prev,
@@ -46,32 +48,35 @@ impl MicroRaft {
                 read: 0,
             }
         };
+
         let reply = self.reply(message, reply, cx);
         cx.emit(report::received_entries(self, message, &reply));
         self.apply(cx);
     }
 
-    /// Follows the sender of a message that only leaders send, unless its term is over. Returns whether the node
-    /// follows it.
+    /// Follows the sender of a message that only leaders send, unless its term is over. Returns
+    /// whether the node follows it.
     pub(crate) fn accept_leader(&mut self, message: &Message, cx: &mut Cx<'_>) -> bool {
-        if message.term >= self.term {
-            self.follow(message.term, Some(message.from), cx);
+        if message.term < self.term {
+            return false;
         }
-        message.term >= self.term
+
+        self.follow(message.term, Some(message.from), cx);
+        true
     }
 
-    /// Returns whether the log contains an entry with this index and term. Compacted entries are committed, so every
-    /// leader has them.
+    /// Returns whether the log contains an entry with this index and term. Compacted entries are
+    /// committed, so every leader has them.
     fn attaches(&self, prev: u64, prev_term: u64) -> bool {
         prev < self.log.snapshot.last
             || self.log.term_at(prev) == Some(prev_term)
-            || self.has(Bug::PreviousTermUnchecked) && prev <= self.log.last()
+            || (self.has(Bug::PreviousTermUnchecked) && prev <= self.log.last())
     }
 
-    /// Stores the entries after the index `prev`, at which both logs match. Entries that the log already contains stay,
-    /// and so do the entries after them.
+    /// Stores the entries after the index `prev`, at which both logs match. Entries that the log
+    /// already contains stay, and so do the entries after them.
     fn merge(&mut self, prev: u64, entries: &[Entry], cx: &mut Cx<'_>) {
-        let old = (self.log.last(), self.log.last_term());
+        let old_end = (self.log.last(), self.log.last_term());
         if self.has(Bug::MatchingTruncated) && !entries.is_empty() {
             self.log.truncate_after(prev);
         }
@@ -80,22 +85,25 @@ impl MicroRaft {
         } else {
             self.log.snapshot.last
         };
+
         let mut changed = false;
-        for (entry, index) in entries
-            .iter()
-            .zip(prev + 1..)
-            .filter(|(_, index)| *index > compacted)
-        {
+        for (index, entry) in (prev + 1..).zip(entries) {
             let trusted = self.has(Bug::BatchTrusted)
                 && index > prev + 1
                 && !changed
                 && index <= self.log.last();
-            changed |= !trusted && self.place(*entry, index);
+            if index > compacted && !trusted {
+                changed |= self.place(*entry, index);
+            }
         }
-        match changed || old != (self.log.last(), self.log.last_term()) {
-            true if self.has(Bug::AckBeforeSync) => self.write_log(cx),
-            true => self.save_log(cx),
-            false => {}
+        if !changed && old_end == (self.log.last(), self.log.last_term()) {
+            return;
+        }
+
+        if self.has(Bug::AckBeforeSync) {
+            self.write_log(cx);
+        } else {
+            self.save_log(cx);
         }
     }
 
@@ -144,30 +152,29 @@ impl MicroRaft {
     /// Applies committed entries. A request that was applied before has no effect.
     pub(crate) fn apply(&mut self, cx: &mut Cx<'_>) {
         let first = self.applied + 1;
+        // With an injected bug, the commit index can be beyond the end of the log.
         let entries: Vec<Entry> = (first..=self.commit)
             .map_while(|index| self.log.entry(index).copied())
             .collect();
         if entries.is_empty() {
             return;
         }
-        let old = self.machine.len();
+
+        let first_effect = self.machine.len();
         for entry in entries.iter().filter(|entry| entry.is_write()) {
             if !self.was_applied(entry.request) {
                 self.machine.push(entry.request);
             }
         }
         self.applied += entries.len() as u64;
-        cx.emit(report::applied(
-            self.id,
-            first,
-            &entries,
-            self.machine.get(old..).unwrap_or_default(),
-        ));
+
+        let effects = &self.machine[first_effect..];
+        cx.emit(report::applied(self.id, first, &entries, effects));
         self.compact_if_long(cx);
     }
 
     fn was_applied(&self, request: u64) -> bool {
-        let known = self.machine.get(self.forgotten..).unwrap_or_default();
+        let known = &self.machine[self.forgotten..];
         known.contains(&request) && !self.has(Bug::AppliedTwice)
     }
 
@@ -175,17 +182,18 @@ impl MicroRaft {
         if self.applied < self.log.snapshot.last + COMPACT_AFTER {
             return;
         }
+
         let last = self.applied;
-        let last_term = self
-            .log
-            .term_at(last)
-            .filter(|_| !self.has(Bug::SnapshotLosesTerm))
-            .unwrap_or(0);
+        let last_term = match self.log.term_at(last) {
+            Some(term) if !self.has(Bug::SnapshotLosesTerm) => term,
+            _ => 0,
+        };
         let members = if self.has(Bug::EarlyMembers) {
             self.log.members()
         } else {
             self.log.members_at(last)
         };
+
         self.log.compact(Snapshot {
             last,
             last_term,
@@ -198,38 +206,41 @@ impl MicroRaft {
 
     pub(crate) fn handle_snapshot_request(&mut self, message: &Message, cx: &mut Cx<'_>) {
         let Body::SnapshotRequest { ref snapshot, read } = message.body else {
-            return;
+            unreachable!("the message is a snapshot request");
         };
+
         let accepted = self.accept_leader(message, cx);
         if accepted && (snapshot.last > self.commit || self.has(Bug::OldSnapshotInstalled)) {
             self.install(snapshot, cx);
         }
-        let reply = match accepted {
-            true => {
-                let index = if self.has(Bug::SnapshotVouchesLog) {
-                    self.log.last()
-                } else {
-                    snapshot.last
-                };
-                Body::AppendResponse {
-                    success: true,
-                    index,
-                    hint: 0,
-                    read,
-                }
+
+        let reply = if accepted {
+            let index = if self.has(Bug::SnapshotVouchesLog) {
+                self.log.last()
+            } else {
+                snapshot.last
+            };
+            Body::AppendResponse {
+                success: true,
+                index,
+                hint: 0,
+                read,
             }
-            false => Body::AppendResponse {
+        } else {
+            Body::AppendResponse {
                 success: false,
                 index: snapshot.last,
                 hint: 0,
                 read: 0,
-            },
+            }
         };
+
         let reply = self.reply(message, reply, cx);
         cx.emit(report::received_snapshot(self, message, &reply));
     }
 
-    /// Installs a snapshot. It replaces the log, or only its beginning if the log contains the snapshot's last entry.
+    /// Installs a snapshot. It replaces the log, or only its beginning if the log contains the
+    /// snapshot's last entry.
     fn install(&mut self, snapshot: &Snapshot, cx: &mut Cx<'_>) {
         let mut snapshot = snapshot.clone();
         if self.has(Bug::SnapshotLosesState) {
@@ -238,16 +249,18 @@ impl MicroRaft {
         if self.has(Bug::SnapshotLosesMembers) {
             snapshot.members = self.log.members();
         }
-        (self.commit, self.applied) = (snapshot.last, snapshot.last);
+
+        self.commit = snapshot.last;
+        self.applied = snapshot.last;
         self.machine.clone_from(&snapshot.applied);
         if self.has(Bug::DuplicatesAfterSnapshot) {
             self.forgotten = self.machine.len();
         }
-        let term = self.log.term_at(snapshot.last);
-        match term == Some(snapshot.last_term) || term.is_some() && self.has(Bug::SnapshotKeepsTail)
-        {
-            true => self.log.compact(snapshot),
-            false => self.log.install(snapshot),
+
+        match self.log.term_at(snapshot.last) {
+            Some(term) if term == snapshot.last_term => self.log.compact(snapshot),
+            Some(_) if self.has(Bug::SnapshotKeepsTail) => self.log.compact(snapshot),
+            _ => self.log.install(snapshot),
         }
         self.save_log(cx);
     }

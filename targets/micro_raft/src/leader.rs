@@ -3,14 +3,13 @@
 use modelfuzz_adapter::node::NodeId;
 
 use crate::injected_bugs::Bug;
-use crate::log::Entry;
-use crate::log::Nodes;
+use crate::log::{Entry, Nodes};
 use crate::message::{Body, Message};
 use crate::node::{Cx, MicroRaft, Role};
 use crate::report;
 
 /// The maximum number of entries in a message.
-const BATCH: usize = 2;
+const MAX_BATCH: usize = 2;
 
 /// One of this many client requests is a request to change the members.
 const CHANGE_EVERY: u64 = 5;
@@ -20,63 +19,68 @@ pub(crate) fn is_change(request: u64) -> bool {
 }
 
 impl MicroRaft {
-    /// Returns whether this leader has committed an entry of its term. Before, it does not know which entries are
-    /// committed.
+    /// Returns whether this leader has committed an entry of its term. Before, it does not know
+    /// which entries are committed.
     pub(crate) fn has_committed(&self) -> bool {
         self.log.term_at(self.commit) == Some(self.term)
     }
 
     /// Handles a request of a client.
     pub(crate) fn propose(&mut self, request: u64, cx: &mut Cx<'_>) {
-        match is_change(request) {
-            true => self.propose_change(request, cx),
-            false => self.append(
-                Entry {
-                    term: self.term,
-                    request,
-                    members: Nodes::default(),
-                },
-                cx,
-            ),
+        if is_change(request) {
+            self.propose_change(request, cx);
+            return;
         }
+
+        let entry = Entry {
+            term: self.term,
+            request,
+            members: Nodes::default(),
+        };
+        self.append(entry, cx);
     }
 
-    /// Adds or removes a node; each node gets its turn. The leader refuses a change that would not be safe.
+    /// Adds or removes a node; each node gets its turn. The leader refuses a change that would not
+    /// be safe.
     fn propose_change(&mut self, request: u64, cx: &mut Cx<'_>) {
-        let turn = (request / CHANGE_EVERY) % u64::from(self.nodes.max(1));
-        let members = self
-            .log
-            .members()
-            .toggled(NodeId(u8::try_from(turn).unwrap_or(0)));
-        let settled = self.log.changed_at() <= self.commit || self.has(Bug::TwoChanges);
-        let knows = self.has_committed() || self.has(Bug::ChangeBeforeCommit);
-        if settled && knows && !members.is_empty() {
-            self.append(
-                Entry {
-                    term: self.term,
-                    request,
-                    members,
-                },
-                cx,
-            );
+        let turn = (request / CHANGE_EVERY) % u64::from(self.nodes);
+        let members = self.log.members().toggled(NodeId(turn as u8));
+
+        // Two changes at the same time could have quorums without a common node. The other change
+        // may also come from an earlier leader.
+        let last_change_committed =
+            self.log.changed_at() <= self.commit || self.has(Bug::TwoChanges);
+        let term_committed = self.has_committed() || self.has(Bug::ChangeBeforeCommit);
+        if !last_change_committed || !term_committed || members.is_empty() {
+            return;
         }
+
+        let entry = Entry {
+            term: self.term,
+            request,
+            members,
+        };
+        self.append(entry, cx);
     }
 
     fn append(&mut self, entry: Entry, cx: &mut Cx<'_>) {
         self.log.push(entry);
         self.save_log(cx);
         cx.emit(report::appended(self, &entry));
+
         if entry.is_write() {
             self.promises.push((self.log.last(), entry.request));
             if self.has(Bug::AcknowledgedOnAppend) {
                 cx.emit(report::acknowledged(self.id, entry.request));
             }
         }
+
         self.replicate_to_all(cx);
         self.advance(cx);
     }
 
-    /// Sends each other member the entries that it needs, the commit index and the number of the latest read.
+    /// Sends each other member the entries that it needs, the commit index and the number of the
+    /// latest read.
     pub(crate) fn replicate_to_all(&self, cx: &mut Cx<'_>) {
         let others = self.log.members().iter().filter(|node| *node != self.id);
         let messages: Vec<Message> = others.map(|to| self.next_message(to)).collect();
@@ -87,6 +91,7 @@ impl MicroRaft {
         if messages.is_empty() {
             return;
         }
+
         cx.emit(report::sent(self.id, &messages));
         for message in messages {
             cx.send(message.to, message);
@@ -95,13 +100,11 @@ impl MicroRaft {
 
     fn next_message(&self, to: NodeId) -> Message {
         let read = self.reads.back().map_or(0, |read| read.id);
-        let prev = self
-            .next
-            .get(to.index())
-            .map_or(0, |next| next.saturating_sub(1));
+        let prev = self.next[to.index()] - 1;
+
         let body = match self.log.term_at(prev) {
             Some(prev_term) if prev >= self.log.snapshot.last => {
-                let entries = self.log.after(prev, BATCH);
+                let entries = self.log.after(prev, MAX_BATCH);
                 Body::AppendRequest {
                     prev,
                     prev_term,
@@ -127,6 +130,7 @@ impl MicroRaft {
         if earlier || self.role != Role::Leader {
             return cx.emit(report::ignored(message));
         }
+
         let Body::AppendResponse {
             success,
             index,
@@ -134,17 +138,17 @@ impl MicroRaft {
             read,
         } = message.body
         else {
-            return;
+            unreachable!("the message is an append response");
         };
         self.learn(message.from, success, index, hint);
         self.confirm_reads(message.from, read);
         cx.emit(report::handled("HandleAppendResponse", message));
+
         self.advance(cx);
         self.finish_reads(cx);
-        let behind = self
-            .next
-            .get(message.from.index())
-            .is_some_and(|next| *next <= self.log.last());
+
+        // The commit may have removed this node from the cluster.
+        let behind = self.next[message.from.index()] <= self.log.last();
         if self.role == Role::Leader && (behind || !success) {
             self.send(vec![self.next_message(message.from)], cx);
         }
@@ -159,12 +163,9 @@ impl MicroRaft {
         } else {
             index
         };
-        let (Some(next), Some(matched)) = (
-            self.next.get_mut(node.index()),
-            self.matched.get_mut(node.index()),
-        ) else {
-            return;
-        };
+
+        let next = &mut self.next[node.index()];
+        let matched = &mut self.matched[node.index()];
         if success {
             *matched = index.max(*matched);
             *next = *matched + 1;
@@ -173,21 +174,24 @@ impl MicroRaft {
                 !asserted || index > *matched,
                 "the rejected entry matches, as an earlier response said"
             );
+            // An outdated rejection must not go back to entries that are known to match.
             *next = (hint + 1).clamp(*matched + 1, last.max(*matched) + 1);
         }
     }
 
-    /// Commits and applies the entries that a quorum stores. If this removes the node from the cluster, it stops being
-    /// the leader.
+    /// Commits and applies the entries that a quorum stores. If this removes the node from the
+    /// cluster, it stops being the leader.
     pub(crate) fn advance(&mut self, cx: &mut Cx<'_>) {
         let found = (self.commit + 1..=self.log.last())
             .rev()
             .find(|index| self.may_commit(*index));
         let Some(index) = found else { return };
+
         self.commit = index;
         cx.emit(report::committed(self, index));
         self.apply(cx);
         self.keep_promises(cx);
+
         if !self.log.members_at(self.commit).has(self.id) {
             self.follow(self.term, None, cx);
             cx.emit(report::stepped_down(self.id));
@@ -195,37 +199,34 @@ impl MicroRaft {
     }
 
     fn may_commit(&self, index: u64) -> bool {
-        let of_this_term =
-            self.log.term_at(index) == Some(self.term) || self.has(Bug::CommitOldTerm);
-        let has = |node: &NodeId| {
-            *node == self.id
-                || self
-                    .matched
-                    .get(node.index())
-                    .is_some_and(|known| *known >= index)
-        };
-        let leavers = self.has(Bug::LeaverCounts);
-        let counted = if leavers {
+        // A later leader can still replace an entry of an earlier term, even if a quorum stores it
+        // (figure 8 of the Raft paper).
+        if self.log.term_at(index) != Some(self.term) && !self.has(Bug::CommitOldTerm) {
+            return false;
+        }
+
+        let counted = if self.has(Bug::LeaverCounts) {
             Nodes::first(self.nodes)
         } else {
             self.log.members()
         };
-        let nodes = counted
-            .iter()
-            .filter(has)
-            .fold(Nodes::default(), Nodes::with);
-        of_this_term && self.is_quorum(nodes)
+        let mut storing = Nodes::default();
+        for node in counted.iter() {
+            if node == self.id || self.matched[node.index()] >= index {
+                storing = storing.with(node);
+            }
+        }
+        self.is_quorum(storing)
     }
 
     /// Confirms the writes that have been applied.
     fn keep_promises(&mut self, cx: &mut Cx<'_>) {
-        let (applied, id) = (self.applied, self.id);
-        self.promises.retain(|(index, request)| {
-            if *index <= applied {
-                cx.emit(report::acknowledged(id, *request));
+        for &(index, request) in &self.promises {
+            if index <= self.applied {
+                cx.emit(report::acknowledged(self.id, request));
             }
-            *index > applied
-        });
+        }
+        self.promises.retain(|(index, _)| *index > self.applied);
     }
 }
 
@@ -245,36 +246,31 @@ impl MicroRaft {
             acks: Nodes::one(self.id),
         });
         cx.emit(report::read(self.id, id));
+
         if !self.has(Bug::ReadWithoutQuorum) {
             self.replicate_to_all(cx);
         }
         self.finish_reads(cx);
     }
 
-    /// Records that `node` answered a message with the number of the read `newest`. The answer confirms the leader for
-    /// this read and all earlier ones.
+    /// Records that `node` answered a message with the number of the read `newest`. The answer
+    /// confirms the leader for this read and all earlier ones.
     pub(crate) fn confirm_reads(&mut self, node: NodeId, newest: u64) {
-        let all = self.has(Bug::StaleReadReply);
-        for read in self
-            .reads
-            .iter_mut()
-            .filter(|read| read.id <= newest || all)
-        {
-            read.acks = read.acks.with(node);
+        let confirms_all = self.has(Bug::StaleReadReply);
+        for read in &mut self.reads {
+            if read.id <= newest || confirms_all {
+                read.acks = read.acks.with(node);
+            }
         }
     }
 
     /// Answers the reads for which a quorum confirmed the leader, oldest first.
     pub(crate) fn finish_reads(&mut self, cx: &mut Cx<'_>) {
-        let enough = |node: &MicroRaft, read: &Read| {
-            node.is_quorum(read.acks) || node.has(Bug::ReadWithoutQuorum)
-        };
-        while let Some(read) = self
-            .reads
-            .front()
-            .copied()
-            .filter(|read| enough(self, read))
-        {
+        while let Some(&read) = self.reads.front() {
+            if !self.is_quorum(read.acks) && !self.has(Bug::ReadWithoutQuorum) {
+                break;
+            }
+
             self.reads.pop_front();
             cx.emit(report::read_done(self, read.id));
         }

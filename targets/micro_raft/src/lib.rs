@@ -1,6 +1,12 @@
 //! A small implementation of Raft with injected bugs, which shows what modelfuzz finds.
 //!
 //! README.md describes how it works.
+//!
+//! This command fuzzes a cluster of 5 nodes:
+//!
+//! ```text
+//! modelfuzz run micro_raft --nodes=5
+//! ```
 
 mod election;
 mod follower;
@@ -57,8 +63,8 @@ impl Target for MicroRaft {
         SpecFiles::new(modules, "MicroRaft.tla", CONFIG).with_nodes("Server", options.nodes)
     }
 
-    /// In the spec, messages can be lost or duplicated at any time. A request of a client takes effect only when a
-    /// leader appends it.
+    /// In the spec, messages can be lost or duplicated at any time. A request of a client takes
+    /// effect only when a leader appends it.
     fn ignored_events(&self) -> &'static [&'static str] {
         &["DropMessage", "DuplicateMessage", "Ignored", "Asked"]
     }

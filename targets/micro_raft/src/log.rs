@@ -55,45 +55,39 @@ impl Log {
     /// Returns an entry. The result is `None` if the entry is compacted or does not exist.
     pub fn entry(&self, index: u64) -> Option<&Entry> {
         let place = index.checked_sub(self.snapshot.last + 1)?;
-        self.entries.get(usize::try_from(place).ok()?)
+        self.entries.get(place as usize)
     }
 
     /// Returns the term of an entry, if it is known.
     pub fn term_at(&self, index: u64) -> Option<u64> {
-        match index == self.snapshot.last {
-            true => Some(self.snapshot.last_term),
-            false => self.entry(index).map(|entry| entry.term),
+        if index == self.snapshot.last {
+            return Some(self.snapshot.last_term);
         }
+        self.entry(index).map(|entry| entry.term)
     }
 
-    /// Returns at most `most` entries after an index, which must not be compacted.
-    pub fn after(&self, index: u64, most: usize) -> Vec<Entry> {
-        let skipped =
-            usize::try_from(index.saturating_sub(self.snapshot.last)).unwrap_or(usize::MAX);
-        self.entries
-            .iter()
-            .skip(skipped)
-            .take(most)
-            .copied()
-            .collect()
+    /// Counts the entries up to an index that are not compacted.
+    fn count_up_to(&self, index: u64) -> usize {
+        index.min(self.last()).saturating_sub(self.snapshot.last) as usize
+    }
+
+    /// Returns at most `max` entries after an index, which must not be compacted.
+    pub fn after(&self, index: u64, max: usize) -> Vec<Entry> {
+        let later = &self.entries[self.count_up_to(index)..];
+        later[..max.min(later.len())].to_vec()
     }
 
     pub fn push(&mut self, entry: Entry) {
         self.entries.push(entry);
     }
 
+    /// Replaces an entry, which must not be compacted.
     pub fn replace(&mut self, index: u64, entry: Entry) {
-        let place = index
-            .checked_sub(self.snapshot.last + 1)
-            .and_then(|place| usize::try_from(place).ok());
-        if let Some(old) = place.and_then(|place| self.entries.get_mut(place)) {
-            *old = entry;
-        }
+        self.entries[(index - self.snapshot.last - 1) as usize] = entry;
     }
 
     pub fn truncate_after(&mut self, index: u64) {
-        let kept = usize::try_from(index.saturating_sub(self.snapshot.last)).unwrap_or(usize::MAX);
-        self.entries.truncate(kept);
+        self.entries.truncate(self.count_up_to(index));
     }
 
     /// Returns the members according to the latest change, even if it is not committed.
@@ -114,21 +108,19 @@ impl Log {
         log.members()
     }
 
+    /// Returns the index and the members of the latest change that is not compacted.
     fn change(&self) -> Option<(u64, Nodes)> {
-        let found = self
+        let place = self
             .entries
             .iter()
-            .enumerate()
-            .rev()
-            .find(|(_, entry)| !entry.members.is_empty());
-        found.map(|(place, entry)| (self.snapshot.last + 1 + place as u64, entry.members))
+            .rposition(|entry| !entry.members.is_empty())?;
+        let index = self.snapshot.last + 1 + place as u64;
+        Some((index, self.entries[place].members))
     }
 
     /// Replaces the entries up to the last entry of a snapshot by the snapshot.
     pub fn compact(&mut self, snapshot: Snapshot) {
-        let skipped =
-            usize::try_from(snapshot.last.saturating_sub(self.snapshot.last)).unwrap_or(usize::MAX);
-        self.entries.drain(..skipped.min(self.entries.len()));
+        self.entries.drain(..self.count_up_to(snapshot.last));
         self.snapshot = snapshot;
     }
 
@@ -192,7 +184,7 @@ impl Nodes {
 }
 
 fn bit(node: NodeId) -> u16 {
-    1u16.checked_shl(u32::from(node.0)).unwrap_or(0)
+    1 << node.0
 }
 
 #[cfg(test)]
@@ -226,11 +218,13 @@ mod tests {
             applied: vec![1],
             members: Nodes::first(3),
         });
+
         assert_eq!(
             (log.last(), log.last_term(), log.term_at(3), log.term_at(2)),
             (4, 2, Some(2), None)
         );
         assert_eq!(log.after(3, 9), [entry(2, 2)]);
+
         log.truncate_after(3);
         assert_eq!((log.last(), log.last_term()), (3, 2));
     }
@@ -239,12 +233,14 @@ mod tests {
     fn the_latest_change_determines_the_members() {
         let mut log = log();
         assert_eq!((log.members(), log.changed_at()), (Nodes::first(3), 0));
+
         log.push(Entry {
             members: Nodes::first(3).toggled(NodeId(2)),
             ..entry(2, 5)
         });
         assert_eq!((log.members(), log.changed_at()), (Nodes::first(2), 5));
         assert_eq!(log.members_at(4), Nodes::first(3));
+
         log.truncate_after(4);
         assert_eq!(log.members(), Nodes::first(3));
     }

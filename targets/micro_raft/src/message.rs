@@ -20,8 +20,8 @@ pub enum Body {
     VoteRequest { last: u64, last_term: u64 },
     /// The answer to a vote request.
     VoteResponse { granted: bool },
-    /// A leader sends the entries after `prev`, its commit index and the number of its latest read (0 if there is
-    /// none).
+    /// A leader sends the entries after `prev`, its commit index and the number of its latest read
+    /// (0 if there is none).
     AppendRequest {
         prev: u64,
         prev_term: u64,
@@ -29,8 +29,8 @@ pub enum Body {
         commit: u64,
         read: u64,
     },
-    /// The answer to an append or snapshot request. `index` is the last matching index or, after a failure, the index
-    /// that did not match. `hint` is the index to try next.
+    /// The answer to an append or snapshot request. `index` is the last matching index or, after a
+    /// failure, the index that did not match. `hint` is the index to try next.
     AppendResponse {
         success: bool,
         index: u64,
@@ -111,10 +111,10 @@ pub fn numbers(numbers: &[u64]) -> Value {
 
 /// Returns an entry as the spec represents it.
 pub fn entry(entry: &Entry) -> Value {
-    Value::Record(vec![
-        (Text::Borrowed("term"), Value::uint(entry.term)),
-        (Text::Borrowed("request"), Value::uint(entry.request)),
-        (Text::Borrowed("members"), entry.members.value()),
+    Value::record([
+        ("term", Value::uint(entry.term)),
+        ("request", Value::uint(entry.request)),
+        ("members", entry.members.value()),
     ])
 }
 
@@ -130,12 +130,10 @@ fn record<const N: usize>(
         ("msource", Value::Node(message.from)),
         ("mdest", Value::Node(message.to)),
     ];
+
     let mut fields = Vec::with_capacity(N + common.len());
-    fields.extend(
-        common
-            .into_iter()
-            .chain(more)
-            .map(|(name, value)| (Text::Borrowed(name), value)),
-    );
+    for (name, value) in common.into_iter().chain(more) {
+        fields.push((Text::Borrowed(name), value));
+    }
     Value::Record(fields)
 }

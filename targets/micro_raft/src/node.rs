@@ -1,4 +1,5 @@
-//! The state of a node and the dispatch of messages. The other modules contain the parts of the protocol.
+//! The state of a node and the dispatch of messages. The other modules contain the parts of the
+//! protocol.
 
 use std::collections::VecDeque;
 
@@ -7,10 +8,8 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::Value;
 
 use crate::injected_bugs::Bug;
-use crate::leader::Read;
-use crate::leader::is_change;
-use crate::log::Log;
-use crate::log::Nodes;
+use crate::leader::{Read, is_change};
+use crate::log::{Log, Nodes};
 use crate::message::{self, Body, Message};
 use crate::report;
 
@@ -41,7 +40,10 @@ impl Durable for Contents {
 
     fn apply(&mut self, write: &Write) {
         match write {
-            Write::State(term, vote) => (self.term, self.vote) = (*term, *vote),
+            Write::State(term, vote) => {
+                self.term = *term;
+                self.vote = *vote;
+            }
             Write::Log(log) => self.log = log.clone(),
         }
     }
@@ -59,18 +61,20 @@ pub struct MicroRaft {
     pub(crate) id: NodeId,
     pub(crate) nodes: u8,
     bug: Option<Bug>,
+
     // The node writes these fields to its disk.
     pub(crate) term: u64,
     pub(crate) vote: Option<NodeId>,
     pub(crate) log: Log,
+
     // The node loses these fields in a crash.
     pub(crate) role: Role,
     pub(crate) leader: Option<NodeId>,
     pub(crate) commit: u64,
     /// The index of the last applied entry.
     pub(crate) applied: u64,
-    /// The number of entries in the state machine that an injected bug ignores when the node checks for duplicate
-    /// requests.
+    /// The number of entries in the state machine that an injected bug ignores when the node checks
+    /// for duplicate requests.
     pub(crate) forgotten: usize,
     /// The state machine: the numbers of the applied writes, in order and without duplicates.
     pub(crate) machine: Vec<u64>,
@@ -82,7 +86,8 @@ pub struct MicroRaft {
     pub(crate) matched: Vec<u64>,
     /// The reads that wait until a quorum confirms this leader.
     pub(crate) reads: VecDeque<Read>,
-    /// The writes that clients wait for: the index in the leader's log and the number of the request.
+    /// The writes that clients wait for: the index in the leader's log and the number of the
+    /// request.
     pub(crate) promises: Vec<(u64, u64)>,
 }
 
@@ -97,10 +102,14 @@ impl Node for MicroRaft {
             vote,
             mut log,
         } = cx.disk.contents().clone();
+        // An empty disk names no members.
         if log.snapshot.members.is_empty() {
             log.snapshot.members = Nodes::first(nodes);
         }
-        let (commit, machine) = (log.snapshot.last, log.snapshot.applied.clone());
+
+        // The commit index is not on the disk, but all entries of the snapshot are committed.
+        let commit = log.snapshot.last;
+        let machine = log.snapshot.applied.clone();
         let node = MicroRaft {
             id,
             nodes,
@@ -124,6 +133,7 @@ impl Node for MicroRaft {
             reads: VecDeque::new(),
             promises: Vec::new(),
         };
+
         if boot == Boot::Again {
             cx.emit(report::restarted(&node));
         }
@@ -160,9 +170,12 @@ impl Node for MicroRaft {
         if !is_change(request) {
             cx.emit(report::asked(self.id, request));
         }
-        match self.leader.filter(|leader| *leader != self.id) {
-            Some(leader) => cx.send(leader, self.message(leader, Body::Forward { request })),
-            None => self.propose(request, cx),
+
+        match self.leader {
+            Some(leader) if leader != self.id => {
+                cx.send(leader, self.message(leader, Body::Forward { request }));
+            }
+            _ => self.propose(request, cx),
         }
     }
 
@@ -204,25 +217,31 @@ impl MicroRaft {
     /// Returns whether a majority of the members is in the set.
     pub(crate) fn is_quorum(&self, nodes: Nodes) -> bool {
         let members = self.log.members();
-        let leavers = self.has(Bug::LeaverCounts) && self.role == Role::Leader;
-        let given = if leavers {
-            nodes.count() * 2
+        let votes = if self.has(Bug::LeaverCounts) && self.role == Role::Leader {
+            nodes.count()
         } else {
-            nodes.common(members) * 2
+            nodes.common(members)
         };
-        let all = members.count();
-        given > all || self.has(Bug::EvenQuorum) && given == all
+
+        if self.has(Bug::EvenQuorum) {
+            return 2 * votes >= members.count();
+        }
+        2 * votes > members.count()
     }
 
     /// Becomes a follower in a term and clears the state that only candidates and leaders have.
     pub(crate) fn follow(&mut self, term: u64, leader: Option<NodeId>, cx: &mut Cx<'_>) {
         if term > self.term {
-            (self.term, self.vote) = (term, None);
+            self.term = term;
+            self.vote = None;
             if !self.has(Bug::TermNotPersisted) {
                 self.save_state(cx);
             }
         }
-        (self.role, self.leader, self.votes) = (Role::Follower, leader, Nodes::default());
+
+        self.role = Role::Follower;
+        self.leader = leader;
+        self.votes = Nodes::default();
         if !self.has(Bug::ReadsKept) {
             self.reads.clear();
         }
@@ -233,14 +252,18 @@ impl MicroRaft {
 
     /// Writes the term and the vote to the disk and syncs it.
     pub(crate) fn save_state(&self, cx: &mut Cx<'_>) {
-        let vote = self.vote.filter(|_| !self.has(Bug::VoteNotPersisted));
+        let vote = if self.has(Bug::VoteNotPersisted) {
+            None
+        } else {
+            self.vote
+        };
         cx.disk.write(Write::State(self.term, vote));
         cx.disk.sync();
     }
 
     /// Writes the log to the disk and syncs it.
     pub(crate) fn save_log(&self, cx: &mut Cx<'_>) {
-        cx.disk.write(Write::Log(self.log.clone()));
+        self.write_log(cx);
         cx.disk.sync();
     }
 

@@ -4,39 +4,41 @@ use modelfuzz_adapter::observation::{Entry, Observation, ReadResult};
 use modelfuzz_adapter::trace::{Event, Fields, Value};
 
 pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
-    let of = Fields(&event.fields);
+    let fields = Fields(&event.fields);
+
     match event.name.as_ref() {
         "BecomeLeader" => {
             let entry = Entry {
-                term: of.number("term"),
+                term: fields.number("term"),
                 value: 0,
             };
             seen.push(Observation::Stored {
-                node: of.node("i"),
-                index: of.number("last"),
+                node: fields.node("i"),
+                index: fields.number("last"),
                 entry,
             });
             seen.push(Observation::Leader {
-                node: of.node("i"),
-                term: of.number("term"),
+                node: fields.node("i"),
+                term: fields.number("term"),
             });
         }
         "ClientRequest" | "ChangeMembers" => {
             let entry = Entry {
-                term: of.number("term"),
-                value: of.number("v"),
+                term: fields.number("term"),
+                value: fields.number("v"),
             };
             seen.push(Observation::Stored {
-                node: of.node("i"),
-                index: of.number("index"),
+                node: fields.node("i"),
+                index: fields.number("index"),
                 entry,
             });
         }
-        "HandleAppendRequest" => received_entries(&of, seen),
-        "HandleSnapshotRequest" => received_snapshot(&of, seen),
+        "HandleAppendRequest" => received_entries(&fields, seen),
+        "HandleSnapshotRequest" => received_snapshot(&fields, seen),
         "AdvanceCommit" => {
-            let (node, index) = (of.node("i"), of.number("c"));
-            let voters = of
+            let node = fields.node("i");
+            let index = fields.number("c");
+            let voters = fields
                 .items("members")
                 .iter()
                 .filter_map(Value::to_node)
@@ -49,84 +51,86 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
             seen.push(Observation::Committed { node, index });
         }
         "Apply" => {
-            let applied = of.items("entries").iter().zip(of.number("first")..);
-            seen.extend(applied.map(|(entry, index)| Observation::Applied {
-                node: of.node("i"),
-                index,
-                entry: as_entry(entry),
-            }));
+            let node = fields.node("i");
+            for (index, entry) in (fields.number("first")..).zip(fields.items("entries")) {
+                let entry = as_entry(entry);
+                seen.push(Observation::Applied { node, index, entry });
+            }
         }
         "Asked" => seen.push(Observation::WriteAsked {
-            value: of.number("v"),
+            value: fields.number("v"),
         }),
         "Acknowledge" => seen.push(Observation::WriteDone {
-            value: of.number("v"),
+            value: fields.number("v"),
         }),
         "ClientRead" => seen.push(Observation::ReadAsked {
-            read: of.number("r"),
+            read: fields.number("r"),
         }),
         "ReadDone" => {
-            let values = of.items("result").iter().map(Value::to_uint).collect();
+            let values = fields.items("result").iter().map(Value::to_uint).collect();
             seen.push(Observation::ReadDone {
-                read: of.number("r"),
+                read: fields.number("r"),
                 seen: ReadResult::Log(values),
             });
         }
         "Restarted" => {
-            seen.push(Observation::Restarted { node: of.node("i") });
+            seen.push(Observation::Restarted {
+                node: fields.node("i"),
+            });
             seen.push(Observation::Ends {
-                node: of.node("i"),
-                last: of.number("last"),
+                node: fields.node("i"),
+                last: fields.number("last"),
             });
         }
         _ => {}
     }
 }
 
-fn received_entries(of: &Fields<'_>, seen: &mut Vec<Observation>) {
-    let (message, reply) = (of.record("m"), of.record("reply"));
+fn received_entries(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
+    let message = fields.record("m");
+    let reply = fields.record("reply");
     let node = message.node("mdest");
+
     if reply.get("msuccess") == Some(&Value::Bool(true)) {
-        let stored = message
-            .items("mentries")
-            .iter()
-            .zip(message.number("mprevLogIndex") + 1..);
-        seen.extend(stored.map(|(entry, index)| Observation::Stored {
-            node,
-            index,
-            entry: as_entry(entry),
-        }));
+        let first = message.number("mprevLogIndex") + 1;
+        for (index, entry) in (first..).zip(message.items("mentries")) {
+            let entry = as_entry(entry);
+            seen.push(Observation::Stored { node, index, entry });
+        }
     }
+
     seen.push(Observation::Ends {
         node,
-        last: of.number("last"),
+        last: fields.number("last"),
     });
     seen.push(Observation::Committed {
         node,
-        index: of.number("commit"),
+        index: fields.number("commit"),
     });
 }
 
-fn received_snapshot(of: &Fields<'_>, seen: &mut Vec<Observation>) {
-    let message = of.record("m");
-    let (node, index) = (message.node("mdest"), message.number("mlastIndex"));
-    if of.number("commit") == index {
+fn received_snapshot(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
+    let message = fields.record("m");
+    let node = message.node("mdest");
+    let index = message.number("mlastIndex");
+
+    if fields.number("commit") == index {
         seen.push(Observation::Installed { node, index });
     }
     seen.push(Observation::Ends {
         node,
-        last: of.number("last"),
+        last: fields.number("last"),
     });
     seen.push(Observation::Committed {
         node,
-        index: of.number("commit"),
+        index: fields.number("commit"),
     });
 }
 
 fn as_entry(value: &Value) -> Entry {
-    let of = Fields::from_record(value);
+    let fields = Fields::from_record(value);
     Entry {
-        term: of.number("term"),
-        value: of.number("request"),
+        term: fields.number("term"),
+        value: fields.number("request"),
     }
 }

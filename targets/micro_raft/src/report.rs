@@ -7,7 +7,7 @@ use crate::log::Entry;
 use crate::message::{self, Message};
 use crate::node::MicroRaft;
 
-fn of(name: &'static str, node: NodeId) -> Event {
+fn node_event(name: &'static str, node: NodeId) -> Event {
     Event::new(name).with("i", Value::Node(node))
 }
 
@@ -17,7 +17,7 @@ fn set(messages: &[Message]) -> Value {
 
 /// A node started an election.
 pub fn timeout(node: NodeId, requests: &[Message]) -> Event {
-    of("Timeout", node).with("requests", set(requests))
+    node_event("Timeout", node).with("requests", set(requests))
 }
 
 /// A node handled a message that needs no answer.
@@ -35,56 +35,55 @@ pub fn ignored(message: &Message) -> Event {
     handled("Ignored", message)
 }
 
-/// A node handled an append request. The event contains the new end of the log and the new commit index.
+/// A node handled an append request. The event contains the new end of the log and the new commit
+/// index.
 pub fn received_entries(node: &MicroRaft, message: &Message, reply: &Message) -> Event {
-    standing(answered("HandleAppendRequest", message, reply), node)
+    with_state(answered("HandleAppendRequest", message, reply), node)
 }
 
-/// A node handled a snapshot request. The event contains the new log, commit index and state machine.
+/// A node handled a snapshot request. The event contains the new log, commit index and state
+/// machine.
 pub fn received_snapshot(node: &MicroRaft, message: &Message, reply: &Message) -> Event {
-    let event = standing(answered("HandleSnapshotRequest", message, reply), node);
-    event
+    with_state(answered("HandleSnapshotRequest", message, reply), node)
         .with("applied", message::numbers(&node.machine))
         .with("members", node.log.members().value())
 }
 
-fn standing(event: Event, node: &MicroRaft) -> Event {
-    let event = event
+fn with_state(event: Event, node: &MicroRaft) -> Event {
+    event
         .with("last", Value::uint(node.log.last()))
-        .with("lastTerm", Value::uint(node.log.last_term()));
-    event.with("commit", Value::uint(node.commit))
+        .with("lastTerm", Value::uint(node.log.last_term()))
+        .with("commit", Value::uint(node.commit))
 }
 
 /// A candidate won an election.
 pub fn elected(node: &MicroRaft) -> Event {
-    of("BecomeLeader", node.id)
+    node_event("BecomeLeader", node.id)
         .with("term", Value::uint(node.term))
         .with("last", Value::uint(node.log.last()))
 }
 
 /// A leader stopped because it is no longer a member.
 pub fn stepped_down(node: NodeId) -> Event {
-    of("StepDown", node)
+    node_event("StepDown", node)
 }
 
 /// A client sent a write to a node.
 pub fn asked(node: NodeId, request: u64) -> Event {
-    of("Asked", node).with("v", Value::uint(request))
+    node_event("Asked", node).with("v", Value::uint(request))
 }
 
 /// A leader appended a client's request.
 pub fn appended(node: &MicroRaft, entry: &Entry) -> Event {
-    let name = if entry.is_write() {
-        "ClientRequest"
-    } else {
-        "ChangeMembers"
-    };
-    let event = of(name, node.id).with("v", Value::uint(entry.request));
+    let request = Value::uint(entry.request);
     let event = if entry.is_write() {
-        event
+        node_event("ClientRequest", node.id).with("v", request)
     } else {
-        event.with("members", entry.members.value())
+        node_event("ChangeMembers", node.id)
+            .with("v", request)
+            .with("members", entry.members.value())
     };
+
     event
         .with("index", Value::uint(node.log.last()))
         .with("term", Value::uint(entry.term))
@@ -92,17 +91,17 @@ pub fn appended(node: &MicroRaft, entry: &Entry) -> Event {
 
 /// A leader confirmed a write.
 pub fn acknowledged(node: NodeId, request: u64) -> Event {
-    of("Acknowledge", node).with("v", Value::uint(request))
+    node_event("Acknowledge", node).with("v", Value::uint(request))
 }
 
 /// A leader sent messages.
 pub fn sent(node: NodeId, messages: &[Message]) -> Event {
-    of("Send", node).with("sent", set(messages))
+    node_event("Send", node).with("sent", set(messages))
 }
 
 /// A leader committed the entries up to an index.
 pub fn committed(node: &MicroRaft, index: u64) -> Event {
-    of("AdvanceCommit", node.id)
+    node_event("AdvanceCommit", node.id)
         .with("c", Value::uint(index))
         .with("members", node.log.members().value())
 }
@@ -110,27 +109,28 @@ pub fn committed(node: &MicroRaft, index: u64) -> Event {
 /// A node applied entries. `effects` are the requests that changed the state machine.
 pub fn applied(node: NodeId, first: u64, entries: &[Entry], effects: &[u64]) -> Event {
     let entries = Value::Seq(entries.iter().map(message::entry).collect());
-    let event = of("Apply", node)
+    node_event("Apply", node)
         .with("first", Value::uint(first))
-        .with("entries", entries);
-    event.with("effects", message::numbers(effects))
+        .with("entries", entries)
+        .with("effects", message::numbers(effects))
 }
 
 /// A node compacted its log.
 pub fn compacted(node: &MicroRaft) -> Event {
     let snapshot = &node.log.snapshot;
-    let event = of("Compact", node.id).with("last", Value::uint(snapshot.last));
-    event.with("lastTerm", Value::uint(snapshot.last_term))
+    node_event("Compact", node.id)
+        .with("last", Value::uint(snapshot.last))
+        .with("lastTerm", Value::uint(snapshot.last_term))
 }
 
 /// A leader received a read.
 pub fn read(node: NodeId, read: u64) -> Event {
-    of("ClientRead", node).with("r", Value::uint(read))
+    node_event("ClientRead", node).with("r", Value::uint(read))
 }
 
 /// A leader answered a read with the contents of the state machine.
 pub fn read_done(node: &MicroRaft, read: u64) -> Event {
-    of("ReadDone", node.id)
+    node_event("ReadDone", node.id)
         .with("r", Value::uint(read))
         .with("result", message::numbers(&node.machine))
 }
@@ -138,11 +138,10 @@ pub fn read_done(node: &MicroRaft, read: u64) -> Event {
 /// A node restarted from its disk.
 pub fn restarted(node: &MicroRaft) -> Event {
     let vote = node.vote.map_or(Value::constant("Nil"), Value::Node);
-    let event = of("Restarted", node.id)
+    node_event("Restarted", node.id)
         .with("term", Value::uint(node.term))
-        .with("vote", vote);
-    let event = event.with("base_", Value::uint(node.log.snapshot.last));
-    event
+        .with("vote", vote)
+        .with("base_", Value::uint(node.log.snapshot.last))
         .with("last", Value::uint(node.log.last()))
         .with("lastTerm", Value::uint(node.log.last_term()))
 }

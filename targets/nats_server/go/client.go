@@ -37,6 +37,7 @@ type confirmation struct{ value, position uint64 }
 func (c *client) connect(s *server.Server, creates bool) {
 	for !s.ReadyForConnections(time.Minute) {
 	}
+
 	connection, err := nats.Connect("", nats.InProcessServer(s), nats.MaxReconnects(-1))
 	if err != nil {
 		panic(err)
@@ -45,9 +46,14 @@ func (c *client) connect(s *server.Server, creates bool) {
 	if err != nil {
 		panic(err)
 	}
+
 	for creates {
 		// The servers have to elect a leader first.
-		_, err := c.stream.AddStream(&nats.StreamConfig{Name: streamName, Subjects: []string{subjects + "*"}, Replicas: 3})
+		_, err := c.stream.AddStream(&nats.StreamConfig{
+			Name:     streamName,
+			Subjects: []string{subjects + "*"},
+			Replicas: 3,
+		})
 		creates = err != nil
 		time.Sleep(time.Second)
 	}
@@ -57,6 +63,7 @@ func (c *client) connect(s *server.Server, creates bool) {
 func (c *client) publish(value uint64) {
 	c.waiting++
 	defer func() { c.waiting-- }()
+
 	answer, err := c.stream.Publish(fmt.Sprint(subjects, value), nil)
 	// If there is no answer, the value may still be in the stream.
 	if err == nil {

@@ -33,6 +33,7 @@ func start(c modelfuzz.Cluster) modelfuzz.Node {
 	if c.Options["log"] == "on" {
 		created.SetLogger(logger{n}, true, false)
 	}
+
 	n.server = created
 	n.recovers = c.Restarted
 	go created.Start()
@@ -55,17 +56,21 @@ func (n *node) Request(value uint64) {
 	go n.client.publish(value)
 }
 
-// Timeout lets time pass until the server wants to lead the stream. Other servers need less than a second for their timers.
+// Timeout lets time pass until the server wants to lead the stream. Other servers need less than a
+// second for their timers.
 func (n *node) Timeout() {
 	_, raft := n.stream()
 	if raft == nil || raft.Leader() {
 		time.Sleep(time.Second)
 		return
 	}
-	for term, left := raft.Term(), longestElection; left > 0 && raft.Term() == term; left -= modelfuzz.Tick {
+
+	term := raft.Term()
+	for left := longestElection; left > 0 && raft.Term() == term; left -= modelfuzz.Tick {
 		time.Sleep(modelfuzz.Tick)
 	}
 }
 
-// longestElection is the time after which each follower starts an election if it does not hear of a leader.
+// longestElection is the time after which each follower starts an election if it does not hear of a
+// leader.
 const longestElection = 9 * time.Second

@@ -13,13 +13,16 @@ const clusterPort = 6222
 
 func optionsOf(c modelfuzz.Cluster) *server.Options {
 	host := fmt.Sprintf("10.0.0.%d", c.ID+1)
-	// Two servers that connect to each other at the same time close both connections, so each connects to the next one.
+	// Two servers that connect to each other at the same time close both connections, so each
+	// connects to the next one.
 	next := &url.URL{Scheme: "nats-route", Host: c.Address((c.ID+1)%c.Nodes, clusterPort)}
+
 	return &server.Options{
 		ServerName: fmt.Sprintf("n%d", c.ID+1),
 		Host:       host,
 		NoSigs:     true,
-		Cluster:    server.ClusterOpts{Name: "cluster", Host: host, Port: clusterPort, PoolSize: -1},
+		Cluster: server.ClusterOpts{Name: "cluster", Host: host, Port: clusterPort,
+			PoolSize: -1},
 		Routes:     []*url.URL{next},
 		JetStream:  true,
 		StoreDir:   "/",
@@ -34,7 +37,8 @@ func optionsOf(c modelfuzz.Cluster) *server.Options {
 type logger struct{ node *node }
 
 func (l logger) report(level, format string, values []any) {
-	modelfuzz.Event("Log", "i", modelfuzz.ID(l.node.id), "level", level, "text", fmt.Sprintf(format, values...))
+	modelfuzz.Event("Log", "i", modelfuzz.ID(l.node.id), "level", level,
+		"text", fmt.Sprintf(format, values...))
 }
 
 func (l logger) Noticef(format string, v ...any) { l.report("info", format, v) }

@@ -30,7 +30,8 @@ type replica struct {
 	leads  bool
 }
 
-// stream returns the messages and the Raft group of the stream, or nil if the server does not have the stream yet.
+// stream returns the messages and the Raft group of the stream, or nil if the server does not have
+// the stream yet.
 func (n *node) stream() (server.StreamStore, server.RaftNode) {
 	stream, err := lookupStream(n.server.GlobalAccount(), streamName)
 	if err != nil {
@@ -45,14 +46,17 @@ func (n *node) Settled() {
 	if store == nil || raft == nil {
 		return
 	}
+
 	self := modelfuzz.ID(n.id)
 	var state server.StreamState
 	store.FastState(&state)
+
 	// A server that cannot use its messages any more deletes them, and gets them from the others.
 	if n.recovers || state.LastSeq < n.stored {
 		n.recovers, n.term, n.stored = false, raft.Term(), state.LastSeq
 		modelfuzz.Event("Recover", "i", self, "t", n.term, "messages", messages(store, 1, n.stored))
 	}
+
 	if term := raft.Term(); term != n.term {
 		n.term, n.leads = term, false
 		modelfuzz.Event("EnterTerm", "i", self, "t", term)
@@ -63,10 +67,13 @@ func (n *node) Settled() {
 			modelfuzz.Event("Lead", "i", self)
 		}
 	}
+
 	if state.LastSeq != n.stored {
-		modelfuzz.Event("Store", "i", self, "first", n.stored+1, "messages", messages(store, n.stored+1, state.LastSeq))
+		modelfuzz.Event("Store", "i", self, "first", n.stored+1,
+			"messages", messages(store, n.stored+1, state.LastSeq))
 		n.stored = state.LastSeq
 	}
+
 	for _, confirmed := range n.client.confirmed {
 		modelfuzz.Event("Confirm", "v", confirmed.value, "position", confirmed.position)
 	}

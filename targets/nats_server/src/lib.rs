@@ -1,6 +1,13 @@
-//! nats-server as a target: an unmodified server in Go, with its files and connections. README.md describes the adapter.
+//! nats-server as a target: an unmodified server in Go, with its files and connections. README.md
+//! describes the adapter.
+//!
+//! This command fuzzes a cluster of 3 nodes:
+//!
+//! ```text
+//! modelfuzz run nats_server --nodes=3
+//! ```
 
-use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::cluster::{System, check_nodes};
 use modelfuzz_adapter::observation::{Entry, Observation, Observe};
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::trace::{Event, Fields};
@@ -77,6 +84,9 @@ impl Target for NatsServer {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // Every server must have one of the three replicas of the stream.
+        check_nodes(options.nodes, 3..=3)?;
+
         options.is_on("log")?;
         let sync = options.extra_or("sync", "always");
         if !matches!(sync, "always" | "interval") {

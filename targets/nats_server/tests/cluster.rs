@@ -11,6 +11,7 @@ fn the_system_is_deterministic() {
         let options = options(&NatsServer, &["log=on"]);
         let run = || random_traces(&NatsServer, &options, 10);
         let traces = run();
+
         assert!(traces == run());
         for event in ["Confirm", "Lead", "Recover", "Crash"] {
             assert!(traces.iter().any(|trace| trace.contains(event)), "{event}");
@@ -28,8 +29,9 @@ fn servers_lose_data_that_they_did_not_sync() {
             &schedule,
             &options(&NatsServer, &["sync=interval"]),
         )
-        .unwrap_or_default();
+        .expect("the schedule fails");
         assert!(class.starts_with("conformance: Store needs"), "{class}");
+
         assert_eq!(
             failure(
                 &NatsServer,

@@ -1,6 +1,12 @@
 //! The omnipaxos crate as a target, with a TLA+ spec of Omni-Paxos.
 //!
 //! README.md describes the adapter, its options and its limits.
+//!
+//! This command fuzzes a cluster of 5 nodes:
+//!
+//! ```text
+//! modelfuzz run omnipaxos --nodes=5
+//! ```
 
 mod injected_bugs;
 mod message;
@@ -9,7 +15,7 @@ mod observe;
 mod report;
 mod storage;
 
-use modelfuzz_adapter::cluster::{Cluster, System};
+use modelfuzz_adapter::cluster::{Cluster, System, check_nodes};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
@@ -56,8 +62,8 @@ impl Target for OmniPaxos {
         &["Wrote", "Asked", "Acknowledge"]
     }
 
-    /// A timeout is the same as a tick. The crate needs links that deliver messages in order and exactly once. It has
-    /// no reads, except of decided entries.
+    /// A timeout is the same as a tick. The crate needs links that deliver messages in order and
+    /// exactly once. It has no reads, except of decided entries.
     fn unused_choices(&self, _: &Options) -> Vec<Kind> {
         vec![Kind::Tick, Kind::Reorder, Kind::Duplicate, Kind::Read]
     }
@@ -67,6 +73,9 @@ impl Target for OmniPaxos {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // The crate needs two servers, and a ballot in the spec can name fifteen.
+        check_nodes(options.nodes, 2..=15)?;
+
         let bug = Bug::from_options(options)?;
         Ok(Box::new(Cluster::<Server>::new(
             options.nodes,

@@ -25,7 +25,7 @@ pub enum Wire {
 
 /// Converts the crate's number of a server, which starts at 1.
 pub fn node(pid: u64) -> NodeId {
-    NodeId(u8::try_from(pid.saturating_sub(1)).unwrap_or(u8::MAX))
+    NodeId(u8::try_from(pid - 1).expect("the number belongs to a node"))
 }
 
 /// Returns the crate's number of a node.
@@ -33,8 +33,8 @@ pub fn pid(node: NodeId) -> u64 {
     u64::from(node.0) + 1
 }
 
-/// The number of servers for which the ballots in the spec have room.
-const WIDTH: u64 = 16;
+/// A ballot in the spec is `round * WIDTH + server`, so all servers must have smaller numbers.
+pub const WIDTH: u64 = 16;
 
 /// Returns a ballot as the spec represents it. A missing ballot is 0.
 pub fn ballot(ballot: Ballot) -> Term {
@@ -69,7 +69,9 @@ pub fn describe(wire: &Wire) -> Term {
     match wire {
         Wire::Crate(Message::SequencePaxos(message)) => describe_paxos(message),
         Wire::Crate(Message::BLE(message)) => describe_heartbeat(message),
-        Wire::Hello { from, to } => headed("Hello", ("mballot", Term::uint(0)), *from, *to, []),
+        Wire::Hello { from, to } => {
+            message_record("Hello", ("mballot", Term::uint(0)), *from, *to, [])
+        }
     }
 }
 
@@ -106,7 +108,7 @@ pub fn receiver(wire: &Wire) -> NodeId {
 }
 
 /// Creates a record with the fields that all messages have and some more.
-fn headed<const N: usize>(
+fn message_record<const N: usize>(
     name: &'static str,
     about: Field,
     from: NodeId,
@@ -124,8 +126,9 @@ fn headed<const N: usize>(
 
 fn describe_heartbeat(message: &BLEMessage) -> Term {
     let (from, to) = (node(message.from), node(message.to));
+
     match &message.msg {
-        HeartbeatMsg::Request(request) => headed(
+        HeartbeatMsg::Request(request) => message_record(
             "HeartbeatRequest",
             ("mround", Term::uint(u64::from(request.round))),
             from,
@@ -138,7 +141,7 @@ fn describe_heartbeat(message: &BLEMessage) -> Term {
                 ("mleader", ballot(reply.leader)),
                 ("mhappy", Term::Bool(reply.happy)),
             ];
-            headed(
+            message_record(
                 "HeartbeatReply",
                 ("mround", Term::uint(u64::from(reply.round))),
                 from,
@@ -152,24 +155,27 @@ fn describe_heartbeat(message: &BLEMessage) -> Term {
 fn describe_paxos(message: &PaxosMessage<Value>) -> Term {
     let (from, to) = (node(message.from), node(message.to));
     let about = |n: Ballot| ("mballot", ballot(n));
+
     match &message.msg {
-        PaxosMsg::PrepareReq(request) => headed("PrepareReq", about(request.n), from, to, []),
+        PaxosMsg::PrepareReq(request) => {
+            message_record("PrepareReq", about(request.n), from, to, [])
+        }
         PaxosMsg::Prepare(prepare) => {
-            let known = known(
+            let log_fields = log_fields(
                 prepare.n_accepted,
                 prepare.decided_idx,
                 prepare.accepted_idx,
             );
-            headed("Prepare", about(prepare.n), from, to, known)
+            message_record("Prepare", about(prepare.n), from, to, log_fields)
         }
         PaxosMsg::Promise(promise) => {
-            let [accepted, decided, length] = known(
+            let [accepted, decided, length] = log_fields(
                 promise.n_accepted,
                 promise.decided_idx,
                 promise.accepted_idx,
             );
             let missing = Term::Seq(promise.log_sync.iter().map(sync).collect());
-            headed(
+            message_record(
                 "Promise",
                 about(promise.n),
                 from,
@@ -184,7 +190,7 @@ fn describe_paxos(message: &PaxosMessage<Value>) -> Term {
                 ("mat", index(accept.log_sync.sync_idx)),
                 ("msuffix", values(&accept.log_sync.suffix)),
             ];
-            headed("AcceptSync", about(accept.n), from, to, more)
+            message_record("AcceptSync", about(accept.n), from, to, more)
         }
         PaxosMsg::AcceptDecide(accept) => {
             let more = [
@@ -192,40 +198,46 @@ fn describe_paxos(message: &PaxosMessage<Value>) -> Term {
                 ("mdecided", index(accept.decided_idx)),
                 ("mentries", values(&accept.entries)),
             ];
-            headed("AcceptDecide", about(accept.n), from, to, more)
+            message_record("AcceptDecide", about(accept.n), from, to, more)
         }
-        PaxosMsg::Accepted(accepted) => headed(
+        PaxosMsg::Accepted(accepted) => message_record(
             "Accepted",
             about(accepted.n),
             from,
             to,
             [("mlength", index(accepted.accepted_idx))],
         ),
-        PaxosMsg::NotAccepted(refusal) => headed("NotAccepted", about(refusal.n), from, to, []),
+        PaxosMsg::NotAccepted(refusal) => {
+            message_record("NotAccepted", about(refusal.n), from, to, [])
+        }
         PaxosMsg::Decide(decide) => {
             let more = [
                 ("mseq", sequence(decide.seq_num)),
                 ("mdecided", index(decide.decided_idx)),
             ];
-            headed("Decide", about(decide.n), from, to, more)
+            message_record("Decide", about(decide.n), from, to, more)
         }
-        PaxosMsg::ProposalForward(entries) => headed(
+        PaxosMsg::ProposalForward(entries) => message_record(
             "ProposalForward",
             ("mentries", values(entries)),
             from,
             to,
             [],
         ),
-        PaxosMsg::Compaction(_) => headed("Compaction", ("mballot", Term::uint(0)), from, to, []),
-        PaxosMsg::AcceptStopSign(stop) => headed("AcceptStopSign", about(stop.n), from, to, []),
+        PaxosMsg::Compaction(_) => {
+            message_record("Compaction", ("mballot", Term::uint(0)), from, to, [])
+        }
+        PaxosMsg::AcceptStopSign(stop) => {
+            message_record("AcceptStopSign", about(stop.n), from, to, [])
+        }
         PaxosMsg::ForwardStopSign(_) => {
-            headed("ForwardStopSign", ("mballot", Term::uint(0)), from, to, [])
+            message_record("ForwardStopSign", ("mballot", Term::uint(0)), from, to, [])
         }
     }
 }
 
 /// Returns the fields of a Prepare or Promise message that describe the sender's log.
-fn known(accepted: Ballot, decided: usize, length: usize) -> [Field; 3] {
+fn log_fields(accepted: Ballot, decided: usize, length: usize) -> [Field; 3] {
     [
         ("maccepted", ballot(accepted)),
         ("mdecided", index(decided)),

@@ -3,7 +3,6 @@
 use modelfuzz_adapter::cluster::{Boot, Context, Node};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Event, Value as Term};
-use omnipaxos::messages::Message;
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 
 use crate::injected_bugs::Bug;
@@ -31,8 +30,7 @@ pub struct Server {
     nodes: u8,
     settings: Settings,
     storage: Memory,
-    /// The crate's server, or `None` if the crate refused its configuration.
-    server: Option<OmniPaxos<Value, Memory>>,
+    server: OmniPaxos<Value, Memory>,
     /// The number of decided entries that were applied since the start.
     applied: usize,
     /// The values that clients of this node wait for.
@@ -55,12 +53,9 @@ impl Node for Server {
         cx: &mut Context<'_, Server>,
     ) -> Server {
         let storage = Memory::load(cx.disk.contents().clone());
-        let built =
-            configuration(nodes).build_for_server(server_configuration(id), storage.clone());
-        if let Err(error) = &built {
-            cx.emit(report::refused(id, error));
-        }
-        let server = built.ok();
+        let server = configuration(nodes)
+            .build_for_server(server_configuration(id), storage.clone())
+            .expect("the configuration is valid for two or more servers");
         let mut node = Server {
             id,
             nodes,
@@ -70,9 +65,11 @@ impl Node for Server {
             applied: 0,
             asked: Vec::new(),
         };
+
         match boot {
             Boot::First => node.settle(report::started(id), &[], cx),
             Boot::Again => {
+                // The crate must learn that a session is new. A real server sees a new connection.
                 let others = (0..nodes).map(NodeId).filter(|other| *other != id);
                 let hello: Vec<Wire> = others.map(|to| Wire::Hello { from: id, to }).collect();
                 node.settle(
@@ -87,19 +84,15 @@ impl Node for Server {
 
     fn receive(&mut self, from: NodeId, message: Wire, cx: &mut Context<'_, Server>) {
         let event = report::handled(&message, self.nodes);
-        if let Some(server) = &mut self.server {
-            match message {
-                Wire::Crate(message) => server.handle_incoming(message),
-                Wire::Hello { .. } => server.reconnected(message::pid(from)),
-            }
+        match message {
+            Wire::Crate(message) => self.server.handle_incoming(message),
+            Wire::Hello { .. } => self.server.reconnected(message::pid(from)),
         }
         self.settle(event, &[], cx);
     }
 
     fn timeout(&mut self, cx: &mut Context<'_, Server>) {
-        if let Some(server) = &mut self.server {
-            server.tick();
-        }
+        self.server.tick();
         self.settle(Event::new("Tick").with("i", Term::Node(self.id)), &[], cx);
     }
 
@@ -114,10 +107,10 @@ impl Node for Server {
     fn write(&mut self, value: u64, cx: &mut Context<'_, Server>) {
         cx.emit(report::asked(self.id, value));
         self.asked.push(value);
-        if let Some(server) = &mut self.server {
-            // This fails only during a reconfiguration, which the target does not use.
-            let _ = server.append(Value(value));
-        }
+
+        self.server
+            .append(Value(value))
+            .expect("only a reconfiguration lets `append` fail");
         self.settle(report::appended(self.id, value), &[], cx);
     }
 
@@ -127,12 +120,17 @@ impl Node for Server {
 }
 
 impl Server {
-    /// Syncs the server's writes, reports the event, sends the server's messages and applies decided entries.
+    /// Syncs the server's writes, reports the event, sends the server's messages and applies
+    /// decided entries.
     fn settle(&mut self, event: Event, first: &[Wire], cx: &mut Context<'_, Server>) {
         self.persist(cx);
+
+        let mut outgoing = Vec::new();
+        self.server.take_outgoing_messages(&mut outgoing);
         let mut sent = first.to_vec();
-        sent.extend(self.take_outgoing().into_iter().map(Wire::Crate));
+        sent.extend(outgoing.into_iter().map(Wire::Crate));
         cx.emit(report::finished(event, &sent, &self.storage.contents()));
+
         for message in sent {
             cx.send(message::receiver(&message), message);
         }
@@ -151,30 +149,19 @@ impl Server {
         cx.disk.sync();
     }
 
-    fn take_outgoing(&mut self) -> Vec<Message<Value>> {
-        let mut outgoing = Vec::new();
-        if let Some(server) = &mut self.server {
-            server.take_outgoing_messages(&mut outgoing);
-        }
-        outgoing
-    }
-
     fn apply(&mut self, cx: &mut Context<'_, Server>) {
-        let Some(server) = &self.server else { return };
-        let Some(decided) = server.read_decided_suffix(self.applied) else {
+        let Some(decided) = self.server.read_decided_suffix(self.applied) else {
             return;
         };
+
         let values = report::decided(&decided);
         cx.emit(report::applied(self.id, self.applied + 1, &values));
         self.applied += values.len();
-        let id = self.id;
-        self.asked.retain(|asked| {
-            let done = values.contains(&Value(*asked));
-            if done {
-                cx.emit(report::acknowledged(id, *asked));
-            }
-            !done
-        });
+
+        let is_decided = |value: &mut u64| values.contains(&Value(*value));
+        for value in self.asked.extract_if(.., is_decided) {
+            cx.emit(report::acknowledged(self.id, value));
+        }
     }
 }
 

@@ -1,46 +1,44 @@
-//! Translates events into observations for the oracles that need no spec. Entries in Omni-Paxos have no terms.
+//! Translates events into observations for the oracles that need no spec. Entries in Omni-Paxos
+//! have no terms.
 
 use modelfuzz_adapter::observation::{Entry, Observation};
 use modelfuzz_adapter::trace::{Event, Fields, Value};
 
 pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
-    let of = Fields(&event.fields);
+    let fields = Fields(&event.fields);
+
     match event.name.as_ref() {
         "Wrote" => {
-            let (node, after) = (of.node("i"), of.number("after"));
+            let node = fields.node("i");
+            let after = fields.number("after");
             seen.push(Observation::Ends { node, last: after });
-            let entries = of.items("entries").iter().zip(after + 1..);
-            seen.extend(entries.map(|(value, index)| Observation::Stored {
-                node,
-                index,
-                entry: entry(value),
-            }));
+            for (index, entry) in (after + 1..).zip(fields.items("entries").iter().map(entry)) {
+                seen.push(Observation::Stored { node, index, entry });
+            }
         }
         "Apply" => {
-            let (node, first) = (of.node("i"), of.number("first"));
-            let entries = of.items("entries").iter().zip(first..);
-            seen.extend(entries.map(|(value, index)| Observation::Applied {
-                node,
-                index,
-                entry: entry(value),
-            }));
+            let node = fields.node("i");
+            let first = fields.number("first");
+            for (index, entry) in (first..).zip(fields.items("entries").iter().map(entry)) {
+                seen.push(Observation::Applied { node, index, entry });
+            }
         }
         "Asked" => seen.push(Observation::WriteAsked {
-            value: of.number("v"),
+            value: fields.number("v"),
         }),
         "Acknowledge" => seen.push(Observation::WriteDone {
-            value: of.number("v"),
+            value: fields.number("v"),
         }),
-        "Restarted" => restarted(&of, seen),
+        "Restarted" => restarted(&fields, seen),
         "HandlePromise" => {
-            leads(&of, seen);
-            observe_decided(&of, seen);
+            leads(&fields, seen);
+            observe_decided(&fields, seen);
         }
         "HandleAccepted" => {
-            decides(&of, seen);
-            observe_decided(&of, seen);
+            decides(&fields, seen);
+            observe_decided(&fields, seen);
         }
-        _ => observe_decided(&of, seen),
+        _ => observe_decided(&fields, seen),
     }
 }
 
@@ -52,31 +50,32 @@ fn entry(value: &Value) -> Entry {
 }
 
 /// Observes the number of entries that a server knows to be decided after it handled a message.
-fn observe_decided(of: &Fields<'_>, seen: &mut Vec<Observation>) {
-    if of.get("decided").is_some() && of.get("m").is_some() {
+fn observe_decided(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
+    if fields.get("decided").is_some() && fields.get("m").is_some() {
         seen.push(Observation::Committed {
-            node: of.record("m").node("mdest"),
-            index: of.number("decided"),
+            node: fields.record("m").node("mdest"),
+            index: fields.number("decided"),
         });
     }
 }
 
-fn restarted(of: &Fields<'_>, seen: &mut Vec<Observation>) {
-    let node = of.node("i");
+fn restarted(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
+    let node = fields.node("i");
     seen.push(Observation::Restarted { node });
     seen.push(Observation::Ends {
         node,
-        last: of.number("length"),
+        last: fields.number("length"),
     });
 }
 
 /// Returns the messages that an event reports as sent.
-fn sent<'a>(of: &Fields<'a>) -> impl Iterator<Item = Fields<'a>> {
+fn sent<'a>(fields: &Fields<'a>) -> impl Iterator<Item = Fields<'a>> {
     let items = |value: &'a Value| match value {
-        Value::Set(items) | Value::Seq(items) => items.iter(),
-        _ => [].iter(),
+        Value::Set(items) => items.iter(),
+        _ => unreachable!("the field `sent` contains sets fields messages"),
     };
-    of.items("sent")
+    fields
+        .items("sent")
         .iter()
         .flat_map(items)
         .map(Fields::from_record)
@@ -87,24 +86,26 @@ fn has_type(message: &Fields<'_>, name: &'static str) -> bool {
 }
 
 /// A server that sends AcceptSync messages to followers is the leader of its ballot.
-fn leads(of: &Fields<'_>, seen: &mut Vec<Observation>) {
-    if sent(of).any(|message| has_type(&message, "AcceptSync")) {
+fn leads(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
+    if sent(fields).any(|message| has_type(&message, "AcceptSync")) {
         seen.push(Observation::Leader {
-            node: of.record("m").node("mdest"),
-            term: of.number("promise"),
+            node: fields.record("m").node("mdest"),
+            term: fields.number("promise"),
         });
     }
 }
 
-/// A leader decides the entries that a majority has accepted. If it has no followers left, it sends no message about
-/// this.
-fn decides(of: &Fields<'_>, seen: &mut Vec<Observation>) {
-    let (message, index) = (of.record("m"), of.number("decided"));
+/// A leader decides the entries that a majority has accepted. If it has no followers left, it sends
+/// no message about this.
+fn decides(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
+    let message = fields.record("m");
+    let index = fields.number("decided");
+
     if index > 0
         && index == message.number("mlength")
-        && of.number("promise") == message.number("mballot")
+        && fields.number("promise") == message.number("mballot")
     {
-        let voters = of
+        let voters = fields
             .items("voters")
             .iter()
             .filter_map(Value::to_node)
@@ -131,6 +132,7 @@ mod tests {
             .with("m", message)
             .with("voters", Value::Set(Vec::new()));
         let event = event.with("sent", Value::Seq(Vec::new()));
+
         let mut seen = Vec::new();
         observe(
             &event
@@ -149,6 +151,10 @@ mod tests {
             voters: Vec::new(),
         };
         assert!(accepted(2).contains(&decided));
-        assert!(!accepted(1).contains(&decided));
+        assert!(
+            !accepted(1)
+                .iter()
+                .any(|seen| matches!(seen, Observation::Decided { .. }))
+        );
     }
 }

@@ -1,5 +1,6 @@
-//! The storage of a server and the contents of the simulated disk. The crate assumes that every write is durable when
-//! the call returns. The node therefore writes to its disk and syncs it before it sends messages.
+//! The storage of a server and the contents of the simulated disk. The crate assumes that every
+//! write is durable when the call returns. The node therefore writes to its disk and syncs it
+//! before it sends messages.
 
 use std::cell::{Ref, RefCell};
 use std::rc::Rc;
@@ -87,7 +88,6 @@ impl Memory {
         std::mem::take(&mut self.0.borrow_mut().writes)
     }
 
-    #[allow(clippy::unnecessary_wraps, reason = "what the crate's trait wants")]
     fn write(&self, write: Write) -> StorageResult<()> {
         let mut shared = self.0.borrow_mut();
         shared.contents.apply(&write);
@@ -140,6 +140,7 @@ impl Storage<Value> for Memory {
         if entries.is_empty() {
             return Ok(());
         }
+
         let from = self.contents().log.len();
         self.write(Write::Log(from, entries))
     }
@@ -169,12 +170,9 @@ impl Storage<Value> for Memory {
     }
 
     fn get_entries(&self, from: usize, to: usize) -> StorageResult<Vec<Value>> {
-        Ok(self
-            .contents()
-            .log
-            .get(from..to)
-            .unwrap_or_default()
-            .to_vec())
+        // The crate expects an empty list if an entry is missing.
+        let log = &self.contents().log;
+        Ok(log.get(from..to).unwrap_or_default().to_vec())
     }
 
     fn get_log_len(&self) -> StorageResult<usize> {
@@ -190,7 +188,10 @@ impl Storage<Value> for Memory {
     }
 
     fn set_stopsign(&mut self, stopsign: Option<StopSign>) -> StorageResult<()> {
-        stopsign.map_or(Ok(()), |_| unused("reconfiguration"))
+        match stopsign {
+            Some(_) => unused("reconfiguration"),
+            None => Ok(()),
+        }
     }
 
     fn get_stopsign(&self) -> StorageResult<Option<StopSign>> {
@@ -210,7 +211,10 @@ impl Storage<Value> for Memory {
     }
 
     fn set_snapshot(&mut self, snapshot: Option<NoSnapshot>) -> StorageResult<()> {
-        snapshot.map_or(Ok(()), |_| unused("a snapshot"))
+        match snapshot {
+            Some(_) => unused("a snapshot"),
+            None => Ok(()),
+        }
     }
 
     fn get_snapshot(&self) -> StorageResult<Option<NoSnapshot>> {

@@ -63,18 +63,21 @@ impl RaftStateMachine<Types> for StateMachine {
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        let apply = |entry: Entry| {
+        let mut responses = Vec::new();
+        for entry in entries {
             self.last = Some(entry.log_id);
             if let EntryPayload::Membership(members) = &entry.payload {
                 self.membership = StoredMembership::new(self.last, members.clone());
             }
+
             assert!(
                 !self.panics || record(&entry).value == 0,
                 "injected bug: the state machine panics"
             );
             self.applied.push(entry);
-        };
-        Ok(entries.into_iter().map(apply).collect())
+            responses.push(());
+        }
+        Ok(responses)
     }
 
     async fn get_snapshot_builder(&mut self) -> NoSnapshots {

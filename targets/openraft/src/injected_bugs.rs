@@ -1,4 +1,5 @@
-//! The injected bugs: writes that do not reach the disk, messages that are sent too early, and a panic in a task.
+//! The injected bugs: writes that do not reach the disk, messages that are sent too early, and a
+//! panic in a task.
 
 use crate::storage::Write;
 use crate::types::Vote;
@@ -10,7 +11,8 @@ modelfuzz_adapter::injected_bugs! {
     LastEntry("last_entry_not_persisted", "the last entry of a write does not reach the disk"),
     Conflict("conflict_not_persisted", "entries that conflict with the leader's stay on the disk"),
     AckBeforeSync("ack_before_sync", "messages are sent before their promises are durable"),
-    ApplyPanics("apply_panics", "the state machine panics, in a task of the crate, when it applies a client's value"),
+    ApplyPanics("apply_panics",
+        "the state machine panics, in a task of the crate, when it applies a client's value"),
 }
 
 /// Returns the part of a write that reaches the disk despite an injected bug.

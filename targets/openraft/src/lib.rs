@@ -1,6 +1,12 @@
 //! The openraft crate as a target, checked against the spec that the Raft targets share.
 //!
 //! README.md describes the adapter, its options and its limits.
+//!
+//! This command fuzzes a cluster of 5 nodes:
+//!
+//! ```text
+//! modelfuzz run openraft --nodes=5
+//! ```
 
 mod apply;
 mod injected_bugs;
@@ -14,7 +20,7 @@ mod storage;
 mod types;
 mod watched;
 
-use modelfuzz_adapter::cluster::{Cluster, System};
+use modelfuzz_adapter::cluster::{Cluster, System, check_nodes};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
@@ -62,7 +68,8 @@ impl Target for OpenRaft {
         SpecFiles::new(modules, ROOT.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     }
 
-    /// In the spec, messages can be lost or duplicated at any time. Ignored messages change nothing.
+    /// In the spec, messages can be lost or duplicated at any time. Ignored messages change
+    /// nothing.
     fn ignored_events(&self) -> &'static [&'static str] {
         &["DropMessage", "DuplicateMessage", "Ignored"]
     }
@@ -76,13 +83,16 @@ impl Target for OpenRaft {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // A single server commits entries before the adapter syncs its disk.
+        check_nodes(options.nodes, 2..=16)?;
+
         // A run without the model must reject invalid options too.
         configuration(options)?;
 
         let bug = Bug::from_options(options)?;
         let settings = Settings {
             bug,
-            config: server::configuration()?,
+            config: server::configuration(),
             calls: Default::default(),
         };
         Ok(Box::new(Cluster::<Server>::new(options.nodes, settings)?))

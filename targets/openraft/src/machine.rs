@@ -3,48 +3,39 @@
 use std::future::{Future, poll_fn};
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Poll, Waker};
 use std::time::Duration;
 
 use tokio::runtime::{Builder, Runtime};
 
-/// The number of times in a row that all tasks must be waiting. The first time may only advance the clock and wake
-/// tasks.
+/// The number of times in a row that all tasks must be waiting. The first time may only advance the
+/// clock and wake tasks.
 const IDLE_ROUNDS: u32 = 2;
 
 /// Detects that all tasks are waiting.
 #[derive(Default)]
 struct Idle {
-    is: AtomicBool,
+    was_idle: AtomicBool,
     waker: Mutex<Option<Waker>>,
 }
 
 impl Idle {
-    /// Called by the runtime when it has nothing to do.
-    fn arrived(&self) {
-        self.is.store(true, Ordering::Relaxed);
-        if let Some(waker) = self
-            .waker
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take()
-        {
+    /// Records that the runtime has nothing to do, and wakes [`Machine::run`].
+    fn notify(&self) {
+        self.was_idle.store(true, Ordering::Relaxed);
+        if let Some(waker) = self.waker().take() {
             waker.wake();
         }
     }
 
     /// Returns whether the runtime was idle since the last call.
     fn take(&self) -> bool {
-        self.is.swap(false, Ordering::Relaxed)
+        self.was_idle.swap(false, Ordering::Relaxed)
     }
 
-    fn wake_up(&self, waker: &Waker) {
-        *self.waker.lock().unwrap_or_else(PoisonError::into_inner) = Some(waker.clone());
-    }
-
-    fn forget_waker(&self) {
-        *self.waker.lock().unwrap_or_else(PoisonError::into_inner) = None;
+    fn waker(&self) -> MutexGuard<'_, Option<Waker>> {
+        self.waker.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -63,40 +54,52 @@ impl Machine {
     pub fn start(prepare: impl FnOnce(&mut Builder)) -> std::io::Result<Machine> {
         let idle = Arc::new(Idle::default());
         let hook = Arc::clone(&idle);
+
         let mut builder = Builder::new_current_thread();
         builder
             .enable_time()
             .start_paused(true)
-            .on_thread_park(move || hook.arrived());
+            .on_thread_park(move || hook.notify());
         prepare(&mut builder);
+
         Ok(Machine {
             runtime: builder.build()?,
             idle,
         })
     }
 
-    /// Runs `work` and all tasks until they wait for something from outside. Returns `None` if `work` waits, too.
+    /// Runs `work` and all tasks until they wait for something from outside. Returns `None` if
+    /// `work` waits, too.
     pub fn run<T>(&self, work: impl Future<Output = T>) -> Option<T> {
         let mut work = pin!(work);
-        let (mut done, mut rounds) = (None, 0);
+        let mut done = None;
+        let mut rounds = 0;
         self.idle.take();
+
         self.runtime.block_on(poll_fn(|cx| {
-            self.idle.wake_up(cx.waker());
-            rounds += u32::from(self.idle.take());
+            *self.idle.waker() = Some(cx.waker().clone());
+            if self.idle.take() {
+                rounds += 1;
+            }
+
             if done.is_none()
                 && let Poll::Ready(value) = work.as_mut().poll(cx)
             {
                 done = Some(value);
+                // The last step of `work` may have woken other tasks.
                 rounds = 0;
             }
+
             if rounds >= IDLE_ROUNDS {
                 Poll::Ready(())
             } else {
                 Poll::Pending
             }
         }));
-        // The runtime owns this object, and the waker owns the runtime. Without this call, neither would be freed.
-        self.idle.forget_waker();
+
+        // The runtime owns this object, and the waker owns the runtime. Without this call, neither
+        // would be freed.
+        *self.idle.waker() = None;
         done
     }
 
@@ -123,8 +126,10 @@ mod tests {
         let machine = Machine::start(|_| {}).unwrap();
         let task = later(&machine, 10);
         machine.run(async {});
+
         machine.pass(Duration::from_millis(9));
         assert!(!task.is_finished());
+
         machine.pass(Duration::from_millis(2));
         assert!(task.is_finished());
     }
@@ -139,6 +144,7 @@ mod tests {
             .run(async { Some(tokio::spawn(waits)) })
             .flatten()
             .unwrap();
+
         machine.pass(Duration::from_millis(6));
         assert!(second.is_finished());
         assert_eq!(machine.run(receiver), Some(Ok(true)));
@@ -149,6 +155,7 @@ mod tests {
         let machine = Machine::start(|_| {}).unwrap();
         machine.run(async {});
         let idle = Arc::downgrade(&machine.idle);
+
         drop(machine);
         assert!(idle.upgrade().is_none(), "the runtime was not freed");
     }

@@ -61,23 +61,23 @@ impl Asked {
 
 /// Converts the crate's number of a node.
 pub fn node(number: u64) -> NodeId {
-    NodeId(u8::try_from(number).unwrap_or(u8::MAX))
+    NodeId(u8::try_from(number).expect("the number belongs to a node"))
 }
 
 /// Returns the node that received a vote.
 pub fn candidate(vote: Vote) -> Value {
-    vote.leader_id
-        .voted_for
-        .map_or(Value::constant("Nil"), |number| Value::Node(node(number)))
+    match vote.leader_id.voted_for {
+        Some(number) => Value::Node(node(number)),
+        None => Value::constant("Nil"),
+    }
 }
 
 /// Returns log entries as the spec represents them.
 pub fn entries(records: impl Iterator<Item = Record>) -> Value {
-    let entry = |of: Record| {
-        let (term, value) = (Value::uint(of.term), Value::uint(of.value));
-        Value::Record(vec![
-            (Text::Borrowed("term"), term),
-            (Text::Borrowed("value"), value),
+    let entry = |record: Record| {
+        Value::record([
+            ("term", Value::uint(record.term)),
+            ("value", Value::uint(record.value)),
         ])
     };
     Value::Seq(records.map(entry).collect())
@@ -92,13 +92,13 @@ pub fn describe(wire: &Wire) -> Value {
                 ("mlastLogIndex", Value::uint(index(last))),
                 ("mlastLogTerm", Value::uint(term(last))),
             ];
-            headed("VoteRequest", request.vote.leader_id.term, wire, more)
+            message_record("VoteRequest", request.vote.leader_id.term, wire, more)
         }
         Content::Request(Request::Append(request)) => append_request(request, wire),
         Content::Response(asked, Answer::Vote(answer)) => {
             let granted = ("mgranted", Value::Bool(answer.vote_granted));
-            let [of, vote, won] = known(Some(answer.vote));
-            headed("VoteResponse", asked.term, wire, [granted, of, vote, won])
+            let [term, vote, won] = vote_fields(Some(answer.vote));
+            message_record("VoteResponse", asked.term, wire, [granted, term, vote, won])
         }
         Content::Response(asked, Answer::Append(answer)) => append_response(*asked, *answer, wire),
     }
@@ -110,13 +110,14 @@ fn append_request(request: &AppendRequest, wire: &Wire) -> Value {
         .entries
         .iter()
         .filter(|entry| entry.log_id.index > 0);
+
     let more = [
         ("mprevLogIndex", Value::uint(index(request.prev_log_id))),
         ("mprevLogTerm", Value::uint(term(request.prev_log_id))),
         ("mentries", entries(sent.map(record))),
         ("mcommitIndex", Value::uint(index(request.leader_commit))),
     ];
-    headed("AppendRequest", request.vote.leader_id.term, wire, more)
+    message_record("AppendRequest", request.vote.leader_id.term, wire, more)
 }
 
 fn append_response(asked: Asked, answer: Appended, wire: &Wire) -> Value {
@@ -125,21 +126,22 @@ fn append_response(asked: Asked, answer: Appended, wire: &Wire) -> Value {
         Appended::Conflict => (false, asked.previous, None),
         Appended::HigherVote(vote) => (false, 0, Some(vote)),
     };
-    let [of, vote, won] = known(later);
+
+    let [term, vote, won] = vote_fields(later);
     let more = [
         ("msuccess", Value::Bool(success)),
         ("mindex", Value::uint(index)),
-        of,
+        term,
         vote,
         won,
     ];
-    headed("AppendResponse", asked.term, wire, more)
+    message_record("AppendResponse", asked.term, wire, more)
 }
 
 type Field = (&'static str, Value);
 
 /// Returns the fields for the vote in a response.
-fn known(vote: Option<Vote>) -> [Field; 3] {
+fn vote_fields(vote: Option<Vote>) -> [Field; 3] {
     let vote = vote.unwrap_or_default();
     [
         ("mvoteTerm", Value::uint(vote.leader_id.term)),
@@ -149,13 +151,19 @@ fn known(vote: Option<Vote>) -> [Field; 3] {
 }
 
 /// Creates a record with the fields that all messages have and some more.
-fn headed<const N: usize>(name: &'static str, term: u64, wire: &Wire, more: [Field; N]) -> Value {
+fn message_record<const N: usize>(
+    name: &'static str,
+    term: u64,
+    wire: &Wire,
+    more: [Field; N],
+) -> Value {
     let head = [
         ("mtype", Value::str(name)),
         ("mterm", Value::uint(term)),
         ("msource", Value::Node(wire.from)),
         ("mdest", Value::Node(wire.to)),
     ];
+
     Value::Record(
         head.into_iter()
             .chain(more)

@@ -1,5 +1,5 @@
-//! The network of a server. It keeps the server's calls until the node sends them as messages. The server then waits
-//! for the response or gives up.
+//! The network of a server. It keeps the server's calls until the node sends them as messages. The
+//! server then waits for the response or gives up.
 
 use std::future::Future;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -34,7 +34,8 @@ pub enum Answer {
     Append(Appended),
 }
 
-/// The crate's answer to a request to append entries. The crate's own type does not implement `Clone`.
+/// The crate's answer to a request to append entries. The crate's own type does not implement
+/// `Clone`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Appended {
     /// The server stored the entries.
@@ -46,7 +47,8 @@ pub enum Appended {
 }
 
 impl Appended {
-    /// Converts the crate's answer. Returns `None` for an answer that the crate never creates itself.
+    /// Converts the crate's answer. Returns `None` for an answer that the crate never creates
+    /// itself.
     pub fn of(response: &AppendResponse) -> Option<Appended> {
         match response {
             AppendResponse::Success => Some(Appended::Success),
@@ -91,10 +93,10 @@ impl Calls {
 }
 
 impl RaftNetworkFactory<Types> for Calls {
-    type Network = Line;
+    type Network = Connection;
 
-    async fn new_client(&mut self, to: u64, _: &()) -> Line {
-        Line {
+    async fn new_client(&mut self, to: u64, _: &()) -> Connection {
+        Connection {
             to,
             calls: self.clone(),
         }
@@ -103,14 +105,14 @@ impl RaftNetworkFactory<Types> for Calls {
 
 /// The connection of a server to one other server.
 #[derive(Debug)]
-pub struct Line {
+pub struct Connection {
     to: u64,
     calls: Calls,
 }
 
 type CommandError = RPCError<u64, (), RaftError<u64>>;
 
-impl Line {
+impl Connection {
     /// Sends a request and waits for the answer. The crate stops waiting after its own timeout.
     async fn call(&self, request: Request) -> Result<Answer, CommandError> {
         let (waiting, answer) = oneshot::channel();
@@ -119,19 +121,14 @@ impl Line {
             request,
             waiting,
         });
+
         answer
             .await
             .map_err(|closed| RPCError::Network(NetworkError::new(&closed)))
     }
 }
 
-/// The error for an answer to a different kind of request.
-fn mistaken() -> CommandError {
-    let error = std::io::Error::other("the answer belongs to a different kind of request");
-    RPCError::Network(NetworkError::new(&error))
-}
-
-impl RaftNetwork<Types> for Line {
+impl RaftNetwork<Types> for Connection {
     async fn append_entries(
         &mut self,
         request: AppendRequest,
@@ -139,7 +136,7 @@ impl RaftNetwork<Types> for Line {
     ) -> Result<AppendResponse, CommandError> {
         match self.call(Request::Append(request)).await? {
             Answer::Append(answer) => Ok(answer.response()),
-            Answer::Vote(_) => Err(mistaken()),
+            Answer::Vote(_) => unreachable!("an answer has the kind of its request"),
         }
     }
 
@@ -150,7 +147,7 @@ impl RaftNetwork<Types> for Line {
     ) -> Result<VoteResponse, CommandError> {
         match self.call(Request::Vote(request)).await? {
             Answer::Vote(answer) => Ok(answer),
-            Answer::Append(_) => Err(mistaken()),
+            Answer::Append(_) => unreachable!("an answer has the kind of its request"),
         }
     }
 

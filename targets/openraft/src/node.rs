@@ -16,11 +16,11 @@ use tokio::sync::oneshot;
 use crate::apply::{Applied, StateMachine};
 use crate::injected_bugs::{Bug, surviving};
 use crate::message::{self, Asked, Content, Wire};
-use crate::network::{Answer, Appended, Call, Calls, Request};
-use crate::report::{self, Cause, Outcome, Report, Standing};
+use crate::network::{Answer, Appended, Calls, Request};
+use crate::report::{self, Cause, Outcome, Report, Status};
 use crate::server::{ELECTION_TIMEOUT, HEARTBEAT_TIMEOUT, Parts, Process};
 use crate::storage::{Contents, Storage, Write};
-use crate::types::{Types, Write as Asks};
+use crate::types::{Types, Write as ClientWrite};
 use crate::watched;
 
 /// The settings of a cluster.
@@ -29,8 +29,8 @@ pub struct Settings {
     pub bug: Option<Bug>,
     /// The configuration of the crate.
     pub config: Arc<Config>,
-    /// The number of calls in all nodes. Each call has a unique number, so a response to a call from before a crash is
-    /// ignored. Events do not contain the number.
+    /// The number of calls in all nodes. Each call has a unique number, so a response to a call
+    /// from before a crash is ignored. Events do not contain the number.
     pub calls: Rc<Cell<u64>>,
 }
 
@@ -55,7 +55,7 @@ pub struct Server {
     /// The events to report after the sync.
     later: Vec<Event>,
     /// The error that [`Node::check`] returns.
-    wrong: Option<String>,
+    failure: Option<String>,
 }
 
 impl Node for Server {
@@ -86,8 +86,10 @@ impl Node for Server {
             writes: Vec::new(),
             unsynced: false,
             later: Vec::new(),
-            wrong: None,
+            failure: None,
         };
+
+        // A server that won its last election continues as the leader after a restart.
         let vote = contents.vote.unwrap_or_default();
         let leads = vote.committed && vote.leader_id.voted_for == Some(u64::from(id.0));
         let role = if leads {
@@ -95,7 +97,8 @@ impl Node for Server {
         } else {
             ServerState::Follower
         };
-        let before = Standing::of(&contents, role);
+        let before = Status::of(&contents, role);
+
         node.launch(&settings.config, cx);
         match boot {
             Boot::First => node.settle(Cause::Time, before, None, cx),
@@ -105,40 +108,41 @@ impl Node for Server {
     }
 
     fn receive(&mut self, _: NodeId, message: Wire, cx: &mut Context<'_, Server>) {
-        let before = self.standing();
+        let before = self.status();
+
         match message.content.clone() {
             Content::Request(request) => {
-                let answer = self.answer(request.clone());
-                let content = |answer| Content::Response(Asked::of(&request), answer);
-                let reply = answer.map(|answer| Wire {
+                let asked = Asked::of(&request);
+                let reply = self.answer(request).map(|answer| Wire {
                     from: message.to,
                     to: message.from,
                     call: message.call,
-                    content: content(answer),
+                    content: Content::Response(asked, answer),
                 });
                 self.settle(Cause::Message(message), before, reply, cx);
             }
             Content::Response(_, answer) => {
-                let heard = self
-                    .waiting
-                    .remove(&message.call)
-                    .is_some_and(|waiting| waiting.send(answer).is_ok());
+                let heard = match self.waiting.remove(&message.call) {
+                    Some(waiting) => waiting.send(answer).is_ok(),
+                    None => false,
+                };
+                // The task that waited for the answer runs now.
                 self.run(async {});
+
                 let cause = if heard { Cause::Message } else { Cause::Late };
                 self.settle(cause(message), before, None, cx);
             }
         }
     }
 
-    /// Advances the clock until the timeout. Then a leader sends heartbeats, and any other server starts an election.
+    /// Advances the clock until the timeout. Then a leader sends heartbeats, and any other server
+    /// starts an election.
     fn timeout(&mut self, cx: &mut Context<'_, Server>) {
-        let before = self.standing();
-        if let Some(Process {
-            raft: Some(raft),
-            machine,
-            ..
-        }) = &self.process
+        let before = self.status();
+        if let Some(process) = &self.process
+            && let Some(raft) = &process.raft
         {
+            let machine = &process.machine;
             let trigger = raft.trigger();
             if before.role == ServerState::Leader {
                 machine.pass(HEARTBEAT_TIMEOUT);
@@ -149,14 +153,16 @@ impl Node for Server {
                 machine.run(async { drop(trigger.elect().await) });
             }
         }
+
         self.settle(Cause::Time, before, None, cx);
     }
 
     fn tick(&mut self, cx: &mut Context<'_, Server>) {
-        let before = self.standing();
+        let before = self.status();
         if let Some(process) = &self.process {
             process.machine.pass(ELECTION_TIMEOUT);
         }
+
         self.settle(Cause::Time, before, None, cx);
     }
 
@@ -165,28 +171,30 @@ impl Node for Server {
     }
 
     fn write(&mut self, value: u64, cx: &mut Context<'_, Server>) {
-        let before = self.standing();
-        if let Some(Process {
-            raft: Some(raft),
-            machine,
-            ..
-        }) = &self.process
-            && let Some(Ok(receiver)) = machine.run(raft.client_write_ff(Asks(value)))
+        let before = self.status();
+        if let Some(process) = &self.process
+            && let Some(raft) = &process.raft
+            && let Some(Ok(receiver)) = process
+                .machine
+                .run(raft.client_write_ff(ClientWrite(value)))
         {
             self.writes.push((value, receiver));
         }
+
         self.settle(Cause::Write(value), before, None, cx);
     }
 
     fn synced(&mut self, cx: &mut Context<'_, Server>) {
         if std::mem::take(&mut self.unsynced) {
-            cx.emit(report::synced(self.id, &self.standing()));
-            self.later.drain(..).for_each(|event| cx.emit(event));
+            cx.emit(report::synced(self.id, &self.status()));
+            for event in self.later.drain(..) {
+                cx.emit(event);
+            }
         }
     }
 
     fn check(&mut self) -> Result<(), CheckError> {
-        match self.wrong.clone() {
+        match self.failure.clone() {
             Some(message) => Err(message.into()),
             None => Ok(()),
         }
@@ -207,14 +215,15 @@ impl Server {
             calls: self.calls.clone(),
             state_machine,
         };
+
         match Process::start(u64::from(self.id.0), config, parts) {
             Ok((process, refused)) => {
                 self.process = Some(process);
-                refused
-                    .iter()
-                    .for_each(|error| cx.emit(report::refused(self.id, error)));
+                if let Some(error) = refused {
+                    cx.emit(report::refused(self.id, &error));
+                }
             }
-            Err(error) => self.wrong = Some(error),
+            Err(error) => self.failure = Some(error),
         }
     }
 
@@ -224,9 +233,9 @@ impl Server {
             .map_or(ServerState::Shutdown, Process::role)
     }
 
-    fn standing(&self) -> Standing {
+    fn status(&self) -> Status {
         self.storage
-            .see(|contents| Standing::of(contents, self.role()))
+            .with_contents(|contents| Status::of(contents, self.role()))
     }
 
     fn run<T>(&self, work: impl Future<Output = T>) -> Option<T> {
@@ -249,43 +258,43 @@ impl Server {
     fn settle(
         &mut self,
         cause: Cause,
-        before: Standing,
+        before: Status,
         reply: Option<Wire>,
         cx: &mut Context<'_, Server>,
     ) {
         let held = self.persist(cx) && self.bug != Some(Bug::AckBeforeSync);
-        let next = match &cause {
-            Cause::Message(wire) => self
-                .process
-                .as_ref()
-                .map_or(0, |process| process.next_index(u64::from(wire.from.0))),
+
+        let next = match (&cause, &self.process) {
+            (Cause::Message(wire), Some(process)) => process.next_index(u64::from(wire.from.0)),
             _ => 0,
         };
-        let (requests, done) = (self.take_requests(), self.take_done());
         let outcome = Outcome {
             reply,
-            requests,
+            requests: self.take_requests(),
             held,
             applied: self.applied.take(),
-            done,
+            done: self.take_done(),
             next,
         };
+
         let report = Report {
             id: self.id,
             nodes: self.nodes,
             before,
-            now: self.standing(),
+            now: self.status(),
             outcome: &outcome,
         };
-        report
-            .at_once(&cause)
-            .into_iter()
-            .for_each(|event| cx.emit(event));
-        let seen_later = report.once_safe();
-        match held {
-            true => self.later = seen_later,
-            false => seen_later.into_iter().for_each(|event| cx.emit(event)),
+        for event in report.before_sync(&cause) {
+            cx.emit(event);
         }
+        if held {
+            self.later = report.after_sync();
+        } else {
+            for event in report.after_sync() {
+                cx.emit(event);
+            }
+        }
+
         for message in outcome.reply.into_iter().chain(outcome.requests) {
             if held {
                 cx.send_after_sync(message.to, message)
@@ -293,39 +302,43 @@ impl Server {
                 cx.send(message.to, message)
             }
         }
-        self.examine();
+        self.detect_failure();
     }
 
     /// Writes to the disk. Returns whether the disk must be synced before others see the effects.
     fn persist(&mut self, cx: &mut Context<'_, Server>) -> bool {
-        let writes = self.storage.take_writes();
-        // No message promises the commit index.
-        let promises = writes
-            .iter()
-            .any(|write| !matches!(write, Write::Committed(_)));
-        writes
-            .into_iter()
-            .filter_map(|write| surviving(write, self.bug))
-            .for_each(|write| cx.disk.write(write));
+        let mut promises = false;
+        for write in self.storage.take_writes() {
+            // No message promises the commit index.
+            promises |= !matches!(write, Write::Committed(_));
+            if let Some(write) = surviving(write, self.bug) {
+                cx.disk.write(write);
+            }
+        }
+
         self.unsynced |= promises;
         promises
     }
 
     /// Returns the server's calls as messages.
     fn take_requests(&mut self) -> Vec<Wire> {
+        // The server closes a channel when its call times out.
         self.waiting.retain(|_, waiting| !waiting.is_closed());
-        let number = |call: Call| {
-            self.numbers.set(self.numbers.get() + 1);
-            self.waiting.insert(self.numbers.get(), call.waiting);
-            let content = Content::Request(call.request);
-            Wire {
+
+        let mut requests = Vec::new();
+        for call in self.calls.take() {
+            let number = self.numbers.get() + 1;
+            self.numbers.set(number);
+
+            self.waiting.insert(number, call.waiting);
+            requests.push(Wire {
                 from: self.id,
                 to: message::node(call.to),
-                call: self.numbers.get(),
-                content,
-            }
-        };
-        self.calls.take().into_iter().map(number).collect()
+                call: number,
+                content: Content::Request(call.request),
+            });
+        }
+        requests
     }
 
     /// Returns the confirmed writes. Writes that failed are never reported.
@@ -344,14 +357,17 @@ impl Server {
     }
 
     /// Checks whether the server has stopped or a task has panicked.
-    fn examine(&mut self) {
-        let stopped = || self.process.as_ref().and_then(Process::stopped);
-        let error =
-            watched::take_panic().map(|panic| format!("a task of the crate panicked: {panic}"));
-        let error =
-            error.or_else(|| stopped().map(|reason| format!("the server has stopped: {reason}")));
-        if self.wrong.is_none() {
-            self.wrong = error;
+    fn detect_failure(&mut self) {
+        // The panic is always taken, or the next node would report it.
+        let panic = watched::take_panic();
+        if self.failure.is_some() {
+            return;
+        }
+
+        if let Some(panic) = panic {
+            self.failure = Some(format!("a task of the crate panicked: {panic}"));
+        } else if let Some(reason) = self.process.as_ref().and_then(Process::stopped) {
+            self.failure = Some(format!("the server has stopped: {reason}"));
         }
     }
 }

@@ -5,8 +5,8 @@ use modelfuzz_adapter::trace::{Event, Value};
 use openraft::ServerState;
 
 use crate::message::{self, Content, Wire};
-use crate::network::Request;
-use crate::storage::{Contents, Record};
+use crate::network::{Answer, Request};
+use crate::storage::Contents;
 use crate::types::{Entry, Vote, record};
 
 /// The reason for which a node acts.
@@ -25,7 +25,7 @@ pub enum Cause {
 
 /// The part of a node's state that is compared before and after an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Standing {
+pub struct Status {
     pub vote: Vote,
     pub role: ServerState,
     last: u64,
@@ -33,10 +33,10 @@ pub struct Standing {
     commit: u64,
 }
 
-impl Standing {
-    pub fn of(contents: &Contents, role: ServerState) -> Standing {
+impl Status {
+    pub fn of(contents: &Contents, role: ServerState) -> Status {
         let last = contents.last();
-        Standing {
+        Status {
             vote: contents.vote.unwrap_or_default(),
             role,
             last,
@@ -73,35 +73,32 @@ pub struct Report<'a> {
     /// The number of nodes in the cluster.
     pub nodes: u8,
     /// The state before the action.
-    pub before: Standing,
+    pub before: Status,
     /// The state after the action.
-    pub now: Standing,
+    pub now: Status,
     /// The results of the action.
     pub outcome: &'a Outcome,
 }
 
 impl Report<'_> {
     /// Returns the events that are visible immediately, in the order of the steps in the spec.
-    pub fn at_once(&self, cause: &Cause) -> Vec<Event> {
+    pub fn before_sync(&self, cause: &Cause) -> Vec<Event> {
         let mut events = Vec::new();
         events.extend(self.cause(cause));
-        let leads = self.now.role == ServerState::Leader;
-        if leads
-            && (self.before.role != ServerState::Leader || self.before.term() != self.now.term())
-        {
-            let (term, last) = (Value::uint(self.now.term()), Value::uint(self.now.last));
+        if self.now.role != ServerState::Leader {
+            return events;
+        }
+
+        if self.before.role != ServerState::Leader || self.before.term() != self.now.term() {
             events.push(
                 self.event("BecomeLeader")
-                    .with("term", term)
-                    .with("last", last),
+                    .with("term", Value::uint(self.now.term()))
+                    .with("last", Value::uint(self.now.last)),
             );
         }
-        if leads && self.now.commit > self.before.commit {
-            let voters = Value::Set(
-                (0..self.nodes)
-                    .map(|node| Value::Node(NodeId(node)))
-                    .collect(),
-            );
+
+        if self.now.commit > self.before.commit {
+            let voters = Value::Set((0..self.nodes).map(NodeId).map(Value::Node).collect());
             events.push(
                 self.event("AdvanceCommit")
                     .with("c", Value::uint(self.now.commit))
@@ -112,122 +109,106 @@ impl Report<'_> {
     }
 
     /// Returns the events that are visible only after the disk is synced.
-    pub fn once_safe(&self) -> Vec<Event> {
+    pub fn after_sync(&self) -> Vec<Event> {
+        // A server that is no longer the leader may still complete earlier work.
+        let mut current = Vec::new();
+        let mut late = Vec::new();
+        for wire in &self.outcome.requests {
+            let Content::Request(Request::Append(request)) = &wire.content else {
+                continue;
+            };
+            if self.now.role == ServerState::Leader && request.vote == self.now.vote {
+                current.push(message::describe(wire));
+            } else {
+                late.push(message::describe(wire));
+            }
+        }
+
         let mut events = Vec::new();
-        let current = |wire: &&Wire| self.is_current(wire);
-        for (name, sent) in [
-            ("Send", self.appends(current)),
-            ("SendLate", self.appends(|wire| !current(wire))),
-        ] {
+        for (name, sent) in [("Send", current), ("SendLate", late)] {
             if !sent.is_empty() {
                 events.push(self.event(name).with("sent", Value::Set(sent)));
             }
         }
-        let applied: Vec<&Entry> = self
-            .outcome
-            .applied
-            .iter()
-            .filter(|entry| entry.log_id.index > 0)
-            .collect();
-        if let Some(first) = applied.first() {
-            let entries = message::entries(applied.iter().map(|entry| record(entry)));
-            let event = self
-                .event("Apply")
-                .with("first", Value::uint(first.log_id.index))
-                .with("entries", entries);
-            let done = self
-                .outcome
-                .done
-                .iter()
-                .map(|value| Value::uint(*value))
-                .collect();
-            events.push(event.with("done", Value::Seq(done)));
-        }
+        events.extend(self.applied());
         events
     }
 
-    /// Returns whether a request belongs to the current term as leader. A server that is no longer the leader may still
-    /// complete earlier work.
-    fn is_current(&self, wire: &Wire) -> bool {
-        let Content::Request(Request::Append(request)) = &wire.content else {
-            return false;
-        };
-        self.now.role == ServerState::Leader && request.vote == self.now.vote
-    }
+    fn applied(&self) -> Option<Event> {
+        // The spec does not have entry 0, which contains the initial members.
+        let mut entries: Vec<&Entry> = self.outcome.applied.iter().collect();
+        entries.retain(|entry| entry.log_id.index > 0);
+        let first = entries.first()?.log_id.index;
 
-    fn appends(&self, chosen: impl Fn(&&Wire) -> bool) -> Vec<Value> {
-        let appends = |wire: &&Wire| matches!(wire.content, Content::Request(Request::Append(_)));
-        self.outcome
-            .requests
-            .iter()
-            .filter(appends)
-            .filter(chosen)
-            .map(message::describe)
-            .collect()
+        let done = self.outcome.done.iter().copied().map(Value::uint).collect();
+        Some(
+            self.event("Apply")
+                .with("first", Value::uint(first))
+                .with("entries", message::entries(entries.into_iter().map(record)))
+                .with("done", Value::Seq(done)),
+        )
     }
 
     fn cause(&self, cause: &Cause) -> Option<Event> {
         match cause {
             Cause::Restart(contents) => Some(self.restarted(contents)),
             Cause::Time => self.timeout(),
-            Cause::Write(value) => (self.now.last > self.before.last).then(|| {
-                let (index, term) = (Value::uint(self.now.last), Value::uint(self.now.term()));
+            Cause::Write(_) if self.now.last <= self.before.last => None,
+            Cause::Write(value) => Some(
                 self.event("ClientRequest")
                     .with("v", Value::uint(*value))
-                    .with("index", index)
-                    .with("term", term)
-            }),
+                    .with("index", Value::uint(self.now.last))
+                    .with("term", Value::uint(self.now.term())),
+            ),
             Cause::Message(wire) => Some(self.arrival(wire)),
             Cause::Late(wire) => Some(Event::new("Ignored").with("m", message::describe(wire))),
         }
     }
 
     fn restarted(&self, contents: &Contents) -> Event {
-        let vote = self.before.vote;
-        let on_disk = match vote.committed {
-            true => Value::Seq(vec![message::candidate(vote)]),
-            false => message::candidate(vote),
-        };
-        let log: Vec<Record> = contents.log.clone();
-        observed("Restarted", self.id, &self.before, on_disk)
-            .with("log", message::entries(log.into_iter()))
+        // The spec stores a vote that has won as a sequence with one element.
+        let mut vote = message::candidate(self.before.vote);
+        if self.before.vote.committed {
+            vote = Value::Seq(vec![vote]);
+        }
+
+        observed("Restarted", self.id, &self.before, vote)
+            .with("log", message::entries(contents.log.iter().copied()))
     }
 
     fn timeout(&self) -> Option<Event> {
-        let votes = |wire: &&Wire| matches!(wire.content, Content::Request(Request::Vote(_)));
-        let requests: Vec<Value> = self
-            .outcome
-            .requests
-            .iter()
-            .filter(votes)
-            .map(message::describe)
-            .collect();
-        let stood = self.now.term() > self.before.term();
-        stood.then(|| self.event("Timeout").with("requests", Value::Set(requests)))
+        if self.now.term() <= self.before.term() {
+            return None;
+        }
+
+        let mut requests = Vec::new();
+        for wire in &self.outcome.requests {
+            if let Content::Request(Request::Vote(_)) = wire.content {
+                requests.push(message::describe(wire));
+            }
+        }
+        Some(self.event("Timeout").with("requests", Value::Set(requests)))
     }
 
     fn arrival(&self, wire: &Wire) -> Event {
-        let (name, answers) = match &wire.content {
-            Content::Request(Request::Vote(_)) => ("HandleVoteRequest", true),
-            Content::Request(Request::Append(_)) => ("HandleAppendRequest", true),
-            Content::Response(_, crate::network::Answer::Vote(_)) => ("HandleVoteResponse", false),
-            Content::Response(_, crate::network::Answer::Append(_)) => {
-                ("HandleAppendResponse", false)
-            }
+        let name = match &wire.content {
+            Content::Request(Request::Vote(_)) => "HandleVoteRequest",
+            Content::Request(Request::Append(_)) => "HandleAppendRequest",
+            Content::Response(_, Answer::Vote(_)) => "HandleVoteResponse",
+            Content::Response(_, Answer::Append(_)) => "HandleAppendResponse",
         };
         let event = Event::new(name).with("m", message::describe(wire));
-        if !answers {
+        if let Content::Response(..) = wire.content {
             return event.with("next", Value::uint(self.outcome.next));
         }
-        let reply = self
-            .outcome
-            .reply
-            .as_ref()
-            .map_or(Value::constant("Nil"), message::describe);
-        let event = event
-            .with("reply", reply)
-            .with("held", Value::Bool(self.outcome.held));
+
+        let reply = match &self.outcome.reply {
+            Some(reply) => message::describe(reply),
+            None => Value::constant("Nil"),
+        };
         event
+            .with("reply", reply)
+            .with("held", Value::Bool(self.outcome.held))
             .with("last", Value::uint(self.now.last))
             .with("commit", Value::uint(self.now.commit))
     }
@@ -238,8 +219,8 @@ impl Report<'_> {
 }
 
 /// Returns the event for a synced disk.
-pub fn synced(id: NodeId, standing: &Standing) -> Event {
-    observed("Synced", id, standing, message::candidate(standing.vote))
+pub fn synced(id: NodeId, status: &Status) -> Event {
+    observed("Synced", id, status, message::candidate(status.vote))
 }
 
 /// Returns the event for a server that the crate refused to start. The spec has no such action.
@@ -250,12 +231,12 @@ pub fn refused(id: NodeId, error: &str) -> Event {
 }
 
 /// Creates an event with the node's term, vote, end of the log and commit index.
-fn observed(name: &'static str, id: NodeId, standing: &Standing, vote: Value) -> Event {
+fn observed(name: &'static str, id: NodeId, status: &Status, vote: Value) -> Event {
     Event::new(name)
         .with("i", Value::Node(id))
-        .with("term", Value::uint(standing.term()))
+        .with("term", Value::uint(status.term()))
         .with("vote", vote)
-        .with("last", Value::uint(standing.last))
-        .with("lastTerm", Value::uint(standing.last_term))
-        .with("commit", Value::uint(standing.commit))
+        .with("last", Value::uint(status.last))
+        .with("lastTerm", Value::uint(status.last_term))
+        .with("commit", Value::uint(status.commit))
 }

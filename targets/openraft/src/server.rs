@@ -15,8 +15,8 @@ use crate::types::Raft;
 /// The time in milliseconds that the crate waits for an answer to a request to append entries.
 const HEARTBEAT: u64 = 10;
 
-/// The time in milliseconds that the crate waits for votes. After a message from a leader, a server refuses votes for
-/// the same time.
+/// The time in milliseconds that the crate waits for votes. After a message from a leader, a server
+/// refuses votes for the same time.
 const ELECTION: u64 = 20;
 
 /// After this time, the requests of a leader have timed out.
@@ -43,18 +43,20 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts a server and runs it until it waits. The second value is the error if the crate refused to start.
+    /// Starts a server and runs it until it waits. The second value is the error if the crate
+    /// refused to start.
     ///
     /// # Errors
     ///
     /// Fails if the runtime cannot be created.
-    pub fn start(
+    pub(crate) fn start(
         id: u64,
         config: &Arc<Config>,
         parts: Parts,
     ) -> Result<(Process, Option<String>), String> {
         let machine = Machine::start(|_| {})
             .map_err(|error| format!("could not create the runtime of node {id}: {error}"))?;
+
         let start = Raft::new(
             id,
             Arc::clone(config),
@@ -70,15 +72,14 @@ impl Process {
                 Some("it waits for something while it starts".to_owned()),
             ),
         };
+
         let metrics = raft.as_ref().map(Raft::metrics);
-        Ok((
-            Process {
-                raft,
-                metrics,
-                machine,
-            },
-            refused,
-        ))
+        let process = Process {
+            raft,
+            metrics,
+            machine,
+        };
+        Ok((process, refused))
     }
 
     pub fn role(&self) -> ServerState {
@@ -87,37 +88,34 @@ impl Process {
             .map_or(ServerState::Shutdown, |metrics| metrics.borrow().state)
     }
 
-    /// Returns the index from which a leader continues to send entries to another server, or 0 if there is none.
+    /// Returns the index from which a leader continues to send entries to another server, or 0 if
+    /// there is none.
     pub fn next_index(&self, peer: u64) -> u64 {
         let Some(metrics) = &self.metrics else {
             return 0;
         };
-        let metrics = metrics.borrow();
-        let matching = metrics
-            .replication
-            .as_ref()
-            .and_then(|replication| replication.get(&peer));
-        matching.map_or(0, |matching| crate::types::index(*matching) + 1)
+
+        if let Some(replication) = &metrics.borrow().replication
+            && let Some(matching) = replication.get(&peer)
+        {
+            return crate::types::index(*matching) + 1;
+        }
+        0
     }
 
     /// Returns the reason if the server has stopped.
     pub fn stopped(&self) -> Option<String> {
         let metrics = self.metrics.as_ref()?.borrow();
-        metrics
-            .running_state
-            .as_ref()
-            .err()
-            .map(ToString::to_string)
+        match &metrics.running_state {
+            Ok(()) => None,
+            Err(reason) => Some(reason.to_string()),
+        }
     }
 }
 
-/// Returns the configuration of the crate. The timers of the crate are disabled, and the range for its timeout contains
-/// one value, so its random numbers do not matter.
-///
-/// # Errors
-///
-/// Returns the crate's error if the configuration is invalid.
-pub fn configuration() -> Result<Arc<Config>, String> {
+/// Returns the configuration of the crate. The timers of the crate are disabled, and the range for
+/// its timeout contains one value, so its random numbers do not matter.
+pub fn configuration() -> Arc<Config> {
     let config = Config {
         heartbeat_interval: HEARTBEAT,
         election_timeout_min: ELECTION,
@@ -129,8 +127,6 @@ pub fn configuration() -> Result<Arc<Config>, String> {
         enable_elect: false,
         ..Config::default()
     };
-    config
-        .validate()
-        .map(Arc::new)
-        .map_err(|error| format!("invalid configuration of openraft: {error}"))
+
+    Arc::new(config.validate().expect("the constant settings are valid"))
 }

@@ -1,6 +1,6 @@
-//! The storage of a server. The crate waits until a vote or entries are durable before it does anything else. The
-//! adapter does not make it wait. Instead, the node hides everything that the server does afterwards until the disk is
-//! synced.
+//! The storage of a server. The crate waits until a vote or entries are durable before it does
+//! anything else. The adapter does not make it wait. Instead, the node hides everything that the
+//! server does afterwards until the disk is synced.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -36,8 +36,8 @@ pub enum Write {
     Committed(u64),
 }
 
-/// The contents of a disk. Entry 0 of the log contains the initial members. It is the same on all disks and is not
-/// written.
+/// The contents of a disk. Entry 0 of the log contains the initial members. It is the same on all
+/// disks and is not written.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Contents {
     pub vote: Option<Vote>,
@@ -52,13 +52,13 @@ impl Contents {
         self.log.len() as u64
     }
 
+    /// Returns the term of an entry, or 0 if the disk has no such entry.
     pub fn term(&self, index: u64) -> u64 {
-        let place = index
-            .checked_sub(1)
-            .and_then(|place| usize::try_from(place).ok());
-        place
-            .and_then(|place| self.log.get(place))
-            .map_or(0, |record| record.term)
+        // With an injected bug, the commit index can be beyond the end of the log.
+        if index == 0 || index > self.last() {
+            return 0;
+        }
+        self.log[index as usize - 1].term
     }
 
     fn id(&self, index: u64) -> LogId<u64> {
@@ -73,8 +73,7 @@ impl Durable for Contents {
         match write {
             Write::Vote(vote) => self.vote = Some(*vote),
             Write::Log(after, records) => {
-                self.log
-                    .truncate(usize::try_from(*after).unwrap_or(usize::MAX));
+                self.log.truncate(*after as usize);
                 self.log.extend_from_slice(records);
             }
             Write::Committed(index) => self.committed = Some(*index),
@@ -114,8 +113,8 @@ impl Storage {
     }
 
     /// Reads the contents.
-    pub fn see<T>(&self, look: impl FnOnce(&Contents) -> T) -> T {
-        look(&self.lock().contents)
+    pub fn with_contents<T>(&self, read: impl FnOnce(&Contents) -> T) -> T {
+        read(&self.lock().contents)
     }
 
     fn lock(&self) -> MutexGuard<'_, Shared> {
@@ -128,36 +127,33 @@ impl Storage {
         shared.writes.push(write);
     }
 
-    fn entry(&self, contents: &Contents, index: u64) -> Option<Entry> {
-        let payload = match index.checked_sub(1) {
-            None => EntryPayload::Membership(membership(self.nodes)),
-            Some(place) => match contents.log.get(usize::try_from(place).ok()?)?.value {
+    fn entry(&self, contents: &Contents, index: u64) -> Entry {
+        let payload = if index == 0 {
+            EntryPayload::Membership(membership(self.nodes))
+        } else {
+            match contents.log[index as usize - 1].value {
                 0 => EntryPayload::Blank,
                 value => EntryPayload::Normal(Value(value)),
-            },
+            }
         };
-        Some(Entry {
+
+        Entry {
             log_id: contents.id(index),
             payload,
-        })
+        }
     }
 }
 
 /// Returns the members: all nodes can vote.
 fn membership(nodes: u8) -> Membership<u64, ()> {
-    Membership::from(
-        (0..u64::from(nodes))
-            .map(|node| (node, ()))
-            .collect::<BTreeMap<_, _>>(),
-    )
+    let voters: BTreeMap<u64, ()> = (0..u64::from(nodes)).map(|node| (node, ())).collect();
+    Membership::from(voters)
 }
 
 /// Returns the error for functions that the target does not use, such as snapshots.
 pub fn unused(what: &str) -> StorageError {
-    StorageIOError::<u64>::write(AnyError::error(format!(
-        "{what} is not supported by this storage"
-    )))
-    .into()
+    let error = AnyError::error(format!("{what} is not supported by this storage"));
+    StorageIOError::<u64>::write(error).into()
 }
 
 impl RaftLogReader<Types> for Storage {
@@ -170,10 +166,11 @@ impl RaftLogReader<Types> for Storage {
             Bound::Excluded(before) => before.saturating_add(1),
             Bound::Unbounded => 0,
         };
+
         let shared = self.lock();
         let indices = (first..=shared.contents.last()).take_while(|index| range.contains(index));
         Ok(indices
-            .filter_map(|index| self.entry(&shared.contents, index))
+            .map(|index| self.entry(&shared.contents, index))
             .collect())
     }
 }
@@ -182,7 +179,7 @@ impl RaftLogStorage<Types> for Storage {
     type LogReader = Storage;
 
     async fn get_log_state(&mut self) -> Result<LogState<Types>, StorageError> {
-        let last = self.see(|contents| contents.id(contents.last()));
+        let last = self.with_contents(|contents| contents.id(contents.last()));
         Ok(LogState {
             last_purged_log_id: None,
             last_log_id: Some(last),
@@ -199,7 +196,7 @@ impl RaftLogStorage<Types> for Storage {
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, StorageError> {
-        Ok(self.see(|contents| contents.vote))
+        Ok(self.with_contents(|contents| contents.vote))
     }
 
     async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Result<(), StorageError> {
@@ -210,10 +207,9 @@ impl RaftLogStorage<Types> for Storage {
     }
 
     async fn read_committed(&mut self) -> Result<Option<LogId<u64>>, StorageError> {
-        Ok(self.see(|contents| contents.committed.map(|index| contents.id(index))))
+        Ok(self.with_contents(|contents| contents.committed.map(|index| contents.id(index))))
     }
 
-    /// A leader also sends entry 0, but the log already contains it.
     async fn append<I>(
         &mut self,
         entries: I,
@@ -223,6 +219,7 @@ impl RaftLogStorage<Types> for Storage {
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
+        // A leader also sends entry 0, but the log already contains it.
         let entries: Vec<Entry> = entries
             .into_iter()
             .filter(|entry| entry.log_id.index > 0)
@@ -233,6 +230,7 @@ impl RaftLogStorage<Types> for Storage {
                 entries.iter().map(record).collect(),
             ));
         }
+
         callback.log_io_completed(Ok::<(), io::Error>(()));
         Ok(())
     }
@@ -278,6 +276,7 @@ mod tests {
     fn new_entries_replace_the_end_of_the_log() {
         let mut contents = filled();
         contents.apply(&Write::Log(1, vec![record(3, 0)]));
+
         assert_eq!(contents.log, [record(1, 0), record(3, 0)]);
         assert_eq!(
             (contents.last(), contents.term(2), contents.term(3)),
@@ -289,19 +288,22 @@ mod tests {
     fn a_log_begins_with_the_membership() {
         let mut storage = Storage::load(filled(), 3);
         let read = entries(&mut storage, ..);
+
         assert_eq!(
             read.iter()
                 .map(|entry| entry.log_id.index)
                 .collect::<Vec<_>>(),
             [0, 1, 2, 3]
         );
-        assert!(
-            matches!(&read[0].payload, EntryPayload::Membership(members) if members.voter_ids().count() == 3)
-        );
+        let EntryPayload::Membership(members) = &read[0].payload else {
+            panic!("entry 0 has no members");
+        };
+        assert_eq!(members.voter_ids().count(), 3);
         assert_eq!(
             read[1..].iter().map(super::record).collect::<Vec<_>>(),
             filled().log
         );
+
         assert_eq!(entries(&mut storage, 2..9).len(), 2);
         assert_eq!(entries(&mut storage, 4..).len(), 0);
     }
@@ -310,7 +312,11 @@ mod tests {
     fn writes_are_visible_immediately_and_returned_once() {
         let mut storage = Storage::load(filled(), 3);
         futures::executor::block_on(storage.save_vote(&Vote::new(3, 1))).unwrap();
-        assert_eq!(storage.see(|contents| contents.vote), Some(Vote::new(3, 1)));
+
+        assert_eq!(
+            storage.with_contents(|contents| contents.vote),
+            Some(Vote::new(3, 1))
+        );
         assert_eq!(storage.take_writes(), [Write::Vote(Vote::new(3, 1))]);
         assert_eq!(storage.take_writes(), []);
     }

@@ -31,7 +31,8 @@ pub type AppendRequest = openraft::raft::AppendEntriesRequest<Types>;
 pub type AppendResponse = openraft::raft::AppendEntriesResponse<u64>;
 pub type StorageError = openraft::StorageError<u64>;
 
-/// Returns the index of an entry, or 0 if there is none. Entry 0 of every log contains the initial members.
+/// Returns the index of an entry, or 0 if there is none. Entry 0 of every log contains the initial
+/// members.
 pub fn index(id: Option<LogId<u64>>) -> u64 {
     id.map_or(0, |id| id.index)
 }

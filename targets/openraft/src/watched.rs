@@ -1,5 +1,5 @@
-//! The asynchronous runtime of the crate. It is tokio's runtime, but it also records panics of tasks, which tokio would
-//! hide.
+//! The asynchronous runtime of the crate. It is tokio's runtime, but it also records panics of
+//! tasks, which tokio would hide.
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -11,8 +11,8 @@ use futures::FutureExt;
 use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
 
 thread_local! {
-    /// The first panic of a task since the last call of [`take_panic`]. All nodes run on the same thread, one at a
-    /// time.
+    /// The first panic of a task since the last call of [`take_panic`]. All nodes run on the same
+    /// thread, one at a time.
     static PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
@@ -21,12 +21,13 @@ pub fn take_panic() -> Option<String> {
     PANIC.take()
 }
 
-fn note(payload: &(dyn Any + Send)) {
+fn record_panic(payload: &(dyn Any + Send)) {
     let text = payload
         .downcast_ref::<String>()
         .map(String::as_str)
         .or(payload.downcast_ref::<&str>().copied());
     let message = text.unwrap_or("without a message").to_owned();
+
     PANIC.with_borrow_mut(|panic| {
         panic.get_or_insert(message);
     });
@@ -56,7 +57,7 @@ impl AsyncRuntime for Watched {
     {
         TokioRuntime::spawn(AssertUnwindSafe(future).catch_unwind().map(|outcome| {
             outcome.unwrap_or_else(|payload| {
-                note(&*payload);
+                record_panic(&*payload);
                 resume_unwind(payload)
             })
         }))

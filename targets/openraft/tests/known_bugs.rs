@@ -14,6 +14,7 @@ fn late_entries_of_an_old_leader_lose_a_write() {
             &options(&OpenRaft, &[&["nodes=5"], changes].concat()),
         )
     };
+
     assert_eq!(
         class(&[]).as_deref(),
         Some("conformance: SendLate needs \\A m \\in sent : IsLateAppend(i, m)")
@@ -22,6 +23,7 @@ fn late_entries_of_an_old_leader_lose_a_write() {
         class(&["ignore-bug=late_entries"]).as_deref(),
         Some("invariant: StateMachineSafety")
     );
+
     let without_spec = class(&["ignore-bug=late_entries", "model=off", "oracles=durability"]);
     assert_eq!(
         without_spec.as_deref(),
@@ -31,12 +33,13 @@ fn late_entries_of_an_old_leader_lose_a_write() {
 
 #[test]
 fn a_panic_of_a_task_is_found() {
-    let schedule = "timeout n1\ndeliver n1->n2 8\ndeliver n2->n1 8\ndeliver n1->n2 8\ndeliver n2->n1 8\n\
-                    write n1\ndeliver n1->n2 8\ndeliver n2->n1 8\ndeliver n1->n2 8\ndeliver n2->n1 8\n";
+    let round_trip = "deliver n1->n2 8\ndeliver n2->n1 8\n";
+    let schedule = format!("timeout n1\n{0}{0}write n1\n{0}{0}", round_trip);
     let options = options(
         &OpenRaft,
         &["inject=apply_panics", "model=off", "oracles=none"],
     );
+
     let class = failure(&OpenRaft, &schedule.parse().unwrap(), &options);
     let expected = "check: a task of the crate panicked: injected bug: the state machine panics";
     assert_eq!(class.as_deref(), Some(expected));

@@ -1,15 +1,15 @@
-//! Measures steps per second of a Raft spec that is as large as etcd's, with events of raft-rs: `cargo bench -p
-//! raft_rs_target --bench model`.
+//! Measures steps per second of a Raft spec that is as large as etcd's, with events of raft-rs:
+//! `cargo bench -p raft_rs_target --bench model`.
 //!
-//! The benchmark records the events of random schedules and checks them again: `steps` without invariants, and
-//! `invariants` with the invariants and the view, like the fuzzer. Afterwards, the benchmark mutates schedules like the
-//! fuzzer for a minute and prints the memory. An argument selects benchmarks by name.
+//! The benchmark records the events of random schedules and checks them again: `steps` without
+//! invariants, and `invariants` with the invariants and the view, like the fuzzer. Afterwards, the
+//! benchmark mutates schedules like the fuzzer for a minute and prints the memory. An argument
+//! selects benchmarks by name.
 
 #![expect(
     clippy::disallowed_methods,
     reason = "a benchmark reads its command line and the clock"
 )]
-#![expect(clippy::panic, reason = "a benchmark that cannot go on ends")]
 
 use std::time::{Duration, Instant};
 
@@ -23,7 +23,8 @@ use modelfuzz_engine::mutate::Mutator;
 use modelfuzz_engine::scheduler::{Random, Scheduler};
 use raft_rs_target::RaftRs;
 
-/// The percentage of macros in random schedules. It is the default of the schedulers on the command line.
+/// The percentage of macros in random schedules. It is the default of the schedulers on the command
+/// line.
 const MACROS: u8 = 10;
 
 fn options() -> Options {
@@ -53,44 +54,38 @@ impl Observer for Events {
 fn record(traces: u64) -> Vec<Vec<Event>> {
     let options = options();
     let mut execution = Execution::new(&RaftRs, &options).unwrap_or_else(|error| panic!("{error}"));
-    let mut run = |seed| {
+
+    let mut recorded = Vec::new();
+    for seed in 0..traces {
         let mut events = Events::default();
         let end = execution.run(&draw(seed, options.choices), &mut events);
-        end.unwrap_or_else(|finding| panic!("{finding}"));
-        events.0
-    };
-    (0..traces).map(&mut run).collect()
+        end.unwrap_or_else(|failure| panic!("{failure}"));
+        recorded.push(events.0);
+    }
+    recorded
 }
 
 /// Removes invariants and the view from the configuration of a spec.
-fn without_invariants(files: SpecFiles) -> SpecFiles {
-    let mut judges = false;
-    let mut keep = |line: &&str| {
-        let word = line.split_whitespace().next().unwrap_or_default();
-        if word.chars().all(char::is_uppercase) && !word.is_empty() {
-            judges = matches!(word, "INVARIANT" | "INVARIANTS" | "VIEW");
+fn without_invariants(mut spec: SpecFiles) -> SpecFiles {
+    let config = spec.files.iter_mut().find(|(name, _)| *name == spec.config);
+    let (_, text) = config.expect("the spec has a configuration");
+
+    let mut kept = Vec::new();
+    let mut skips_section = false;
+    for line in text.lines() {
+        // A keyword in capitals starts a section.
+        if let Some(word) = line.split_whitespace().next()
+            && word.chars().all(char::is_uppercase)
+        {
+            skips_section = matches!(word, "INVARIANT" | "INVARIANTS" | "VIEW");
         }
-        !judges
-    };
-    let mut shorten = |text: &str| {
-        text.lines()
-            .filter(&mut keep)
-            .collect::<Vec<_>>()
-            .join("\n")
-    };
-    let config = files.config.clone();
-    let files_left = files.files.iter().map(|(name, text)| {
-        let text = if *name == config {
-            shorten(text)
-        } else {
-            text.clone()
-        };
-        (name.clone(), text)
-    });
-    SpecFiles {
-        files: files_left.collect(),
-        ..files
+        if !skips_section {
+            kept.push(line);
+        }
     }
+
+    *text = kept.join("\n");
+    spec
 }
 
 /// Checks all events several times and prints the steps per second.
@@ -98,6 +93,8 @@ fn steps(what: &str, files: &SpecFiles, traces: &[Vec<Event>], rounds: usize) {
     let options = options();
     let mut model = Model::load(files, RaftRs.ignored_events(), &options)
         .unwrap_or_else(|error| panic!("{}", error.render()));
+
+    // The fastest round is the least disturbed by other processes.
     let mut least = Duration::MAX;
     for _ in 0..rounds {
         let events: Vec<Vec<Event>> = traces.to_vec();
@@ -107,6 +104,7 @@ fn steps(what: &str, files: &SpecFiles, traces: &[Vec<Event>], rounds: usize) {
         }
         least = least.min(start.elapsed());
     }
+
     let count: usize = traces.iter().map(Vec::len).sum();
     let each = least.as_nanos() as f64 / count as f64;
     println!(
@@ -121,9 +119,10 @@ fn check_events(
     trace: Vec<Event>,
 ) -> Result<(), modelfuzz_engine::oracle::Failure> {
     model.begin(&mut ())?;
-    trace
-        .into_iter()
-        .try_for_each(|event| model.step(event, &mut ()))
+    for event in trace {
+        model.step(event, &mut ())?;
+    }
+    Ok(())
 }
 
 /// Executes mutations of random schedules.
@@ -134,7 +133,9 @@ fn fuzz(duration: Duration) {
         .map(|seed| draw(seed, options.choices).to_bytes())
         .collect();
     let mut mutator = Mutator::new(options.choices);
-    let (start, before) = (Instant::now(), resident());
+
+    let start = Instant::now();
+    let before = resident();
     let mut count = 0;
     while start.elapsed() < duration {
         count += 1;
@@ -143,12 +144,14 @@ fn fuzz(duration: Duration) {
         bytes.resize(2 * options.choices, 0);
         let max = bytes.len();
         let size = mutator.mutate(&mut bytes, base.len(), max, count);
+
         let end = execution.run(
             &Schedule::from_bytes(&bytes[..size], options.choices),
             &mut (),
         );
         end.unwrap_or_else(|finding| panic!("{finding}"));
     }
+
     println!(
         "fuzzed {count} executions in {} s, {} KiB",
         duration.as_secs(),
@@ -156,13 +159,12 @@ fn fuzz(duration: Duration) {
     );
 }
 
-/// Returns the memory of this process in KiB, or 0 if the operating system does not report it.
+/// Returns the memory of this process in KiB.
 fn resident() -> usize {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
-    line.and_then(|line| line.split_whitespace().next())
-        .and_then(|number| number.parse().ok())
-        .unwrap_or(0)
+    let status = std::fs::read_to_string("/proc/self/status").expect("Linux has this file");
+    let (_, rest) = status.split_once("VmRSS:").expect("the status has VmRSS");
+    let (size, _) = rest.split_once("kB").expect("the size has a unit");
+    size.trim().parse().expect("the size is a number")
 }
 
 fn main() {
@@ -175,6 +177,7 @@ fn main() {
             .as_deref()
             .is_none_or(|selected| what.contains(selected))
     };
+
     let traces = record(traces);
     let files = RaftRs
         .spec(&options())
@@ -183,6 +186,7 @@ fn main() {
         ("steps", without_invariants(files.clone())),
         ("invariants", files),
     ];
+
     for (what, files) in runs.iter().filter(|(what, _)| is_selected(what)) {
         steps(what, files, &traces, rounds);
     }

@@ -9,15 +9,13 @@ use raft_spec::Transition;
 
 use crate::message::{node, nodes, raft_id};
 
-/// A set of nodes. The lowest bit is the first node.
+/// A set of nodes among the first eight. The lowest bit is the first node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Few(u8);
+pub struct NodeSet(u8);
 
-impl Few {
-    pub fn of(nodes: impl Iterator<Item = NodeId>) -> Few {
-        Few(nodes.fold(0, |bits, node| {
-            bits | 1_u8.checked_shl(node.0.into()).unwrap_or(0)
-        }))
+impl NodeSet {
+    pub fn of(nodes: impl Iterator<Item = NodeId>) -> NodeSet {
+        NodeSet(nodes.fold(0, |bits, node| bits | (1 << node.0)))
     }
 
     /// Iterates over the numbers that the crate uses for these nodes.
@@ -44,9 +42,9 @@ pub enum Change {
     /// A change of several members. An empty change ends a joint consensus.
     Several {
         /// The added nodes.
-        joins: Few,
+        joins: NodeSet,
         /// The removed nodes.
-        leaves: Few,
+        leaves: NodeSet,
         /// The method for changing the members.
         transition: Transition,
     },
@@ -55,8 +53,8 @@ pub enum Change {
 impl Change {
     /// The change that ends a joint consensus.
     pub const END: Change = Change::Several {
-        joins: Few(0),
-        leaves: Few(0),
+        joins: NodeSet(0),
+        leaves: NodeSet(0),
         transition: Transition::Auto,
     };
 
@@ -64,11 +62,12 @@ impl Change {
     pub fn adds(self) -> bool {
         match self {
             Change::Single { adds, .. } => adds,
-            Change::Several { joins, .. } => joins != Few(0),
+            Change::Several { joins, .. } => joins != NodeSet(0),
         }
     }
 
-    /// Returns the node and whether it is added, if the change affects one node and needs no joint consensus.
+    /// Returns the node and whether it is added, if the change affects one node and needs no joint
+    /// consensus.
     pub fn of_one(self) -> Option<(NodeId, bool)> {
         match self {
             Change::Single { node, adds } => Some((node, adds)),
@@ -77,11 +76,12 @@ impl Change {
                 leaves,
                 transition: Transition::Auto,
             } => {
-                let mut ids = joins
-                    .ids()
-                    .map(|id| (node(id), true))
-                    .chain(leaves.ids().map(|id| (node(id), false)));
-                ids.next().filter(|_| ids.next().is_none())
+                if joins.0.count_ones() + leaves.0.count_ones() != 1 {
+                    return None;
+                }
+
+                let id = joins.ids().chain(leaves.ids()).next()?;
+                Some((node(id), self.adds()))
             }
             Change::Several { .. } => None,
         }
@@ -89,22 +89,20 @@ impl Change {
 
     /// Returns whether the leader ends the joint consensus by itself.
     fn auto(self) -> bool {
-        self != Change::END
-            && !matches!(
-                self,
-                Change::Several {
-                    transition: Transition::Explicit,
-                    ..
-                }
-            )
+        match self {
+            Change::END => false,
+            Change::Several { transition, .. } => transition != Transition::Explicit,
+            Change::Single { .. } => true,
+        }
     }
 
     /// Returns the added nodes, the removed nodes and [`Change::auto`] as the spec represents them.
     pub fn halves(self) -> [(&'static str, Value); 3] {
         let (joins, leaves) = match self {
-            Change::Single { .. } => (Few(0), Few(0)),
+            Change::Single { .. } => (NodeSet(0), NodeSet(0)),
             Change::Several { joins, leaves, .. } => (joins, leaves),
         };
+
         [
             ("joins", joins.value()),
             ("leaves", leaves.value()),
@@ -118,6 +116,7 @@ impl Change {
             Some((node, adds)) => vec![("node", Value::Node(node)), ("adds", Value::Bool(adds))],
             None => Vec::from(self.halves()),
         };
+
         fields
             .into_iter()
             .map(|(name, value)| (Text::Borrowed(name), value))
@@ -139,12 +138,16 @@ impl Change {
     /// Returns the change in the current format of the crate.
     pub fn conf_change(self) -> ConfChangeV2 {
         let (joins, leaves, transition) = match self {
-            Change::Single { node, adds: true } => {
-                (Few::of([node].into_iter()), Few(0), Transition::Auto)
-            }
-            Change::Single { node, adds: false } => {
-                (Few(0), Few::of([node].into_iter()), Transition::Auto)
-            }
+            Change::Single { node, adds: true } => (
+                NodeSet::of([node].into_iter()),
+                NodeSet(0),
+                Transition::Auto,
+            ),
+            Change::Single { node, adds: false } => (
+                NodeSet(0),
+                NodeSet::of([node].into_iter()),
+                Transition::Auto,
+            ),
             Change::Several {
                 joins,
                 leaves,
@@ -156,26 +159,25 @@ impl Change {
             Transition::Implicit => ConfChangeTransition::Implicit,
             Transition::Explicit => ConfChangeTransition::Explicit,
         };
+
         let mut change = ConfChangeV2 {
             transition,
             ..ConfChangeV2::default()
         };
-        let all = joins
-            .ids()
-            .map(|id| (id, true))
-            .chain(leaves.ids().map(|id| (id, false)));
-        for (node_id, adds) in all {
-            change.changes.push(ConfChangeSingle {
-                change_type: kind(adds),
-                node_id,
-                ..ConfChangeSingle::default()
-            });
+        for (nodes, adds) in [(joins, true), (leaves, false)] {
+            for node_id in nodes.ids() {
+                change.changes.push(ConfChangeSingle {
+                    change_type: kind(adds),
+                    node_id,
+                    ..ConfChangeSingle::default()
+                });
+            }
         }
         change
     }
 
-    /// Encodes the client's value and the change. The crate stores these bytes with its own change. The leader's own
-    /// changes have no such bytes.
+    /// Encodes the client's value and the change. The crate stores these bytes with its own change.
+    /// The leader's own changes have no such bytes.
     pub fn context(self, value: u64) -> Vec<u8> {
         let change = match self {
             Change::END if value == 0 => return Vec::new(),
@@ -197,18 +199,20 @@ impl Change {
                 adds: adds != 0,
             },
             Some(&[joins, leaves, how]) => {
-                let all = [Transition::Auto, Transition::Implicit, Transition::Explicit];
-                let transition = all
-                    .into_iter()
-                    .find(|transition| number(*transition) == how);
-                let transition = transition.unwrap_or(Transition::Auto);
+                let transition = match how {
+                    0 => Transition::Auto,
+                    1 => Transition::Implicit,
+                    2 => Transition::Explicit,
+                    _ => unreachable!("`context` encodes only three transitions"),
+                };
                 Change::Several {
-                    joins: Few(joins),
-                    leaves: Few(leaves),
+                    joins: NodeSet(joins),
+                    leaves: NodeSet(leaves),
                     transition,
                 }
             }
-            _ => Change::END,
+            None => Change::END,
+            Some(bytes) => unreachable!("`context` does not return {bytes:?}"),
         }
     }
 }
@@ -229,7 +233,8 @@ fn kind(adds: bool) -> ConfChangeType {
     }
 }
 
-/// The members. In joint consensus, a quorum needs a majority of the new members and a majority of the old members.
+/// The members. In joint consensus, a quorum needs a majority of the new members and a majority of
+/// the old members.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Members {
     /// The new members, by the crate's numbers.
@@ -248,6 +253,7 @@ impl Members {
             ids.sort_unstable();
             ids
         };
+
         Members {
             voters: sorted(&state.voters),
             outgoing: sorted(&state.voters_outgoing),
@@ -268,27 +274,22 @@ impl Members {
         !self.outgoing.is_empty()
     }
 
-    /// Returns the change from these members to others, or the change that ends a joint consensus. The result is `None`
-    /// if nothing changes.
+    /// Returns the change from these members to others, or the change that ends a joint consensus.
+    /// The result is `None` if nothing changes.
     pub fn to(&self, wanted: &[NodeId], transition: Transition) -> Option<Change> {
         if self.is_joint() {
             return Some(Change::END);
         }
-        let joins = Few::of(
-            wanted
-                .iter()
-                .copied()
-                .filter(|node| !self.voters.contains(&raft_id(*node))),
-        );
-        let leaves = Few::of(
-            self.voters
-                .iter()
-                .map(|id| node(*id))
-                .filter(|node| !wanted.contains(node)),
-        );
-        (joins != leaves).then_some(Change::Several {
-            joins,
-            leaves,
+
+        let old = NodeSet::of(self.voters.iter().copied().map(node));
+        let new = NodeSet::of(wanted.iter().copied());
+        if old == new {
+            return None;
+        }
+
+        Some(Change::Several {
+            joins: NodeSet(new.0 & !old.0),
+            leaves: NodeSet(old.0 & !new.0),
             transition,
         })
     }
@@ -319,10 +320,12 @@ mod tests {
             (change.of_one(), change.conf_change().enter_joint()),
             (None, Some(false))
         );
+
         assert_eq!(
             members.to(&[NodeId(3), NodeId(0), NodeId(1)], Transition::Auto),
             None
         );
+
         let one = members
             .to(&[NodeId(0), NodeId(1)], Transition::Auto)
             .unwrap();
@@ -346,10 +349,9 @@ mod tests {
 
     #[test]
     fn encoded_changes_can_be_decoded() {
-        let (joins, leaves) = (
-            Few::of([NodeId(4)].into_iter()),
-            Few::of([NodeId(0), NodeId(1)].into_iter()),
-        );
+        let joins = NodeSet::of([NodeId(4)].into_iter());
+        let leaves = NodeSet::of([NodeId(0), NodeId(1)].into_iter());
+
         for transition in [Transition::Auto, Transition::Implicit, Transition::Explicit] {
             let change = Change::Several {
                 joins,
@@ -358,11 +360,13 @@ mod tests {
             };
             assert_eq!(Change::of_context(change.context(7).get(8..)), change);
         }
+
         let single = Change::Single {
             node: NodeId(2),
             adds: true,
         };
         assert_eq!(Change::of_context(single.context(7).get(8..)), single);
+
         assert_eq!(
             Change::of_context(Change::END.context(7).get(8..)),
             Change::END

@@ -28,10 +28,12 @@ impl Record {
         } else {
             &entry.data
         };
-        let value = bytes
-            .get(..8)
-            .and_then(|bytes| bytes.try_into().ok())
-            .map_or(NO_OP, u64::from_le_bytes);
+
+        // The entries that a leader appends by itself have no bytes.
+        let value = match bytes.first_chunk() {
+            Some(value) => u64::from_le_bytes(*value),
+            None => NO_OP,
+        };
         let change = is_change.then(|| Change::of_context(bytes.get(8..)));
         Record {
             term: entry.term,
@@ -45,14 +47,15 @@ impl Record {
         self.value != NO_OP && self.change.is_none()
     }
 
-    /// Converts the entry to the crate's type. After an entry is in the log, the crate only needs to know that it is a
-    /// change, but not which one.
+    /// Converts the entry to the crate's type. After an entry is in the log, the crate only needs
+    /// to know that it is a change, but not which one.
     pub fn entry(self, index: u64) -> Entry {
         let mut entry = Entry {
             term: self.term,
             index,
             ..Entry::default()
         };
+
         if let Some(change) = self.change {
             entry.entry_type = match change {
                 Change::Single { .. } => EntryType::EntryConfChange,
@@ -83,17 +86,13 @@ impl Base {
     /// Converts a snapshot from the crate's type.
     pub fn of(snapshot: &Snapshot) -> Base {
         let metadata = snapshot.get_metadata();
-        let written = snapshot
-            .data
-            .chunks_exact(8)
-            .filter_map(|bytes| bytes.try_into().ok())
-            .map(u64::from_le_bytes);
-        let members = Members::of(metadata.get_conf_state());
+        let (values, _) = snapshot.data.as_chunks();
+
         Base {
             last: metadata.index,
             term: metadata.term,
-            written: written.collect(),
-            members,
+            written: values.iter().copied().map(u64::from_le_bytes).collect(),
+            members: Members::of(metadata.get_conf_state()),
         }
     }
 
@@ -101,29 +100,29 @@ impl Base {
     pub fn snapshot(&self) -> Snapshot {
         let mut snapshot = Snapshot::default();
         let metadata = snapshot.mut_metadata();
-        (metadata.index, metadata.term) = (self.last, self.term);
+        metadata.index = self.last;
+        metadata.term = self.term;
         *metadata.mut_conf_state() = self.members.conf_state();
-        snapshot.data = self
-            .written
-            .iter()
-            .flat_map(|value| value.to_le_bytes())
-            .collect::<Vec<_>>()
-            .into();
+
+        let bytes = self.written.iter().flat_map(|value| value.to_le_bytes());
+        snapshot.data = bytes.collect();
         snapshot
     }
 
     /// Returns the position of an entry in the log after this snapshot.
     pub fn position(&self, index: u64) -> usize {
-        usize::try_from(index.saturating_sub(self.last + 1)).unwrap_or(usize::MAX)
+        index.saturating_sub(self.last + 1) as usize
     }
 
     /// Adds entries to the snapshot. `members` are the members after them.
     pub fn take(&mut self, records: impl Iterator<Item = Record>, members: &Members) {
         self.members = members.clone();
         for record in records {
-            (self.last, self.term) = (self.last + 1, record.term);
-            self.written
-                .extend(record.is_write().then_some(record.value));
+            self.last = self.last + 1;
+            self.term = record.term;
+            if record.is_write() {
+                self.written.push(record.value);
+            }
         }
     }
 }
@@ -181,7 +180,9 @@ impl Durable for Contents {
                 self.log.extend_from_slice(records);
             }
             Write::State { term, vote, commit } => {
-                (self.term, self.vote, self.commit) = (*term, *vote, *commit);
+                self.term = *term;
+                self.vote = *vote;
+                self.commit = *commit;
             }
             Write::Compact { last, members } => {
                 let count = self.base.position(last + 1).min(self.log.len());
@@ -246,6 +247,7 @@ mod tests {
         };
         assert_eq!(Record::of(&record.entry(5)), record);
         assert!(!record.is_write());
+
         let end = Record {
             term: 3,
             value: NO_OP,
@@ -281,11 +283,13 @@ mod tests {
             }
         );
         assert_eq!(contents.log, [record(1, 8)]);
+
         contents.apply(&Write::Entries {
             first: 4,
             records: vec![record(2, 9)],
         });
         assert_eq!(contents.log, [record(1, 8), record(2, 9)]);
+
         let other = Base {
             last: 9,
             term: 2,

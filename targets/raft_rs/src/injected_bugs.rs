@@ -8,15 +8,19 @@ use raft::{RawNode, StateRole, Storage};
 modelfuzz_adapter::injected_bugs! {
     "raft_rs",
     DoubleVote("double_vote",
-        "a candidate that receives a vote counts one vote too many; this elects it in clusters of 4 or more"),
+        "a candidate that receives a vote counts one vote too many; this elects it in clusters \
+         of 4 or more"),
     AckBeforeSync("ack_before_sync", "replies are sent before their promises are durable"),
     SkipPreVote("skip_pre_vote", "with pre-vote=on, nodes start elections without pre-votes"),
-    HastyTransfer("hasty_transfer", "with transfer=on, leaders transfer the leadership to nodes that lack entries"),
+    HastyTransfer("hasty_transfer",
+        "with transfer=on, leaders transfer the leadership to nodes that lack entries"),
     LossySnapshot("lossy_snapshot", "with snapshots=on, snapshots lack the last write"),
     RemovedLeaderStays("removed_leader_stays",
-        "with membership=on, a leader that is no longer a member stays the leader (see README.md)"),
+        "with membership=on, a leader that is no longer a member stays the leader (see \
+         README.md)"),
     WrongChange("wrong_change", "with membership=on, a node does not remove a member"),
-    SkipJoint("skip_joint", "with membership=joint, a node uses the new members without joint consensus"),
+    SkipJoint("skip_joint",
+        "with membership=joint, a node uses the new members without joint consensus"),
     Segfault("segfault", "a write to an invalid address, after a leader committed an entry"),
     Hang("hang", "an endless loop, after a leader committed an entry"),
     StackOverflow("stack_overflow", "an endless recursion, after a leader committed an entry"),
@@ -43,17 +47,12 @@ pub fn forge_vote<S: Storage>(node: &mut RawNode<S>) {
     if node.raft.state != StateRole::Candidate {
         return;
     }
+
     let voted = node.raft.prs().votes();
-    let silent = node
-        .raft
-        .prs()
-        .conf()
-        .voters()
-        .ids()
-        .iter()
-        .filter(|id| !voted.contains_key(id))
-        .min();
+    let voters = node.raft.prs().conf().voters().ids();
+    let silent = voters.iter().filter(|id| !voted.contains_key(id)).min();
     let Some(silent) = silent else { return };
+
     let forged = Message {
         msg_type: MessageType::MsgRequestVoteResponse,
         from: silent,
@@ -61,7 +60,8 @@ pub fn forge_vote<S: Storage>(node: &mut RawNode<S>) {
         term: node.raft.term,
         ..Message::default()
     };
-    let _ = node.step(forged);
+    node.step(forged)
+        .expect("the crate accepts the vote of a member");
 }
 
 /// Removes the last write from the snapshot in a message.
@@ -73,11 +73,11 @@ pub fn shorten_snapshot(message: &mut Message) {
 }
 
 fn write_to_nowhere() {
-    // This is not the null pointer, because debug builds check for it and panic. The bug must cause a segmentation
-    // fault.
+    // This is not the null pointer, because debug builds check for it and panic. The bug must cause
+    // a segmentation fault.
     let nowhere = std::ptr::without_provenance_mut::<u8>(8);
-    // SAFETY: none. The write is the injected bug. The first page is never mapped, so the processor raises an
-    // exception.
+    // SAFETY: none. The write is the injected bug. The first page is never mapped, so the processor
+    // raises an exception.
     unsafe { nowhere.write_volatile(1) };
 }
 
@@ -93,7 +93,7 @@ fn descend(depth: u64) -> u64 {
     descend(depth + 1) + frame.iter().sum::<u64>()
 }
 
-#[allow(clippy::panic, clippy::disallowed_methods, reason = "the injected bug")]
+#[allow(clippy::disallowed_methods, reason = "the injected bug")]
 fn panic_elsewhere() {
     let _ = std::thread::spawn(|| panic!("injected bug: a panic in another thread")).join();
 }

@@ -1,6 +1,12 @@
 //! The raft crate (raft-rs) as a target, with a TLA+ spec of Raft.
 //!
 //! README.md describes the adapter, its options and the known bugs of the crate.
+//!
+//! This command fuzzes a cluster of 5 nodes:
+//!
+//! ```text
+//! modelfuzz run raft_rs --nodes=5
+//! ```
 
 mod change;
 mod disk;
@@ -12,7 +18,7 @@ mod report;
 mod report_change;
 mod storage;
 
-use modelfuzz_adapter::cluster::{Cluster, System};
+use modelfuzz_adapter::cluster::{Cluster, System, check_nodes};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, Parts, RAFT, RETRIED_READS, WITH_PARTS, known_bugs};
@@ -74,7 +80,8 @@ impl Target for RaftRs {
         SpecFiles::new(modules, root.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     }
 
-    /// In the spec, messages can be lost or duplicated at any time. Ignored messages change nothing.
+    /// In the spec, messages can be lost or duplicated at any time. Ignored messages change
+    /// nothing.
     fn ignored_events(&self) -> &'static [&'static str] {
         &["DropMessage", "DuplicateMessage", "Ignored"]
     }
@@ -84,6 +91,10 @@ impl Target for RaftRs {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // A joint consensus of two nodes can leave a single member, whose election the spec does
+        // not describe. A change of members has one byte for a set of nodes.
+        check_nodes(options.nodes, 3..=8)?;
+
         // A run without the model must reject invalid options too.
         configuration(options)?;
 

@@ -8,7 +8,7 @@ use crate::disk::{Base, Record};
 
 /// Converts the crate's number of a node, which starts at 1.
 pub fn node(raft_id: u64) -> NodeId {
-    NodeId(u8::try_from(raft_id.saturating_sub(1)).unwrap_or(u8::MAX))
+    NodeId(u8::try_from(raft_id - 1).expect("the number belongs to a node"))
 }
 
 /// Returns the crate's number of a node.
@@ -110,37 +110,20 @@ fn append_response(message: &Message) -> Value {
 }
 
 fn snapshot(message: &Message) -> Value {
-    let Base {
-        last,
-        term,
-        written,
-        members,
-    } = Base::of(message.get_snapshot());
-    let (joint, auto) = (members.is_joint(), members.auto);
-    let plain = [
-        ("mlastIndex", Value::uint(last)),
-        ("mlastTerm", Value::uint(term)),
-        ("mwritten", numbers(written.into_iter())),
-        ("mmembers", nodes(members.voters.into_iter())),
+    let base = Base::of(message.get_snapshot());
+    let members = base.members;
+
+    let mut fields = vec![
+        ("mlastIndex", Value::uint(base.last)),
+        ("mlastTerm", Value::uint(base.term)),
+        ("mwritten", numbers(base.written.into_iter())),
+        ("mmembers", nodes(members.voters.iter().copied())),
     ];
-    let name = Text::Borrowed("SnapshotRequest");
-    if joint {
-        let [index, term, written, voters] = plain;
-        let outgoing = ("moutgoing", nodes(members.outgoing.into_iter()));
-        return record(
-            name,
-            message,
-            [
-                index,
-                term,
-                written,
-                voters,
-                outgoing,
-                ("mauto", Value::Bool(auto)),
-            ],
-        );
+    if members.is_joint() {
+        fields.push(("moutgoing", nodes(members.outgoing.into_iter())));
+        fields.push(("mauto", Value::Bool(members.auto)));
     }
-    record(name, message, plain)
+    record(Text::Borrowed("SnapshotRequest"), message, fields)
 }
 
 pub fn nodes(all: impl Iterator<Item = u64>) -> Value {
@@ -170,10 +153,10 @@ pub fn read_number(context: &[u8]) -> u64 {
 }
 
 /// Creates a record with the fields that all messages have and some more.
-fn record<const N: usize>(
+fn record(
     name: Text,
     message: &Message,
-    more: [(&'static str, Value); N],
+    more: impl IntoIterator<Item = (&'static str, Value)>,
 ) -> Value {
     let common = [
         ("mtype", Value::Str(name)),
@@ -181,12 +164,7 @@ fn record<const N: usize>(
         ("msource", Value::Node(node(message.from))),
         ("mdest", Value::Node(node(message.to))),
     ];
-    let mut fields = Vec::with_capacity(N + common.len());
-    fields.extend(
-        common
-            .into_iter()
-            .chain(more)
-            .map(|(name, value)| (Text::Borrowed(name), value)),
-    );
-    Value::Record(fields)
+
+    let fields = common.into_iter().chain(more);
+    Value::Record(fields.map(|(name, value)| (name.into(), value)).collect())
 }

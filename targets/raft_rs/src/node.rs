@@ -28,7 +28,8 @@ pub struct Settings {
 
 pub struct RaftNode {
     pub(crate) id: NodeId,
-    /// The crate's node. It is `None` if the crate refused to start from the disk, which the adapter reports.
+    /// The crate's node. It is `None` if the crate refused to start from the disk, which the
+    /// adapter reports.
     pub(crate) raft: Option<RawNode<Log>>,
     /// The number of the latest `Ready` that waits for the disk.
     pub(crate) unsynced: Option<u64>,
@@ -39,7 +40,8 @@ pub struct RaftNode {
     pub(crate) bug: Option<Bug>,
 }
 
-/// The maximum size of the entries in an AppendRequest, in bytes: two client entries, or three if one is a no-op.
+/// The maximum size of the entries in an AppendRequest, in bytes: two client entries, or three if
+/// one is a no-op.
 const MAX_MESSAGE_BYTES: u64 = 32;
 
 /// The maximum number of AppendRequests that a leader sends to a node without an answer.
@@ -47,15 +49,17 @@ const MAX_INFLIGHT: usize = 4;
 
 fn config(id: NodeId, settings: &Settings) -> Config {
     const ELECTION_TICK: usize = 10;
-    // The range contains one value, so the crate's random numbers do not matter. It differs between nodes, so that
-    // ticks alone can elect a leader.
-    let patience = ELECTION_TICK + 2 * id.index();
+
+    // The range contains one value, so the crate's random numbers do not matter. It differs between
+    // nodes, so that ticks alone can elect a leader.
+    let election_timeout = ELECTION_TICK + 2 * id.index();
+
     Config {
         id: message::raft_id(id),
         election_tick: ELECTION_TICK,
         heartbeat_tick: 3,
-        min_election_tick: patience,
-        max_election_tick: patience + 1,
+        min_election_tick: election_timeout,
+        max_election_tick: election_timeout + 1,
         max_size_per_msg: MAX_MESSAGE_BYTES,
         max_inflight_msgs: MAX_INFLIGHT,
         max_committed_size_per_ready: MAX_MESSAGE_BYTES,
@@ -84,24 +88,23 @@ impl Node for RaftNode {
             applied: log.base().last,
             ..config(id, options)
         };
+
         let started = RawNode::new(&config, log, &options.logger);
         if let Err(error) = &started {
             cx.emit(report::refusal(id, error));
         }
-        let parts = options.parts.clone();
-        let (raft, bug) = (started.ok(), options.bug);
+
         let mut node = RaftNode {
             id,
-            raft,
+            raft: started.ok(),
             unsynced: None,
             committed: VecDeque::new(),
             nodes,
-            parts,
-            bug,
+            parts: options.parts.clone(),
+            bug: options.bug,
         };
-        match boot {
-            Boot::First => {}
-            Boot::Again => node.act(cx, Cause::Restart, |_| {}),
+        if boot == Boot::Again {
+            node.act(cx, Cause::Restart, |_| {});
         }
         node
     }
@@ -110,8 +113,10 @@ impl Node for RaftNode {
         let forges = self.bug == Some(Bug::DoubleVote)
             && message.msg_type == MessageType::MsgRequestVoteResponse
             && !message.reject;
+
         self.act(cx, Cause::Message(Arrival::of(&message)), |raft| {
-            // The crate accepts all messages from known nodes. Later events show how it handles them.
+            // The crate accepts all messages from known nodes. Later events show how it handles
+            // them.
             let _ = raft.step(message);
             if forges {
                 injected_bugs::forge_vote(raft);
@@ -120,15 +125,17 @@ impl Node for RaftNode {
     }
 
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
-        // With pre-votes, there may be no further elections. An old leader then learns about a new one only from
-        // heartbeats.
+        // With pre-votes, there may be no further elections. An old leader then learns about a new
+        // one only from heartbeats.
         let pings = self.parts.has(Part::PreVote);
+
         self.act(cx, Cause::Time, |raft| {
             if pings {
                 raft.raft.ping();
             }
-            // This timeout aborts a leadership transfer, for which a leader waits only for a limited time. Otherwise it
-            // starts an election, if the node is a member.
+
+            // This timeout aborts a leadership transfer, for which a leader waits only for a
+            // limited time. Otherwise it starts an election, if the node is a member.
             raft.raft.abort_leader_transfer();
             if raft.raft.promotable() {
                 let _ = raft.campaign();
@@ -149,19 +156,22 @@ impl Node for RaftNode {
     }
 
     fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
-        let to = transferee(value, self.id, self.nodes).filter(|_| self.parts.has(Part::Transfer));
-        if let Some(to) = to {
+        if self.parts.has(Part::Transfer)
+            && let Some(to) = transferee(value, self.id, self.nodes)
+        {
             return self.transfer(to, cx);
         }
-        let member = changed_member(value, self.nodes).filter(|_| self.parts.has(Part::Membership));
-        if let Some(member) = member {
+        if self.parts.has(Part::Membership)
+            && let Some(member) = changed_member(value, self.nodes)
+        {
             return self.change(value, member, cx);
         }
-        if let Some((wanted, how)) =
-            wanted_members(value, self.nodes).filter(|_| self.parts.has(Part::Joint))
+        if self.parts.has(Part::Joint)
+            && let Some((wanted, how)) = wanted_members(value, self.nodes)
         {
             return self.change_jointly(value, &wanted, how, cx);
         }
+
         self.act(cx, Cause::Write(value), |raft| {
             // If the crate drops the proposal, the log does not grow.
             let _ = raft.propose(Vec::new(), value.to_le_bytes().to_vec());
@@ -188,6 +198,7 @@ impl Node for RaftNode {
         } else {
             Cause::Read(read)
         };
+
         self.act(cx, cause, |raft| {
             raft.read_index(read.to_le_bytes().to_vec())
         });
@@ -198,7 +209,9 @@ impl Node for RaftNode {
         if let Some(number) = self.unsynced.take() {
             self.act(cx, Cause::Sync, |raft| {
                 raft.on_persist_ready(number);
-                // After the sync, a snapshot counts as applied, unless something was written after it.
+
+                // After the sync, a snapshot counts as applied, unless something was written after
+                // it.
                 let base = raft.store().base().last;
                 if base > raft.raft.raft_log.applied {
                     raft.advance_apply_to(base);
@@ -232,10 +245,12 @@ impl RaftNode {
         if !adds && voters.iter().count() <= 2 {
             return;
         }
+
         self.propose(value, Change::Single { node, adds }, cx);
     }
 
-    /// Asks the leader to change the members by joint consensus, or to end the current joint consensus.
+    /// Asks the leader to change the members by joint consensus, or to end the current joint
+    /// consensus.
     fn change_jointly(
         &mut self,
         value: u64,
@@ -253,6 +268,7 @@ impl RaftNode {
     fn propose(&mut self, value: u64, change: Change, cx: &mut Context<'_, Self>) {
         self.act(cx, Cause::Change(value, change), |raft| {
             let context = change.context(value);
+            // If the crate drops the proposal, the log does not grow.
             let _ = match change.old_form() {
                 Some(change) => raft.propose_conf_change(context, change),
                 None => raft.propose_conf_change(context, change.conf_change()),

@@ -55,21 +55,20 @@ impl Arrival {
 
 /// The part of a node's state that is compared before and after an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Standing {
+pub struct Status {
     term: u64,
     role: StateRole,
     pub(crate) commit: u64,
     pub(crate) last: u64,
 }
 
-impl Standing {
-    pub fn of(raft: &Raft<Log>) -> Standing {
-        let (log, state) = (&raft.raft_log, raft.state);
-        Standing {
+impl Status {
+    pub fn of(raft: &Raft<Log>) -> Status {
+        Status {
             term: raft.term,
-            role: state,
-            commit: log.committed,
-            last: log.last_index(),
+            role: raft.state,
+            commit: raft.raft_log.committed,
+            last: raft.raft_log.last_index(),
         }
     }
 }
@@ -95,15 +94,18 @@ impl Outcome {
             .extend(messages.into_iter().map(|message| (message, held)));
     }
 
-    /// Returns the receivers of the snapshots that were sent after the first `seen` messages, and updates `seen`.
+    /// Returns the receivers of the snapshots that were sent after the first `seen` messages, and
+    /// updates `seen`.
     pub fn snapshots_to(&self, seen: &mut usize) -> Vec<u64> {
-        let new = self
-            .messages
-            .iter()
-            .skip(std::mem::replace(seen, self.messages.len()));
-        new.filter(|(message, _)| message.msg_type == MessageType::MsgSnapshot)
-            .map(|(message, _)| message.to)
-            .collect()
+        let mut receivers = Vec::new();
+        for (message, _) in &self.messages[*seen..] {
+            if message.msg_type == MessageType::MsgSnapshot {
+                receivers.push(message.to);
+            }
+        }
+
+        *seen = self.messages.len();
+        receivers
     }
 }
 
@@ -113,7 +115,7 @@ pub struct Report<'a> {
     /// The state after the action.
     pub raft: &'a Raft<Log>,
     /// The state before the action.
-    pub before: Standing,
+    pub before: Status,
     /// The results of the action.
     pub outcome: &'a Outcome,
     /// Whether members change by joint consensus.
@@ -130,40 +132,38 @@ impl Report<'_> {
         }
         self.left_by_itself(&mut emit);
         self.sent(explained, &mut emit);
+
         for read in &self.outcome.reads {
-            let number = Value::uint(message::read_number(&read.request_ctx));
-            let values = ("values", self.values_up_to(read.index));
-            emit(event(
-                "ReadDone",
-                [
-                    self.node(),
-                    ("r", number),
-                    ("index", Value::uint(read.index)),
-                    values,
-                ],
-            ));
+            emit(self.read_done(read));
         }
         if let Some(first) = self.outcome.applied.first() {
-            let entries = message::entries(self.outcome.applied.iter().map(Record::of));
-            let first = ("first", Value::uint(first.index));
-            emit(event(
-                "Apply",
-                [
-                    self.node(),
-                    first,
-                    ("entries", entries),
-                    ("done", self.done()),
-                ],
-            ));
+            emit(self.applied(first.index));
         }
         if self.outcome.compacted {
-            let base = self.raft.store().base();
-            let (last, term) = (
-                ("last", Value::uint(base.last)),
-                ("lastTerm", Value::uint(base.term)),
-            );
-            emit(event("Compact", [self.node(), last, term]));
+            emit(self.compacted());
         }
+    }
+
+    fn read_done(&self, read: &ReadState) -> Event {
+        self.event("ReadDone")
+            .with("r", Value::uint(message::read_number(&read.request_ctx)))
+            .with("index", Value::uint(read.index))
+            .with("values", self.values_up_to(read.index))
+    }
+
+    fn applied(&self, first: u64) -> Event {
+        let entries = message::entries(self.outcome.applied.iter().map(Record::of));
+        self.event("Apply")
+            .with("first", Value::uint(first))
+            .with("entries", entries)
+            .with("done", self.done())
+    }
+
+    fn compacted(&self) -> Event {
+        let base = self.raft.store().base();
+        self.event("Compact")
+            .with("last", Value::uint(base.last))
+            .with("lastTerm", Value::uint(base.term))
     }
 
     /// Returns whether a leader has increased its commit index.
@@ -171,7 +171,8 @@ impl Report<'_> {
         self.raft.state == StateRole::Leader && self.raft.raft_log.committed > self.before.commit
     }
 
-    /// Reports the reason of the action. Returns the type of the sent messages that this event already contains.
+    /// Reports the reason of the action. Returns the type of the sent messages that this event
+    /// already contains.
     fn cause(&self, cause: Cause, emit: &mut impl FnMut(Event)) -> Option<MessageType> {
         match cause {
             Cause::Restart => emit(self.restarted()),
@@ -179,35 +180,15 @@ impl Report<'_> {
             Cause::Time => return self.timeout(emit),
             Cause::Write(value) => {
                 if self.raft.raft_log.last_index() > self.before.last {
-                    let (index, term) = (
-                        Value::uint(self.raft.raft_log.last_index()),
-                        Value::uint(self.raft.term),
-                    );
-                    emit(event(
-                        "ClientRequest",
-                        [
-                            self.node(),
-                            ("v", Value::uint(value)),
-                            ("index", index),
-                            ("term", term),
-                        ],
-                    ));
+                    let request = self.event("ClientRequest").with("v", Value::uint(value));
+                    emit(self.with_last_entry(request));
                 }
             }
-            Cause::Read(number) => emit(event(
-                "ClientRead",
-                [self.node(), ("r", Value::uint(number))],
-            )),
+            Cause::Read(read) => emit(self.event("ClientRead").with("r", Value::uint(read))),
             Cause::Change(value, change) => self.change(value, change, emit),
             Cause::Applied(index) => emit(self.applied_change(index)),
-            Cause::Transfer(to) => emit(event(
-                "TransferLeader",
-                [self.node(), ("j", Value::Node(to))],
-            )),
-            Cause::RetriedRead(number) => emit(event(
-                "RetryRead",
-                [self.node(), ("r", Value::uint(number))],
-            )),
+            Cause::Transfer(to) => emit(self.event("TransferLeader").with("j", Value::Node(to))),
+            Cause::RetriedRead(read) => emit(self.event("RetryRead").with("r", Value::uint(read))),
             Cause::Message(arrival) => return self.arrival(arrival, emit),
         }
         None
@@ -217,9 +198,10 @@ impl Report<'_> {
         if self.sends(MessageType::MsgRequestPreVote) {
             return Some(self.asks_for("PreTimeout", MessageType::MsgRequestPreVote, emit));
         }
-        let is_candidate =
-            self.raft.term > self.before.term && self.raft.state != StateRole::Follower;
-        is_candidate.then(|| self.asks_for("Timeout", MessageType::MsgRequestVote, emit))
+        if self.raft.term > self.before.term && self.raft.state != StateRole::Follower {
+            return Some(self.asks_for("Timeout", MessageType::MsgRequestVote, emit));
+        }
+        None
     }
 
     /// Reports that the node asks for votes. Returns the type of the requests.
@@ -229,27 +211,28 @@ impl Report<'_> {
         kind: MessageType,
         emit: &mut impl FnMut(Event),
     ) -> MessageType {
-        emit(event(
-            name,
-            [
-                self.node(),
-                ("requests", self.messages(|other| other == kind)),
-            ],
-        ));
+        let requests = self.messages(|other| other == kind);
+        emit(self.event(name).with("requests", requests));
         kind
     }
 
     fn sends(&self, kind: MessageType) -> bool {
+        self.sent_of(kind).next().is_some()
+    }
+
+    /// Lists the sent messages of a type, and whether each message waits for the disk.
+    fn sent_of(&self, kind: MessageType) -> impl Iterator<Item = &(Message, bool)> {
         self.outcome
             .messages
             .iter()
-            .any(|(message, _)| message.msg_type == kind)
+            .filter(move |(message, _)| message.msg_type == kind)
     }
 
     /// Reports that a message arrived, together with the reply. Returns the type of the reply.
     fn arrival(&self, arrival: Arrival, emit: &mut impl FnMut(Event)) -> Option<MessageType> {
         let arrived = ("m", arrival.described);
         let earlier = arrival.term < self.before.term;
+
         let (name, reply) = match arrival.kind {
             MessageType::MsgRequestPreVote => (
                 "HandlePreVoteRequest",
@@ -287,28 +270,24 @@ impl Report<'_> {
                 return None;
             }
         };
-        let sent = self
-            .outcome
-            .messages
-            .iter()
-            .find(|(message, _)| message.msg_type == reply);
-        let value = sent.map_or(Value::constant("Nil"), |(message, _)| describe(message));
-        let held = Value::Bool(sent.is_some_and(|(_, held)| *held));
-        let log = &self.raft.raft_log;
-        let (last, commit) = (
-            ("last", Value::uint(log.last_index())),
-            ("commit", Value::uint(log.committed)),
-        );
-        let event = event(
-            name,
-            [arrived, ("reply", value), ("held", held), last, commit],
-        );
-        let is_snapshot = arrival.kind == MessageType::MsgSnapshot;
-        emit(if is_snapshot {
-            event.with("restored", Value::Bool(self.outcome.restored))
-        } else {
-            event
-        });
+
+        let (described, held) = match self.sent_of(reply).next() {
+            Some((message, held)) => (describe(message), *held),
+            None => (Value::constant("Nil"), false),
+        };
+        let fields = [
+            arrived,
+            ("reply", described),
+            ("held", Value::Bool(held)),
+            ("last", Value::uint(self.raft.raft_log.last_index())),
+            ("commit", Value::uint(self.raft.raft_log.committed)),
+        ];
+
+        let mut event = event(name, fields);
+        if arrival.kind == MessageType::MsgSnapshot {
+            event = event.with("restored", Value::Bool(self.outcome.restored));
+        }
+        emit(event);
         Some(reply)
     }
 
@@ -327,61 +306,46 @@ impl Report<'_> {
         }
     }
 
-    /// Returns the index from which a leader continues to send entries to a node that answered. If the leader has
-    /// already sent entries in this action, this is the index before them.
+    /// Returns the index from which a leader continues to send entries to a node that answered. If
+    /// the leader has already sent entries in this action, this is the index before them.
     fn next_index(&self, peer: u64) -> u64 {
-        let Some(progress) = self
-            .raft
-            .prs()
-            .get(peer)
-            .filter(|_| self.raft.state == StateRole::Leader)
-        else {
-            return 0;
+        let next = match self.raft.prs().get(peer) {
+            Some(progress) if self.raft.state == StateRole::Leader => progress.next_idx,
+            _ => return 0,
         };
-        let mut sent = self.outcome.messages.iter().map(|(message, _)| message);
-        let first =
-            sent.find(|message| message.msg_type == MessageType::MsgAppend && message.to == peer);
-        first.map_or(progress.next_idx, |message| {
-            progress.next_idx.min(message.index.saturating_add(1))
-        })
+
+        for (message, _) in self.sent_of(MessageType::MsgAppend) {
+            if message.to == peer {
+                return next.min(message.index + 1);
+            }
+        }
+        next
     }
 
     /// Reports a new role. Returns the type of the sent messages that this event already contains.
     fn role(&self, emit: &mut impl FnMut(Event)) -> Option<MessageType> {
+        use StateRole::{Candidate, Follower, Leader, PreCandidate};
+
         let same_term = self.raft.term == self.before.term;
+        // A new term or a new leader comes from a message, whose event explains the new role.
+        let gave_up = same_term && self.raft.leader_id == 0;
+
         match (self.before.role, self.raft.state) {
-            (StateRole::Leader, StateRole::Leader) if same_term => {}
-            (StateRole::Leader, StateRole::Follower) if same_term => {
-                emit(event("LeaderLeaves", [self.node()]))
-            }
-            (StateRole::PreCandidate, StateRole::Candidate) => {
+            (Leader, Leader) if same_term => {}
+            (Leader, Follower) if same_term => emit(self.event("LeaderLeaves")),
+            (PreCandidate, Candidate) => {
                 return Some(self.asks_for("WinPreVote", MessageType::MsgRequestVote, emit));
             }
-            (_, StateRole::Leader) => {
-                let (term, last) = (
-                    Value::uint(self.raft.term),
-                    Value::uint(self.raft.raft_log.last_index()),
-                );
-                emit(event(
-                    "BecomeLeader",
-                    [self.node(), ("term", term), ("last", last)],
-                ));
+            (_, Leader) => emit(
+                self.event("BecomeLeader")
+                    .with("term", Value::uint(self.raft.term))
+                    .with("last", Value::uint(self.raft.raft_log.last_index())),
+            ),
+            (Candidate | PreCandidate, Follower) if gave_up && self.learned_of_change() => {
+                emit(self.event("StepDownForChange"));
             }
-            (StateRole::Candidate | StateRole::PreCandidate, StateRole::Follower)
-                if same_term && self.raft.leader_id == 0 && self.learned_of_change() =>
-            {
-                emit(event("StepDownForChange", [self.node()]));
-            }
-            (StateRole::Candidate, StateRole::Follower)
-                if same_term && self.raft.leader_id == 0 =>
-            {
-                emit(event("StepDown", [self.node()]));
-            }
-            (StateRole::PreCandidate, StateRole::Follower)
-                if same_term && self.raft.leader_id == 0 =>
-            {
-                emit(event("LosePreVote", [self.node()]));
-            }
+            (Candidate, Follower) if gave_up => emit(self.event("StepDown")),
+            (PreCandidate, Follower) if gave_up => emit(self.event("LosePreVote")),
             _ => {}
         }
         None
@@ -389,68 +353,47 @@ impl Report<'_> {
 
     /// Reports the sent messages that no earlier event contains.
     fn sent(&self, explained: Option<MessageType>, emit: &mut impl FnMut(Event)) {
-        for (message, _) in self
-            .outcome
-            .messages
-            .iter()
-            .filter(|(sent, _)| sent.msg_type == MessageType::MsgTimeoutNow)
-        {
-            emit(event(
-                "SendTimeoutNow",
-                [self.node(), ("j", Value::Node(message::node(message.to)))],
-            ));
+        for (message, _) in self.sent_of(MessageType::MsgTimeoutNow) {
+            let receiver = Value::Node(message::node(message.to));
+            emit(self.event("SendTimeoutNow").with("j", receiver));
         }
-        for (message, _) in self
-            .outcome
-            .messages
-            .iter()
-            .filter(|(sent, _)| sent.msg_type == MessageType::MsgSnapshot)
-        {
-            emit(event(
-                "SendSnapshot",
-                [self.node(), ("m", describe(message))],
-            ));
+        for (message, _) in self.sent_of(MessageType::MsgSnapshot) {
+            emit(self.event("SendSnapshot").with("m", describe(message)));
         }
-        let apart = [MessageType::MsgTimeoutNow, MessageType::MsgSnapshot];
-        let more = |kind| Some(kind) != explained && !apart.contains(&kind);
-        if self
-            .outcome
-            .messages
-            .iter()
-            .any(|(message, _)| more(message.msg_type))
-        {
-            emit(event("Send", [self.node(), ("sent", self.messages(more))]));
+
+        let reported = [MessageType::MsgTimeoutNow, MessageType::MsgSnapshot];
+        let others = self.messages(|kind| Some(kind) != explained && !reported.contains(&kind));
+        if others != Value::Set(Vec::new()) {
+            emit(self.event("Send").with("sent", others));
         }
     }
 
     fn messages(&self, chosen: impl Fn(MessageType) -> bool) -> Value {
-        let messages = self.outcome.messages.iter().map(|(message, _)| message);
-        let mut described = Vec::with_capacity(messages.len());
-        described.extend(
-            messages
-                .filter(|message| chosen(message.msg_type))
-                .map(describe),
-        );
+        let mut described = Vec::new();
+        for (message, _) in &self.outcome.messages {
+            if chosen(message.msg_type) {
+                described.push(describe(message));
+            }
+        }
         Value::Set(described)
     }
 
     /// Returns the writes that are confirmed to clients: those that a leader applied.
     fn done(&self) -> Value {
-        let leads = self.raft.state == StateRole::Leader;
-        let applied = self
-            .outcome
-            .applied
-            .iter()
-            .filter(|_| leads)
-            .map(Record::of);
+        if self.raft.state != StateRole::Leader {
+            return Value::Seq(Vec::new());
+        }
+
+        let applied = self.outcome.applied.iter().map(Record::of);
         message::numbers(applied.filter(Record::is_write).map(|record| record.value))
     }
 
-    /// Returns the event of a restart with the log on the disk. `first` is the index of the first entry, if it is not
-    /// 1.
+    /// Returns the event of a restart with the log on the disk. `first` is the index of the first
+    /// entry, if it is not 1.
     fn restarted(&self) -> Event {
         let log = message::entries(self.raft.raft_log.all_entries().iter().map(Record::of));
         let restarted = self.observed("Restarted").with("log", log);
+
         match self.raft.store().base().last {
             0 => restarted,
             last => restarted.with("first", Value::uint(last + 1)),
@@ -459,31 +402,32 @@ impl Report<'_> {
 
     /// Returns the result of a read after the entries up to an index are applied.
     fn values_up_to(&self, index: u64) -> Value {
-        let entries = self.raft.raft_log.all_entries();
-        let records = entries
-            .iter()
-            .filter(|entry| entry.index <= index)
-            .map(Record::of);
-        let later = records.filter(Record::is_write).map(|record| record.value);
-        message::numbers(
-            self.raft
-                .store()
-                .base()
-                .written
-                .iter()
-                .copied()
-                .chain(later),
-        )
+        let mut values = self.raft.store().base().written.clone();
+        for entry in self.raft.raft_log.all_entries() {
+            let record = Record::of(&entry);
+            if entry.index <= index && record.is_write() {
+                values.push(record.value);
+            }
+        }
+        message::numbers(values.into_iter())
     }
 
-    pub(crate) fn node(&self) -> (&'static str, Value) {
-        ("i", Value::Node(self.id))
+    /// Creates an event of this node.
+    pub(crate) fn event(&self, name: &'static str) -> Event {
+        Event::new(name).with("i", Value::Node(self.id))
+    }
+
+    /// Adds the index and the term of the entry that the leader has just appended.
+    pub(crate) fn with_last_entry(&self, event: Event) -> Event {
+        event
+            .with("index", Value::uint(self.raft.raft_log.last_index()))
+            .with("term", Value::uint(self.raft.term))
     }
 
     /// Creates an event with the node's term, vote, end of the log and commit index.
     fn observed(&self, name: &'static str) -> Event {
         let fields = [
-            self.node(),
+            ("i", Value::Node(self.id)),
             ("term", Value::uint(self.before.term)),
             ("vote", node_or_nil(self.raft.vote)),
             ("last", Value::uint(self.before.last)),
@@ -494,21 +438,16 @@ impl Report<'_> {
     }
 }
 
-/// Returns the event for a node that the crate refused to start. The spec has no such action, so this is a failure.
+/// Returns the event for a node that the crate refused to start. The spec has no such action, so
+/// this is a failure.
 pub fn refusal(id: NodeId, error: &raft::Error) -> Event {
-    event(
-        "StartRefused",
-        [
-            ("i", Value::Node(id)),
-            ("error", Value::Str(Text::Owned(error.to_string()))),
-        ],
-    )
+    Event::new("StartRefused")
+        .with("i", Value::Node(id))
+        .with("error", Value::Str(error.to_string().into()))
 }
 
-pub(crate) fn event<const N: usize>(
-    name: &'static str,
-    fields: [(&'static str, Value); N],
-) -> Event {
+/// Creates an event with one allocation for all fields.
+fn event<const N: usize>(name: &'static str, fields: [(&'static str, Value); N]) -> Event {
     let fields = Vec::from(fields.map(|(name, value)| (Text::Borrowed(name), value)));
     Event {
         fields,

@@ -6,7 +6,7 @@ use raft::StateRole;
 use crate::change::{Change, Members};
 use crate::disk::Record;
 use crate::message;
-use crate::report::{Report, event};
+use crate::report::Report;
 
 impl Report<'_> {
     /// Reports that a leader appended a change of members, or an empty entry instead.
@@ -14,24 +14,23 @@ impl Report<'_> {
         if self.raft.raft_log.last_index() == self.before.last {
             return;
         }
-        let v = ("v", Value::uint(value));
-        let [index, term] = self.appended();
-        let taken = self.last_change().is_some();
-        emit(match change.of_one() {
-            _ if !taken => event("RefuseChange", [self.node(), index, term]),
-            Some((node, adds)) => {
-                let (member, adds) = (("j", Value::Node(node)), ("adds", Value::Bool(adds)));
-                event("ChangeMembers", [self.node(), v, member, adds, index, term])
-            }
-            None if change == Change::END => event("LeaveJoint", [self.node(), v, index, term]),
-            None => {
-                let [joins, leaves, auto] = change.halves();
-                event(
-                    "EnterJoint",
-                    [self.node(), v, joins, leaves, auto, index, term],
-                )
-            }
-        });
+
+        let value = Value::uint(value);
+        let event = if self.last_change().is_none() {
+            self.event("RefuseChange")
+        } else if let Some((node, adds)) = change.of_one() {
+            self.event("ChangeMembers")
+                .with("v", value)
+                .with("j", Value::Node(node))
+                .with("adds", Value::Bool(adds))
+        } else if change == Change::END {
+            self.event("LeaveJoint").with("v", value)
+        } else {
+            let mut event = self.event("EnterJoint").with("v", value);
+            event.fields.extend(change.fields());
+            event
+        };
+        emit(self.with_last_entry(event));
     }
 
     /// Reports that a leader ends a joint consensus by itself.
@@ -39,8 +38,7 @@ impl Report<'_> {
         let grew = self.raft.state == StateRole::Leader
             && self.raft.raft_log.last_index() > self.before.last;
         if grew && self.last_change() == Some((0, Change::END)) {
-            let [index, term] = self.appended();
-            emit(event("LeaveByItself", [self.node(), index, term]));
+            emit(self.with_last_entry(self.event("LeaveByItself")));
         }
     }
 
@@ -50,43 +48,35 @@ impl Report<'_> {
         last.change.map(|change| (last.value, change))
     }
 
-    /// Returns the index and the term of the last entry.
-    fn appended(&self) -> [(&'static str, Value); 2] {
-        [
-            ("index", Value::uint(self.raft.raft_log.last_index())),
-            ("term", Value::uint(self.raft.term)),
-        ]
-    }
-
     /// Returns the event for applying the change of members at an index.
     pub(crate) fn applied_change(&self, index: u64) -> Event {
         let members = Members::of(&self.raft.prs().conf().to_conf_state());
-        let (k, voters) = (
-            ("k", Value::uint(index)),
-            ("members", message::nodes(members.voters.into_iter())),
-        );
+        let name = if self.joint {
+            "ApplyChangeOfHalves"
+        } else {
+            "ApplyChange"
+        };
+
+        let event = self
+            .event(name)
+            .with("k", Value::uint(index))
+            .with("members", message::nodes(members.voters.into_iter()));
         if self.joint {
-            let outgoing = ("outgoing", message::nodes(members.outgoing.into_iter()));
-            return event("ApplyChangeOfHalves", [self.node(), k, voters, outgoing]);
+            return event.with("outgoing", message::nodes(members.outgoing.into_iter()));
         }
-        event("ApplyChange", [self.node(), k, voters])
+        event
     }
 
-    /// Returns the event for an increased commit index of a leader. It contains the members of whom a majority must
-    /// store the entries. In joint consensus, both halves need a majority.
+    /// Returns the event for an increased commit index of a leader. It contains the members of whom
+    /// a majority must store the entries. In joint consensus, both halves need a majority.
     pub(crate) fn advanced(&self) -> Event {
         let members = Members::of(&self.raft.prs().conf().to_conf_state());
-        let joint = members.is_joint();
-        let voters = ("voters", message::nodes(members.voters.into_iter()));
-        let advanced = event(
-            "AdvanceCommit",
-            [
-                self.node(),
-                ("c", Value::uint(self.raft.raft_log.committed)),
-                voters,
-            ],
-        );
-        if joint {
+        let advanced = self
+            .event("AdvanceCommit")
+            .with("c", Value::uint(self.raft.raft_log.committed))
+            .with("voters", message::nodes(members.voters.iter().copied()));
+
+        if members.is_joint() {
             return advanced.with("outgoing", message::nodes(members.outgoing.into_iter()));
         }
         advanced
@@ -96,10 +86,12 @@ impl Report<'_> {
     pub(crate) fn learned_of_change(&self) -> bool {
         let log = &self.raft.raft_log;
         let new = self.before.commit + 1..=log.committed;
-        !new.is_empty()
-            && log
-                .all_entries()
-                .iter()
-                .any(|entry| new.contains(&entry.index) && Record::of(entry).change.is_some())
+        if new.is_empty() {
+            return false;
+        }
+
+        log.all_entries()
+            .iter()
+            .any(|entry| new.contains(&entry.index) && Record::of(entry).change.is_some())
     }
 }

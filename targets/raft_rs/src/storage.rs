@@ -23,11 +23,14 @@ impl Log {
             commit: contents.commit,
             ..HardState::default()
         };
+
+        // An empty disk names no members.
         let mut base = contents.base.clone();
         if base.members.voters.is_empty() {
             base.members.voters = (1..=u64::from(nodes)).collect();
         }
         let members = base.members.conf_state();
+
         let entries = contents
             .log
             .iter()
@@ -49,7 +52,8 @@ impl Log {
         }
     }
 
-    /// Replaces the entries up to an index by a snapshot. `members` are the members after this entry.
+    /// Replaces the entries up to an index by a snapshot. `members` are the members after this
+    /// entry.
     pub fn compact(&mut self, last: u64, members: &Members) {
         let count = self.base.position(last + 1).min(self.entries.len());
         self.base.take(
@@ -89,12 +93,13 @@ impl Storage for Log {
         if low <= self.base.last {
             return Err(Error::Store(StorageError::Compacted));
         }
-        let range = self
-            .entries
-            .get(self.base.position(low)..self.base.position(high));
-        let mut entries = range
-            .ok_or(Error::Store(StorageError::Unavailable))?
-            .to_vec();
+
+        let range = self.base.position(low)..self.base.position(high);
+        let Some(entries) = self.entries.get(range) else {
+            return Err(Error::Store(StorageError::Unavailable));
+        };
+
+        let mut entries = entries.to_vec();
         limit_size(&mut entries, max_size.into());
         Ok(entries)
     }
@@ -106,10 +111,11 @@ impl Storage for Log {
         if index < self.base.last {
             return Err(Error::Store(StorageError::Compacted));
         }
-        let entry = self.entries.get(self.base.position(index));
-        entry
-            .map(|entry| entry.term)
-            .ok_or(Error::Store(StorageError::Unavailable))
+
+        match self.entries.get(self.base.position(index)) {
+            Some(entry) => Ok(entry.term),
+            None => Err(Error::Store(StorageError::Unavailable)),
+        }
     }
 
     fn first_index(&self) -> Result<u64> {
@@ -170,6 +176,7 @@ mod tests {
     fn a_loaded_log_is_equal_to_the_disk() {
         let log = Log::load(&filled(), 3);
         let state = log.initial_state().unwrap();
+
         assert_eq!(
             (
                 state.hard_state.term,
@@ -203,6 +210,7 @@ mod tests {
             ..Members::default()
         };
         log.compact(2, &members);
+
         assert_eq!(
             (log.first_index().unwrap(), log.last_index().unwrap()),
             (3, 3)
@@ -210,6 +218,7 @@ mod tests {
         assert_eq!((log.term(2).unwrap(), log.term(1).is_err()), (1, true));
         assert!(read(&log, 2, 4, None).is_err());
         assert_eq!(read(&log, 3, 4, None).unwrap(), filled().log[2..]);
+
         let snapshot = log.snapshot(0, 1).unwrap();
         assert_eq!(
             Base::of(&snapshot),
@@ -220,6 +229,7 @@ mod tests {
                 members
             }
         );
+
         log.restore(Base {
             last: 5,
             term: 2,

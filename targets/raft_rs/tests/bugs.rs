@@ -20,6 +20,7 @@ fn next_index_not_above_match() {
         failure(&RaftRs, &schedule, &options(&RaftRs, &[])).as_deref(),
         Some(expected)
     );
+
     let ignored = options(&RaftRs, &["ignore-bug=next_index_not_above_match"]);
     assert_eq!(failure(&RaftRs, &schedule, &ignored), None);
 }
@@ -32,6 +33,7 @@ fn an_old_heartbeat_response_confirms_a_read() {
         class(schedule, &["retry-reads=on"]).as_deref(),
         Some("invariant: ReadsAreFresh")
     );
+
     let without_spec = class(
         schedule,
         &["retry-reads=on", "model=off", "oracles=linearizability"],
@@ -70,8 +72,9 @@ fn a_leadership_transfer_to_a_node_that_lacks_entries() {
 #[test]
 fn a_snapshot_that_lacks_a_write() {
     // n1 and n2 continue without n3, which then answers a heartbeat.
-    let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; write n1 4; deliver n1->n2 5; deliver n2->n1 5; \
-                    deliver n1->n2 5; deliver n2->n1 5; drop n1->n3 8; tick n1 3; deliver n1->n3; deliver n3->n1";
+    let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; write n1 4; \
+                    deliver n1->n2 5; deliver n2->n1 5; deliver n1->n2 5; deliver n2->n1 5; \
+                    drop n1->n3 8; tick n1 3; deliver n1->n3; deliver n3->n1";
     let expected = "conformance: SendSnapshot needs m = SnapshotRequest(i, m.mdest, m.mlastIndex)";
     check_injected("lossy_snapshot", "snapshots=on", schedule, expected);
 }
@@ -79,8 +82,8 @@ fn a_snapshot_that_lacks_a_write() {
 #[test]
 fn a_node_that_does_not_remove_a_member() {
     // The fourth write removes n2. The leader commits and applies it.
-    let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; deliver n1->n2; deliver n2->n1; write n1 4; \
-                    deliver n1->n2 8; deliver n2->n1 8";
+    let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; deliver n1->n2; deliver n2->n1; \
+                    write n1 4; deliver n1->n2 8; deliver n2->n1 8";
     let expected = "conformance: ApplyChange needs members = MembersAt(log[i], k)";
     check_injected("wrong_change", "membership=on", schedule, expected);
 }
@@ -88,8 +91,8 @@ fn a_node_that_does_not_remove_a_member() {
 #[test]
 fn a_change_of_members_without_joint_consensus() {
     // The second write removes n1. The leader commits and applies it.
-    let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; deliver n1->n2; deliver n2->n1; write n1 2; \
-                    deliver n1->n2 8; deliver n2->n1 8";
+    let schedule = "timeout n1; deliver n1->n2; deliver n2->n1; deliver n1->n2; deliver n2->n1; \
+                    write n1 2; deliver n1->n2 8; deliver n2->n1 8";
     let expected = "conformance: ApplyChangeOfHalves needs outgoing = c.outgoing";
     check_injected("skip_joint", "membership=joint", schedule, expected);
 }

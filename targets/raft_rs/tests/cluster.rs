@@ -1,7 +1,7 @@
 //! Tests of simulated clusters.
 
 use modelfuzz_adapter::Target;
-use modelfuzz_testkit::{check_cluster_stories, check_determinism, options};
+use modelfuzz_testkit::{check_cluster_stories, check_determinism, check_sizes, options};
 use raft_rs_target::RaftRs;
 
 const OPTIONAL_PARTS: [&str; 4] = [
@@ -25,4 +25,9 @@ fn the_system_is_deterministic() {
             &options(&RaftRs, &[&OPTIONAL_PARTS[..], &[membership]].concat()),
         );
     }
+}
+
+#[test]
+fn small_and_large_clusters_work() {
+    check_sizes(&RaftRs, &["ignore-bug=next_index_not_above_match"], 3..=8);
 }

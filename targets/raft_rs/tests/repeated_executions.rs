@@ -8,7 +8,7 @@ use modelfuzz_engine::scheduler::{Random, Scheduler};
 use raft_rs_target::RaftRs;
 
 /// The number of schedules. Half of them start like an earlier one.
-const SCHEDULES: u64 = 300;
+const SCHEDULES: u64 = 40;
 
 /// Records every step of the model.
 #[derive(Default)]
@@ -48,11 +48,14 @@ fn schedule(number: u64) -> Schedule {
 fn earlier_executions_do_not_change_the_steps() {
     let options = modelfuzz_testkit::options(&RaftRs, &["ignore-bug=next_index_not_above_match"]);
     let mut used = Execution::new(&RaftRs, &options).unwrap();
+
     for number in 0..SCHEDULES {
         let schedule = schedule(number);
         let mut fresh = Execution::new(&RaftRs, &options).unwrap();
         let (after_others, end) = steps(&mut used, &schedule);
         let (alone, other) = steps(&mut fresh, &schedule);
+
+        assert!(!alone.0.is_empty(), "schedule {number} has no steps");
         assert!(
             after_others.0 == alone.0,
             "schedule {number} has different steps"

@@ -12,18 +12,25 @@ raft_entry_t *log_entry(rt_entry entry) {
 }
 
 static void *init(void *raft, void *disk) {
-    return (void)raft, disk;
+    (void)raft;
+    return disk;
 }
+
 static void forget(void *log) {
     (void)log;
 }
 
 /* Logs are never compacted or replaced by snapshots. */
 static void reset(void *log, raft_index_t first, raft_term_t term) {
-    (void)log, (void)first, (void)term;
+    (void)log;
+    (void)first;
+    (void)term;
 }
+
 static int poll(void *log, raft_index_t first) {
-    return (void)log, (void)first, -1;
+    (void)log;
+    (void)first;
+    return -1;
 }
 
 static int append(void *log, raft_entry_t *entry) {
@@ -31,6 +38,7 @@ static int append(void *log, raft_entry_t *entry) {
     rt_entry made = {(uint64_t)entry->term, 0};
     if (entry->data_len)
         memcpy(&made.value, entry->data, sizeof made.value);
+
     rt_log_append(&n->disk.log, made);
     n->system->cluster.wrote = 1;
     return 0;
@@ -57,8 +65,10 @@ static raft_index_t get_batch(void *log, raft_index_t index, raft_index_t count,
 }
 
 static raft_index_t first_index(void *log) {
-    return (void)log, 1;
+    (void)log;
+    return 1;
 }
+
 static raft_index_t last_index(void *log) {
     return ((node *)log)->disk.log.last;
 }
@@ -67,7 +77,8 @@ static raft_index_t last_index(void *log) {
 static int sync(void *log) {
     node *n = (node *)log;
     rt_cluster *c = &n->system->cluster;
-    c->synced |= c->wrote, c->wrote = 0;
+    c->synced |= c->wrote;
+    c->wrote = 0;
     rt_disk_sync(&n->disk);
     return 0;
 }

@@ -6,7 +6,7 @@
 
 #include "target.h"
 
-enum { ENTRIES_MAX = 2 }; /* of a message */
+enum { MAX_ENTRIES = 2 }; /* of a message */
 
 /* A server and its machine. */
 typedef struct node {
@@ -15,8 +15,8 @@ typedef struct node {
     raft_server_t *raft; /* NULL while it is down */
     raft_time_t now;     /* its clock, in microseconds */
     rt_disk disk;
-    uint64_t next[RT_NODES_MAX];  /* the next entry to send to each node */
-    uint64_t acked[RT_NODES_MAX]; /* the latest message that each node accepted; the library drops
+    uint64_t next[RT_MAX_NODES];  /* the next entry to send to each node */
+    uint64_t acked[RT_MAX_NODES]; /* the latest message that each node accepted; the library drops
                                      answers to older ones */
     int shut;                     /* the library asked to be shut down */
 } node;
@@ -31,7 +31,7 @@ typedef struct heap {
 struct mf_system {
     rt_cluster cluster;
     heap heap;
-    node node[RT_NODES_MAX];
+    node node[RT_MAX_NODES];
 };
 
 extern const raft_log_impl_t log_on_disk; /* log.c */

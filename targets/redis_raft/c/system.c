@@ -4,18 +4,24 @@
 uint32_t mf_abi(void) {
     return MF_ABI;
 }
+
 const char *mf_schema(void) {
     return rt_schema;
 }
 
 mf_system *mf_create(const mf_config *config) {
-    mf_system *s = *config->options ? NULL : (mf_system *)calloc(1, sizeof *s);
+    if (*config->options)
+        return NULL;
+
+    mf_system *s = (mf_system *)calloc(1, sizeof *s);
     if (!s)
         return NULL;
+
     heap_install();
     s->cluster.nodes = config->nodes;
     for (uint32_t i = 0; i < config->nodes; i++) {
-        s->node[i].system = s, s->node[i].id = (uint8_t)i;
+        s->node[i].system = s;
+        s->node[i].id = (uint8_t)i;
         rt_disk_wipe(&s->node[i].disk);
     }
     return s;
@@ -46,10 +52,11 @@ static void apply(mf_system *s, const mf_step *step) {
         node_sync(n);
         break;
     case MF_CRASH:
-        node_stop(n), rt_disk_crash(&n->disk, step->value != 0);
+        node_stop(n);
+        rt_disk_crash(&n->disk, step->value != 0);
         break;
     default:
-        break; /* there are no reads: see mf_accepts */
+        abort(); /* mf_accepts allows no reads */
     }
 }
 
@@ -70,7 +77,8 @@ uint32_t mf_accepts(mf_system *s, uint8_t node) {
 }
 
 const uint64_t *mf_describe(mf_system *s, const void *bytes, uint32_t length, size_t *words) {
-    return (void)length, rt_describe(&s->cluster, bytes, words);
+    (void)length;
+    return rt_describe(&s->cluster, bytes, words);
 }
 
 static uint64_t mix(uint64_t hash, uint64_t word) {
@@ -84,13 +92,15 @@ uint64_t mf_digest(mf_system *s) {
         hash = rt_disk_digest(&n->disk, mix(hash, n->raft != NULL));
         if (!n->raft)
             continue;
+
         hash = mix(mix(hash, (uint64_t)raft_get_state(n->raft)),
                    (uint64_t)raft_get_commit_idx(n->raft));
         hash = mix(mix(hash, (uint64_t)raft_get_leader_id(n->raft)), (uint64_t)n->now);
         for (uint32_t k = 0; k < s->cluster.nodes; k++)
             hash = mix(mix(hash, n->next[k]), n->acked[k]);
     }
-    return hash | 1;
+
+    return hash | 1; /* 0 means that there is no digest */
 }
 
 /* A server asks for a shutdown after an internal error. */
@@ -112,6 +122,7 @@ void mf_reset(mf_system *s) {
             node_stop(&s->node[i]);
         rt_disk_wipe(&s->node[i].disk);
     }
+
     heap_reset(&s->heap);
     rt_reset(&s->cluster);
 }
@@ -120,6 +131,8 @@ void mf_destroy(mf_system *s) {
     mf_reset(s);
     for (uint32_t i = 0; i < s->cluster.nodes; i++)
         rt_disk_free(&s->node[i].disk);
-    rt_free(&s->cluster), heap_free(&s->heap);
+
+    rt_free(&s->cluster);
+    heap_free(&s->heap);
     free(s);
 }

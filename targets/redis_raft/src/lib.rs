@@ -1,7 +1,14 @@
-//! RedisRaft's raft library as a target. The library runs behind the C interface and is checked against the spec that
-//! the Raft targets share. Users must provide the library. README.md describes how, and lists the known bugs.
+//! RedisRaft's raft library as a target. The library runs behind the C interface and is checked
+//! against the spec that the Raft targets share. Users must provide the library. README.md
+//! describes how, and lists the known bugs.
+//!
+//! This command fuzzes a cluster of 5 nodes:
+//!
+//! ```text
+//! modelfuzz run redis_raft --nodes=5
+//! ```
 
-use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::cluster::{System, check_nodes};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
@@ -48,7 +55,8 @@ impl Target for RedisRaft {
         SpecFiles::new(modules, MAPPING.0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
     }
 
-    /// In the spec, messages can be lost or duplicated at any time. Ignored messages change nothing.
+    /// In the spec, messages can be lost or duplicated at any time. Ignored messages change
+    /// nothing.
     fn ignored_events(&self) -> &'static [&'static str] {
         &["DropMessage", "DuplicateMessage", "Ignored"]
     }
@@ -62,6 +70,9 @@ impl Target for RedisRaft {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // The spec does not describe a single server.
+        check_nodes(options.nodes, 2..=16)?;
+
         system(options.nodes)
     }
 }

@@ -1,7 +1,9 @@
 //! Tests of simulated clusters. They are skipped if the build does not contain the library.
 
 use modelfuzz_adapter::Target;
-use modelfuzz_testkit::{check_determinism, failure, options, recorded_schedule, skip_optional};
+use modelfuzz_testkit::{
+    check_determinism, check_sizes, failure, options, recorded_schedule, skip_optional,
+};
 use redis_raft_target::{IS_BUILT, RedisRaft};
 
 /// Returns whether the tests can run. CI skips them, because only users can provide the library.
@@ -19,7 +21,8 @@ fn the_system_is_deterministic() {
     }
 }
 
-/// Checks the failure in a recorded schedule, and that there is none if the bug with the name of the file is ignored.
+/// Checks the failure in a recorded schedule, and that there is none if the bug with the name of
+/// the file is ignored.
 #[track_caller]
 fn check(file: &str, expected: &str) {
     if is_built() {
@@ -49,4 +52,15 @@ fn next_index_not_above_match() {
         "next_index_not_above_match",
         "conformance: HandleAppendResponse needs next > match",
     );
+}
+
+#[test]
+fn small_and_large_clusters_work() {
+    if is_built() {
+        check_sizes(
+            &RedisRaft,
+            &["ignore-bug=next_index_not_above_match,commit_past_request"],
+            2..=16,
+        );
+    }
 }

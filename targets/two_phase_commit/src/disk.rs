@@ -12,15 +12,16 @@ pub enum Record {
     Aborted(u64),
     /// The transaction manager decided to commit a transaction.
     Decided(u64),
-    /// The transaction manager no longer needs a transaction, because all resource managers acknowledged it.
+    /// The transaction manager no longer needs a transaction, because all resource managers
+    /// acknowledged it.
     Forgotten(u64),
 }
 
 /// The state of a resource manager.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ledger {
-    /// The transaction for whose outcome the resource manager waits. Until then it refuses all others, because this
-    /// transaction holds its locks.
+    /// The transaction for whose outcome the resource manager waits. Until then it refuses all
+    /// others, because this transaction holds its locks.
     pub doubt: Option<u64>,
     /// The committed transactions, in order.
     pub committed: Vec<u64>,
@@ -74,7 +75,9 @@ impl Ledger {
 
     /// Records that the resource manager no longer waits for a transaction.
     fn resolve(&mut self, txn: u64) {
-        self.doubt = self.doubt.filter(|doubt| *doubt != txn);
+        if self.doubt == Some(txn) {
+            self.doubt = None;
+        }
     }
 }
 

@@ -1,6 +1,12 @@
 //! A small implementation of two-phase commit with injected bugs, which shows what modelfuzz finds.
 //!
 //! README.md describes how it works.
+//!
+//! This command fuzzes a cluster of 5 nodes:
+//!
+//! ```text
+//! modelfuzz run two_phase_commit --nodes=5
+//! ```
 
 mod disk;
 mod injected_bugs;
@@ -11,7 +17,7 @@ mod observe;
 mod report;
 mod resource;
 
-use modelfuzz_adapter::cluster::{Cluster, System};
+use modelfuzz_adapter::cluster::{Cluster, System, check_nodes};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
@@ -54,6 +60,9 @@ impl Target for TwoPhaseCommit {
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // With more nodes, some resource manager refuses every transaction.
+        check_nodes(options.nodes, 2..=7)?;
+
         let bug = Bug::from_options(options)?;
         Ok(Box::new(Cluster::<Node>::new(
             options.nodes,

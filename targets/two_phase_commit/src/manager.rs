@@ -1,6 +1,6 @@
-//! The transaction manager. It collects votes, makes the decision, and remembers a committed transaction until all
-//! resource managers have acknowledged it. If it does not know a transaction, the transaction was aborted ("presumed
-//! abort"). So it does not log aborted transactions.
+//! The transaction manager. It collects votes, makes the decision, and remembers a committed
+//! transaction until all resource managers have acknowledged it. If it does not know a transaction,
+//! the transaction was aborted ("presumed abort"). So it does not log aborted transactions.
 
 use modelfuzz_adapter::cluster::Boot;
 use modelfuzz_adapter::node::NodeId;
@@ -45,6 +45,7 @@ impl Manager {
             decisions,
             acks: Vec::new(),
         };
+
         if boot == Boot::Again {
             cx.emit(report::manager_restarted(&manager.decisions));
             manager.resend(cx);
@@ -81,6 +82,7 @@ impl Manager {
             resent: false,
             aborted: false,
         });
+
         cx.emit(report::begun(txn));
         send(&self.to_all(txn, Body::Prepare), cx);
     }
@@ -95,22 +97,15 @@ impl Manager {
     }
 
     fn handle_vote(&mut self, message: &Message, yes: bool, cx: &mut Cx<'_>) {
-        let any = self.settings.has(Bug::LateVoteCounted);
-        let Some(ballot) = self
-            .ballot
-            .as_mut()
-            .filter(|ballot| ballot.txn == message.txn || any)
-        else {
-            let sent = if yes {
-                vec![self.outcome(message)]
-            } else {
-                Vec::new()
-            };
-            cx.emit(report::answered("HandleVote", message, &sent));
-            return send(&sent, cx);
+        let counts_late_votes = self.settings.has(Bug::LateVoteCounted);
+        let ballot = match &mut self.ballot {
+            Some(ballot) if ballot.txn == message.txn || counts_late_votes => ballot,
+            _ => return self.handle_late_vote(message, yes, cx),
         };
+
         ballot.votes.push((message.from, yes));
         cx.emit(report::answered("HandleVote", message, &[]));
+
         let txn = ballot.txn;
         if self.all_voted_yes() {
             self.commit(txn, cx);
@@ -119,22 +114,37 @@ impl Manager {
         }
     }
 
+    /// Handles a vote on a transaction that is already decided.
+    fn handle_late_vote(&self, message: &Message, yes: bool, cx: &mut Cx<'_>) {
+        // Only a resource manager that voted to commit waits for the outcome.
+        let mut sent = Vec::new();
+        if yes {
+            sent.push(self.outcome(message));
+        }
+
+        cx.emit(report::answered("HandleVote", message, &sent));
+        send(&sent, cx);
+    }
+
     fn all_voted_yes(&self) -> bool {
         let Some(Ballot { votes, .. }) = &self.ballot else {
             return false;
         };
-        let voted = |resource: &&NodeId| votes.contains(&(**resource, true));
-        let answered = |resource: &NodeId| votes.iter().any(|(voter, _)| voter == resource);
-        let (yes, all) = (
-            self.resources.iter().filter(voted).count(),
-            self.resources.len(),
-        );
+
+        let all = self.resources.len();
+        let yes = self
+            .resources
+            .iter()
+            .filter(|&&resource| votes.contains(&(resource, true)))
+            .count();
+
         match self.settings.bug {
             Some(Bug::OneVoteShort) => yes + 1 >= all,
             Some(Bug::DuplicateVoteCounted | Bug::LateVoteCounted) => {
                 votes.iter().filter(|(_, yes)| *yes).count() >= all
             }
             Some(Bug::LastVoteDecides) => {
+                let answered = |resource: &NodeId| votes.iter().any(|(voter, _)| voter == resource);
                 self.resources.iter().all(answered) && votes.last().is_some_and(|(_, yes)| *yes)
             }
             _ => yes == all,
@@ -150,6 +160,7 @@ impl Manager {
             Some(Bug::DecisionNotForced) => cx.disk.write(Record::Decided(txn)),
             _ => force(Record::Decided(txn), cx),
         }
+
         cx.emit(report::committed(
             txn,
             self.decisions.count,
@@ -163,6 +174,7 @@ impl Manager {
             Some(ballot) if self.settings.has(Bug::AbortNotRemembered) => ballot.aborted = true,
             _ => self.ballot = None,
         }
+
         cx.emit(report::aborted(txn));
         send(&self.to_all(txn, Body::Abort), cx);
     }
@@ -179,13 +191,14 @@ impl Manager {
             .ballot
             .as_ref()
             .is_some_and(|ballot| ballot.txn == message.txn);
-        let silent = open && !self.settings.has(Bug::InquiryAborts)
+        let silent = (open && !self.settings.has(Bug::InquiryAborts))
             || self.settings.has(Bug::InquiryNotAnswered);
         let sent = if silent {
             Vec::new()
         } else {
             vec![self.outcome(message)]
         };
+
         cx.emit(report::answered("HandleInquiry", message, &sent));
         send(&sent, cx);
     }
@@ -196,9 +209,11 @@ impl Manager {
             self.acks.push((txn, message.from));
         }
         cx.emit(report::handled("HandleAck", message));
+
         if self.is_acknowledged(txn) {
             self.acks.retain(|(other, _)| *other != txn);
             self.decisions.apply(Record::Forgotten(txn));
+            // The record needs no sync. After a crash, the manager sends the decision again.
             cx.disk.write(Record::Forgotten(txn));
             cx.emit(report::forgotten(txn));
         }
@@ -206,8 +221,11 @@ impl Manager {
 
     /// Returns whether all resource managers acknowledged a committed transaction.
     fn is_acknowledged(&self, txn: u64) -> bool {
-        let known = self.decisions.commits.contains(&txn);
-        let all = match self.settings.bug {
+        if !self.decisions.commits.contains(&txn) {
+            return false;
+        }
+
+        match self.settings.bug {
             Some(Bug::ForgetsOnFirstAck) => true,
             Some(Bug::DuplicateAckCounted) => {
                 self.acks.iter().filter(|(other, _)| *other == txn).count() >= self.resources.len()
@@ -216,14 +234,14 @@ impl Manager {
                 .resources
                 .iter()
                 .all(|resource| self.acks.contains(&(txn, *resource))),
-        };
-        known && all
+        }
     }
 
-    /// The first timeout asks for missing votes again, and the second timeout aborts the transaction. Both send
-    /// decisions again that were not acknowledged.
+    /// The first timeout asks for missing votes again, and the second timeout aborts the
+    /// transaction. Both send decisions again that were not acknowledged.
     pub fn timeout(&mut self, cx: &mut Cx<'_>) {
         self.resend(cx);
+
         match &mut self.ballot {
             Some(ballot) if ballot.resent && !ballot.aborted => {
                 let txn = ballot.txn;
@@ -236,22 +254,24 @@ impl Manager {
 
     fn resend(&self, cx: &mut Cx<'_>) {
         let mut sent = Vec::new();
-        if let Some(ballot) = self.ballot.as_ref().filter(|ballot| !ballot.resent) {
-            let missing = |to: &&NodeId| !ballot.votes.contains(&(**to, true));
-            let again = self
-                .resources
-                .iter()
-                .filter(missing)
-                .map(|to| self.to(*to, ballot.txn, Body::Prepare));
-            sent.extend(again);
+        if let Some(ballot) = &self.ballot
+            && !ballot.resent
+        {
+            for &to in &self.resources {
+                if !ballot.votes.contains(&(to, true)) {
+                    sent.push(self.to(to, ballot.txn, Body::Prepare));
+                }
+            }
         }
-        for txn in &self.decisions.commits {
-            let missing = self
-                .resources
-                .iter()
-                .filter(|to| !self.acks.contains(&(*txn, **to)));
-            sent.extend(missing.map(|to| self.to(*to, *txn, Body::Commit)));
+
+        for &txn in &self.decisions.commits {
+            for &to in &self.resources {
+                if !self.acks.contains(&(txn, to)) {
+                    sent.push(self.to(to, txn, Body::Commit));
+                }
+            }
         }
+
         if !sent.is_empty() {
             cx.emit(report::resent(&sent));
             send(&sent, cx);

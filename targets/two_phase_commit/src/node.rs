@@ -45,9 +45,10 @@ impl Node for TwoPhaseCommit {
         boot: Boot,
         cx: &mut Cx<'_>,
     ) -> TwoPhaseCommit {
-        match id == MANAGER {
-            true => TwoPhaseCommit::Manager(Manager::start(nodes, *settings, boot, cx)),
-            false => TwoPhaseCommit::Resource(Resource::start(id, *settings, boot, cx)),
+        if id == MANAGER {
+            TwoPhaseCommit::Manager(Manager::start(nodes, *settings, boot, cx))
+        } else {
+            TwoPhaseCommit::Resource(Resource::start(id, *settings, boot, cx))
         }
     }
 
@@ -71,9 +72,10 @@ impl Node for TwoPhaseCommit {
 
     /// Starts a transaction for a client.
     fn write(&mut self, txn: u64, cx: &mut Cx<'_>) {
-        if let TwoPhaseCommit::Manager(manager) = self {
-            manager.begin(txn, cx);
-        }
+        let TwoPhaseCommit::Manager(manager) = self else {
+            unreachable!("only the manager accepts writes");
+        };
+        manager.begin(txn, cx);
     }
 
     fn synced(&mut self, cx: &mut Cx<'_>) {

@@ -1,6 +1,6 @@
-//! Translates events into observations for the oracles that need no spec. Each node has a log of its committed
-//! transactions. The transaction for whose outcome a resource manager waits is the next entry of its log. If the
-//! transaction is aborted, the entry is removed.
+//! Translates events into observations for the oracles that need no spec. Each node has a log of
+//! its committed transactions. The transaction for whose outcome a resource manager waits is the
+//! next entry of its log. If the transaction is aborted, the entry is removed.
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::observation::{Entry, Observation};
@@ -9,16 +9,18 @@ use modelfuzz_adapter::trace::{Event, Fields, Value};
 use crate::node::MANAGER;
 
 pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
-    let of = Fields(&event.fields);
+    let fields = Fields(&event.fields);
+
     match event.name.as_ref() {
         "Begin" => seen.push(Observation::WriteAsked {
-            value: of.number("t"),
+            value: fields.number("t"),
         }),
-        "Commit" => decided(&of, seen),
-        "HandlePrepare" | "HandleAbort" => waits(of.record("m").node("mdest"), &of, seen),
+        "Commit" => decided(&fields, seen),
+        "HandlePrepare" | "HandleAbort" => waits(fields.record("m").node("mdest"), &fields, seen),
         "HandleCommit" => {
-            let (node, last) = (of.record("m").node("mdest"), of.number("commits"));
-            if let Some(txn) = of.items("applied").first() {
+            let node = fields.record("m").node("mdest");
+            let last = fields.number("commits");
+            if let Some(txn) = fields.items("applied").first() {
                 let entry = entry(txn.to_uint());
                 seen.push(Observation::Applied {
                     node,
@@ -34,15 +36,15 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
             seen.push(Observation::Committed { node, index: last });
         }
         "ResourceRestarted" => {
-            let node = of.node("i");
+            let node = fields.node("i");
             seen.push(Observation::Restarted { node });
-            waits(node, &of, seen);
+            waits(node, &fields, seen);
         }
         "ManagerRestarted" => {
             seen.push(Observation::Restarted { node: MANAGER });
             seen.push(Observation::Ends {
                 node: MANAGER,
-                last: of.number("count"),
+                last: fields.number("count"),
             });
         }
         _ => {}
@@ -57,13 +59,15 @@ const fn entry(txn: u64) -> Entry {
 }
 
 /// The manager committed a transaction and confirms it to the client.
-fn decided(of: &Fields<'_>, seen: &mut Vec<Observation>) {
-    let (txn, index) = (of.number("t"), of.number("index"));
-    let voters = of
+fn decided(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
+    let txn = fields.number("t");
+    let index = fields.number("index");
+    let voters = fields
         .items("voters")
         .iter()
         .filter_map(Value::to_node)
         .collect();
+
     seen.push(Observation::Stored {
         node: MANAGER,
         index,
@@ -78,8 +82,10 @@ fn decided(of: &Fields<'_>, seen: &mut Vec<Observation>) {
 }
 
 /// The resource manager waits for the outcome of the last entry of its log.
-fn waits(node: NodeId, of: &Fields<'_>, seen: &mut Vec<Observation>) {
-    let (doubt, last) = (of.number("doubt"), of.number("commits"));
+fn waits(node: NodeId, fields: &Fields<'_>, seen: &mut Vec<Observation>) {
+    let doubt = fields.number("doubt");
+    let last = fields.number("commits");
+
     if doubt == 0 {
         seen.push(Observation::Ends { node, last });
     } else {

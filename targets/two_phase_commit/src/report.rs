@@ -25,13 +25,15 @@ pub fn answered(name: &'static str, message: &Message, sent: &[Message]) -> Even
     handled(name, message).with("sent", set(sent))
 }
 
-/// Adds the transaction for which a resource manager waits and the number of its committed transactions.
-fn standing(event: Event, resource: &Resource) -> Event {
-    let event = event.with("doubt", Value::uint(resource.ledger.doubt.unwrap_or(0)));
-    event.with(
-        "commits",
-        Value::uint(resource.ledger.committed.len() as u64),
-    )
+/// Adds the transaction for which a resource manager waits and the number of its committed
+/// transactions.
+fn with_state(event: Event, resource: &Resource) -> Event {
+    event
+        .with("doubt", Value::uint(resource.ledger.doubt.unwrap_or(0)))
+        .with(
+            "commits",
+            Value::uint(resource.ledger.committed.len() as u64),
+        )
 }
 
 /// The manager started a transaction.
@@ -39,7 +41,8 @@ pub fn begun(txn: u64) -> Event {
     about("Begin", txn)
 }
 
-/// The manager decided to commit, because `voters` voted for it. `count` is the number of committed transactions.
+/// The manager decided to commit, because `voters` voted for it. `count` is the number of committed
+/// transactions.
 pub fn committed(txn: u64, count: u64, voters: &[NodeId]) -> Event {
     let voters = voters.iter().map(|voter| Value::Node(*voter)).collect();
     about("Commit", txn)
@@ -64,18 +67,18 @@ pub fn resent(sent: &[Message]) -> Event {
 
 /// A resource manager handled a request for its vote.
 pub fn prepared(resource: &Resource, message: &Message, sent: &[Message]) -> Event {
-    standing(answered("HandlePrepare", message, sent), resource)
+    with_state(answered("HandlePrepare", message, sent), resource)
 }
 
-/// A resource manager received the decision to commit. `applied` are the transactions that it committed.
+/// A resource manager received the decision to commit. `applied` are the transactions that it
+/// committed.
 pub fn learnt_commit(
     resource: &Resource,
     message: &Message,
     sent: &[Message],
     applied: Option<u64>,
 ) -> Event {
-    let event = standing(answered("HandleCommit", message, sent), resource);
-    event.with(
+    with_state(answered("HandleCommit", message, sent), resource).with(
         "applied",
         Value::Seq(applied.into_iter().map(Value::uint).collect()),
     )
@@ -83,7 +86,7 @@ pub fn learnt_commit(
 
 /// A resource manager received the decision to abort.
 pub fn learnt_abort(resource: &Resource, message: &Message) -> Event {
-    standing(handled("HandleAbort", message), resource)
+    with_state(handled("HandleAbort", message), resource)
 }
 
 /// A resource manager asked for the outcome of a transaction.
@@ -112,7 +115,7 @@ pub fn manager_restarted(decisions: &Decisions) -> Event {
 
 /// A resource manager restarted from its disk.
 pub fn resource_restarted(resource: &Resource) -> Event {
-    standing(
+    with_state(
         Event::new("ResourceRestarted").with("i", Value::Node(resource.id)),
         resource,
     )

@@ -1,5 +1,5 @@
-//! A resource manager. It votes on a transaction. After a vote to commit, it waits for the outcome, however long it
-//! takes.
+//! A resource manager. It votes on a transaction. After a vote to commit, it waits for the outcome,
+//! however long it takes.
 
 use modelfuzz_adapter::cluster::Boot;
 use modelfuzz_adapter::node::NodeId;
@@ -30,11 +30,10 @@ impl Resource {
             settings,
             ledger,
         };
+
         if boot == Boot::Again {
-            if let Some(txn) = resource
-                .ledger
-                .doubt
-                .filter(|_| settings.has(Bug::RecoversAsAborted))
+            if let Some(txn) = resource.ledger.doubt
+                && settings.has(Bug::RecoversAsAborted)
             {
                 resource.write(Record::Aborted(txn), cx);
             }
@@ -55,25 +54,25 @@ impl Resource {
 
     /// Asks for the outcome of the transaction for which the resource manager waits.
     pub fn timeout(&mut self, cx: &mut Cx<'_>) {
-        let alone = |body| Message {
+        let Some(txn) = self.ledger.doubt else { return };
+
+        // With these bugs, the resource manager acts as if the manager had sent a decision.
+        let decision = |body| Message {
             from: MANAGER,
             to: self.id,
-            txn: self.ledger.doubt.unwrap_or(0),
+            txn,
             body,
         };
         match self.settings.bug {
-            Some(Bug::UnilateralAbort) if self.ledger.doubt.is_some() => {
-                self.handle_abort(&alone(Body::Abort), cx)
-            }
-            Some(Bug::UnilateralCommit) if self.ledger.doubt.is_some() => {
-                self.handle_commit(&alone(Body::Commit), cx);
-            }
+            Some(Bug::UnilateralAbort) => self.handle_abort(&decision(Body::Abort), cx),
+            Some(Bug::UnilateralCommit) => self.handle_commit(&decision(Body::Commit), cx),
             _ => self.inquire(cx),
         }
     }
 
     fn inquire(&self, cx: &mut Cx<'_>) {
         let Some(txn) = self.ledger.doubt else { return };
+
         let sent = [Message {
             from: self.id,
             to: MANAGER,
@@ -97,17 +96,18 @@ impl Resource {
     }
 
     fn handle_prepare(&mut self, message: &Message, cx: &mut Cx<'_>) {
-        let sent: Vec<Message> = self
-            .vote(message.txn, cx)
-            .map(|yes| message.reply(Body::Vote { yes }))
-            .into_iter()
-            .collect();
+        let mut sent = Vec::new();
+        if let Some(yes) = self.vote(message.txn, cx) {
+            sent.push(message.reply(Body::Vote { yes }));
+        }
+
         cx.emit(report::prepared(self, message, &sent));
         send(&sent, cx);
     }
 
     /// Returns the vote on a transaction, or `None` if the transaction is already committed.
     fn vote(&mut self, txn: u64, cx: &mut Cx<'_>) -> Option<bool> {
+        // A request can arrive again, and the vote must not change.
         let forgets = self.settings.has(Bug::OutcomeForgotten);
         if self.ledger.committed.contains(&txn) && !forgets {
             return None;
@@ -118,12 +118,15 @@ impl Resource {
         if self.ledger.aborted.contains(&txn) {
             return Some(false);
         }
+
         let locked = self.ledger.doubt.is_some() && !self.settings.has(Bug::LockNotHeld);
+        // The offset lets resource managers refuse different transactions.
         let refuses = (txn + 3 * u64::from(self.id.0)) % REFUSES_EVERY == 2;
         if locked || refuses {
             self.write(Record::Aborted(txn), cx);
             return Some(false);
         }
+
         match self.settings.bug {
             Some(Bug::PreparedNotLogged) => self.ledger.apply(Record::Prepared(txn)),
             Some(Bug::PreparedNotForced) => self.write(Record::Prepared(txn), cx),
@@ -146,26 +149,25 @@ impl Resource {
             // The transaction cannot be committed without the vote, unless it is already committed.
             None => {}
         }
-        let done = self.ledger.committed.contains(&message.txn);
-        let sent: Vec<Message> = done.then(|| message.reply(Body::Ack)).into_iter().collect();
+
+        let mut sent = Vec::new();
+        if self.ledger.committed.contains(&message.txn) {
+            sent.push(message.reply(Body::Ack));
+        }
         cx.emit(report::learnt_commit(self, message, &sent, txn));
         send(&sent, cx);
     }
 
     fn handle_abort(&mut self, message: &Message, cx: &mut Cx<'_>) {
-        let Ledger {
-            doubt,
-            committed,
-            aborted,
-        } = &mut self.ledger;
-        let txn = match *doubt {
+        let txn = match self.ledger.doubt {
             Some(doubt) if self.settings.has(Bug::AnyOutcomeTaken) => doubt,
             _ => message.txn,
         };
         if self.settings.has(Bug::LateAbortApplied) {
-            committed.retain(|known| *known != txn);
+            self.ledger.committed.retain(|known| *known != txn);
         }
-        if !committed.contains(&txn) && !aborted.contains(&txn) {
+
+        if !self.ledger.committed.contains(&txn) && !self.ledger.aborted.contains(&txn) {
             self.write(Record::Aborted(txn), cx);
         }
         cx.emit(report::learnt_abort(self, message));

@@ -1,9 +1,10 @@
 //! The simulated cluster: nodes, their disks, and the network between them.
 //!
-//! A system implements [`Node`], a deterministic state machine, and [`Cluster`] simulates everything around it. A system
-//! that simulates its own network implements [`System`] instead.
+//! A system implements [`Node`], a deterministic state machine, and [`Cluster`] simulates
+//! everything around it. A system that simulates its own network implements [`System`] instead.
 //!
-//! Nodes report events for everything that they do. The cluster reports the events that no node can see:
+//! Nodes report events for everything that they do. The cluster reports the events that no node can
+//! see:
 //!
 //! | event | meaning |
 //! | --- | --- |
@@ -12,12 +13,12 @@
 //! | `Crash(i, kept)` | `i` lost its memory; `kept` says whether its unsynced writes reached the disk |
 //!
 //! The spec either has actions with these names or the target ignores the events
-//! ([`Target::ignored_events`](crate::Target::ignored_events)). The field `m` contains the result of [`Node::describe`].
-//! Reordering messages, partitioning the network and healing it change only the order of later deliveries. They are not
-//! events.
+//! ([`Target::ignored_events`](crate::Target::ignored_events)). The field `m` contains the result
+//! of [`Node::describe`]. Reordering messages, partitioning the network and healing it change only
+//! the order of later deliveries. They are not events.
 //!
-//! A message may wait until its sender's disk is synced ([`Context::send_after_sync`]). Before the network delivers, drops
-//! or copies such a message, it syncs the disk.
+//! A message may wait until its sender's disk is synced ([`Context::send_after_sync`]). Before the
+//! network delivers, drops or copies such a message, it syncs the disk.
 
 pub mod foreign;
 mod network;

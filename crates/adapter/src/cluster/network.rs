@@ -14,7 +14,8 @@ pub(super) struct Route {
 /// A message in a link.
 struct Packet<M> {
     message: M,
-    /// The number of the message: 1, 2, 3 and so on, in the order in which messages are sent and copied.
+    /// The number of the message: 1, 2, 3 and so on, in the order in which messages are sent and
+    /// copied.
     number: u64,
     /// Whether the message waits until its sender's disk is synced.
     waiting: bool,
@@ -25,7 +26,8 @@ struct Link<M> {
     cut: bool,
 }
 
-/// All links. A link from a node to itself exists but is always empty, which makes it easy to compute the index of a link.
+/// All links. A link from a node to itself exists but is always empty, which makes it easy to
+/// compute the index of a link.
 pub(super) struct Network<M> {
     nodes: u8,
     links: Vec<Link<M>>,
@@ -76,7 +78,8 @@ impl<M> Network<M> {
         self.links.iter_mut().skip(from.index() * nodes).take(nodes)
     }
 
-    /// Appends a message to its link and returns its number. If there is no such link, the message is lost.
+    /// Appends a message to its link and returns its number. If there is no such link, the message
+    /// is lost.
     pub(super) fn send(&mut self, route: Route, message: M, waiting: bool) -> Option<u64> {
         if route.to == route.from || route.to.0 >= self.nodes {
             return None;
@@ -125,7 +128,8 @@ impl<M> Network<M> {
         self.link(route).cut
     }
 
-    /// Returns whether the message `depth` places behind the head of a link waits for its sender's disk.
+    /// Returns whether the message `depth` places behind the head of a link waits for its sender's
+    /// disk.
     pub(super) fn is_waiting(&self, route: Route, depth: usize) -> bool {
         self.link(route).packets[depth].waiting
     }
@@ -170,8 +174,8 @@ impl<M> Network<M> {
         (original.number, &original.message)
     }
 
-    /// Cuts the links between the two sides and heals all others. Returns whether this changed a link. If all nodes are on
-    /// one side, it changes nothing.
+    /// Cuts the links between the two sides and heals all others. Returns whether this changed a
+    /// link. If all nodes are on one side, it changes nothing.
     pub(super) fn partition(&mut self, sides: u8) -> bool {
         let nodes = usize::from(self.nodes);
         let side = |node: usize| (sides >> (node % 8)) & 1;

@@ -88,8 +88,8 @@ impl<D: Durable> Disk<D> {
     }
 }
 
-/// The environment of a node while it handles something. The node uses it to send messages, write to its disk and report
-/// events.
+/// The environment of a node while it handles something. The node uses it to send messages, write
+/// to its disk and report events.
 pub struct Context<'a, N: Node> {
     /// The node's disk.
     pub disk: &'a mut Disk<N::Durable>,
@@ -105,15 +105,16 @@ pub(super) enum SendWhen {
 }
 
 impl<N: Node> Context<'_, N> {
-    /// Sends a message immediately. A message from a node to itself, or to a node that does not exist, is lost.
+    /// Sends a message immediately. A message from a node to itself, or to a node that does not
+    /// exist, is lost.
     pub fn send(&mut self, to: NodeId, message: N::Message) {
         self.sent.push((to, message, SendWhen::Now));
     }
 
     /// Sends a message after everything written so far is synced.
     ///
-    /// Use it for messages that promise something about the disk, for example a vote. If the node crashes before the sync,
-    /// the message is never sent.
+    /// Use it for messages that promise something about the disk, for example a vote. If the node
+    /// crashes before the sync, the message is never sent.
     pub fn send_after_sync(&mut self, to: NodeId, message: N::Message) {
         let when = if self.disk.is_dirty() {
             SendWhen::AfterSync
@@ -140,13 +141,14 @@ pub enum Boot {
 
 /// One node of the system under test: a deterministic state machine.
 ///
-/// Equal calls must always have equal effects. The [`Cluster`](super::Cluster) simulates links, message loss, duplicates,
-/// partitions, crashes and disks.
+/// Equal calls must always have equal effects. The [`Cluster`](super::Cluster) simulates links,
+/// message loss, duplicates, partitions, crashes and disks.
 ///
-/// The cluster syncs the disk as late as possible, so that a crash can lose as many writes as possible. It syncs before the
-/// node handles the next message, timeout, tick or request, and before it sends a message that waits for the disk. So
-/// [`Node::receive`], [`Node::timeout`], [`Node::tick`], [`Node::write`] and [`Node::read`] always start with a synced disk.
-/// If [`Node::synced`] writes again, the cluster syncs again, at most 16 times in a row.
+/// The cluster syncs the disk as late as possible, so that a crash can lose as many writes as
+/// possible. It syncs before the node handles the next message, timeout, tick or request, and
+/// before it sends a message that waits for the disk. So [`Node::receive`], [`Node::timeout`],
+/// [`Node::tick`], [`Node::write`] and [`Node::read`] always start with a synced disk. If
+/// [`Node::synced`] writes again, the cluster syncs again, at most 16 times in a row.
 ///
 /// The documentation of the [crate](crate) has a complete example.
 pub trait Node: Sized {
@@ -157,11 +159,12 @@ pub trait Node: Sized {
     /// The settings that all nodes of a cluster share.
     type Options;
 
-    /// Whether the system has a clock that advances in ticks. If not, [`Node::tick`] is never called.
+    /// Whether the system has a clock that advances in ticks. If not, [`Node::tick`] is never
+    /// called.
     const HAS_TICKS: bool = false;
 
-    /// Whether links deliver messages in order and exactly once, like TCP connections. If so, the cluster never reorders or
-    /// duplicates messages. It still drops them.
+    /// Whether links deliver messages in order and exactly once, like TCP connections. If so, the
+    /// cluster never reorders or duplicates messages. It still drops them.
     const ORDERED_LINKS: bool = false;
 
     /// The side that is responsible for a panic in the node. Adapters keep the default.
@@ -197,7 +200,8 @@ pub trait Node: Sized {
 
     /// Handles a write of a client. The values of an execution are 1, 2, 3 and so on.
     ///
-    /// The node accepted writes when the cluster selected it. Since then, its disk may have been synced.
+    /// The node accepted writes when the cluster selected it. Since then, its disk may have been
+    /// synced.
     fn write(&mut self, value: u64, cx: &mut Context<'_, Self>);
 
     /// Returns whether the node accepts reads of clients now.
@@ -207,19 +211,22 @@ pub trait Node: Sized {
 
     /// Handles a read of a client. `read` is the number of the request: 1, 2, 3 and so on.
     ///
-    /// The node accepted reads when the cluster selected it. Since then, its disk may have been synced.
+    /// The node accepted reads when the cluster selected it. Since then, its disk may have been
+    /// synced.
     fn read(&mut self, read: u64, cx: &mut Context<'_, Self>) {
         let _ = (read, cx);
     }
 
-    /// Continues after a sync: everything written before is durable, and the messages that waited for the disk are sent.
+    /// Continues after a sync: everything written before is durable, and the messages that waited
+    /// for the disk are sent.
     ///
     /// This method is not called when the node crashes, even if its unsynced writes reach the disk.
     fn synced(&mut self, cx: &mut Context<'_, Self>) {
         let _ = cx;
     }
 
-    /// Checks the node's own invariants. It is called after every choice: see [`System::check`](super::System::check).
+    /// Checks the node's own invariants. It is called after every choice: see
+    /// [`System::check`](super::System::check).
     ///
     /// # Errors
     ///
@@ -228,9 +235,11 @@ pub trait Node: Sized {
         Ok(())
     }
 
-    /// Releases resources outside of this process when the node crashes. `unsynced` is the fate of its unsynced writes.
+    /// Releases resources outside of this process when the node crashes. `unsynced` is the fate of
+    /// its unsynced writes.
     ///
-    /// The node can still report events that happened before the crash. Its messages and writes are discarded.
+    /// The node can still report events that happened before the crash. Its messages and writes are
+    /// discarded.
     fn crash(self, unsynced: Unsynced, cx: &mut Context<'_, Self>) {
         let _ = (unsynced, cx);
     }

@@ -13,8 +13,8 @@ use crate::{CheckError, Owner, TargetError};
 /// The allowed numbers of nodes. A [`LinkRef`] can name sixteen nodes.
 pub const NODES: RangeInclusive<u8> = 1..=16;
 
-/// The maximum number of syncs in a row. Most systems need one or two. The limit prevents a hang if a node writes again
-/// after every sync.
+/// The maximum number of syncs in a row. Most systems need one or two. The limit prevents a hang if
+/// a node writes again after every sync.
 const MAX_SYNCS: usize = 16;
 
 /// Checks the number of nodes, for a system that does not work with all of [`NODES`].
@@ -52,14 +52,16 @@ impl<N: Node> Default for Host<N> {
     }
 }
 
-/// A cluster of nodes with simulated disks and a simulated network. Choices control it through [`System`].
+/// A cluster of nodes with simulated disks and a simulated network. Choices control it through
+/// [`System`].
 ///
 /// The documentation of the [crate](crate) has an example.
 pub struct Cluster<N: Node> {
     options: N::Options,
     hosts: Vec<Host<N>>,
     network: Network<N::Message>,
-    /// The messages that the node sent in the current call. The vector is reused to avoid allocations.
+    /// The messages that the node sent in the current call. The vector is reused to avoid
+    /// allocations.
     sent: Vec<(NodeId, N::Message, SendWhen)>,
     /// The number of writes so far.
     writes: u64,
@@ -70,7 +72,8 @@ pub struct Cluster<N: Node> {
 }
 
 impl<N: Node> Cluster<N> {
-    /// Creates a cluster of `nodes` running nodes. Call [`System::reset`] to see the events of their start.
+    /// Creates a cluster of `nodes` running nodes. Call [`System::reset`] to see the events of
+    /// their start.
     ///
     /// # Errors
     ///
@@ -143,7 +146,8 @@ impl<N: Node> Cluster<N> {
         self.send_messages(id);
     }
 
-    /// Crashes a node. Messages that wait for its disk are discarded, and its other messages stay in the network.
+    /// Crashes a node. Messages that wait for its disk are discarded, and its other messages stay
+    /// in the network.
     fn crash(&mut self, id: NodeId, unsynced: Unsynced, trace: &mut Trace) {
         let host = &mut self.hosts[id.index()];
         match unsynced {
@@ -194,8 +198,8 @@ impl<N: Node> Cluster<N> {
         self.call(id, trace, act);
     }
 
-    /// Syncs the disk of a node if it is dirty, and releases the messages that waited for it. Returns whether the disk was
-    /// dirty.
+    /// Syncs the disk of a node if it is dirty, and releases the messages that waited for it.
+    /// Returns whether the disk was dirty.
     fn sync(&mut self, id: NodeId, trace: &mut Trace) -> bool {
         let disk = &mut self.hosts[id.index()].disk;
         if !disk.is_dirty() {
@@ -332,7 +336,8 @@ impl<N: Node> System for Cluster<N> {
 }
 
 impl<N: Node> Cluster<N> {
-    /// Applies a choice. Returns the choice with its operands resolved, or `None` if it was not possible.
+    /// Applies a choice. Returns the choice with its operands resolved, or `None` if it was not
+    /// possible.
     fn try_apply(&mut self, choice: Choice, trace: &mut Trace) -> Option<Choice> {
         match choice.clamped() {
             Choice::Deliver { link, count } => self.deliver(link, count, trace),

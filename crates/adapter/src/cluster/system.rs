@@ -21,15 +21,16 @@ pub struct Pending {
     pub from: NodeId,
     /// The receiver.
     pub to: NodeId,
-    /// The numbers of the messages, in the order of delivery. Each message of an execution has a different number, and
-    /// later messages have greater numbers.
+    /// The numbers of the messages, in the order of delivery. Each message of an execution has a
+    /// different number, and later messages have greater numbers.
     pub messages: Vec<u64>,
 }
 
 /// Something that happened to a message. Diagrams of an execution show it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Movement {
-    /// The number of the message: 1, 2, 3 and so on, in the order in which messages are sent and copied.
+    /// The number of the message: 1, 2, 3 and so on, in the order in which messages are sent and
+    /// copied.
     pub message: u64,
     /// The sender.
     pub from: NodeId,
@@ -58,27 +59,31 @@ pub enum Moved {
     Delivered,
     /// The network dropped the message, or the receiver was down.
     Lost,
-    /// The sender crashed while the message was waiting for the disk, so the message was never sent.
+    /// The sender crashed while the message was waiting for the disk, so the message was never
+    /// sent.
     Unsent,
 }
 
 /// A system under test that executes choices.
 ///
-/// A system must be deterministic: the same choices give the same events and results in every run and on every machine.
-/// [`Cluster`](super::Cluster) implements this trait for systems that consist of [`Node`](super::Node)s.
+/// A system must be deterministic: the same choices give the same events and results in every run
+/// and on every machine. [`Cluster`](super::Cluster) implements this trait for systems that consist
+/// of [`Node`](super::Node)s.
 pub trait System {
     /// Returns the number of nodes.
     fn nodes(&self) -> u8;
 
-    /// Resets the system to its initial state, with empty disks and an empty network. Appends the events of the start to
-    /// `trace`.
+    /// Resets the system to its initial state, with empty disks and an empty network. Appends the
+    /// events of the start to `trace`.
     fn reset(&mut self, trace: &mut Trace);
 
     /// Applies a choice and appends the events that it causes to `trace`.
     ///
-    /// Implementations must resolve operands with [`NodeRef::resolve`](crate::schedule::NodeRef::resolve) and
-    /// [`LinkRef::resolve`](crate::schedule::LinkRef::resolve), and limit counts with [`Choice::clamped`]. Applying only
-    /// the returned choices, in order, must have the same effect.
+    /// Implementations must resolve operands with
+    /// [`NodeRef::resolve`](crate::schedule::NodeRef::resolve) and
+    /// [`LinkRef::resolve`](crate::schedule::LinkRef::resolve), and limit counts with
+    /// [`Choice::clamped`]. Applying only the returned choices, in order, must have the same
+    /// effect.
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied;
 
     /// Checks the system's own invariants and assertions. It is called after every choice.
@@ -98,7 +103,8 @@ pub trait System {
         None
     }
 
-    /// Returns a hash of the complete state of the system, including its disks, if the system supports it.
+    /// Returns a hash of the complete state of the system, including its disks, if the system
+    /// supports it.
     ///
     /// modelfuzz uses it to detect systems that are not deterministic.
     fn digest(&mut self) -> Option<u64> {
@@ -112,15 +118,16 @@ pub trait System {
         Vec::new()
     }
 
-    /// Enables or disables the recording of messages for [`System::take_movements`]. It is disabled while fuzzing,
-    /// because describing every message takes time.
+    /// Enables or disables the recording of messages for [`System::take_movements`]. It is disabled
+    /// while fuzzing, because describing every message takes time.
     fn watch_messages(&mut self, on: bool) {
         let _ = on;
     }
 
     /// Returns what happened to messages since the last call or reset, in order.
     ///
-    /// Without this method, diagrams show each message as if it had been sent when it was delivered.
+    /// Without this method, diagrams show each message as if it had been sent when it was
+    /// delivered.
     fn take_movements(&mut self) -> Vec<Movement> {
         Vec::new()
     }

@@ -4,16 +4,18 @@ use crate::node::NodeId;
 
 /// The operand of a choice that names a node.
 ///
-/// In a cluster of `n` nodes, the operand `x` names node `x mod n`. If the choice is not possible for this node,
-/// [`NodeRef::resolve`] selects one of the nodes for which the choice is possible. So a choice keeps its meaning when
-/// other choices of the schedule change, and it is skipped only if no node can do it.
+/// In a cluster of `n` nodes, the operand `x` names node `x mod n`. If the choice is not possible
+/// for this node, [`NodeRef::resolve`] selects one of the nodes for which the choice is possible.
+/// So a choice keeps its meaning when other choices of the schedule change, and it is skipped only
+/// if no node can do it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct NodeRef(pub u8);
 
 /// The operand of a choice that names a link.
 ///
-/// The upper four bits name the sender and the lower four bits name the receiver, both modulo the number of nodes. If the
-/// choice is not possible for this link, [`LinkRef::resolve`] selects one of the links for which the choice is possible.
+/// The upper four bits name the sender and the lower four bits name the receiver, both modulo the
+/// number of nodes. If the choice is not possible for this link, [`LinkRef::resolve`] selects one
+/// of the links for which the choice is possible.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct LinkRef(pub u8);
 
@@ -44,11 +46,12 @@ pub enum Choice {
     Deliver {
         /// The link.
         link: LinkRef,
-        /// The number of messages, 1 to 8. If the link holds fewer messages, all of them are delivered.
+        /// The number of messages, 1 to 8. If the link holds fewer messages, all of them are
+        /// delivered.
         count: u8,
     },
-    /// Moves a message to the head of its link. If the link holds `length` messages, this is the message
-    /// `1 + (depth - 1) mod (length - 1)` places behind the head.
+    /// Moves a message to the head of its link. If the link holds `length` messages, this is the
+    /// message `1 + (depth - 1) mod (length - 1)` places behind the head.
     Reorder {
         /// The link. It must hold at least two messages.
         link: LinkRef,
@@ -59,7 +62,8 @@ pub enum Choice {
     Drop {
         /// The link.
         link: LinkRef,
-        /// The number of messages, 1 to 8. If the link holds fewer messages, all of them are dropped.
+        /// The number of messages, 1 to 8. If the link holds fewer messages, all of them are
+        /// dropped.
         count: u8,
     },
     /// Appends a copy of a link's next message to the same link.
@@ -67,7 +71,8 @@ pub enum Choice {
         /// The link.
         link: LinkRef,
     },
-    /// Fires a node's timer. The node then acts as if it had waited long enough, for example to start an election.
+    /// Fires a node's timer. The node then acts as if it had waited long enough, for example to
+    /// start an election.
     Timeout {
         /// The node. It must be running.
         node: NodeRef,
@@ -79,7 +84,8 @@ pub enum Choice {
         /// The number of ticks, 1 to 8.
         count: u8,
     },
-    /// Sends `count` writes of a client to a node. Each write of an execution has a different value.
+    /// Sends `count` writes of a client to a node. Each write of an execution has a different
+    /// value.
     Write {
         /// The node. It must be running and accept writes.
         node: NodeRef,
@@ -103,13 +109,14 @@ pub enum Choice {
         /// The node. It must have crashed.
         node: NodeRef,
     },
-    /// Partitions the network: links between the two sides hold their messages until the partition changes or heals.
-    /// The choice is possible if both sides have nodes and the partition is new.
+    /// Partitions the network: links between the two sides hold their messages until the partition
+    /// changes or heals. The choice is possible if both sides have nodes and the partition is new.
     Partition {
         /// The sides: bit `i mod 8` is the side of node `i`.
         sides: u8,
     },
-    /// Heals the partition and repairs disks. The choice is possible if there is a partition or a disk that failed.
+    /// Heals the partition and repairs disks. The choice is possible if there is a partition or a
+    /// disk that failed.
     Heal,
     /// Lets the disk of a node fail. Only unmodified servers support this.
     Disk {
@@ -118,11 +125,13 @@ pub enum Choice {
         /// The way in which the disk fails.
         fault: DiskFault,
     },
-    /// Lets only one thread of a node run for a while. The other threads run late. Only unmodified servers support this.
+    /// Lets only one thread of a node run for a while. The other threads run late. Only unmodified
+    /// servers support this.
     Late {
         /// The node, one of the first sixteen. It must be running.
         node: NodeRef,
-        /// The number of steps of the node until all threads run again, 1 to 8. For example, a step handles a message.
+        /// The number of steps of the node until all threads run again, 1 to 8. For example, a step
+        /// handles a message.
         count: u8,
     },
 }
@@ -153,7 +162,8 @@ impl Choice {
         }
     }
 
-    /// Returns the byte that names a link, a node or the sides of a partition, if the choice has one.
+    /// Returns the byte that names a link, a node or the sides of a partition, if the choice has
+    /// one.
     pub fn operand_mut(&mut self) -> Option<&mut u8> {
         match self {
             Choice::Deliver { link, .. }
@@ -228,7 +238,8 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// The kinds that schedulers draw only for targets that [ask for them](crate::Target::optional_choices).
+    /// The kinds that schedulers draw only for targets that [ask for
+    /// them](crate::Target::optional_choices).
     pub const OPTIONAL: [Kind; 2] = [Kind::Disk, Kind::Late];
 
     /// All kinds, in the order of their codes in the byte format.
@@ -249,7 +260,8 @@ impl Kind {
         Kind::Late,
     ];
 
-    /// Returns the number of slots, of 32, that decode to this kind. Random schedules contain the kind in this proportion.
+    /// Returns the number of slots, of 32, that decode to this kind. Random schedules contain the
+    /// kind in this proportion.
     ///
     /// Optional kinds have no slots of their own.
     pub const fn slots(self) -> u8 {
@@ -292,8 +304,9 @@ impl NodeRef {
 
     /// Returns the node on which a choice with this operand acts, in a cluster of `nodes` nodes.
     ///
-    /// This is the named node if `possible` accepts it. Otherwise, if `possible` accepts `k` nodes, it is the node at
-    /// index `operand mod k` among them. If `possible` accepts no node, the result is `None`.
+    /// This is the named node if `possible` accepts it. Otherwise, if `possible` accepts `k` nodes,
+    /// it is the node at index `operand mod k` among them. If `possible` accepts no node, the
+    /// result is `None`.
     pub fn resolve(self, nodes: u8, possible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
         let named = NodeId(self.0.checked_rem(nodes)?);
         if possible(named) {
@@ -308,17 +321,19 @@ impl NodeRef {
 }
 
 impl LinkRef {
-    /// Creates an operand that names the link between two nodes, which must be among the first sixteen.
+    /// Creates an operand that names the link between two nodes, which must be among the first
+    /// sixteen.
     pub fn between(from: NodeId, to: NodeId) -> LinkRef {
         LinkRef((from.0 & 15) << 4 | (to.0 & 15))
     }
 
-    /// Returns the sender and receiver of the link on which a choice with this operand acts, in a cluster of `nodes`
-    /// nodes.
+    /// Returns the sender and receiver of the link on which a choice with this operand acts, in a
+    /// cluster of `nodes` nodes.
     ///
-    /// This is the named link if `possible` accepts it. Otherwise, if `possible` accepts `k` links, it is the link at
-    /// index `operand mod k` among them, ordered by sender and then by receiver. If `possible` accepts no link, the result
-    /// is `None`. `possible` is never called with two equal nodes.
+    /// This is the named link if `possible` accepts it. Otherwise, if `possible` accepts `k` links,
+    /// it is the link at index `operand mod k` among them, ordered by sender and then by receiver.
+    /// If `possible` accepts no link, the result is `None`. `possible` is never called with two
+    /// equal nodes.
     pub fn resolve(
         self,
         nodes: u8,

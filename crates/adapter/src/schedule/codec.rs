@@ -1,8 +1,8 @@
 //! The byte format of schedules, version 1.
 //!
-//! Each choice has two bytes. The upper five bits of the first byte are a slot, which determines the kind. The lower three
-//! bits are a small number, and the second byte is the operand. Some kinds have several slots, so random bytes contain
-//! them more often:
+//! Each choice has two bytes. The upper five bits of the first byte are a slot, which determines
+//! the kind. The lower three bits are a small number, and the second byte is the operand. Some
+//! kinds have several slots, so random bytes contain them more often:
 //!
 //! | slots | kind | lower three bits | operand |
 //! | --- | --- | --- | --- |
@@ -29,14 +29,16 @@
 //! assert_eq!(Choice::decode([0x02, 0x01]).to_string(), "deliver n1->n2 3");
 //! ```
 //!
-//! The numbers of slots come from measurements with a small consensus protocol of three nodes. Random schedules of 80
-//! choices were compared with a table that had 17 slots for deliveries and 2 each for reordering, timeouts and writes. This
-//! table reached 36 % more distinct states in 20,000 schedules, and found an injected bug after 0.21 instead of 0.49
-//! million schedules (means of ten seeds). With fewer timeouts and writes, many deliveries find no message.
+//! The numbers of slots come from measurements with a small consensus protocol of three nodes.
+//! Random schedules of 80 choices were compared with a table that had 17 slots for deliveries and 2
+//! each for reordering, timeouts and writes. This table reached 36 % more distinct states in 20,000
+//! schedules, and found an injected bug after 0.21 instead of 0.49 million schedules (means of ten
+//! seeds). With fewer timeouts and writes, many deliveries find no message.
 //!
-//! Every byte string is a valid schedule. A single byte at the end is ignored. There is no header or checksum, because
-//! mutations would destroy it. Files that need the [`VERSION`] store it separately. Several byte strings can mean the same
-//! choices, and the encoder always returns the smallest.
+//! Every byte string is a valid schedule. A single byte at the end is ignored. There is no header
+//! or checksum, because mutations would destroy it. Files that need the [`VERSION`] store it
+//! separately. Several byte strings can mean the same choices, and the encoder always returns the
+//! smallest.
 
 use super::choice::{Choice, DiskFault, Kind, LinkRef, NodeRef, Unsynced};
 

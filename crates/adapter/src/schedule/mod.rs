@@ -1,4 +1,5 @@
-//! Schedules: lists of scheduling choices. libFuzzer mutates them as bytes, and people read them as text.
+//! Schedules: lists of scheduling choices. libFuzzer mutates them as bytes, and people read them as
+//! text.
 //!
 //! [`codec`] defines the byte format, and [`text`] the text format.
 
@@ -28,7 +29,8 @@ pub use rng::Rng;
 pub struct Schedule(pub Vec<Choice>);
 
 impl Schedule {
-    /// Decodes a schedule and keeps at most `max_choices` choices. Every byte string is a valid schedule.
+    /// Decodes a schedule and keeps at most `max_choices` choices. Every byte string is a valid
+    /// schedule.
     pub fn from_bytes(bytes: &[u8], max_choices: usize) -> Schedule {
         Schedule(codec::decode(bytes, max_choices))
     }
@@ -56,8 +58,9 @@ impl fmt::Debug for Schedule {
     }
 }
 
-// A derived implementation would use several bytes for each choice, and changing one byte could change every choice
-// after it. Both methods read all remaining bytes, so they always return the same schedule.
+// A derived implementation would use several bytes for each choice, and changing one byte could
+// change every choice after it. Both methods read all remaining bytes, so they always return the
+// same schedule.
 impl<'a> Arbitrary<'a> for Schedule {
     fn arbitrary(u: &mut Unstructured<'a>) -> arbitrary::Result<Schedule> {
         let bytes = u.bytes(u.len())?;

@@ -8,13 +8,13 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The second parameter of PCG32, which selects the stream.
 const STREAM: u64 = 0x0a02_bdbf_7bb3_c0a7;
 
-/// A random number generator with a fixed algorithm. A seed gives the same schedules on every machine and in every
-/// version of modelfuzz.
+/// A random number generator with a fixed algorithm. A seed gives the same schedules on every
+/// machine and in every version of modelfuzz.
 ///
-/// The algorithm is PCG32 (XSH RR 64/32, O'Neill 2014). Its initial state is the XXH3-64 hash of the seed's eight
-/// little-endian bytes, so that consecutive seeds give unrelated numbers. Numbers below a bound are the upper half of a
-/// product (Lemire 2019, without rejection). Their probabilities differ from the uniform distribution by less than
-/// `bound / 2^32`.
+/// The algorithm is PCG32 (XSH RR 64/32, O'Neill 2014). Its initial state is the XXH3-64 hash of
+/// the seed's eight little-endian bytes, so that consecutive seeds give unrelated numbers. Numbers
+/// below a bound are the upper half of a product (Lemire 2019, without rejection). Their
+/// probabilities differ from the uniform distribution by less than `bound / 2^32`.
 ///
 /// ```
 /// use modelfuzz_adapter::schedule::Rng;
@@ -62,7 +62,8 @@ impl Rng {
         items.get(index)
     }
 
-    /// Returns the index of a weight, with a probability in proportion to the weight. Returns `None` if all weights are zero.
+    /// Returns the index of a weight, with a probability in proportion to the weight. Returns
+    /// `None` if all weights are zero.
     pub fn weighted(&mut self, weights: impl IntoIterator<Item = u32> + Clone) -> Option<usize> {
         let total: usize = weights
             .clone()

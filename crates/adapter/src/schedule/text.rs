@@ -19,7 +19,8 @@
 //! late n1 2             let only one thread of n1 run while n1 handles its next 2 messages
 //! ```
 //!
-//! A missing count means 1. The parser ignores blank lines, extra spaces and comments, which start with `#`:
+//! A missing count means 1. The parser ignores blank lines, extra spaces and comments, which start
+//! with `#`:
 //!
 //! ```
 //! use modelfuzz_adapter::schedule::Schedule;
@@ -29,8 +30,9 @@
 //! # Ok::<(), modelfuzz_adapter::schedule::text::TextError>(())
 //! ```
 //!
-//! The text shows operands as they are stored, so parsing it returns exactly the same choices. A schedule for three nodes
-//! may therefore contain `n14->n3`. [`LinkRef::resolve`] says which link this means.
+//! The text shows operands as they are stored, so parsing it returns exactly the same choices. A
+//! schedule for three nodes may therefore contain `n14->n3`. [`LinkRef::resolve`] says which link
+//! this means.
 
 use std::error::Error;
 use std::fmt;
@@ -302,7 +304,8 @@ fn parse_sides(line: &mut Line<'_>) -> Result<u8, TextError> {
     }
 }
 
-/// A word of letters and digits, `->`, or one other character. At the end of a line, the token is empty.
+/// A word of letters and digits, `->`, or one other character. At the end of a line, the token is
+/// empty.
 #[derive(Clone, Copy)]
 struct Token<'a> {
     text: &'a str,

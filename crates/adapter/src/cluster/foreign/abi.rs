@@ -64,7 +64,8 @@ pub struct Step {
     pub reserved: u8,
     /// The length of the message in bytes.
     pub length: u32,
-    /// The value of a write, the number of a read, or whether a crash keeps unsynced writes (0 or 1).
+    /// The value of a write, the number of a read, or whether a crash keeps unsynced writes (0 or
+    /// 1).
     pub value: u64,
     /// The message, or null.
     pub bytes: *const c_void,
@@ -103,7 +104,8 @@ pub struct Functions {
 
 /// Returns the [`Library`](crate::cluster::foreign::Library) that is linked into the program.
 ///
-/// A build script compiles the library with `sdk/c/modelfuzz.h`. See `targets/c_register` for an example.
+/// A build script compiles the library with `sdk/c/modelfuzz.h`. See `targets/c_register` for an
+/// example.
 ///
 /// # Errors
 ///

@@ -43,7 +43,8 @@ impl Instance {
         &self.plan.library.functions
     }
 
-    /// Resets the cluster to its initial state. If the cluster has failed, it is replaced by a new one.
+    /// Resets the cluster to its initial state. If the cluster has failed, it is replaced by a new
+    /// one.
     pub(super) fn reset(&mut self) {
         if self.error.is_none() {
             // SAFETY: `system` is a valid cluster of this library.
@@ -68,7 +69,8 @@ impl Instance {
             return;
         }
 
-        // SAFETY: `system` is valid; `step` points to one step, and the bytes of its message outlive the call.
+        // SAFETY: `system` is valid; `step` points to one step, and the bytes of its message
+        // outlive the call.
         let failed = unsafe { (self.functions().mf_apply)(self.system, step, 1) } != 0;
 
         // The records of a step that failed are read too, because they explain the failure.
@@ -91,7 +93,8 @@ impl Instance {
         let mut length = 0;
         // SAFETY: `system` is valid, `length` is written by the call.
         let at = unsafe { (self.functions().mf_take)(self.system, &raw mut length) };
-        // SAFETY: the words are valid until the next call of the library, which happens after they are read.
+        // SAFETY: the words are valid until the next call of the library, which happens after they
+        // are read.
         let words = unsafe { words(at, length) }?;
 
         let mut reader = Reader::new(words, &self.plan.library.names);
@@ -129,9 +132,11 @@ impl Instance {
     pub(super) fn describe(&self, message: &[u64], bytes: u32) -> Value {
         let mut length = 0;
         let describe = self.functions().mf_describe;
-        // SAFETY: `system` is valid; the message is at least `bytes` long and outlives the call, which writes `length`.
+        // SAFETY: `system` is valid; the message is at least `bytes` long and outlives the call,
+        // which writes `length`.
         let at = unsafe { describe(self.system, message.as_ptr().cast(), bytes, &raw mut length) };
-        // SAFETY: the words are valid until the next call of the library, which happens after they are read.
+        // SAFETY: the words are valid until the next call of the library, which happens after they
+        // are read.
         let words = unsafe { words(at, length) };
 
         // A library does not have to describe its messages.
@@ -186,7 +191,8 @@ fn create(plan: &Plan) -> Result<*mut Opaque, String> {
         return Ok(system);
     }
 
-    // SAFETY: `mf_error` accepts NULL after `mf_create` failed. The text is read before any other call.
+    // SAFETY: `mf_error` accepts NULL after `mf_create` failed. The text is read before any other
+    // call.
     let message = unsafe { text((plan.library.functions.mf_error)(ptr::null_mut())) };
     Err(message
         .unwrap_or_else(|| "mf_create returned NULL, but mf_error has no message".to_owned()))
@@ -196,7 +202,8 @@ fn create(plan: &Plan) -> Result<*mut Opaque, String> {
 ///
 /// # Safety
 ///
-/// The pointer must be null, or point to a text that ends with a zero byte and stays valid during the call.
+/// The pointer must be null, or point to a text that ends with a zero byte and stays valid during
+/// the call.
 unsafe fn text(at: *const c_char) -> Option<String> {
     if at.is_null() {
         return None;

@@ -1,4 +1,5 @@
-//! Libraries that export the C interface. They are linked into the program or loaded from a shared object.
+//! Libraries that export the C interface. They are linked into the program or loaded from a shared
+//! object.
 
 use std::ffi::CStr;
 use std::fmt;
@@ -71,7 +72,8 @@ fn reason(error: &libloading::Error) -> String {
 }
 
 impl Library {
-    /// Creates a library from its functions. The macro [`linked_library!`](crate::linked_library) calls it.
+    /// Creates a library from its functions. The macro [`linked_library!`](crate::linked_library)
+    /// calls it.
     ///
     /// # Safety
     ///
@@ -106,9 +108,11 @@ impl Library {
     ///
     /// # Errors
     ///
-    /// Fails if the library cannot be loaded or lacks a function, and in the cases of [`Library::linked`].
+    /// Fails if the library cannot be loaded or lacks a function, and in the cases of
+    /// [`Library::linked`].
     pub fn open(path: &Path) -> Result<Library, LibraryError> {
-        // The loader searches the system's folders for a name without a folder, but not the current folder.
+        // The loader searches the system's folders for a name without a folder, but not the current
+        // folder.
         let file = if path.components().count() == 1 {
             Path::new(".").join(path)
         } else {

@@ -1,11 +1,12 @@
 //! Systems in C, C++, Zig, Go and other languages, behind the C interface in `sdk/c/modelfuzz.h`.
 //!
-//! A [`Library`] contains the state machines of the nodes and the contents of their disks. It is loaded from a shared
-//! object ([`Library::open`]) or linked into the program ([`linked_library!`](crate::linked_library)). [`Foreign`] is a
-//! cluster of its nodes. Network, crashes and choices work as in every [`Cluster`].
+//! A [`Library`] contains the state machines of the nodes and the contents of their disks. It is
+//! loaded from a shared object ([`Library::open`]) or linked into the program
+//! ([`linked_library!`](crate::linked_library)). [`Foreign`] is a cluster of its nodes. Network,
+//! crashes and choices work as in every [`Cluster`].
 //!
-//! The header documents the interface. If a library writes invalid output, the execution ends with a failure:
-//! [`System::check`] returns the error.
+//! The header documents the interface. If a library writes invalid output, the execution ends with
+//! a failure: [`System::check`] returns the error.
 
 mod abi;
 mod instance;
@@ -35,7 +36,8 @@ pub struct Settings {
     pub library: Library,
     /// The seed for random numbers that the system draws.
     pub seed: u64,
-    /// Names and values of options for the library. They must not contain line breaks or zero bytes.
+    /// Names and values of options for the library. They must not contain line breaks or zero
+    /// bytes.
     pub options: Vec<(String, String)>,
 }
 

@@ -16,7 +16,8 @@ use crate::trace::Value;
 /// The cluster to which a node belongs.
 pub(super) type SharedInstance = Rc<RefCell<Instance>>;
 
-/// A disk whose contents are inside the library. The simulation knows only whether the node has written something.
+/// A disk whose contents are inside the library. The simulation knows only whether the node has
+/// written something.
 #[derive(Debug, Default)]
 pub(super) struct DiskInLibrary;
 

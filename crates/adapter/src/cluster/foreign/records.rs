@@ -1,6 +1,8 @@
-//! The records that a library writes: events, messages and writes to the disk, encoded as words of 64 bits.
+//! The records that a library writes: events, messages and writes to the disk, encoded as words of
+//! 64 bits.
 //!
-//! `sdk/c/modelfuzz.h` documents the format. Words refer to names by their line in the schema of the library.
+//! `sdk/c/modelfuzz.h` documents the format. Words refer to names by their line in the schema of
+//! the library.
 
 use std::fmt;
 
@@ -28,8 +30,8 @@ pub(super) enum Declares {
     Name,
 }
 
-/// A line of a schema. The texts are never freed, because libraries are never unloaded and comparing names by their address
-/// is fast.
+/// A line of a schema. The texts are never freed, because libraries are never unloaded and
+/// comparing names by their address is fast.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Line {
     pub(super) declares: Declares,
