@@ -1,4 +1,5 @@
-//! The data that a server keeps on its disk. The crate expects that every write is durable when it returns.
+//! The data that a server keeps on its disk. The crate expects that every write is durable when it
+//! returns.
 
 use std::cell::RefCell;
 
@@ -43,6 +44,7 @@ impl Record {
             EntryPayload::ConfigChange(_) => Content::Members,
             EntryPayload::Blank | EntryPayload::SnapshotPointer(_) => Content::Blank,
         };
+
         Record {
             term: entry.term,
             content,
@@ -57,6 +59,7 @@ impl Record {
             }),
             Content::Value(value) => EntryPayload::Normal(EntryNormal { data: Write(value) }),
         };
+
         Entry {
             term: self.term,
             index,
@@ -77,23 +80,23 @@ thread_local! {
     static MEMBERS: RefCell<Option<MembershipConfig>> = const { RefCell::new(None) };
 }
 
-/// Returns a configuration with all nodes as members. The crate contacts nodes in the order of its hash set, so this
-/// function creates sets until the order is that of the ids.
+/// Returns a configuration with all nodes as members. The crate contacts nodes in the order of its
+/// hash set, so this function creates sets until the order is that of the ids.
 pub fn members(nodes: u8) -> MembershipConfig {
-    let fits = |all: &MembershipConfig| {
-        all.members.len() == usize::from(nodes) && all.members.iter().is_sorted()
-    };
-    MEMBERS.with_borrow_mut(|known| {
+    MEMBERS.with_borrow_mut(|cached| {
+        if let Some(config) = cached
+            && config.members.len() == usize::from(nodes)
+        {
+            return config.clone();
+        }
+
         loop {
-            match known {
-                Some(all) if fits(all) => return all.clone(),
-                _ => {
-                    let members = (0..u64::from(nodes)).collect();
-                    *known = Some(MembershipConfig {
-                        members,
-                        members_after_consensus: None,
-                    });
-                }
+            let config = MembershipConfig {
+                members: (0..u64::from(nodes)).collect(),
+                members_after_consensus: None,
+            };
+            if config.members.iter().is_sorted() {
+                return cached.insert(config).clone();
             }
         }
     })

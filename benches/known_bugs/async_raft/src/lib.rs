@@ -1,5 +1,5 @@
-//! The async-raft crate, an ancestor of openraft. Its protocol differs from Raft, so the spec describes any replicated
-//! log.
+//! The async-raft crate, an ancestor of openraft. Its protocol differs from Raft, so the spec
+//! describes any replicated log.
 
 mod disk;
 #[path = "../../../../targets/openraft/src/machine.rs"]
@@ -10,7 +10,7 @@ mod report;
 mod server;
 mod storage;
 
-use modelfuzz_adapter::cluster::{Cluster, System};
+use modelfuzz_adapter::cluster::{Cluster, System, check_nodes};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
@@ -29,8 +29,11 @@ impl Target for AsyncRaft {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-let module = ("ReplicatedLog.tla", include_str!("../../omnipaxos_early/ReplicatedLog.tla"));
-SpecFiles::new([module], module.0, CONFIG).with_nodes("Server", options.nodes)
+        let module = (
+            "ReplicatedLog.tla",
+            include_str!("../../omnipaxos_early/ReplicatedLog.tla"),
+        );
+        SpecFiles::new([module], module.0, CONFIG).with_nodes("Server", options.nodes)
     }
 
     /// Only the checks without a spec use these events.
@@ -56,8 +59,11 @@ SpecFiles::new([module], module.0, CONFIG).with_nodes("Server", options.nodes)
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
+        // `disk::members` takes too long for large clusters.
+        check_nodes(options.nodes, 3..=5)?;
+
         let settings = Settings {
-            config: server::configuration()?,
+            config: server::configuration(),
             calls: Default::default(),
         };
         Ok(Box::new(Cluster::<Server>::new(options.nodes, settings)?))

@@ -1,4 +1,5 @@
-//! The network of a server. Its calls wait here until the node sends them as messages, and then for a response.
+//! The network of a server. Its calls wait here until the node sends them as messages, and then for
+//! a response.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -27,42 +28,42 @@ pub enum Answer {
 }
 
 /// Copies a request. The types of the crate do not implement `Clone`.
-pub fn vote_request(of: &VoteRequest) -> VoteRequest {
+pub fn vote_request(original: &VoteRequest) -> VoteRequest {
     VoteRequest::new(
-        of.term,
-        of.candidate_id,
-        of.last_log_index,
-        of.last_log_term,
+        original.term,
+        original.candidate_id,
+        original.last_log_index,
+        original.last_log_term,
     )
 }
 
-pub fn append_request(of: &AppendEntriesRequest<Write>) -> AppendEntriesRequest<Write> {
+pub fn append_request(original: &AppendEntriesRequest<Write>) -> AppendEntriesRequest<Write> {
     AppendEntriesRequest {
-        term: of.term,
-        leader_id: of.leader_id,
-        prev_log_index: of.prev_log_index,
-        prev_log_term: of.prev_log_term,
-        entries: of.entries.clone(),
-        leader_commit: of.leader_commit,
+        term: original.term,
+        leader_id: original.leader_id,
+        prev_log_index: original.prev_log_index,
+        prev_log_term: original.prev_log_term,
+        entries: original.entries.clone(),
+        leader_commit: original.leader_commit,
     }
 }
 
-fn vote_response(of: &VoteResponse) -> VoteResponse {
+fn vote_response(original: &VoteResponse) -> VoteResponse {
     VoteResponse {
-        term: of.term,
-        vote_granted: of.vote_granted,
+        term: original.term,
+        vote_granted: original.vote_granted,
     }
 }
 
-fn append_response(of: &AppendEntriesResponse) -> AppendEntriesResponse {
-    let conflict = |of: &ConflictOpt| ConflictOpt {
-        term: of.term,
-        index: of.index,
+fn append_response(original: &AppendEntriesResponse) -> AppendEntriesResponse {
+    let conflict = |original: &ConflictOpt| ConflictOpt {
+        term: original.term,
+        index: original.index,
     };
     AppendEntriesResponse {
-        term: of.term,
-        success: of.success,
-        conflict_opt: of.conflict_opt.as_ref().map(conflict),
+        term: original.term,
+        success: original.success,
+        conflict_opt: original.conflict_opt.as_ref().map(conflict),
     }
 }
 
@@ -94,6 +95,7 @@ impl Calls {
             request,
             waiting,
         });
+
         Ok(answer.await?)
     }
 }
@@ -107,9 +109,7 @@ impl RaftNetwork<Write> for Calls {
     ) -> Result<AppendEntriesResponse> {
         match self.call(to, Request::Append(Arc::new(request))).await? {
             Answer::Append(answer) => Ok(append_response(&answer)),
-            Answer::Vote(_) => {
-                bail!("the answer is not one to the request: the adapter mixed up calls")
-            }
+            Answer::Vote(_) => unreachable!("an answer has the kind of its request"),
         }
     }
 
@@ -124,9 +124,7 @@ impl RaftNetwork<Write> for Calls {
     async fn vote(&self, to: u64, request: VoteRequest) -> Result<VoteResponse> {
         match self.call(to, Request::Vote(Arc::new(request))).await? {
             Answer::Vote(answer) => Ok(vote_response(&answer)),
-            Answer::Append(_) => {
-                bail!("the answer is not one to the request: the adapter mixed up calls")
-            }
+            Answer::Append(_) => unreachable!("an answer has the kind of its request"),
         }
     }
 }

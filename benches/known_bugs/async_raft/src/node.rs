@@ -12,8 +12,8 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::{Text, Value};
 use tokio::sync::oneshot;
 
-use crate::disk::{Contents, Record};
-use crate::network::{Answer, Call, Calls, Request};
+use crate::disk::Contents;
+use crate::network::{Answer, Calls, Request};
 use crate::report;
 use crate::server::{Process, Reply};
 use crate::storage::Storage;
@@ -50,7 +50,7 @@ pub struct Server {
     waiting: BTreeMap<u64, oneshot::Sender<Answer>>,
     writes: Vec<(u64, Reply)>,
     reads: Vec<(u64, Reply)>,
-    wrong: Option<String>,
+    failure: Option<String>,
 }
 
 impl Node for Server {
@@ -66,55 +66,53 @@ impl Node for Server {
         cx: &mut Context<'_, Server>,
     ) -> Server {
         let before = cx.disk.contents().clone();
-        let (storage, calls) = (Storage::load(before.clone(), nodes), Calls::default());
+        let storage = Storage::load(before.clone(), nodes);
+        let calls = Calls::default();
         let started = Process::start(
             u64::from(id.0),
             &settings.config,
             calls.clone(),
             storage.clone(),
         );
-        let (process, wrong) = match started {
+        let (process, failure) = match started {
             Ok(process) => (Some(process), None),
             Err(error) => (None, Some(error)),
         };
+
         if boot == Boot::Again {
             cx.emit(report::restarted(id, &before));
         }
-        let (numbers, waiting) = (Rc::clone(&settings.calls), BTreeMap::new());
-        let (writes, reads) = (Vec::new(), Vec::new());
+
         let mut node = Server {
             id,
-            numbers,
+            numbers: Rc::clone(&settings.calls),
             process,
             storage,
             before,
             calls,
-            waiting,
-            writes,
-            reads,
-            wrong,
+            waiting: BTreeMap::new(),
+            writes: Vec::new(),
+            reads: Vec::new(),
+            failure,
         };
         node.settle(cx);
         node
     }
 
     fn receive(&mut self, from: NodeId, message: Wire, cx: &mut Context<'_, Server>) {
-        cx.emit(report::of("Handle", self.id).with("m", Server::describe(&message)));
+        cx.emit(report::node_event("Handle", self.id).with("m", Server::describe(&message)));
+
         match message.content {
             Content::Request(request) => {
-                let answer = self
-                    .process
-                    .as_ref()
-                    .and_then(|process| process.answer(&request));
+                let answer = self.run(|process| process.answer(&request)).flatten();
                 self.settle(cx);
+
                 if let Some(answer) = answer {
-                    cx.send(
-                        from,
-                        Wire {
-                            call: message.call,
-                            content: Content::Response(answer),
-                        },
-                    );
+                    let response = Wire {
+                        call: message.call,
+                        content: Content::Response(answer),
+                    };
+                    cx.send(from, response);
                 }
             }
             Content::Response(answer) => {
@@ -129,7 +127,7 @@ impl Node for Server {
     }
 
     fn timeout(&mut self, cx: &mut Context<'_, Server>) {
-        cx.emit(report::of("Pass", self.id));
+        cx.emit(report::node_event("Pass", self.id));
         self.run(Process::pass);
         self.settle(cx);
     }
@@ -139,7 +137,7 @@ impl Node for Server {
     }
 
     fn write(&mut self, value: u64, cx: &mut Context<'_, Server>) {
-        cx.emit(report::of("Asked", self.id).with("v", Value::uint(value)));
+        cx.emit(report::node_event("Asked", self.id).with("v", Value::uint(value)));
         if let Some(reply) = self.run(|process| process.write(value)) {
             self.writes.push((value, reply));
         }
@@ -151,7 +149,7 @@ impl Node for Server {
     }
 
     fn read(&mut self, read: u64, cx: &mut Context<'_, Server>) {
-        cx.emit(report::of("ReadAsked", self.id).with("r", Value::uint(read)));
+        cx.emit(report::node_event("ReadAsked", self.id).with("r", Value::uint(read)));
         if let Some(reply) = self.run(Process::read) {
             self.reads.push((read, reply));
         }
@@ -159,7 +157,10 @@ impl Node for Server {
     }
 
     fn check(&mut self) -> Result<(), CheckError> {
-        match self.wrong.clone() { Some(message) => Err(message.into()), None => Ok(()), }
+        match self.failure.clone() {
+            Some(message) => Err(message.into()),
+            None => Ok(()),
+        }
     }
 
     fn describe(message: &Wire) -> Value {
@@ -180,46 +181,36 @@ impl Server {
             cx.disk.sync();
             cx.emit(event);
         }
+
         for value in done(&mut self.writes) {
-            cx.emit(report::of("Acknowledge", self.id).with("v", Value::uint(value)));
+            cx.emit(report::node_event("Acknowledge", self.id).with("v", Value::uint(value)));
         }
-        let applied = now
-            .log
-            .iter()
-            .take(usize::try_from(now.applied).unwrap_or(usize::MAX));
-        let values = || {
-            applied
-                .clone()
-                .copied()
-                .filter_map(Record::value)
-                .map(Value::uint)
-                .collect()
-        };
         for read in done(&mut self.reads) {
-            let event = report::of("ReadDone", self.id).with("r", Value::uint(read));
-            cx.emit(event.with("values", Value::Seq(values())));
+            cx.emit(report::read_done(self.id, read, &now));
         }
         self.before = now;
-        self.waiting.retain(|_, waiting| !waiting.is_closed());
-        for Call {
-            to,
-            request,
-            waiting,
-        } in self.calls.take()
-        {
-            self.numbers.set(self.numbers.get() + 1);
-            self.waiting.insert(self.numbers.get(), waiting);
-            let content = Content::Request(request);
-            cx.send(
-                NodeId(u8::try_from(to).unwrap_or(u8::MAX)),
-                Wire {
-                    call: self.numbers.get(),
-                    content,
-                },
-            );
+
+        self.send_calls(cx);
+        if self.failure.is_none() && self.run(Process::has_stopped) == Some(true) {
+            self.failure = Some("the server has stopped".to_owned());
         }
-        if self.wrong.is_none() && self.run(Process::has_stopped) == Some(true) {
-            self.wrong = Some("the server has stopped".to_owned());
+    }
+
+    fn send_calls(&mut self, cx: &mut Context<'_, Server>) {
+        // The server closes a channel when its call times out.
+        self.waiting.retain(|_, waiting| !waiting.is_closed());
+
+        for call in self.calls.take() {
+            let number = self.numbers.get() + 1;
+            self.numbers.set(number);
+            self.waiting.insert(number, call.waiting);
+
+            let to = NodeId(u8::try_from(call.to).expect("the number belongs to a node"));
+            let request = Wire {
+                call: number,
+                content: Content::Request(call.request),
+            };
+            cx.send(to, request);
         }
     }
 }

@@ -2,91 +2,96 @@
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::observation::{Entry, Observation, ReadResult};
-use modelfuzz_adapter::trace::{Event, Fields, Text, Value};
+use modelfuzz_adapter::trace::{Event, Fields, Value};
 
 use crate::disk::{Contents, Record};
 
-pub fn of(name: &'static str, node: NodeId) -> Event {
+pub fn node_event(name: &'static str, node: NodeId) -> Event {
     Event::new(name).with("i", Value::Node(node))
 }
 
 fn entries(records: &[Record]) -> Value {
     let entry = |record: &Record| {
-        let (term, value) = (
-            Value::uint(record.term),
-            Value::uint(record.value().unwrap_or(0)),
-        );
-        Value::Record(vec![
-            (Text::Borrowed("term"), term),
-            (Text::Borrowed("value"), value),
+        Value::record([
+            ("term", Value::uint(record.term)),
+            ("value", Value::uint(record.value().unwrap_or(0))),
         ])
     };
     Value::Seq(records.iter().map(entry).collect())
 }
 
 pub fn restarted(node: NodeId, contents: &Contents) -> Event {
-    let event = of("Restart", node).with("promise", Value::uint(contents.state.current_term));
-    event
+    node_event("Restart", node)
+        .with("promise", Value::uint(contents.state.current_term))
         .with("length", Value::uint(contents.log.len() as u64))
         .with("index", Value::uint(contents.applied))
 }
 
 /// Reports the changes of the disk, if there are any.
 pub fn step(node: NodeId, before: &Contents, now: &Contents) -> Option<Event> {
-    let same = before
-        .log
-        .iter()
-        .zip(&now.log)
+    if before == now {
+        return None;
+    }
+
+    let same = std::iter::zip(&before.log, &now.log)
         .take_while(|(before, now)| before == now)
         .count();
-    let rest = now.log.get(same..).unwrap_or_default();
-    (before != now).then(|| {
-        let event = of("Step", node).with("promise", Value::uint(now.state.current_term));
-        let event = event
+    Some(
+        node_event("Step", node)
+            .with("promise", Value::uint(now.state.current_term))
             .with("after", Value::uint(same as u64))
-            .with("entries", entries(rest));
-        event.with("index", Value::uint(now.applied))
-    })
+            .with("entries", entries(&now.log[same..]))
+            .with("index", Value::uint(now.applied)),
+    )
+}
+
+/// Reports the answer to a read: the values of all applied entries.
+pub fn read_done(node: NodeId, read: u64, contents: &Contents) -> Event {
+    // A bug of the crate can make the log shorter than its applied part.
+    let applied = contents.log.iter().take(contents.applied as usize);
+    let values = applied.filter_map(|record| record.value()).map(Value::uint);
+
+    node_event("ReadDone", node)
+        .with("r", Value::uint(read))
+        .with("values", Value::Seq(values.collect()))
 }
 
 pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
-    let of = Fields(&event.fields);
-    let node = of.node("i");
+    let fields = Fields(&event.fields);
+    let node = fields.node("i");
+
     match event.name.as_ref() {
         "Step" => {
-            let after = of.number("after");
+            let after = fields.number("after");
             seen.push(Observation::Ends { node, last: after });
-            let entries = of.items("entries").iter().zip(after + 1..);
-            seen.extend(entries.map(|(value, index)| Observation::Stored {
-                node,
-                index,
-                entry: entry(value),
-            }));
+            for (index, entry) in (after + 1..).zip(fields.items("entries").iter().map(entry)) {
+                seen.push(Observation::Stored { node, index, entry });
+            }
             seen.push(Observation::Committed {
                 node,
-                index: of.number("index"),
+                index: fields.number("index"),
             });
         }
         "Restart" => {
             seen.push(Observation::Restarted { node });
             seen.push(Observation::Ends {
                 node,
-                last: of.number("length"),
+                last: fields.number("length"),
             });
         }
         "Asked" => seen.push(Observation::WriteAsked {
-            value: of.number("v"),
+            value: fields.number("v"),
         }),
         "Acknowledge" => seen.push(Observation::WriteDone {
-            value: of.number("v"),
+            value: fields.number("v"),
         }),
         "ReadAsked" => seen.push(Observation::ReadAsked {
-            read: of.number("r"),
+            read: fields.number("r"),
         }),
         "ReadDone" => {
-            let values = of.items("values").iter().map(Value::to_uint).collect();
+            let values = fields.items("values").iter().map(Value::to_uint).collect();
             seen.push(Observation::ReadDone {
-                read: of.number("r"),
+                read: fields.number("r"),
                 seen: ReadResult::Log(values),
             });
         }
@@ -95,9 +100,9 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
 }
 
 fn entry(value: &Value) -> Entry {
-    let of = Fields::from_record(value);
+    let fields = Fields::from_record(value);
     Entry {
-        term: of.number("term"),
-        value: of.number("value"),
+        term: fields.number("term"),
+        value: fields.number("value"),
     }
 }

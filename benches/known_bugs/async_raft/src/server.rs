@@ -22,7 +22,8 @@ const ELECTION: u64 = 100;
 /// After this time, requests of a leader time out and its next heartbeat is due.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_millis(HEARTBEAT + 1);
 
-/// After this time, every server starts an election. A new server waits 30 seconds longer than others.
+/// After this time, every server starts an election. A new server waits 30 seconds longer than
+/// others.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(31);
 
 pub struct Process {
@@ -41,7 +42,7 @@ impl Process {
     /// # Errors
     ///
     /// Returns an error if its runtime cannot be created.
-    pub fn start(
+    pub(crate) fn start(
         id: u64,
         config: &Arc<Config>,
         calls: Calls,
@@ -53,10 +54,12 @@ impl Process {
         });
         let machine = machine
             .map_err(|error| format!("the runtime of node {id} cannot be built: {error}"))?;
+
         let config = Arc::clone(config);
         let raft =
             machine.run(async move { Raft::new(id, config, Arc::new(calls), Arc::new(storage)) });
         let raft = raft.ok_or_else(|| format!("node {id} waits for something while it starts"))?;
+
         let metrics = raft.metrics();
         Ok(Process {
             raft,
@@ -78,7 +81,8 @@ impl Process {
         self.machine.run(async {});
     }
 
-    /// Passes enough time for the heartbeats of a leader, or for the election timeout of other servers.
+    /// Passes enough time for the heartbeats of a leader, or for the election timeout of other
+    /// servers.
     pub fn pass(&self) {
         self.machine.pass(if self.leads() {
             HEARTBEAT_TIMEOUT
@@ -126,20 +130,14 @@ impl Process {
     }
 }
 
-/// Returns the configuration of the crate. It allows only one election timeout, so the random source of the crate has
-/// no effect.
-///
-/// # Errors
-///
-/// Returns an error if the crate rejects the configuration.
-pub fn configuration() -> Result<Arc<Config>, String> {
+/// Returns the configuration of the crate. It allows only one election timeout, so the random
+/// source of the crate has no effect.
+pub fn configuration() -> Arc<Config> {
     let config = Config::build("modelfuzz".to_owned())
         .heartbeat_interval(HEARTBEAT)
         .election_timeout_min(ELECTION)
         .election_timeout_max(ELECTION + 1)
         .max_payload_entries(3)
         .validate();
-    config
-        .map(Arc::new)
-        .map_err(|error| format!("async-raft refuses its configuration: {error}"))
+    Arc::new(config.expect("the constant settings are valid"))
 }

@@ -54,7 +54,7 @@ impl Storage {
 }
 
 fn position(index: u64) -> usize {
-    usize::try_from(index.saturating_sub(1)).unwrap_or(usize::MAX)
+    index.saturating_sub(1) as usize
 }
 
 #[async_trait]
@@ -83,21 +83,20 @@ impl RaftStorage<Write, Done> for Storage {
     }
 
     async fn get_log_entries(&self, start: u64, stop: u64) -> Result<Vec<Entry<Write>>> {
-        let contents = self.contents();
-        let indexed = contents
-            .log
-            .iter()
-            .zip(1..)
-            .filter(|(_, index)| (start..stop).contains(index));
-        Ok(indexed
-            .map(|(record, index)| record.entry(index, self.nodes))
-            .collect())
+        let mut entries = Vec::new();
+        for (index, record) in (1..).zip(&self.contents().log) {
+            if (start..stop).contains(&index) {
+                entries.push(record.entry(index, self.nodes));
+            }
+        }
+        Ok(entries)
     }
 
     async fn delete_logs_from(&self, start: u64, stop: Option<u64>) -> Result<()> {
         if stop.is_some() {
-            bail!("entries inside of a log are deleted: this storage deletes the end alone");
+            bail!("this storage can delete only the end of the log");
         }
+
         self.contents().log.truncate(position(start));
         Ok(())
     }

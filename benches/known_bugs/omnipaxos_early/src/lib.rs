@@ -1,5 +1,5 @@
-//! The omnipaxos crate before version 0.2.3. Its protocol differs from the newest one, so the spec describes any
-//! replicated log.
+//! The omnipaxos crate before version 0.2.3. Its protocol differs from the newest one, so the spec
+//! describes any replicated log.
 
 mod node;
 mod observe;
@@ -8,7 +8,7 @@ mod storage;
 
 use std::collections::BTreeMap;
 
-use modelfuzz_adapter::cluster::{Cluster, System};
+use modelfuzz_adapter::cluster::{Cluster, System, check_nodes};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
@@ -40,10 +40,11 @@ impl Target for OmniPaxosEarly {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-let config = configuration(options)?;
-let modules = [("ReplicatedLog.tla", include_str!("../ReplicatedLog.tla"))];
+        let config = configuration(options)?;
+        let modules = [("ReplicatedLog.tla", include_str!("../ReplicatedLog.tla"))];
 
-SpecFiles::new(modules, "ReplicatedLog.tla", (CONFIG.0, &config)).with_nodes("Server", options.nodes)
+        SpecFiles::new(modules, "ReplicatedLog.tla", (CONFIG.0, &config))
+            .with_nodes("Server", options.nodes)
     }
 
     /// Only the checks without a spec use these events.
@@ -67,7 +68,10 @@ SpecFiles::new(modules, "ReplicatedLog.tla", (CONFIG.0, &config)).with_nodes("Se
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-// A run without the model must reject invalid options too.
+        // Other numbers are not tested.
+        check_nodes(options.nodes, 3..=5)?;
+
+        // A run without the model must reject invalid options too.
         configuration(options)?;
 
         Ok(Box::new(Cluster::<Server>::new(options.nodes, ())?))
@@ -75,15 +79,18 @@ SpecFiles::new(modules, "ReplicatedLog.tla", (CONFIG.0, &config)).with_nodes("Se
 }
 
 fn configuration(options: &Options) -> Result<String, TargetError> {
-    let allowed = match options.extra_or("ignore-bug", NOTHING)
-    {
+    let allowed = match options.extra_or("ignore-bug", NOTHING) {
         NOTHING => "",
         DECIDED_GOES_BACK => "\"DecidedGoesBack\"",
         other => {
-            return Err(TargetError::invalid_value("ignore-bug", other, format!("{NOTHING} or {DECIDED_GOES_BACK}")));
+            return Err(TargetError::invalid_value(
+                "ignore-bug",
+                other,
+                format!("{NOTHING} or {DECIDED_GOES_BACK}"),
+            ));
         }
     };
 
-let constant = format!("KnownBugs = {{{allowed}}}");
-Ok(CONFIG.1.replace("KnownBugs = {}", &constant))
+    let constant = format!("KnownBugs = {{{allowed}}}");
+    Ok(CONFIG.1.replace("KnownBugs = {}", &constant))
 }

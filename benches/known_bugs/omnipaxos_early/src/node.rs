@@ -21,8 +21,7 @@ pub struct Server {
     storage: Memory,
     /// The storage at the time of the last report.
     before: Contents,
-    /// `None` if the crate rejected its configuration.
-    server: Option<OmniPaxos<Value, Memory>>,
+    server: OmniPaxos<Value, Memory>,
     /// The number of decided entries that were applied since the start.
     applied: u64,
     /// The values that clients of this node wait for.
@@ -34,7 +33,7 @@ fn pid(node: NodeId) -> u64 {
 }
 
 fn node(pid: u64) -> NodeId {
-    NodeId(u8::try_from(pid.saturating_sub(1)).unwrap_or(u8::MAX))
+    NodeId(u8::try_from(pid - 1).expect("the number belongs to a node"))
 }
 
 impl Node for Server {
@@ -47,49 +46,43 @@ impl Node for Server {
     fn start(id: NodeId, nodes: u8, (): &(), boot: Boot, cx: &mut Context<'_, Server>) -> Server {
         let before = cx.disk.contents().clone();
         let storage = Memory::load(before.clone());
-        let built =
-            configuration(nodes).build_for_server(server_configuration(id), storage.clone());
-        if let Err(error) = &built {
-            cx.emit(report::refused(id, error));
-        }
+        let server = configuration(nodes)
+            .build_for_server(server_configuration(id), storage.clone())
+            .expect("the configuration is valid for two or more servers");
         let mut node = Server {
             id,
             storage,
             before,
-            server: built.ok(),
+            server,
             applied: 0,
             asked: Vec::new(),
         };
+
         match boot {
             Boot::First => node.settle(cx),
             Boot::Again => {
                 cx.emit(report::restarted(id, &node.before));
                 node.settle(cx);
-                (0..nodes)
-                    .map(NodeId)
-                    .filter(|other| *other != id)
-                    .for_each(|other| cx.send(other, Wire::Hello));
+                for other in (0..nodes).map(NodeId).filter(|other| *other != id) {
+                    cx.send(other, Wire::Hello);
+                }
             }
         }
         node
     }
 
     fn receive(&mut self, from: NodeId, message: Wire, cx: &mut Context<'_, Server>) {
-        cx.emit(report::of("Handle", self.id).with("m", Server::describe(&message)));
-        if let Some(server) = &mut self.server {
-            match message {
-                Wire::Crate(message) => server.handle_incoming(message),
-                Wire::Hello => server.reconnected(pid(from)),
-            }
+        cx.emit(report::node_event("Handle", self.id).with("m", Server::describe(&message)));
+        match message {
+            Wire::Crate(message) => self.server.handle_incoming(message),
+            Wire::Hello => self.server.reconnected(pid(from)),
         }
         self.settle(cx);
     }
 
     fn timeout(&mut self, cx: &mut Context<'_, Server>) {
-        cx.emit(report::of("Tick", self.id));
-        if let Some(server) = &mut self.server {
-            server.tick();
-        }
+        cx.emit(report::node_event("Tick", self.id));
+        self.server.tick();
         self.settle(cx);
     }
 
@@ -102,12 +95,12 @@ impl Node for Server {
     }
 
     fn write(&mut self, value: u64, cx: &mut Context<'_, Server>) {
-        cx.emit(report::of("Asked", self.id).with("v", Term::uint(value)));
+        cx.emit(report::node_event("Asked", self.id).with("v", Term::uint(value)));
         self.asked.push(value);
-        if let Some(server) = &mut self.server {
-            // Only a reconfiguration could reject the value.
-            let _ = server.append(Value(value));
-        }
+
+        self.server
+            .append(Value(value))
+            .expect("only a reconfiguration lets `append` fail");
         self.settle(cx);
     }
 
@@ -129,39 +122,29 @@ impl Server {
             cx.emit(event);
         }
         self.before = now;
-        let outgoing = self
-            .server
-            .as_mut()
-            .map(OmniPaxos::outgoing_messages)
-            .unwrap_or_default();
-        for message in outgoing {
+
+        for message in self.server.outgoing_messages() {
             cx.send(node(message.get_receiver()), Wire::Crate(message));
         }
         self.apply(cx);
     }
 
     fn apply(&mut self, cx: &mut Context<'_, Server>) {
-        let Some(decided) = self
-            .server
-            .as_ref()
-            .and_then(|server| server.read_decided_suffix(self.applied))
-        else {
+        let Some(decided) = self.server.read_decided_suffix(self.applied) else {
             return;
         };
         let values = report::decided(&decided);
         if values.is_empty() {
             return;
         }
+
         cx.emit(report::applied(self.id, self.applied + 1, &values));
         self.applied += values.len() as u64;
-        let id = self.id;
-        self.asked.retain(|asked| {
-            let done = values.contains(&Value(*asked));
-            if done {
-                cx.emit(report::of("Acknowledge", id).with("v", Term::uint(*asked)));
-            }
-            !done
-        });
+
+        let is_decided = |value: &mut u64| values.contains(&Value(*value));
+        for value in self.asked.extract_if(.., is_decided) {
+            cx.emit(report::node_event("Acknowledge", self.id).with("v", Term::uint(value)));
+        }
     }
 }
 

@@ -4,43 +4,39 @@ use modelfuzz_adapter::observation::{Entry, Observation};
 use modelfuzz_adapter::trace::{Event, Fields, Value};
 
 pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
-    let of = Fields(&event.fields);
-    let node = of.node("i");
+    let fields = Fields(&event.fields);
+    let node = fields.node("i");
+
     match event.name.as_ref() {
         "Step" => {
-            let after = of.number("after");
+            let after = fields.number("after");
             seen.push(Observation::Ends { node, last: after });
-            let entries = of.items("entries").iter().zip(after + 1..);
-            seen.extend(entries.map(|(value, index)| Observation::Stored {
-                node,
-                index,
-                entry: entry(value),
-            }));
+            for (index, entry) in (after + 1..).zip(fields.items("entries").iter().map(entry)) {
+                seen.push(Observation::Stored { node, index, entry });
+            }
             seen.push(Observation::Committed {
                 node,
-                index: of.number("index"),
+                index: fields.number("index"),
             });
         }
         "Apply" => {
-            let entries = of.items("entries").iter().zip(of.number("first")..);
-            seen.extend(entries.map(|(value, index)| Observation::Applied {
-                node,
-                index,
-                entry: entry(value),
-            }));
+            let first = fields.number("first");
+            for (index, entry) in (first..).zip(fields.items("entries").iter().map(entry)) {
+                seen.push(Observation::Applied { node, index, entry });
+            }
         }
         "Restart" => {
             seen.push(Observation::Restarted { node });
             seen.push(Observation::Ends {
                 node,
-                last: of.number("length"),
+                last: fields.number("length"),
             });
         }
         "Asked" => seen.push(Observation::WriteAsked {
-            value: of.number("v"),
+            value: fields.number("v"),
         }),
         "Acknowledge" => seen.push(Observation::WriteDone {
-            value: of.number("v"),
+            value: fields.number("v"),
         }),
         _ => {}
     }

@@ -1,15 +1,13 @@
 //! The events of the spec.
 
-use std::fmt::Display;
-
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::trace::{Event, Text, Value as Term};
+use modelfuzz_adapter::trace::{Event, Value as Term};
 use omnipaxos::ballot_leader_election::Ballot;
 use omnipaxos::util::LogEntry;
 
 use crate::storage::{Contents, Value};
 
-pub fn of(name: &'static str, node: NodeId) -> Event {
+pub fn node_event(name: &'static str, node: NodeId) -> Event {
     Event::new(name).with("i", Term::Node(node))
 }
 
@@ -26,50 +24,44 @@ fn values(entries: &[Value]) -> Term {
     Term::Seq(entries.iter().map(|entry| Term::uint(entry.0)).collect())
 }
 
-/// Reports that the crate rejected its configuration. The spec has no such step, so this is a failure.
-pub fn refused(node: NodeId, error: &impl Display) -> Event {
-    of("Refused", node).with("reason", Term::Str(Text::Owned(error.to_string())))
-}
-
 pub fn restarted(node: NodeId, contents: &Contents) -> Event {
-    let event = of("Restart", node).with("promise", ballot(contents.promise));
-    event
+    node_event("Restart", node)
+        .with("promise", ballot(contents.promise))
         .with("length", index(contents.log.len()))
         .with("index", index(contents.decided))
 }
 
 /// Reports the changes of the disk, if there are any.
 pub fn step(node: NodeId, before: &Contents, now: &Contents) -> Option<Event> {
-    let same = before
-        .log
-        .iter()
-        .zip(&now.log)
+    if before.log == now.log && before.promise == now.promise && before.decided == now.decided {
+        return None;
+    }
+
+    let same = std::iter::zip(&before.log, &now.log)
         .take_while(|(before, now)| before == now)
         .count();
-    let changed = same < before.log.len().max(now.log.len());
-    let known = (before.promise, before.decided) == (now.promise, now.decided);
-    let rest = now.log.get(same..).unwrap_or_default();
-    (changed || !known).then(|| {
-        let event = of("Step", node)
+    Some(
+        node_event("Step", node)
             .with("promise", ballot(now.promise))
-            .with("after", index(same));
-        event
-            .with("entries", values(rest))
-            .with("index", index(now.decided))
-    })
+            .with("after", index(same))
+            .with("entries", values(&now.log[same..]))
+            .with("index", index(now.decided)),
+    )
 }
 
 /// Returns the values among the entries. The log has no snapshots or reconfigurations.
 pub fn decided(entries: &[LogEntry<Value>]) -> Vec<Value> {
-    let value = |entry: &LogEntry<Value>| match entry {
-        LogEntry::Decided(value) => Some(*value),
-        _ => None,
-    };
-    entries.iter().filter_map(value).collect()
+    let mut values = Vec::new();
+    for entry in entries {
+        if let LogEntry::Decided(value) = entry {
+            values.push(*value);
+        }
+    }
+    values
 }
 
 pub fn applied(node: NodeId, first: u64, entries: &[Value]) -> Event {
-    of("Apply", node)
+    node_event("Apply", node)
         .with("first", Term::uint(first))
         .with("entries", values(entries))
 }

@@ -45,7 +45,6 @@ impl Memory {
         self.0.borrow()
     }
 
-    #[allow(clippy::unnecessary_wraps, reason = "what the crate's trait wants")]
     fn write(&self, write: impl FnOnce(&mut Contents)) -> StorageResult<()> {
         write(&mut self.0.borrow_mut());
         Ok(())
@@ -61,7 +60,7 @@ impl Memory {
 }
 
 fn position(index: u64) -> usize {
-    usize::try_from(index).unwrap_or(usize::MAX)
+    usize::try_from(index).expect("the log fits into the memory")
 }
 
 /// Snapshots and reconfigurations are not used.
@@ -104,12 +103,10 @@ impl Storage<Value> for Memory {
     }
 
     fn get_entries(&self, from: u64, to: u64) -> StorageResult<Vec<Value>> {
-        Ok(self
-            .contents()
-            .log
-            .get(position(from)..position(to))
-            .unwrap_or_default()
-            .to_vec())
+        // The crate expects an empty list if an entry is missing.
+        let log = &self.contents().log;
+        let entries = log.get(position(from)..position(to));
+        Ok(entries.unwrap_or_default().to_vec())
     }
 
     fn get_log_len(&self) -> StorageResult<u64> {
@@ -117,12 +114,7 @@ impl Storage<Value> for Memory {
     }
 
     fn get_suffix(&self, from: u64) -> StorageResult<Vec<Value>> {
-        Ok(self
-            .contents()
-            .log
-            .get(position(from)..)
-            .unwrap_or_default()
-            .to_vec())
+        self.get_entries(from, self.get_log_len()?)
     }
 
     fn get_promise(&self) -> StorageResult<Option<Ballot>> {
@@ -130,7 +122,10 @@ impl Storage<Value> for Memory {
     }
 
     fn set_stopsign(&mut self, stopsign: Option<StopSign>) -> StorageResult<()> {
-        stopsign.map_or(Ok(()), |_| unused("reconfiguration"))
+        match stopsign {
+            Some(_) => unused("reconfiguration"),
+            None => Ok(()),
+        }
     }
 
     fn get_stopsign(&self) -> StorageResult<Option<StopSign>> {
@@ -150,7 +145,10 @@ impl Storage<Value> for Memory {
     }
 
     fn set_snapshot(&mut self, snapshot: Option<NoSnapshot>) -> StorageResult<()> {
-        snapshot.map_or(Ok(()), |_| unused("a snapshot"))
+        match snapshot {
+            Some(_) => unused("a snapshot"),
+            None => Ok(()),
+        }
     }
 
     fn get_snapshot(&self) -> StorageResult<Option<NoSnapshot>> {

@@ -1,5 +1,5 @@
-//! Wraps `RawNode` of the crate. Before version 0.6, a node waits until its last `Ready` is written. Since then, the
-//! crate has an asynchronous interface.
+//! Wraps `RawNode` of the crate. Before version 0.6, a node waits until its last `Ready` is
+//! written. Since then, the crate has an asynchronous interface.
 
 use raft::eraftpb::{Entry, HardState, Message};
 use raft::{Config, Error, RawNode, ReadState};
@@ -26,20 +26,21 @@ pub struct Core {
 }
 
 fn writes(entries: &[Entry], state: Option<&HardState>) -> Vec<Write> {
-    let first = entries.first().map(Entry::get_index);
-    let records = || entries.iter().map(Record::of).collect();
-    let entries = first.map(|first| Write::Entries {
-        first,
-        records: records(),
-    });
-    let state = state.map(|state| {
-        Write::State(State {
+    let mut writes = Vec::new();
+    if let Some(first) = entries.first() {
+        writes.push(Write::Entries {
+            first: first.get_index(),
+            records: entries.iter().map(Record::of).collect(),
+        });
+    }
+    if let Some(state) = state {
+        writes.push(Write::State(State {
             term: state.get_term(),
             vote: state.get_vote(),
             commit: state.get_commit(),
-        })
-    });
-    entries.into_iter().chain(state).collect()
+        }));
+    }
+    writes
 }
 
 impl Core {
@@ -73,6 +74,7 @@ impl Core {
         if self.asked.is_some() || !self.raw.has_ready() {
             return None;
         }
+
         let mut ready = self.raw.ready();
         let messages = std::mem::take(&mut ready.messages);
         let leads = self.raw.raft.state == raft::StateRole::Leader;
@@ -81,6 +83,7 @@ impl Core {
         } else {
             (Vec::new(), messages)
         };
+
         let committed = ready.committed_entries.take().unwrap_or_default();
         let writes = writes(&ready.entries, ready.hs.as_ref());
         let batch = Batch {
@@ -90,6 +93,7 @@ impl Core {
             committed,
             reads: ready.read_states.clone(),
         };
+
         self.asked = Some(ready);
         Some(batch)
     }
@@ -120,6 +124,7 @@ impl Core {
         if self.asked.is_some() || !self.raw.has_ready() {
             return None;
         }
+
         let mut ready = self.raw.ready();
         let writes = writes(ready.entries(), ready.hs());
         let batch = Batch {
@@ -129,6 +134,7 @@ impl Core {
             committed: ready.take_committed_entries(),
             reads: ready.take_read_states(),
         };
+
         self.asked = Some(ready.number());
         self.raw.advance_append_async(ready);
         Some(batch)

@@ -84,7 +84,7 @@ impl Default for Contents {
 
 /// Returns the position of an entry in `log`.
 pub fn position(index: u64) -> usize {
-    usize::try_from(index.saturating_sub(FIRST + 1)).unwrap_or(usize::MAX)
+    index.saturating_sub(FIRST + 1) as usize
 }
 
 impl Durable for Contents {

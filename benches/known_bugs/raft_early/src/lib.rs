@@ -1,7 +1,8 @@
-//! Early versions of the raft crate (raft-rs before 0.7), checked against the spec that all Raft targets share.
+//! Early versions of the raft crate (raft-rs before 0.7), checked against the spec that all Raft
+//! targets share.
 //!
-//! The adapter has no membership changes, snapshots or leadership transfers. Followers may forward reads to their
-//! leader.
+//! The adapter has no membership changes, snapshots or leadership transfers. Followers may forward
+//! reads to their leader.
 
 mod contract;
 mod disk;
@@ -11,7 +12,7 @@ mod options;
 mod report;
 mod storage;
 
-use modelfuzz_adapter::cluster::{Cluster, System};
+use modelfuzz_adapter::cluster::{Cluster, System, check_nodes};
 use modelfuzz_adapter::observation::Observe;
 use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 use raft_spec::{EVENTS, PAPER, PRE_VOTE, RAFT, known_bugs};
@@ -44,7 +45,9 @@ impl Target for RaftEarly {
 
     fn defaults(&self) -> Options {
         let mut extra = known_bugs::defaults();
-        for name in SWITCHES { extra.insert(name.to_owned(), "off".to_owned()); }
+        for name in SWITCHES {
+            extra.insert(name.to_owned(), "off".to_owned());
+        }
 
         Options {
             extra,
@@ -53,10 +56,11 @@ impl Target for RaftEarly {
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
-let config = configuration(options)?;
-let modules = [&RAFT[..], &[EVENTS, PAPER, PRE_VOTE], &MODULES].concat();
+        let config = configuration(options)?;
+        let modules = [&RAFT[..], &[EVENTS, PAPER, PRE_VOTE], &MODULES].concat();
 
-SpecFiles::new(modules, "EarlyRaft.tla", (CONFIG.0, &config)).with_nodes("Server", options.nodes)
+        SpecFiles::new(modules, "EarlyRaft.tla", (CONFIG.0, &config))
+            .with_nodes("Server", options.nodes)
     }
 
     /// The network of the spec may lose and duplicate messages at any time.
@@ -69,7 +73,10 @@ SpecFiles::new(modules, "EarlyRaft.tla", (CONFIG.0, &config)).with_nodes("Server
     }
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-// A run without the model must reject invalid options too.
+        // Other numbers are not tested.
+        check_nodes(options.nodes, 3..=5)?;
+
+        // A run without the model must reject invalid options too.
         configuration(options)?;
 
         Ok(Box::new(Cluster::<RaftNode>::new(

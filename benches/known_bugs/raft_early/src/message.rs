@@ -11,7 +11,7 @@ pub const HAS_COMMIT_INDEX: bool = cfg!(feature = "0.6.0");
 
 /// Returns the node with an id of the crate. These ids start with 1.
 pub fn node(raft_id: u64) -> NodeId {
-    NodeId(u8::try_from(raft_id.saturating_sub(1)).unwrap_or(u8::MAX))
+    NodeId(u8::try_from(raft_id.saturating_sub(1)).expect("the number belongs to a node"))
 }
 
 pub fn raft_id(node: NodeId) -> u64 {
@@ -28,9 +28,9 @@ pub fn node_or_nil(raft_id: u64) -> Value {
 
 pub fn entries(records: impl Iterator<Item = Record>) -> Value {
     let entry = |record: Record| {
-        Value::Record(vec![
-            (Text::Borrowed("term"), Value::uint(record.term)),
-            (Text::Borrowed("value"), Value::uint(record.value)),
+        Value::record([
+            ("term", Value::uint(record.term)),
+            ("value", Value::uint(record.value)),
         ])
     };
     Value::Seq(records.map(entry).collect())
@@ -76,22 +76,18 @@ fn read(message: &Message) -> (&'static str, Value) {
 }
 
 fn vote_request(message: &Message, name: &'static str) -> Value {
-    let last = ("mlastLogIndex", Value::uint(message.get_index()));
-    let term = ("mlastLogTerm", Value::uint(message.get_log_term()));
-    record(
-        Text::Borrowed(name),
-        message,
-        [last, term].into_iter().chain(committed(message)).collect(),
-    )
+    let mut fields = vec![
+        ("mlastLogIndex", Value::uint(message.get_index())),
+        ("mlastLogTerm", Value::uint(message.get_log_term())),
+    ];
+    fields.extend(committed(message));
+    record(Text::Borrowed(name), message, fields)
 }
 
 fn vote_response(message: &Message, name: &'static str) -> Value {
-    let granted = ("mgranted", Value::Bool(!message.get_reject()));
-    record(
-        Text::Borrowed(name),
-        message,
-        std::iter::once(granted).chain(committed(message)).collect(),
-    )
+    let mut fields = vec![("mgranted", Value::Bool(!message.get_reject()))];
+    fields.extend(committed(message));
+    record(Text::Borrowed(name), message, fields)
 }
 
 #[cfg(feature = "0.6.0")]
@@ -148,10 +144,7 @@ fn record(name: Text, message: &Message, more: Vec<(&'static str, Value)>) -> Va
         ("msource", Value::Node(node(message.get_from()))),
         ("mdest", Value::Node(node(message.get_to()))),
     ];
+
     let fields = common.into_iter().chain(more);
-    Value::Record(
-        fields
-            .map(|(name, value)| (Text::Borrowed(name), value))
-            .collect(),
-    )
+    Value::Record(fields.map(|(name, value)| (name.into(), value)).collect())
 }

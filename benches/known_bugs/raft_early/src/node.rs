@@ -10,7 +10,7 @@ use crate::contract::{Batch, Core};
 use crate::disk::{Contents, FIRST, Write};
 use crate::message;
 use crate::options::Settings;
-use crate::report::{self, Arrival, Cause, Outcome, Report, Standing};
+use crate::report::{self, Arrival, Cause, Outcome, Report, Status};
 use crate::storage::Log;
 
 pub struct RaftNode {
@@ -19,15 +19,16 @@ pub struct RaftNode {
     core: Option<Core>,
     /// Committed entries that are not on the disk yet.
     committed: Vec<Entry>,
-    /// The reads that the leader received, in order. The crate identifies a read by its number, so a repeated one is
-    /// not passed on.
+    /// The reads that the leader received, in order. The crate identifies a read by its number, so
+    /// a repeated one is not passed on.
     reads: Vec<u64>,
     settings: Settings,
 }
 
 const HEARTBEAT_TICK: usize = 3;
 
-/// Returns the configuration of a node. Ticks start no elections, because their time would be random.
+/// Returns the configuration of a node. Ticks start no elections, because their time would be
+/// random.
 pub fn config(id: NodeId, settings: &Settings) -> Config {
     Config {
         id: message::raft_id(id),
@@ -65,6 +66,7 @@ impl Node for RaftNode {
         if let Err(error) = &started {
             cx.emit(report::refusal(id, error));
         }
+
         let mut node = RaftNode {
             id,
             core: started.ok(),
@@ -72,9 +74,8 @@ impl Node for RaftNode {
             reads: Vec::new(),
             settings: *settings,
         };
-        match boot {
-            Boot::First => {}
-            Boot::Again => node.act(cx, Cause::Restart, |_| {}),
+        if boot == Boot::Again {
+            node.act(cx, Cause::Restart, |_| {});
         }
         node
     }
@@ -83,6 +84,7 @@ impl Node for RaftNode {
         let Some(cause) = self.cause(&message) else {
             return cx.emit(report::ignored(&message));
         };
+
         self.act(cx, cause, |raft| {
             // The events show how the crate handles the message.
             let _ = raft.step(message);
@@ -170,12 +172,16 @@ impl RaftNode {
         if message.get_msg_type() != MessageType::MsgReadIndex {
             return Some(Cause::Message(Arrival::of(message)));
         }
-        let read = message::read_number(message);
-        match (self.serves_reads(), self.reads.contains(&read)) {
-            (true, false) => Some(self.takes(read)),
-            (true, true) => None,
-            (false, _) => Some(Cause::Passed),
+
+        if !self.serves_reads() {
+            return Some(Cause::Passed);
         }
+
+        let read = message::read_number(message);
+        if self.reads.contains(&read) {
+            return None;
+        }
+        Some(self.takes(read))
     }
 
     /// Runs a step of the crate, does the work that it requests, and reports the events.
@@ -186,21 +192,25 @@ impl RaftNode {
         step: impl FnOnce(&mut RawNode<Log>),
     ) {
         let Some(core) = &mut self.core else { return };
-        let before = Standing::of(&core.raw.raft);
+        let before = Status::of(&core.raw.raft);
         let mut outcome = Outcome::default();
+
         step(&mut core.raw);
         if matches!(cause, Cause::Sync) {
             core.written();
             apply(core, &mut self.committed, &mut outcome);
         }
+
         while let Some(batch) = core.ask() {
             self.committed.extend(batch.committed.iter().cloned());
-            if obey(core, batch, cx, &mut outcome) {
+            let waits_for_disk = process_ready(core, batch, cx, &mut outcome);
+            if waits_for_disk {
                 break;
             }
             core.written();
             apply(core, &mut self.committed, &mut outcome);
         }
+
         let report = Report {
             id: self.id,
             raft: &core.raw.raft,
@@ -209,6 +219,7 @@ impl RaftNode {
             reads: &self.reads,
         };
         report.emit(cause, self.settings.pre_vote, |event| cx.emit(event));
+
         for (message, held) in outcome.messages {
             let to = message::node(message.get_to());
             if held {
@@ -220,9 +231,9 @@ impl RaftNode {
     }
 }
 
-/// Writes and sends. Returns whether the node must wait for the disk, which is not necessary for the commit index
-/// alone.
-fn obey(
+/// Writes and sends. Returns whether the node must wait for the disk, which is not necessary for
+/// the commit index alone.
+fn process_ready(
     core: &mut Core,
     batch: Batch,
     cx: &mut Context<'_, RaftNode>,
@@ -234,10 +245,12 @@ fn obey(
         Write::State(state) => (state.term, state.vote) != (safe.term, safe.vote),
     };
     let waits = batch.writes.iter().any(promises);
+
     for write in batch.writes {
         core.log().write(&write);
         cx.disk.write(write);
     }
+
     outcome.send(batch.messages, false);
     outcome.send(batch.held, waits);
     outcome.reads.extend(batch.reads);

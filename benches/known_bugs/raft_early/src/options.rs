@@ -1,7 +1,7 @@
 //! Options of the target.
 
-use modelfuzz_adapter::{Options, TargetError};
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::{Options, TargetError};
 
 use crate::node::config;
 

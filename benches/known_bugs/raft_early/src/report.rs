@@ -41,17 +41,17 @@ impl Arrival {
 
 /// The part of the state that is compared.
 #[derive(Clone, Copy, Debug)]
-pub struct Standing {
+pub struct Status {
     term: u64,
     role: StateRole,
     commit: u64,
     last: u64,
 }
 
-impl Standing {
-    pub fn of(raft: &Raft<Log>) -> Standing {
+impl Status {
+    pub fn of(raft: &Raft<Log>) -> Status {
         let log = &raft.raft_log;
-        Standing {
+        Status {
             term: raft.term,
             role: raft.state,
             commit: log.committed,
@@ -85,7 +85,7 @@ impl Outcome {
 pub struct Report<'a> {
     pub id: NodeId,
     pub raft: &'a Raft<Log>,
-    pub before: Standing,
+    pub before: Status,
     pub outcome: &'a Outcome,
     pub reads: &'a [u64],
 }
@@ -95,36 +95,31 @@ impl Report<'_> {
     pub fn emit(&self, cause: Cause, pre_votes: bool, mut emit: impl FnMut(Event)) {
         let caused = self.cause(cause, pre_votes, &mut emit);
         let explained = self.role(&mut emit).or(caused);
-        let committed = self.raft.raft_log.committed;
-        if self.leads() && committed > self.before.commit {
-            let members = self
-                .raft
-                .raft_log
-                .store
-                .members
-                .iter()
-                .map(|id| Value::Node(message::node(*id)));
-            let voters = ("voters", Value::Set(members.collect()));
-            emit(event(
-                "AdvanceCommit",
-                [self.node(), ("c", Value::uint(committed)), voters],
-            ));
+        if self.leads() && self.raft.raft_log.committed > self.before.commit {
+            emit(self.advanced());
         }
         self.sent(explained, &mut emit);
+
         self.read(&mut emit);
         if let Some(first) = self.outcome.applied.first() {
-            let entries = message::entries(self.outcome.applied.iter().map(Record::of));
-            let first = ("first", Value::uint(first.get_index()));
-            emit(event(
-                "Apply",
-                [
-                    self.node(),
-                    first,
-                    ("entries", entries),
-                    ("done", self.done()),
-                ],
-            ));
+            emit(self.applied(first.get_index()));
         }
+    }
+
+    fn advanced(&self) -> Event {
+        let log = &self.raft.raft_log;
+        let voters = log.store.members.iter().copied().map(message::node);
+        self.event("AdvanceCommit")
+            .with("c", Value::uint(log.committed))
+            .with("voters", Value::Set(voters.map(Value::Node).collect()))
+    }
+
+    fn applied(&self, first: u64) -> Event {
+        let entries = message::entries(self.outcome.applied.iter().map(Record::of));
+        self.event("Apply")
+            .with("first", Value::uint(first))
+            .with("entries", entries)
+            .with("done", self.done())
     }
 
     fn leads(&self) -> bool {
@@ -145,34 +140,30 @@ impl Report<'_> {
             Cause::Write(value) => {
                 let last = self.raft.raft_log.last_index();
                 if last > self.before.last {
-                    let (index, term) = (
-                        ("index", Value::uint(last)),
-                        ("term", Value::uint(self.raft.term)),
+                    emit(
+                        self.event("ClientRequest")
+                            .with("v", Value::uint(value))
+                            .with("index", Value::uint(last))
+                            .with("term", Value::uint(self.raft.term)),
                     );
-                    emit(event(
-                        "ClientRequest",
-                        [self.node(), ("v", Value::uint(value)), index, term],
-                    ));
                 }
             }
-            Cause::Read(read) => emit(event("ClientRead", [self.node(), ("r", Value::uint(read))])),
-            Cause::Passed => emit(event("PassRead", [self.node()])),
+            Cause::Read(read) => emit(self.event("ClientRead").with("r", Value::uint(read))),
+            Cause::Passed => emit(self.event("PassRead")),
             Cause::Message(arrival) => return self.arrival(arrival, pre_votes, emit),
         }
         None
     }
 
     fn timeout(&self, emit: &mut impl FnMut(Event)) -> Option<MessageType> {
-        if self
-            .outcome
-            .of_type(MessageType::MsgRequestPreVote)
-            .next()
-            .is_some()
-        {
+        let mut pre_vote_requests = self.outcome.of_type(MessageType::MsgRequestPreVote);
+        if pre_vote_requests.next().is_some() {
             return Some(self.asks_for("PreTimeout", MessageType::MsgRequestPreVote, emit));
         }
-        let starts = self.raft.term > self.before.term && self.raft.state != StateRole::Follower;
-        starts.then(|| self.asks_for("Timeout", MessageType::MsgRequestVote, emit))
+        if self.raft.term > self.before.term && self.raft.state != StateRole::Follower {
+            return Some(self.asks_for("Timeout", MessageType::MsgRequestVote, emit));
+        }
+        None
     }
 
     /// Emits a request for votes. Returns the type of the requests.
@@ -183,12 +174,12 @@ impl Report<'_> {
         emit: &mut impl FnMut(Event),
     ) -> MessageType {
         let requests = Value::Set(self.outcome.of_type(kind).map(describe).collect());
-        emit(event(name, [self.node(), ("requests", requests)]));
+        emit(self.event(name).with("requests", requests));
         kind
     }
 
-    /// Emits the arrival of a message with its reply. Returns the type of the reply. With pre-votes, requests of
-    /// earlier terms also need a reply.
+    /// Emits the arrival of a message with its reply. Returns the type of the reply. With
+    /// pre-votes, requests of earlier terms also need a reply.
     fn arrival(
         &self,
         arrival: Arrival,
@@ -196,6 +187,7 @@ impl Report<'_> {
         emit: &mut impl FnMut(Event),
     ) -> Option<MessageType> {
         use MessageType as Type;
+
         let earlier = arrival.term < self.before.term;
         let (name, reply) = match arrival.kind {
             Type::MsgRequestPreVote => ("HandlePreVoteRequest", Type::MsgRequestPreVoteResponse),
@@ -207,80 +199,79 @@ impl Report<'_> {
             Type::MsgHeartbeat if !earlier => {
                 ("HandleHeartbeatRequest", Type::MsgHeartbeatResponse)
             }
-            other => {
-                let name = if earlier { "Ignored" } else { response(other) };
-                let event = event(name, [("m", arrival.described)]);
-                emit(match other {
-                    Type::MsgAppendResponse if !earlier => {
-                        event.with("next", self.next_index(arrival.from))
-                    }
-                    Type::MsgReadIndexResp if !earlier => {
-                        event.with("commit", Value::uint(self.raft.raft_log.committed))
-                    }
-                    _ => event,
-                });
+            _ => {
+                emit(self.unanswered(arrival));
                 return None;
             }
         };
-        let sent = self
-            .outcome
-            .messages
-            .iter()
-            .find(|(message, _)| message.get_msg_type() == reply);
-        let value = sent.map_or(Value::constant("Nil"), |(message, _)| describe(message));
-        let held = Value::Bool(sent.is_some_and(|(_, held)| *held));
-        let log = &self.raft.raft_log;
-        let (last, commit) = (
-            ("last", Value::uint(log.last_index())),
-            ("commit", Value::uint(log.committed)),
+
+        let mut sent = self.outcome.messages.iter();
+        let (described, held) = match sent.find(|(message, _)| message.get_msg_type() == reply) {
+            Some((message, held)) => (describe(message), *held),
+            None => (Value::constant("Nil"), false),
+        };
+
+        emit(
+            Event::new(name)
+                .with("m", arrival.described)
+                .with("reply", described)
+                .with("held", Value::Bool(held))
+                .with("last", Value::uint(self.raft.raft_log.last_index()))
+                .with("commit", Value::uint(self.raft.raft_log.committed)),
         );
-        emit(event(
-            name,
-            [
-                ("m", arrival.described),
-                ("reply", value),
-                ("held", held),
-                last,
-                commit,
-            ],
-        ));
         Some(reply)
     }
 
+    /// Returns the event for a message that needs no reply.
+    fn unanswered(&self, arrival: Arrival) -> Event {
+        if arrival.term < self.before.term {
+            return Event::new("Ignored").with("m", arrival.described);
+        }
+
+        let event = Event::new(response(arrival.kind)).with("m", arrival.described);
+        match arrival.kind {
+            MessageType::MsgAppendResponse => {
+                event.with("next", Value::uint(self.next_index(arrival.from)))
+            }
+            MessageType::MsgReadIndexResp => {
+                event.with("commit", Value::uint(self.raft.raft_log.committed))
+            }
+            _ => event,
+        }
+    }
+
     /// Returns the next index of a peer before the leader sent it more entries.
-    fn next_index(&self, peer: u64) -> Value {
-        let progress = self.raft.prs().get(peer).filter(|_| self.leads());
-        let first = self
-            .outcome
-            .of_type(MessageType::MsgAppend)
-            .find(|message| message.get_to() == peer);
-        let sent = first.map_or(u64::MAX, |message| message.get_index().saturating_add(1));
-        Value::uint(progress.map_or(0, |progress| progress.next_idx.min(sent)))
+    fn next_index(&self, peer: u64) -> u64 {
+        let next = match self.raft.prs().get(peer) {
+            Some(progress) if self.leads() => progress.next_idx,
+            _ => return 0,
+        };
+
+        for message in self.outcome.of_type(MessageType::MsgAppend) {
+            if message.get_to() == peer {
+                return next.min(message.get_index() + 1);
+            }
+        }
+        next
     }
 
     /// Emits a change of the role. Returns the type of the sent messages that it explains.
     fn role(&self, emit: &mut impl FnMut(Event)) -> Option<MessageType> {
         let waits = self.raft.term == self.before.term && self.raft.leader_id == 0;
+
         match (self.before.role, self.raft.state) {
             (StateRole::Leader, StateRole::Leader) if self.raft.term == self.before.term => {}
             (StateRole::PreCandidate, StateRole::Candidate) => {
                 return Some(self.asks_for("WinPreVote", MessageType::MsgRequestVote, emit));
             }
-            (_, StateRole::Leader) => {
-                let (term, last) = (
-                    Value::uint(self.raft.term),
-                    Value::uint(self.raft.raft_log.last_index()),
-                );
-                emit(event(
-                    "BecomeLeader",
-                    [self.node(), ("term", term), ("last", last)],
-                ));
-            }
-            (StateRole::Candidate, StateRole::Follower) if waits => {
-                emit(event("StepDown", [self.node()]))
-            }
+            (_, StateRole::Leader) => emit(
+                self.event("BecomeLeader")
+                    .with("term", Value::uint(self.raft.term))
+                    .with("last", Value::uint(self.raft.raft_log.last_index())),
+            ),
+            (StateRole::Candidate, StateRole::Follower) if waits => emit(self.event("StepDown")),
             (StateRole::PreCandidate, StateRole::Follower) if waits => {
-                emit(event("LosePreVote", [self.node()]))
+                emit(self.event("LosePreVote"))
             }
             _ => {}
         }
@@ -289,14 +280,17 @@ impl Report<'_> {
 
     /// Emits the other sent messages, except those for reads.
     fn sent(&self, explained: Option<MessageType>, emit: &mut impl FnMut(Event)) {
-        let apart = [MessageType::MsgReadIndex, MessageType::MsgReadIndexResp];
-        let more = |message: &&Message| {
-            Some(message.get_msg_type()) != explained && !apart.contains(&message.get_msg_type())
-        };
-        let messages = self.outcome.messages.iter().map(|(message, _)| message);
-        let sent: Vec<Value> = messages.filter(more).map(describe).collect();
+        let for_reads = [MessageType::MsgReadIndex, MessageType::MsgReadIndexResp];
+        let mut sent = Vec::new();
+        for (message, _) in &self.outcome.messages {
+            let kind = message.get_msg_type();
+            if Some(kind) != explained && !for_reads.contains(&kind) {
+                sent.push(describe(message));
+            }
+        }
+
         if !sent.is_empty() {
-            emit(event("Send", [self.node(), ("sent", Value::Set(sent))]));
+            emit(self.event("Send").with("sent", Value::Set(sent)));
         }
     }
 
@@ -305,51 +299,43 @@ impl Report<'_> {
         if !self.leads() {
             return;
         }
-        let own = self
-            .outcome
-            .reads
-            .iter()
-            .map(|read| (number(&read.request_ctx), read.index));
-        let others = self.outcome.of_type(MessageType::MsgReadIndexResp);
-        let mut done: Vec<(u64, u64)> = own
-            .chain(others.map(|message| (message::read_number(message), message.get_index())))
-            .collect();
-        done.sort_by_key(|(read, _)| self.reads.iter().position(|came| came == read));
-        for (read, index) in done {
-            let (number, values) = (
-                ("r", Value::uint(read)),
-                ("values", self.values_up_to(index)),
-            );
-            emit(event(
-                "ReadDone",
-                [self.node(), number, ("index", Value::uint(index)), values],
-            ));
+
+        let mut done = Vec::new();
+        for read in &self.outcome.reads {
+            done.push((number(&read.request_ctx), read.index));
         }
         for message in self.outcome.of_type(MessageType::MsgReadIndexResp) {
-            emit(event("AnswerRead", [self.node(), ("m", describe(message))]));
+            done.push((message::read_number(message), message.get_index()));
+        }
+        done.sort_by_key(|(read, _)| self.reads.iter().position(|arrived| arrived == read));
+
+        for (read, index) in done {
+            emit(
+                self.event("ReadDone")
+                    .with("r", Value::uint(read))
+                    .with("index", Value::uint(index))
+                    .with("values", self.values_up_to(index)),
+            );
+        }
+
+        for message in self.outcome.of_type(MessageType::MsgReadIndexResp) {
+            emit(self.event("AnswerRead").with("m", describe(message)));
         }
     }
 
     /// Returns the writes that the leader acknowledges to clients.
     fn done(&self) -> Value {
-        let applied = self
-            .outcome
-            .applied
-            .iter()
-            .filter(|_| self.leads())
-            .map(Record::of);
-        written(applied)
+        if !self.leads() {
+            return Value::Seq(Vec::new());
+        }
+        written(self.outcome.applied.iter().map(Record::of))
     }
 
     /// Returns the result of a read at this index.
     fn values_up_to(&self, index: u64) -> Value {
-        let entries = self.raft.raft_log.all_entries();
-        written(
-            entries
-                .iter()
-                .filter(|entry| entry.get_index() <= index)
-                .map(Record::of),
-        )
+        let mut entries = self.raft.raft_log.all_entries();
+        entries.retain(|entry| entry.get_index() <= index);
+        written(entries.iter().map(Record::of))
     }
 
     fn restarted(&self) -> Event {
@@ -359,30 +345,23 @@ impl Report<'_> {
             .with("first", Value::uint(FIRST + 1))
     }
 
-    fn node(&self) -> (&'static str, Value) {
-        ("i", Value::Node(self.id))
+    fn event(&self, name: &'static str) -> Event {
+        Event::new(name).with("i", Value::Node(self.id))
     }
 
     fn observed(&self, name: &'static str) -> Event {
-        let fields = [
-            self.node(),
-            ("term", Value::uint(self.before.term)),
-            ("vote", node_or_nil(self.raft.vote)),
-            ("last", Value::uint(self.before.last)),
-            ("lastTerm", Value::uint(self.raft.raft_log.last_term())),
-            ("commit", Value::uint(self.before.commit)),
-        ];
-        event(name, fields)
+        self.event(name)
+            .with("term", Value::uint(self.before.term))
+            .with("vote", node_or_nil(self.raft.vote))
+            .with("last", Value::uint(self.before.last))
+            .with("lastTerm", Value::uint(self.raft.raft_log.last_term()))
+            .with("commit", Value::uint(self.before.commit))
     }
 }
 
 fn written(records: impl Iterator<Item = Record>) -> Value {
-    Value::Seq(
-        records
-            .filter(|record| record.value != NO_OP)
-            .map(|record| Value::uint(record.value))
-            .collect(),
-    )
+    let writes = records.filter(|record| record.value != NO_OP);
+    Value::Seq(writes.map(|record| Value::uint(record.value)).collect())
 }
 
 fn response(kind: MessageType) -> &'static str {
@@ -397,24 +376,12 @@ fn response(kind: MessageType) -> &'static str {
 }
 
 pub fn ignored(message: &Message) -> Event {
-    event("Ignored", [("m", describe(message))])
+    Event::new("Ignored").with("m", describe(message))
 }
 
 /// Emits that the crate could not start. The spec has no such step, so this is a failure.
 pub fn refusal(id: NodeId, error: &raft::Error) -> Event {
-    event(
-        "StartRefused",
-        [
-            ("i", Value::Node(id)),
-            ("error", Value::Str(Text::Owned(error.to_string()))),
-        ],
-    )
-}
-
-fn event<const N: usize>(name: &'static str, fields: [(&'static str, Value); N]) -> Event {
-    let fields = Vec::from(fields.map(|(name, value)| (Text::Borrowed(name), value)));
-    Event {
-        fields,
-        ..Event::new(name)
-    }
+    Event::new("StartRefused")
+        .with("i", Value::Node(id))
+        .with("error", Value::Str(Text::Owned(error.to_string())))
 }

@@ -21,6 +21,7 @@ impl Log {
             .zip(FIRST + 1..)
             .map(|(record, index)| record.entry(index))
             .collect();
+
         Log {
             state: contents.state,
             members: (1..=u64::from(nodes)).collect(),
@@ -33,12 +34,9 @@ impl Log {
             Write::State(state) => self.state = *state,
             Write::Entries { first, records } => {
                 self.entries.truncate(position(*first));
-                self.entries.extend(
-                    records
-                        .iter()
-                        .zip(*first..)
-                        .map(|(record, index)| record.entry(index)),
-                );
+                for (index, record) in (*first..).zip(records) {
+                    self.entries.push(record.entry(index));
+                }
             }
         }
     }
@@ -51,10 +49,11 @@ impl Log {
         if low <= FIRST {
             return Err(Error::Store(StorageError::Compacted));
         }
-        let range = self.entries.get(position(low)..position(high));
-        let mut entries = range
-            .ok_or(Error::Store(StorageError::Unavailable))?
-            .to_vec();
+        let Some(entries) = self.entries.get(position(low)..position(high)) else {
+            return Err(Error::Store(StorageError::Unavailable));
+        };
+
+        let mut entries = entries.to_vec();
         limit_size(&mut entries, size.into());
         Ok(entries)
     }
@@ -99,12 +98,10 @@ impl Storage for Log {
         match index {
             FIRST => Ok(FIRST),
             _ if index < FIRST => Err(Error::Store(StorageError::Compacted)),
-            _ => {
-                let entry = self.entries.get(position(index));
-                entry
-                    .map(Entry::get_term)
-                    .ok_or(Error::Store(StorageError::Unavailable))
-            }
+            _ => match self.entries.get(position(index)) {
+                Some(entry) => Ok(entry.get_term()),
+                None => Err(Error::Store(StorageError::Unavailable)),
+            },
         }
     }
 
