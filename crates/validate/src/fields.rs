@@ -283,4 +283,10 @@ mod tests {
         assert_eq!(parse("n2: Vote"), Some(json!({"event": "Vote", "i": "n2"})));
         assert_eq!(parse("listening"), None);
     }
+
+    #[test]
+    fn a_number_with_a_fraction_stays_text() {
+        assert_eq!(parse_scalar("1.50"), json!("1.50"));
+        assert_eq!(parse_scalar("null"), Json::Null);
+    }
 }

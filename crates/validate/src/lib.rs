@@ -29,7 +29,8 @@
 //! let report = validator.check(vec![log], None, &mut |_| ());
 //!
 //! let Verdict::Rejected(rejection) = report.verdict else { panic!("{report:?}") };
-//! assert_eq!((rejection.line, rejection.cause.as_str()), (2, "conformance: Acquire needs holder = 0"));
+//! assert_eq!(rejection.line, 2);
+//! assert_eq!(rejection.cause, "conformance: Acquire needs holder = 0");
 //! # Ok::<(), modelfuzz_tla::LoadError>(())
 //! ```
 

@@ -250,4 +250,9 @@ mod tests {
             );
         }
     }
+
+    #[test]
+    fn only_the_first_line_can_mark_a_compressed_file() {
+        assert_eq!(read(b"one\nBZh\n").unwrap().len(), 2);
+    }
 }

@@ -142,4 +142,27 @@ mod tests {
             assert!(parse_time(&Json::from(text)).is_err(), "{text}");
         }
     }
+
+    #[test]
+    fn dates_agree_with_unix_time() {
+        let epoch = time("1970-01-01T00:00:00Z");
+        for (date, unix) in [
+            ("2000-02-29T23:59:58Z", "951868798"),
+            ("2024-05-01T17:30:00.5+05:30", "1714564800.5"),
+            ("2024-05-01T08:15:00-0345", "1714564800"),
+            ("2100-03-01T00:00:00Z", "4107542400"),
+        ] {
+            assert_eq!(time(date) - epoch, time(unix), "{date}");
+        }
+    }
+
+    #[test]
+    fn each_month_has_its_length() {
+        assert_eq!(days(0, 3, 1), 0);
+
+        let lengths = [31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30];
+        for (month, length) in (1..).zip(lengths) {
+            assert_eq!(days(2024, month + 1, 1) - days(2024, month, 1), length);
+        }
+    }
 }

@@ -385,4 +385,75 @@ Explained == <>(l > Len(Log))
         assert_eq!(error.line, Some(2));
         assert_eq!(error.message, "byte 3 of this line is not valid UTF-8");
     }
+
+    #[test]
+    fn false_invariants_and_properties_reject_the_log() {
+        let module = MODULE.replace(
+            "====",
+            "Small == count < 2\nGrows == [][count' > count]_count\n====",
+        );
+        let log = steps(&[1, 2, 0]);
+
+        for (config, cause) in [
+            ("INVARIANT Small", "the invariant Small is false"),
+            ("PROPERTY Grows", "the property Grows is false"),
+        ] {
+            let config = format!("PROPERTY Explained {config}");
+            let report = check_with(&module, &config, log.as_bytes());
+            assert_eq!(rejection(report).cause, cause);
+        }
+    }
+
+    #[test]
+    fn an_error_for_an_empty_log_names_this_cause() {
+        let module = MODULE.replace("count = 0", "count = Log[1].count");
+        let report = check_with(&module, "PROPERTY Explained", b"");
+        assert_eq!(invalid(report).message, "the log is empty");
+    }
+
+    #[test]
+    fn a_false_condition_explains_more_than_an_action_constraint() {
+        let module = MODULE.replace("====", "Small == count' < 2\n====");
+        let config = "PROPERTY Explained ACTION_CONSTRAINT Small";
+        let cause = |counts| rejection(check_with(&module, config, steps(counts).as_bytes())).cause;
+
+        assert!(cause(&[1, 0]).contains("Log[l].count"));
+        assert!(cause(&[1, 2]).contains("the action constraint Small"));
+    }
+
+    #[test]
+    fn the_line_is_found_for_each_way_to_read_the_log() {
+        let log = r#"{"kind": "start"}
+            {"kind": "step", "count": 1}
+            {"kind": "step", "count": 0}"#;
+        let derived = |entry: &str, count: &str| {
+            let entries = format!("Entries == [i \\in 1..Len(Log) |-> {entry}]\nVARIABLES");
+            MODULE
+                .replace("VARIABLES", &entries)
+                .replace("Log[l].count", count)
+        };
+
+        let cases = [
+            // The spec has no visible counter.
+            (MODULE.replace("Log[l]", "Log[l + 0]"), 3),
+            // The spec takes a step that reads no line.
+            (
+                MODULE.replace("l = 1", "l = 0").replace(
+                    "Add == /\\",
+                    "Add == IF l = 0 THEN l' = 1 /\\ count' = count ELSE\n       /\\",
+                ),
+                3,
+            ),
+            // An entry is a field of its line.
+            (derived("Log[i].count", "Entries[l]"), 3),
+            // No line contains the entry, so the report shows the number of the entry.
+            (derived("<<Log[i].count>>", "Entries[l][1]"), 2),
+        ];
+        for (module, line) in cases {
+            let rejection = rejection(check_with(&module, "PROPERTY Explained", log.as_bytes()));
+            assert_eq!(rejection.line, line, "{module}");
+            assert_eq!(rejection.accepted.last().unwrap().line, line - 1);
+            assert!(!rejection.text.is_empty());
+        }
+    }
 }

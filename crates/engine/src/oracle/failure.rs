@@ -160,4 +160,10 @@ mod tests {
         assert_eq!(failure.class.to_string(), "check: assertion `a < b` failed");
         assert!(failure.reason.ends_with("b = 2"));
     }
+
+    #[test]
+    fn the_class_of_a_panic_has_no_folder() {
+        let class = panic_class("no leader\nterm 3", Some(("src/raft/node.rs", 7)));
+        assert_eq!(class, "panic at node.rs:7: no leader");
+    }
 }

@@ -108,3 +108,6 @@ fn create_oracle(kind: Kind) -> Option<Box<dyn Oracle>> {
         Kind::Linearizability => Box::new(Linearizability::default()),
     })
 }
+
+#[cfg(test)]
+mod tests;

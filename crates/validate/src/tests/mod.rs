@@ -1,6 +1,9 @@
 //! Tests with the logs of a lock server, and of nodes that pass on a token.
 
 mod hostile_input;
+mod order;
+mod reports;
+mod values;
 
 use super::*;
 use modelfuzz_tla::Spec;

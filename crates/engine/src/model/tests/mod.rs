@@ -1,5 +1,8 @@
 //! Tests with a small spec: nodes pass on a token, and a coin shows sides that events do not
 //! mention.
+mod arguments;
+mod memory;
+mod reports;
 
 use super::*;
 use modelfuzz_adapter::node::NodeId;
@@ -21,7 +24,8 @@ Pass(i, j) == /\\ holder = i
               /\\ holder' = j
               /\\ passes' = passes + 1
               /\\ UNCHANGED coin
-Flip == \\E side \\in {\"heads\", \"tails\"} : coin' = coin \\cup {side} /\\ UNCHANGED <<holder, passes>>
+Flip == \\E side \\in {\"heads\", \"tails\"} :
+            coin' = coin \\cup {side} /\\ UNCHANGED <<holder, passes>>
 Show(sides) == coin = sides /\\ UNCHANGED vars
 Break == passes' = passes + TRUE /\\ UNCHANGED <<holder, coin>>
 Next == \\E i, j \\in Server : Take(i) \\/ Pass(i, j) \\/ Flip

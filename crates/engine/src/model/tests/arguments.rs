@@ -1,0 +1,76 @@
+//! Tests of the conversion from the fields of events to TLA+ values.
+
+use super::*;
+
+pub(super) fn register() -> Model {
+    let module = "---- MODULE Register ----
+        CONSTANTS Server, Nil
+        VARIABLE x
+        Init == x = 0
+        Store(value) == x' = value
+        InternalStep(value) == Store(value)
+        Next == Store(0)
+        ====";
+    let config = "CONSTANTS Server = {n1, n2} Nil = Nil INIT Init NEXT Next";
+    load(&files("Register", module, config), 8)
+}
+
+/// Stores a value in the register, and returns the value in the spec as text.
+pub(super) fn store(model: &mut Model, value: Value) -> String {
+    let event = Event::new("Store").with("value", value);
+    model.step(event, &mut ()).unwrap();
+    model.frontier().next().unwrap().values()[0].to_string()
+}
+
+fn record(fields: &[(&'static str, i64)]) -> Value {
+    let fields = fields
+        .iter()
+        .map(|&(name, number)| (name.into(), Value::Int(number)));
+    Value::Record(fields.collect())
+}
+
+#[test]
+fn values_of_all_types_reach_the_spec() {
+    let nodes = vec![Value::Node(NodeId(1)), Value::Node(NodeId(0))];
+    let cases = [
+        (Value::Bool(true), "TRUE"),
+        (Value::Int(i64::MAX), "9223372036854775807"),
+        (Value::Constant("Nil".into()), "Nil"),
+        (Value::Seq(nodes.clone()), "<<n2, n1>>"),
+        (Value::Set(nodes), "{n1, n2}"),
+        (record(&[("b", 1), ("a", 2)]), "[a |-> 2, b |-> 1]"),
+        (record(&[("a", 1), ("b", 2)]), "[a |-> 1, b |-> 2]"),
+        (record(&[("a", 1), ("c", 2)]), "[a |-> 1, c |-> 2]"),
+        (record(&[("a", 1)]), "[a |-> 1]"),
+        (record(&[("a", 1), ("a", 1)]), "[a |-> 1]"),
+    ];
+
+    // The second round finds the names in the caches.
+    let mut model = register();
+    for (value, text) in cases.iter().chain(&cases) {
+        assert_eq!(store(&mut model, value.clone()), *text);
+        assert_eq!(convert(value, model.spec()).unwrap().to_string(), *text);
+    }
+}
+
+#[test]
+fn literals_that_share_a_slot_of_the_cache_stay_distinct() {
+    const LETTERS: &str = "abcdefghijklmnop";
+
+    let mut model = register();
+    for end in 0..LETTERS.len() {
+        for start in 0..end {
+            let text = &LETTERS[start..end];
+            assert_eq!(store(&mut model, Value::str(text)), format!("{text:?}"));
+        }
+    }
+}
+
+#[test]
+fn an_event_with_the_name_of_internal_steps_keeps_its_arguments() {
+    let mut model = register();
+    let event = Event::new(INTERNAL_ACTION).with("value", Value::Int(7));
+    model.step(event, &mut ()).unwrap();
+
+    assert_eq!(model.frontier().next().unwrap().values(), [Tla::Int(7)]);
+}

@@ -1,0 +1,107 @@
+//! Tests of the coverage and the explanations that the model reports.
+
+use super::*;
+
+/// Records the coverage keys of visited states, and the actions that led to rejected states.
+#[derive(Default)]
+struct Recorder {
+    keys: Vec<Vec<u64>>,
+    rejected: Vec<String>,
+}
+
+impl Observer for Recorder {
+    fn visit(&mut self, visit: Visit<'_>) {
+        self.keys.push(visit.coverage_keys.to_vec());
+    }
+
+    fn rejected(&mut self, visit: Visit<'_>) {
+        self.rejected.push(visit.action.to_owned());
+    }
+}
+
+#[test]
+fn a_state_that_violates_an_invariant_is_shown() {
+    let mut model = model(8);
+    let mut recorder = Recorder::default();
+    for event in [take(0), pass(0, 1), pass(1, 0)] {
+        model.step(event, &mut recorder).unwrap();
+    }
+
+    let failure = model.step(pass(0, 1), &mut recorder).unwrap_err();
+    assert!(failure.reason.contains("    passes = 3\n"), "{failure}");
+    assert_eq!(recorder.rejected, ["Pass"]);
+
+    // The initial state and each Pass need a check. Take does not change `passes`.
+    assert_eq!(Vec::from_iter(model.evaluated()), [("FewPasses", 4)]);
+}
+
+#[test]
+fn an_invariant_that_cannot_be_evaluated_is_never_skipped() {
+    let module = SPEC.replace("passes < 3", r#""heads" \in coin => passes < TRUE"#);
+    let mut model = load(&files("Token", &module, CONFIG), 8);
+    model.set_violations(Violations::Skip);
+
+    let failure = model.step(Event::new("Flip"), &mut ()).unwrap_err();
+    assert_eq!(failure.class.oracle, oracle::SPEC);
+}
+
+#[test]
+fn coverage_keys_change_with_the_variables_that_they_read() {
+    let module = SPEC.replace("====", "CoverageKeys == {passes}\n====");
+    let mut model = load(&files("Token", &module, CONFIG), 8);
+    let mut recorder = Recorder::default();
+    model.begin(&mut recorder).unwrap();
+    for event in [take(0), pass(0, 1), Event::new("Flip")] {
+        model.step(event, &mut recorder).unwrap();
+    }
+
+    // Each state has a key for `holder` and a key for `passes`.
+    let [initial, taken, passed, flipped, _] = &recorder.keys[..] else {
+        panic!("expected five visits");
+    };
+    assert_ne!(initial[0], taken[0]);
+    assert_eq!(initial[1], taken[1]);
+    assert_ne!(taken[1], passed[1]);
+    assert_eq!(passed, flipped);
+}
+
+#[test]
+fn symmetry_makes_the_views_of_all_holders_equal() {
+    for symmetry in [false, true] {
+        let options = Options {
+            nodes: 2,
+            symmetry,
+            ..Options::default()
+        };
+        let mut model = Model::load(&files("Token", SPEC, CONFIG), &[], &options).unwrap();
+        model.begin(&mut ()).unwrap();
+        model.step(take(0), &mut ()).unwrap();
+
+        let mut views = Views::default();
+        model.step(pass(0, 1), &mut views).unwrap();
+        let (_, from, to) = views.0[0];
+        assert_eq!(from == to, symmetry);
+    }
+}
+
+#[test]
+fn a_failure_mentions_other_states_only_if_they_exist() {
+    let mut model = model(8);
+    let failure = model.step(pass(0, 1), &mut ()).unwrap_err();
+    assert!(!failure.reason.contains("closest"), "{failure}");
+
+    model.step(Event::new("Flip"), &mut ()).unwrap();
+    let failure = model.step(pass(0, 1), &mut ()).unwrap_err();
+    assert!(failure.reason.contains("closest of 2"), "{failure}");
+}
+
+#[test]
+fn actions_and_their_conditions_are_listed() {
+    let mut model = model(8);
+    assert_eq!(Vec::from_iter(model.enabled()), ["Flip", "Take"]);
+
+    let (name, conditions) = model.conditions().pop().unwrap();
+    assert_eq!(name, "Take");
+    assert_eq!(conditions[0].text, "holder = Nil");
+    assert_eq!(conditions[0].place, "Token.tla:8:15");
+}

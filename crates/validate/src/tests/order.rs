@@ -1,0 +1,45 @@
+//! Tests of the search for an order of the lines of several logs.
+
+use super::*;
+
+fn merge(first: &str, second: &str, order: Order) -> LogReport {
+    let format = LogFormat::parse("syntax = 'logfmt'\nignore = ['Noise']").unwrap();
+    let mut validator =
+        Validator::new(spec(LOCK, LOCK_CONFIG), &format, Settings::default()).unwrap();
+
+    let logs = vec![
+        log("c1.log", first.as_bytes()),
+        log("c2.log", second.as_bytes()),
+    ];
+    validator.check(logs, Some(order), &mut |_| ())
+}
+
+#[test]
+fn the_lines_of_all_logs_are_counted() {
+    let text = "event=Noise\nevent=Wait time=1";
+    for order in [Order::Time, Order::Causal] {
+        let report = merge(text, text, order);
+        assert_eq!((report.events, report.ignored), (2, 2));
+    }
+}
+
+#[test]
+fn a_line_waits_only_for_its_own_messages() {
+    let first = "event=Wait received=1\nevent=Wait sent=[2,3]";
+
+    let report = merge(first, "event=Wait received=4 sent=1", Order::Causal);
+    assert_eq!(report.verdict, Verdict::Accepted);
+
+    let report = merge(first, "event=Wait received=3 sent=1", Order::Causal);
+    assert!(rejection(report).cause.starts_with("order: "));
+}
+
+#[test]
+fn the_order_with_the_most_lines_is_reported() {
+    // The search tries c1 first, but gets further if it starts with c2.
+    let second = "event=Acquire\nevent=Release\nevent=Release";
+    let rejection = rejection(merge("event=Acquire", second, Order::Causal));
+
+    assert_eq!((rejection.log.as_str(), rejection.line), ("c2.log", 3));
+    assert_eq!(rejection.accepted.len(), 3);
+}

@@ -1,0 +1,69 @@
+//! Tests of the conversion from the values of a log to the values of a spec.
+
+use super::*;
+
+/// Returns whether the fields of a line match a spec whose variable `state` has this value.
+fn matches(value: &str, fields: &str) -> bool {
+    let body =
+        format!("CONSTANT Node\nVARIABLE state\nInit == state = {value}\nStep == state' = state");
+    let mut validator = validator(&body, "CONSTANT Node = {n1, n2} INIT Init NEXT Step");
+
+    let line = format!(r#"{{"event": "Step", {fields}}}"#);
+    let report = validator.check(vec![log("a.log", line.as_bytes())], None, &mut |_| ());
+    assert!(!matches!(report.verdict, Verdict::Invalid(_)), "{report:?}");
+    report.verdict == Verdict::Accepted
+}
+
+#[test]
+fn logged_values_get_the_types_of_the_spec() {
+    let function = r"[n \in Node |-> 7]";
+    for (value, fields) in [
+        ("7", r#""state": "7""#),
+        ("7", r#""state": {"state": 7}"#),
+        ("{1, 7}", r#""state": [7, 1]"#),
+        ("<<1, {7}>>", r#""state": [1, [7]]"#),
+        ("<<1, 7>>", r#""state": {"1": 1, "2": 7}"#),
+        ("<<1, 7>>", r#""node": 2, "state": 7"#),
+        ("[a |-> {7}]", r#""state": {"a": [7]}"#),
+        (function, r#""node": "n1", "state": 7"#),
+        (function, r#""node": "n1", "state": {"n1": 7, "n2": 7}"#),
+    ] {
+        assert!(matches(value, fields), "{value}: {fields}");
+
+        let wrong = fields.replacen('7', "8", 1);
+        assert!(!matches(value, &wrong), "{value}: {wrong}");
+    }
+}
+
+fn reader(format: LogFormat) -> EventReader {
+    let body = "VARIABLE x\nInit == x = 0\nStore(i, v) == x' = v\nNext == Store(0, 0)";
+    EventReader::new(&mut spec(body, "INIT Init NEXT Next"), format)
+}
+
+#[test]
+fn the_format_sets_the_types_of_arguments() {
+    let reader = reader(LogFormat::parse("types = { i = 'text', v = 'number' }").unwrap());
+
+    let line = r#"{"event": "Store", "i": 1, "v": "2"}"#;
+    let event = reader.event(line, "n1").unwrap().unwrap();
+    assert_eq!(event.to_string(), r#"Store(i = "1", v = 2)"#);
+}
+
+#[test]
+fn the_node_replaces_only_the_first_argument() {
+    let reader = reader(LogFormat::default());
+
+    let error = reader.event(r#"{"event": "Store"}"#, "n1").unwrap_err();
+    assert!(error.to_string().contains("a parameter `v`"), "{error}");
+}
+
+#[test]
+fn an_ignored_event_needs_no_arguments() {
+    let mut format = LogFormat::default();
+    format.ignore("St*");
+
+    assert_eq!(
+        reader(format).event(r#"{"event": "Store"}"#, "n1"),
+        Ok(None)
+    );
+}
