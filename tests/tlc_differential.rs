@@ -42,7 +42,7 @@ enum Outcome {
         length: usize,
     },
     FalseAssumption,
-    /// An error before the first state exists.
+    /// An error before all initial states are computed and checked.
     InitialError,
     Error {
         generated: u64,
@@ -130,7 +130,7 @@ fn parse_output(text: &str) -> Option<Outcome> {
         }
     } else if text.contains("Error: Assumption") {
         Outcome::FalseAssumption
-    } else if text.contains("Error: ") && length == 0 {
+    } else if text.contains("Error: ") && !text.contains("Finished computing initial states") {
         Outcome::InitialError
     } else if text.contains("Error: ") {
         Outcome::Error {
@@ -226,8 +226,16 @@ fn outcome(result: &CheckResult) -> Outcome {
 
 /// Describes how modelfuzz and TLC differ on a case, if they do.
 fn difference(case: &Case, jar: Option<&Path>) -> Option<String> {
-    let ours = run_modelfuzz(case);
+    let mut ours = run_modelfuzz(case);
     let tlc = run_tlc(jar?, case);
+
+    // TLC 2.15 prints no counterexample if an operator such as `Tail` or `Assert` fails in an
+    // action. The numbers of states must still be equal.
+    if let Outcome::Error { length: 0, .. } = tlc
+        && let Outcome::Error { length, .. } = &mut ours
+    {
+        *length = 0;
+    }
 
     let agree = if case.name == "Unassigned" {
         // TLC counts and prints a successor that does not assign all variables.
