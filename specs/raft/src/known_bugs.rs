@@ -76,7 +76,8 @@ mod tests {
         let message = ignoring("another,other").unwrap_err().to_string();
         assert_eq!(
             message,
-            "invalid value `another,other` for `--ignore-bug`: expected nothing or some of one_thing, another"
+            "invalid value `another,other` for `--ignore-bug`: \
+             expected nothing or some of one_thing, another"
         );
     }
 }

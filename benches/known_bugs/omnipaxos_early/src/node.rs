@@ -116,9 +116,13 @@ impl Server {
     /// Writes to the disk, reports the changes, sends messages and applies decided entries.
     fn settle(&mut self, cx: &mut Context<'_, Server>) {
         let now = self.storage.contents().clone();
-        if let Some(event) = report::step(self.id, &self.before, &now) {
+
+        // A new accepted ballot gives no event, but it must survive a crash too.
+        if now != self.before {
             cx.disk.write(now.clone());
             cx.disk.sync();
+        }
+        if let Some(event) = report::step(self.id, &self.before, &now) {
             cx.emit(event);
         }
         self.before = now;

@@ -15,7 +15,7 @@ impl Entry for Value {
     type Snapshot = NoSnapshot;
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Contents {
     pub promise: Option<Ballot>,
     pub accepted: Option<Ballot>,
