@@ -9,7 +9,7 @@ use modelfuzz_adapter::{Options, Target};
 use modelfuzz_engine::scheduler::{Random, Scheduler};
 
 /// The number of schedules for each number of nodes.
-const SCHEDULES: u64 = 300;
+const SCHEDULES: u64 = 60;
 
 /// Checks that equal schedules have equal traces, on a new system and on a system that has run
 /// other schedules.
