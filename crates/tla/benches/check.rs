@@ -1,19 +1,17 @@
-//! Compares the speed of the model checker with that of TLC, and the speed of two workers with that of one.
+//! Compares the speed of the model checker with that of TLC, and the speed of two workers with that
+//! of one.
 //!
 //! The benchmark prints the number of generated states per second of CPU time. Usage:
 //!
 //! ```sh
-//! TLA2TOOLS_JAR=path/to/tla2tools.jar cargo bench -p modelfuzz-tla --bench check [-- ROUNDS [MODEL ...]]
+//! export TLA2TOOLS_JAR=path/to/tla2tools.jar
+//! cargo bench -p modelfuzz-tla --bench check [-- ROUNDS [MODEL ...]]
 //! ```
 //!
-//! The CPU time is that of the whole process, as Linux reports it. For TLC, it includes the start of the Java machine.
+//! The CPU time is that of the whole process, as Linux reports it. For TLC, it includes the start
+//! of the Java machine.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    reason = "a benchmark stops at the first error"
-)]
+#![expect(clippy::unwrap_used, reason = "a benchmark stops at the first error")]
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -55,8 +53,10 @@ impl Run {
     /// Measures a search that returns the number of generated states.
     #[expect(clippy::disallowed_methods, reason = "a benchmark measures time")]
     fn measure(search: impl FnOnce() -> u64) -> Run {
-        let (start, cpu) = (Instant::now(), cpu_seconds());
+        let start = Instant::now();
+        let cpu = cpu_seconds();
         let generated = search();
+
         Run {
             generated,
             cpu_seconds: (cpu_seconds() - cpu).max(0.01),
@@ -73,12 +73,13 @@ impl Run {
 fn cpu_seconds() -> f64 {
     let text = std::fs::read_to_string("/proc/self/stat").expect("this benchmark needs Linux");
     let after_name = text.rsplit_once(')').unwrap().1;
+
     // The fields 14 to 17 are the user and system times in hundredths of a second.
     after_name
         .split_whitespace()
         .skip(11)
         .take(4)
-        .map(|field| field.parse().unwrap_or(0.0))
+        .map(|field| field.parse::<f64>().expect("a time is a number"))
         .sum::<f64>()
         / 100.0
 }
@@ -86,6 +87,7 @@ fn cpu_seconds() -> f64 {
 fn run_modelfuzz(folder: &Path, module: &str, config: &str, count: usize) -> Run {
     let loader = Directories::new(vec![folder.to_owned()]);
     let load = || Spec::load(&loader, &format!("{module}.tla"), &format!("{config}.cfg"));
+
     Run::measure(|| {
         let spec = load().unwrap_or_else(|error| panic!("{}", error.render()));
         let limits = CheckLimits {
@@ -98,6 +100,7 @@ fn run_modelfuzz(folder: &Path, module: &str, config: &str, count: usize) -> Run
             print: &|_| {},
             interrupt: None,
         };
+
         let result = check_with(&spec, limits, &workers, &|_| None);
         assert!(
             matches!(result.verdict, Verdict::Ok),
@@ -109,8 +112,9 @@ fn run_modelfuzz(folder: &Path, module: &str, config: &str, count: usize) -> Run
 }
 
 fn run_tlc(jar: &Path, folder: &Path, module: &str, config: &str) -> Run {
-    let work = std::env::temp_dir().join(format!("modelfuzz-bench-{}", std::process::id()));
-    std::fs::create_dir_all(&work).unwrap();
+    let temporary = tempfile::tempdir().unwrap();
+    let work = temporary.path();
+
     let mut command = Command::new("java");
     // With one worker, this garbage collector needs the least CPU time.
     command
@@ -120,7 +124,7 @@ fn run_tlc(jar: &Path, folder: &Path, module: &str, config: &str) -> Run {
         .arg(jar);
     command
         .args(["tlc2.TLC", "-workers", "1", "-deadlock", "-metadir"])
-        .arg(&work);
+        .arg(work);
     command
         .args([
             "-config",
@@ -128,13 +132,17 @@ fn run_tlc(jar: &Path, folder: &Path, module: &str, config: &str) -> Run {
             &format!("{module}.tla"),
         ])
         .current_dir(folder);
-    let run = Run::measure(|| {
+
+    Run::measure(|| {
         let output = command
             .stdin(Stdio::null())
             .stderr(Stdio::null())
             .output()
             .expect("java must be installed");
+
         let text = String::from_utf8_lossy(&output.stdout);
+        assert!(output.status.success(), "{text}");
+
         let counts = text
             .lines()
             .rev()
@@ -144,14 +152,13 @@ fn run_tlc(jar: &Path, folder: &Path, module: &str, config: &str) -> Run {
             .0
             .replace(',', "");
         number.parse().unwrap()
-    });
-    std::fs::remove_dir_all(&work).unwrap();
-    run
+    })
 }
 
 fn median(values: impl Iterator<Item = f64>) -> f64 {
     let mut values: Vec<f64> = values.collect();
     values.sort_by(f64::total_cmp);
+
     let middle = values.len() / 2;
     if values.len() % 2 == 1 {
         values[middle]
@@ -179,10 +186,12 @@ fn main() {
                 .iter()
                 .any(|selected| name.contains(selected.as_str()))
     };
+
     println!(
         "{:20} {:>10} {:>12} {:>12} {:>10}",
         "model", "generated", "states/CPU-s", "2 workers", "TLC"
     );
+
     for (name, folder, module, config) in MODELS.iter().filter(|model| is_selected(model.0)) {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("../..")
@@ -194,6 +203,7 @@ fn main() {
                 let tlc = jar
                     .as_ref()
                     .map(|jar| run_tlc(jar, &folder, module, config));
+
                 assert_eq!(one.generated, two.generated, "{name}");
                 assert!(
                     tlc.is_none_or(|tlc| tlc.generated == one.generated),
@@ -202,18 +212,16 @@ fn main() {
                 (one, two, tlc)
             })
             .collect();
+
         let rate = median(rounds.iter().map(|(one, ..)| one.rate()));
         let speedup = median(rounds.iter().map(|(one, two, _)| one.seconds / two.seconds));
-        let tlc = jar.as_ref().map_or_else(
-            || "-".to_owned(),
-            |_| {
-                format!(
-                    "{:.0}",
-                    median(rounds.iter().filter_map(|(.., tlc)| tlc.map(Run::rate)))
-                )
-            },
-        );
-        let generated = rounds.first().map_or(0, |(one, ..)| one.generated);
+        let tlc_rates = rounds.iter().filter_map(|(.., tlc)| tlc.map(Run::rate));
+        let tlc = if jar.is_some() {
+            format!("{:.0}", median(tlc_rates))
+        } else {
+            "-".to_owned()
+        };
+        let generated = rounds[0].0.generated;
         println!("{name:20} {generated:>10} {rate:>12.0} {speedup:>11.2}x {tlc:>10}");
     }
 }

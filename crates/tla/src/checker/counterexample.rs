@@ -1,17 +1,17 @@
 //! The events that stop a search, and the counterexamples that explain them.
 //!
-//! The search does not keep the states that it has left behind. It only keeps which successor of which other state each
-//! one is. A counterexample is found again by repeating these steps.
+//! The search does not keep the states that it has left behind. It only keeps which successor of
+//! which other state each one is. A counterexample is found again by repeating these steps.
 
 use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::eval::{EvalError, Evaluator, Registers};
-use crate::spec::{Possible, Spec};
+use crate::spec::Spec;
 use crate::state::State;
 
 use super::invariants::InvariantChecker;
-use super::search::{Level, Outcome, Search};
+use super::search::{Level, Outcome, Search, SearchLog};
 use super::seen::{FIRST_PARENT, Key};
 use super::successors::{Successor, visit_successors};
 use super::symmetry::Symmetry;
@@ -24,8 +24,8 @@ pub(super) struct StopEvent {
     pub rank: u64,
     /// The number of successors that were generated before.
     pub successor: u64,
-    /// The new state that the event is about, as its fingerprint and key. If another worker finds this state earlier in
-    /// the order of the search, the event does not count.
+    /// The new state that the event is about, as its fingerprint and key. If another worker finds
+    /// this state earlier in the order of the search, the event does not count.
     pub new_state: Option<(u64, Key)>,
     pub reason: StopReason,
 }
@@ -84,6 +84,7 @@ impl StopEvent {
             None => Key::initial(self.successor, 0),
             Some(parent) => Key::successor(parent, self.successor, 0),
         };
+        // A successor without a key comes after all others.
         key.map_or(u64::MAX, Key::position)
     }
 
@@ -93,8 +94,8 @@ impl StopEvent {
     }
 }
 
-/// Returns the result of a search that has ended, and an evaluator for conditions on the result. The registers are those
-/// of the first worker.
+/// Returns the result of a search that has ended, and an evaluator for conditions on the result.
+/// The registers are those of the first worker.
 pub(super) fn check_result(
     spec: &Spec,
     symmetry: Option<&Symmetry>,
@@ -104,15 +105,13 @@ pub(super) fn check_result(
     let limits = search.limits.evaluation;
     let (log, actions, seen) = search.into_log();
     let coverage = actions.coverage(&log.counts);
+
     let mut evaluator = Evaluator::with_limits(spec, limits);
-    registers.set_possible(
-        spec.possible()
-            .iter()
-            .map(|possible| possible.name.clone())
-            .zip(log.possible.clone()),
-    );
+    let names = spec.possible().iter().map(|possible| possible.name.clone());
+    registers.set_possible(names.zip(log.possible.clone()));
     evaluator.share_registers(registers);
     evaluator.set_progress(log.stats());
+
     let invariants = InvariantChecker::new(spec, symmetry, Evaluator::with_limits(spec, limits));
     let invariants = invariants.with_registers(evaluator.registers());
     let mut replay = Replay {
@@ -121,38 +120,30 @@ pub(super) fn check_result(
         invariants,
         levels: &log.levels,
     };
+
     let mut actual = None;
-    let (verdict, actions) = match &log.outcome {
+    let (mut verdict, mut actions) = match &log.outcome {
         Some(Outcome::Complete) => {
             actual = seen.closest().map(|gap| 1.0 / gap as f64);
-            let unseen = spec
-                .possible()
-                .iter()
-                .zip(&log.possible)
-                .find(|(_, count)| **count == 0);
-            let to_verdict = |(possible, _): (&Possible, _)| Verdict::Impossible {
-                name: possible.name.clone(),
-            };
-            (unseen.map_or(Verdict::Ok, to_verdict), Vec::new())
+            (check_possible(spec, &log), Vec::new())
         }
         Some(Outcome::Limit(limit)) => (Verdict::LimitReached(*limit), Vec::new()),
         Some(Outcome::Event(event)) => replay.verdict(event),
+        // The thread of a worker could not be started.
         None => (Verdict::LimitReached(Limit::InternalError), Vec::new()),
     };
+
     // If the search continued after violations, the first one is the verdict.
     let mut others: Vec<_> = log
         .violations
         .iter()
         .map(|(depth, event)| replay.violation(*depth, event))
         .collect();
-    let (verdict, actions) = match verdict {
-        Verdict::Ok | Verdict::Impossible { .. } | Verdict::LimitReached(_)
-            if !others.is_empty() =>
-        {
-            others.remove(0)
-        }
-        verdict => (verdict, actions),
-    };
+    let is_violation = matches!(log.outcome, Some(Outcome::Event(_)));
+    if !is_violation && !others.is_empty() {
+        (verdict, actions) = others.remove(0);
+    }
+
     let duplicates = log.generated.saturating_sub(log.distinct) as f64;
     let result = CheckResult {
         generated: log.generated,
@@ -172,6 +163,19 @@ pub(super) fn check_result(
     (result, replay.evaluator)
 }
 
+/// Checks that a complete search has satisfied each `_POSSIBLE` condition.
+fn check_possible(spec: &Spec, log: &SearchLog) -> Verdict {
+    for (possible, count) in spec.possible().iter().zip(&log.possible) {
+        if *count == 0 {
+            return Verdict::Impossible {
+                name: possible.name.clone(),
+            };
+        }
+    }
+
+    Verdict::Ok
+}
+
 pub(super) fn check_postconditions(spec: &Spec, evaluator: &mut Evaluator) -> Verdict {
     let no_state = State::new(Vec::new());
     for (name, condition) in spec.postconditions() {
@@ -186,6 +190,7 @@ pub(super) fn check_postconditions(spec: &Spec, evaluator: &mut Evaluator) -> Ve
             }
         }
     }
+
     Verdict::Ok
 }
 
@@ -200,8 +205,8 @@ pub(super) fn violation(spec: &Spec, reason: StopReason, path: Vec<State>) -> Ve
         StopReason::Deadlock => return Verdict::Deadlock { path },
         StopReason::Limit(limit) => return Verdict::LimitReached(limit),
         StopReason::ConditionError | StopReason::SuccessorError => {
-            let message = "the evaluation of this state failed, but succeeded when it was repeated: \
-                           the spec depends on more than the state";
+            let message = "the evaluation of this state failed, but succeeded when it was \
+                           repeated: the spec depends on more than the state";
             let error = EvalError {
                 message: message.to_owned(),
                 span: Default::default(),
@@ -210,9 +215,8 @@ pub(super) fn violation(spec: &Spec, reason: StopReason, path: Vec<State>) -> Ve
             return Verdict::Error { error, path };
         }
     };
-    let name = conditions
-        .get(index)
-        .map_or_else(|| Rc::from("?"), |(name, _)| name.clone());
+
+    let name = Rc::clone(&conditions[index].0);
     match reason {
         StopReason::Invariant(_) => Verdict::Invariant { name, path },
         _ => Verdict::Property { name, path },
@@ -247,6 +251,7 @@ impl Replay<'_> {
     fn verdict(&mut self, event: &StopEvent) -> (Verdict, Vec<String>) {
         let mut trace = self.trace_to(event);
         let last = trace.states.last().cloned();
+
         let mut error = None;
         if event.reason == StopReason::SuccessorError {
             error = self.successor_error(last.as_ref(), event.successor);
@@ -258,6 +263,7 @@ impl Replay<'_> {
             }
             trace.push((action, state));
         }
+
         let Trace {
             states: path,
             actions,
@@ -269,10 +275,11 @@ impl Replay<'_> {
         (verdict, actions)
     }
 
-    /// Returns the verdict for an event that did not stop the search. It occurred when the search had this depth.
+    /// Returns the verdict for an event that did not stop the search. It occurred when the search
+    /// had this depth.
     fn violation(&mut self, depth: usize, event: &StopEvent) -> (Verdict, Vec<String>) {
         let all = self.levels;
-        self.levels = all.get(..depth).unwrap_or_default();
+        self.levels = &all[..depth];
         let found = self.verdict(event);
         self.levels = all;
         found
@@ -280,26 +287,23 @@ impl Replay<'_> {
 
     /// Returns the path to the state whose successors were being generated when the event occurred.
     fn trace_to(&mut self, event: &StopEvent) -> Trace {
-        // Collect the index of each state among the successors of its parent, from the last state to the first.
+        // Collect the index of each state among the successors of its parent, from the last state
+        // to the first.
         let mut indices = Vec::new();
         let mut rank = event.rank;
         let first_states = first_states(self.levels);
         for (at, keys) in self.levels.iter().enumerate().rev() {
-            let Some(key) = keys.get(rank as usize) else {
-                break;
-            };
+            let key = keys[rank as usize];
             indices.push(key.index());
-            let Some(parent) = key.parent() else { break };
-            let first = at
-                .checked_sub(1)
-                .and_then(|at| first_states.get(at))
-                .copied()
-                .unwrap_or_default();
-            rank = parent.saturating_sub(first);
+            if let Some(parent) = key.parent() {
+                rank = parent - first_states[at - 1];
+            }
         }
+
         let mut trace = Trace::default();
         for index in indices.into_iter().rev() {
-            let Some(step) = self.successor(trace.states.last().cloned().as_ref(), index) else {
+            let Some(step) = self.successor(trace.states.last(), index) else {
+                // A spec that reads `TLCGet` can have other successors than during the search.
                 break;
             };
             trace.push(step);
@@ -309,7 +313,10 @@ impl Replay<'_> {
 
     /// Returns one successor of a state, or one initial state, with the name of its action.
     fn successor(&mut self, state: Option<&State>, index: u64) -> Option<(String, State)> {
-        let (mut found, mut at) = (None, 0);
+        let mut found = None;
+        let mut at = 0;
+
+        // After an error, the successor is missing. The path is shorter, but the verdict stays.
         let _ = visit_successors(
             &mut self.evaluator,
             self.spec,
@@ -335,13 +342,15 @@ impl Replay<'_> {
         result.err()
     }
 
-    /// Returns the error of the first condition that cannot be evaluated for a state, or for the step to this state.
+    /// Returns the error of the first condition that cannot be evaluated for a state, or for the
+    /// step to this state.
     fn condition_error(&mut self, before: Option<&State>, state: &State) -> Option<EvalError> {
         let invariants = &mut self.invariants;
         let successor = &mut Successor::Complete {
             before,
             state: state.clone(),
         };
+
         let error = invariants.satisfies_constraints(successor).err();
         let error = error.or_else(|| invariants.fingerprint(successor).err());
         let error = error.or_else(|| invariants.check_state(successor).err());
@@ -351,11 +360,11 @@ impl Replay<'_> {
 
 /// Returns the number of the first state of each level.
 fn first_states(levels: &[Arc<Vec<Key>>]) -> Vec<u64> {
+    let mut firsts = Vec::new();
     let mut next = FIRST_PARENT;
-    let first = |keys: &Arc<Vec<Key>>| {
-        let first = next;
+    for keys in levels {
+        firsts.push(next);
         next += keys.len() as u64;
-        first
-    };
-    levels.iter().map(first).collect()
+    }
+    firsts
 }

@@ -1,12 +1,15 @@
 //! The number of states that each action generates.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use crate::compile::ir::Action;
 use crate::hash::Map;
 use crate::spec::Spec;
 
-/// The maximum number of actions that are counted separately. The last number stands for all others.
+use super::sync::lock;
+
+/// The maximum number of actions that are counted separately. The last number stands for all
+/// others.
 const MAX_ACTIONS: usize = 256;
 
 /// The name that stands for the initial predicate.
@@ -29,7 +32,8 @@ pub(super) struct ActionNames {
 }
 
 impl ActionNames {
-    /// Collects the actions of the next-state relation, so that the coverage also lists those that never occur.
+    /// Collects the actions of the next-state relation, so that the coverage also lists those that
+    /// never occur.
     pub(super) fn from_spec(spec: &Spec) -> ActionNames {
         let mut names = vec![INIT.to_owned()];
         names.extend(next_actions(spec));
@@ -39,46 +43,45 @@ impl ActionNames {
         }
     }
 
+    /// Returns the number of an action, and adds the action if it is new.
     fn number(&self, name: &str) -> u8 {
-        let mut names = self.names.lock().unwrap_or_else(PoisonError::into_inner);
-        let at = names
-            .iter()
-            .position(|known| known == name)
-            .unwrap_or_else(|| {
-                if names.len() < MAX_ACTIONS - 1 {
-                    names.push(name.to_owned());
-                }
-                names.len() - 1
-            });
-        u8::try_from(at).unwrap_or(u8::MAX)
+        let mut names = lock(&self.names);
+        if let Some(at) = names.iter().position(|known| known == name) {
+            return at as u8;
+        }
+
+        if names.len() < MAX_ACTIONS - 1 {
+            names.push(name.to_owned());
+        }
+        (names.len() - 1) as u8
     }
 
     /// Returns the counts with the names of the actions.
     pub(super) fn coverage(&self, counts: &ActionCounts) -> Vec<Coverage> {
-        let names = self.names.lock().unwrap_or_else(PoisonError::into_inner);
-        let coverage = names
-            .iter()
-            .zip(counts.0.iter())
-            .map(|(action, (distinct, generated))| Coverage {
+        let mut coverage = Vec::new();
+        for (action, count) in lock(&self.names).iter().zip(&counts.0) {
+            coverage.push(Coverage {
                 action: action.clone(),
-                distinct: *distinct,
-                generated: *generated,
+                distinct: count.distinct,
+                generated: count.generated,
             });
-        coverage.collect()
+        }
+        coverage
     }
 }
 
-/// Returns the names of the actions in the next-state relation, in order. If it has no named parts, returns its own name.
+/// Returns the names of the actions in the next-state relation, in order. If it has no named parts,
+/// returns its own name.
 pub fn next_actions(spec: &Spec) -> Vec<String> {
+    let Some(next) = spec.next() else {
+        return Vec::new();
+    };
+    let entry = &spec.program().actions[next.0 as usize];
+
     let mut names = Vec::new();
-    let entry = spec
-        .next()
-        .and_then(|next| spec.program().actions.get(next.0 as usize));
-    if let Some(entry) = entry {
-        collect_names(&entry.code, &mut names);
-        if names.is_empty() {
-            names.push(entry.name.to_string());
-        }
+    collect_names(&entry.code, &mut names);
+    if names.is_empty() {
+        names.push(entry.name.to_string());
     }
     names
 }
@@ -95,7 +98,9 @@ fn collect_names(action: &Action, names: &mut Vec<String>) {
             }
         }
         Action::And(parts) | Action::Or(parts) => {
-            parts.iter().for_each(|part| collect_names(part, names))
+            for part in parts {
+                collect_names(part, names);
+            }
         }
         Action::Exists(_, body) | Action::Let(_, body) => collect_names(body, names),
         Action::If(parts) => {
@@ -110,7 +115,8 @@ fn collect_names(action: &Action, names: &mut Vec<String>) {
 pub(super) struct ActionNumbers<'s> {
     names: &'s ActionNames,
     by_address: Map<usize, u8>,
-    /// The address and the number of the last action. Successors by the same action follow each other.
+    /// The address and the number of the last action. Successors by the same action follow each
+    /// other.
     last: (usize, u8),
 }
 
@@ -126,45 +132,47 @@ impl<'s> ActionNumbers<'s> {
     /// Returns the number of an action. The name must belong to the worker's spec.
     pub(super) fn number(&mut self, name: &str) -> u8 {
         let address = name.as_ptr() as usize;
-        if self.last.0 != address {
-            self.last = (
-                address,
-                *self
-                    .by_address
-                    .entry(address)
-                    .or_insert_with(|| self.names.number(name)),
-            );
+        let (last_address, last_number) = self.last;
+        if last_address == address {
+            return last_number;
         }
-        self.last.1
+
+        let entry = self.by_address.entry(address);
+        let number = *entry.or_insert_with(|| self.names.number(name));
+        self.last = (address, number);
+        number
     }
 }
 
 /// The numbers of distinct and of generated states by action.
 #[derive(Clone)]
-pub(super) struct ActionCounts(Box<[(u64, u64)]>);
+pub(super) struct ActionCounts(Box<[Count]>);
+
+#[derive(Clone, Default)]
+struct Count {
+    distinct: u64,
+    generated: u64,
+}
 
 impl Default for ActionCounts {
     fn default() -> ActionCounts {
-        ActionCounts(vec![(0, 0); MAX_ACTIONS].into_boxed_slice())
+        ActionCounts(vec![Count::default(); MAX_ACTIONS].into_boxed_slice())
     }
 }
 
 impl ActionCounts {
     pub(super) fn count_distinct(&mut self, action: u8) {
-        if let Some(counts) = self.0.get_mut(usize::from(action)) {
-            counts.0 += 1;
-        }
+        self.0[usize::from(action)].distinct += 1;
     }
 
     pub(super) fn count_generated(&mut self, action: u8) {
-        if let Some(counts) = self.0.get_mut(usize::from(action)) {
-            counts.1 += 1;
-        }
+        self.0[usize::from(action)].generated += 1;
     }
 
     pub(super) fn add(&mut self, other: &ActionCounts) {
         for (sum, part) in self.0.iter_mut().zip(other.0.iter()) {
-            *sum = (sum.0 + part.0, sum.1 + part.1);
+            sum.distinct += part.distinct;
+            sum.generated += part.generated;
         }
     }
 }

@@ -1,14 +1,14 @@
 //! The fingerprints of permuted values, which decide which states are symmetric.
 //!
-//! No permuted value is created. The fingerprint of a value is a sum with one term for each part, so the fingerprint of
-//! the permuted value follows from those of the permuted parts.
+//! No permuted value is created. The fingerprint of a value is a sum with one term for each part,
+//! so the fingerprint of the permuted value follows from those of the permuted parts.
 
 use crate::fast::{FastEvaluator, Kind, Word};
 use crate::hash::Map;
 use crate::value::{Permutation, Value, fingerprint};
 
 /// The maximum number of fingerprints in the cache.
-const CACHE_SIZE: usize = 1 << 20;
+const MAX_CACHED: usize = 1 << 20;
 
 /// The fingerprints of a value after each permutation.
 #[derive(Clone, Copy)]
@@ -17,6 +17,16 @@ enum Image {
     Same(u64),
     /// The index of the first fingerprint in [`Images::all`].
     Each(usize),
+}
+
+impl Image {
+    /// Returns the fingerprint after the permutation with this index.
+    fn after(self, permutation: usize, all: &[u64]) -> u64 {
+        match self {
+            Image::Same(fingerprint) => fingerprint,
+            Image::Each(first) => all[first + permutation],
+        }
+    }
 }
 
 /// A cache of the fingerprints of permuted values. Most values occur in many states.
@@ -29,25 +39,41 @@ pub(super) struct Images {
     /// Maps the fingerprint of a value to that of its first image in the order of values.
     smallest: Map<u64, u64>,
     /// The permutations that may lead to the least state.
-    candidates: Vec<u32>,
+    candidates: Vec<usize>,
     least: Vec<u64>,
 }
 
 impl Images {
     /// Makes all permutations candidates.
     fn start(&mut self, permutations: &[Permutation]) {
-        if self.all.len() > CACHE_SIZE {
+        if self.all.len() > MAX_CACHED {
             self.all.clear();
             self.known.clear();
             self.smallest.clear();
         }
+
         // The last candidate is the identity.
         self.candidates.clear();
-        self.candidates.extend(0..=permutations.len() as u32);
+        self.candidates.extend(0..=permutations.len());
     }
 
-    /// Returns the fingerprints of the values of the least symmetric state. States are compared by the fingerprints of
-    /// their values, the first value first. `permutations` is a group without the identity.
+    fn image(
+        &mut self,
+        permutations: &[Permutation],
+        evaluator: &FastEvaluator,
+        value: Word,
+    ) -> Image {
+        let mut finder = Finder {
+            images: self,
+            permutations,
+            evaluator,
+        };
+        finder.image(value)
+    }
+
+    /// Returns the fingerprints of the values of the least symmetric state. States are compared by
+    /// the fingerprints of their values, the first value first. `permutations` is a group without
+    /// the identity.
     pub(super) fn least(
         &mut self,
         permutations: &[Permutation],
@@ -56,35 +82,32 @@ impl Images {
     ) -> &[u64] {
         self.start(permutations);
         self.least.clear();
+
         for value in values {
-            let first = match (Finder {
-                images: self,
-                permutations,
-                evaluator,
-            })
-            .image(*value)
-            {
+            let first = match self.image(permutations, evaluator, *value) {
                 Image::Same(fingerprint) => {
                     self.least.push(fingerprint);
                     continue;
                 }
                 Image::Each(first) => first,
             };
-            let all = self.all.get(first..).unwrap_or_default();
-            let of = |candidate: &u32| all.get(*candidate as usize).copied().unwrap_or_default();
-            let least = self.candidates.iter().map(of).min().unwrap_or_default();
+
+            // Later values decide between the permutations that are equally good so far.
+            let images = &self.all[first..];
+            let least = self.candidates.iter().map(|at| images[*at]).min();
+            let least = least.expect("one candidate always remains");
             if self.candidates.len() > 1 {
-                self.candidates.retain(|candidate| of(candidate) == least);
+                self.candidates.retain(|at| images[*at] == least);
             }
             self.least.push(least);
         }
+
         &self.least
     }
-}
 
-impl Images {
-    /// Selects the permutations that lead to the first symmetric state in the order of values. With a `VIEW` that leaves
-    /// out variables, the number of states depends on this order, which is that of TLC.
+    /// Selects the permutations that lead to the first symmetric state in the order of values. With
+    /// a `VIEW` that leaves out variables, the number of states depends on this order, which is
+    /// that of TLC.
     pub(super) fn select_first(
         &mut self,
         permutations: &[Permutation],
@@ -92,49 +115,30 @@ impl Images {
         values: &[Word],
     ) {
         self.start(permutations);
+
         for value in values {
-            let Image::Each(first) = (Finder {
-                images: self,
-                permutations,
-                evaluator,
-            })
-            .image(*value) else {
+            let Image::Each(first) = self.image(permutations, evaluator, *value) else {
                 continue;
             };
-            let (is_first, fingerprint) = (
-                self.candidates.len() > permutations.len(),
-                evaluator.fingerprint(*value),
-            );
-            let known = self
-                .smallest
-                .get(&fingerprint)
-                .copied()
-                .filter(|_| is_first);
-            let all = self.all.get(first..).unwrap_or_default();
-            let of = |candidate: u32| all.get(candidate as usize).copied().unwrap_or_default();
-            let smallest = known.unwrap_or_else(|| {
-                let value = evaluator.value(*value);
-                let mut seen: Vec<u64> = Vec::new();
-                let mut images: Vec<(Value, u64)> = Vec::new();
-                for candidate in &self.candidates {
-                    if !seen.contains(&of(*candidate)) {
-                        seen.push(of(*candidate));
-                        let permutation = permutations.get(*candidate as usize);
-                        let image = permutation
-                            .map_or_else(|| value.clone(), |permutation| permutation.apply(&value));
-                        images.push((image, of(*candidate)));
-                    }
-                }
-                images
-                    .into_iter()
-                    .min_by(|(a, _), (b, _)| a.cmp(b))
-                    .map_or(fingerprint, |(_, image)| image)
-            });
-            if is_first {
-                self.smallest.insert(fingerprint, smallest);
-            }
-            self.candidates
-                .retain(|candidate| of(*candidate) == smallest);
+            let images = &self.all[first..];
+
+            let compute = || {
+                smallest_image(
+                    &evaluator.value(*value),
+                    permutations,
+                    &self.candidates,
+                    images,
+                )
+            };
+            // The result depends on the value alone only while all permutations are candidates.
+            let smallest = if self.candidates.len() > permutations.len() {
+                let fingerprint = evaluator.fingerprint(*value);
+                *self.smallest.entry(fingerprint).or_insert_with(compute)
+            } else {
+                compute()
+            };
+
+            self.candidates.retain(|at| images[*at] == smallest);
             if self.candidates.len() == 1 {
                 return;
             }
@@ -148,25 +152,40 @@ impl Images {
         evaluator: &FastEvaluator,
         value: Word,
     ) -> u64 {
-        match (Finder {
-            images: self,
-            permutations,
-            evaluator,
-        })
-        .image(value)
-        {
-            Image::Same(fingerprint) => fingerprint,
-            Image::Each(first) => {
-                let permutation = self.candidates.first().copied().unwrap_or_default();
-                self.all
-                    .get(first + permutation as usize)
-                    .copied()
-                    .unwrap_or_default()
-            }
-        }
+        let image = self.image(permutations, evaluator, value);
+        image.after(self.candidates[0], &self.all)
     }
 }
 
+/// Returns the fingerprint of the smallest value to which the candidates permute `value`. `images`
+/// has the fingerprint for each permutation.
+fn smallest_image(
+    value: &Value,
+    permutations: &[Permutation],
+    candidates: &[usize],
+    images: &[u64],
+) -> u64 {
+    let mut permuted: Vec<(Value, u64)> = Vec::new();
+    for &candidate in candidates {
+        let fingerprint = images[candidate];
+        if permuted.iter().any(|(_, known)| *known == fingerprint) {
+            continue;
+        }
+
+        let is_identity = candidate == permutations.len();
+        let image = if is_identity {
+            value.clone()
+        } else {
+            permutations[candidate].apply(value)
+        };
+        permuted.push((image, fingerprint));
+    }
+
+    let (_, fingerprint) = permuted.iter().min().expect("one candidate always remains");
+    *fingerprint
+}
+
+/// A computation of the images of a value from those of its parts.
 struct Finder<'f> {
     images: &'f mut Images,
     permutations: &'f [Permutation],
@@ -185,9 +204,11 @@ impl Finder<'_> {
         {
             return Image::Same(fingerprint);
         }
+
         if let Some(known) = self.images.known.get(&fingerprint) {
             return *known;
         }
+
         let image = match kind {
             Kind::Model | Kind::Other => self.permute(value),
             Kind::Set => self.sum(fingerprint::SET, value, |_, _, element| {
@@ -203,6 +224,7 @@ impl Finder<'_> {
                 fingerprint::entry(key, item)
             }),
         };
+
         self.images.known.insert(fingerprint, image);
         image
     }
@@ -218,11 +240,12 @@ impl Finder<'_> {
         self.add(&images)
     }
 
-    /// Returns the fingerprints of a value with parts. `term` returns the term for a part from its position, the
-    /// fingerprint of its key, and its own fingerprint.
+    /// Returns the fingerprints of a value with parts. `term` returns the term for a part from its
+    /// position, the fingerprint of its key, and its own fingerprint.
     fn sum(&mut self, start: u64, value: Word, term: fn(u64, u64, u64) -> u64) -> Image {
         let has_keys = matches!(self.evaluator.kind(value), Kind::Record | Kind::Function);
         let mut sums = vec![start; self.permutations.len() + 1];
+
         for (at, part) in self.evaluator.parts(value).iter().enumerate() {
             let key = if has_keys {
                 self.image(self.evaluator.key(value, at))
@@ -231,27 +254,22 @@ impl Finder<'_> {
             };
             let part = self.image(*part);
             let position = at as u64 + 1;
+
             for (permutation, sum) in sums.iter_mut().enumerate() {
-                let of = |image| match image {
-                    Image::Same(fingerprint) => fingerprint,
-                    Image::Each(first) => self
-                        .images
-                        .all
-                        .get(first + permutation)
-                        .copied()
-                        .unwrap_or_default(),
-                };
-                *sum = sum.wrapping_add(term(position, of(key), of(part)));
+                let key = key.after(permutation, &self.images.all);
+                let part = part.after(permutation, &self.images.all);
+                *sum = sum.wrapping_add(term(position, key, part));
             }
         }
+
         self.add(&sums)
     }
 
     fn add(&mut self, images: &[u64]) -> Image {
-        let last = images.last().copied().unwrap_or_default();
-        if images.iter().all(|image| *image == last) {
-            return Image::Same(last);
+        if images.iter().all(|image| *image == images[0]) {
+            return Image::Same(images[0]);
         }
+
         let first = self.images.all.len();
         self.images.all.extend_from_slice(images);
         Image::Each(first)

@@ -23,6 +23,7 @@ fn conditions(spec: &Spec) -> impl Iterator<Item = ExprId> {
         .chain(&properties.initially);
     let steps = spec.action_constraints().iter().chain(&properties.steps);
     let possible = spec.possible().iter().map(|possible| possible.condition);
+
     states
         .chain(steps)
         .map(|(_, id)| *id)
@@ -55,16 +56,14 @@ impl<'s> InvariantChecker<'s> {
         symmetry: Option<&'s Symmetry>,
         evaluator: Evaluator,
     ) -> InvariantChecker<'s> {
-        let is_repeatable = conditions(spec).all(|id| spec.is_repeatable(id));
-        let (registers, possible) = (evaluator.registers(), vec![0; spec.possible().len()]);
         InvariantChecker {
             spec,
-            registers,
+            registers: evaluator.registers(),
             evaluator,
             symmetry,
-            is_repeatable,
+            is_repeatable: conditions(spec).all(|id| spec.is_repeatable(id)),
             level: Cell::new(0),
-            possible,
+            possible: vec![0; spec.possible().len()],
         }
     }
 
@@ -96,14 +95,16 @@ impl<'s> InvariantChecker<'s> {
 
     /// Whether the caller can skip the conditions for states that it has checked before.
     ///
-    /// This requires constraints on states only, and conditions that depend on the state alone and print nothing.
+    /// This requires constraints on states only, and conditions that depend on the state alone and
+    /// print nothing.
     pub(super) fn can_cache_results(&self) -> bool {
         self.spec.action_constraints().is_empty()
             && self.spec.possible().is_empty()
             && self.is_repeatable
     }
 
-    /// Whether a state and the step to it satisfy the constraints. If so, the `_POSSIBLE` conditions are counted.
+    /// Whether a state and the step to it satisfy the constraints. If so, the `_POSSIBLE`
+    /// conditions are counted.
     pub(super) fn satisfies_constraints(
         &mut self,
         state: &mut Successor<'_>,
@@ -113,64 +114,73 @@ impl<'s> InvariantChecker<'s> {
                 return Ok(false);
             }
         }
+
         for (_, constraint) in self.spec.action_constraints() {
             if !state.is_initial() && !self.holds_for_step(*constraint, state)? {
                 return Ok(false);
             }
         }
+
         for (index, possible) in self.spec.possible().iter().enumerate() {
-            let holds = match possible.is_step {
-                true => !state.is_initial() && self.holds_for_step(possible.condition, state)?,
-                false => self.holds(possible.condition, state)?,
+            let holds = if possible.is_step {
+                !state.is_initial() && self.holds_for_step(possible.condition, state)?
+            } else {
+                self.holds(possible.condition, state)?
             };
-            if let Some(count) = self.possible.get_mut(index) {
-                *count += u64::from(holds);
-            }
+            self.possible[index] += u64::from(holds);
         }
+
         Ok(true)
     }
 
     /// Returns the hash of a state or of its `VIEW`. Symmetric states have the same fingerprint.
     pub(super) fn fingerprint(&mut self, state: &mut Successor<'_>) -> Result<u64, EvalError> {
-        let Some(view) = self.spec.view() else {
-            return Ok(self.symmetry.map_or_else(
-                || state.fingerprint(),
-                |symmetry| symmetry.fingerprint(state),
-            ));
-        };
-        let program = self.spec.program();
-        let copies_values = || {
-            program
-                .expressions
-                .get(view.0 as usize)
-                .is_some_and(|view| copies_values(&view.code))
-        };
-        if let Some(symmetry) = self.symmetry {
-            if let Successor::Fast {
-                evaluator, state, ..
-            } = state
-                && copies_values()
-            {
-                let state = *state;
-                let read = |evaluator: &FastEvaluator, view| {
-                    symmetry.fingerprint_of_view(evaluator, state, view)
-                };
-                return evaluator.eval(self.spec, view, state, read);
-            }
-            let least = symmetry.least(&state.to_state());
-            return Ok(self.evaluator.eval(self.spec, view, &least)?.fingerprint());
+        match (self.spec.view(), self.symmetry) {
+            (None, None) => Ok(state.fingerprint()),
+            (None, Some(symmetry)) => Ok(symmetry.fingerprint(state)),
+            (Some(view), None) => self.view_fingerprint(view, state),
+            (Some(view), Some(symmetry)) => self.symmetric_view_fingerprint(view, symmetry, state),
         }
-        match state {
-            Successor::Fast {
-                evaluator, state, ..
-            } if self.spec.is_repeatable(view) => {
-                evaluator.eval(self.spec, view, *state, FastEvaluator::fingerprint)
-            }
-            _ => Ok(self
-                .evaluator
-                .eval(self.spec, view, &state.to_state())?
-                .fingerprint()),
+    }
+
+    fn view_fingerprint(
+        &mut self,
+        view: ExprId,
+        state: &mut Successor<'_>,
+    ) -> Result<u64, EvalError> {
+        if let Successor::Fast {
+            evaluator, state, ..
+        } = state
+            && self.spec.is_repeatable(view)
+        {
+            return evaluator.eval(self.spec, view, *state, FastEvaluator::fingerprint);
         }
+
+        let value = self.evaluator.eval(self.spec, view, &state.to_state())?;
+        Ok(value.fingerprint())
+    }
+
+    /// Returns the fingerprint of the view of the least symmetric state.
+    fn symmetric_view_fingerprint(
+        &mut self,
+        view: ExprId,
+        symmetry: &Symmetry,
+        state: &mut Successor<'_>,
+    ) -> Result<u64, EvalError> {
+        // If the view only copies values, no permuted state has to be created.
+        let code = &self.spec.program().expressions[view.0 as usize].code;
+        if let Successor::Fast {
+            evaluator, state, ..
+        } = state
+            && copies_values(code)
+        {
+            return evaluator.eval(self.spec, view, *state, |evaluator, view| {
+                symmetry.fingerprint_of_view(evaluator, *state, view)
+            });
+        }
+
+        let least = symmetry.least(&state.to_state());
+        Ok(self.evaluator.eval(self.spec, view, &least)?.fingerprint())
     }
 
     /// Returns the first condition that a state violates. The state before it must violate nothing.
@@ -181,16 +191,17 @@ impl<'s> InvariantChecker<'s> {
         if let Some(index) = self.first_violated(self.spec.invariants(), state)? {
             return Ok(Some(StopReason::Invariant(index)));
         }
+
         let properties = self.spec.properties();
         if let Some(index) = self.first_violated(&properties.always, state)? {
             return Ok(Some(StopReason::AlwaysProperty(index)));
         }
+
         if !state.is_initial() {
             return Ok(None);
         }
-        Ok(self
-            .first_violated(&properties.initially, state)?
-            .map(StopReason::InitialProperty))
+        let violated = self.first_violated(&properties.initially, state)?;
+        Ok(violated.map(StopReason::InitialProperty))
     }
 
     fn first_violated(
@@ -209,7 +220,8 @@ impl<'s> InvariantChecker<'s> {
     /// Whether a predicate is true in a state.
     fn holds(&mut self, id: ExprId, state: &mut Successor<'_>) -> Result<bool, EvalError> {
         match state {
-            // Other predicates print lines or use registers, which belong to the complete evaluator.
+            // Other predicates print lines or use registers, which belong to the complete
+            // evaluator.
             Successor::Fast {
                 evaluator, state, ..
             } if self.spec.is_repeatable(id) => evaluator.holds(self.spec, id, *state),
@@ -222,8 +234,8 @@ impl<'s> InvariantChecker<'s> {
         }
     }
 
-    /// Whether a predicate is true for the step to a state that is not initial. `TLCGet("level")` is the level of the state
-    /// before the step.
+    /// Whether a predicate is true for the step to a state that is not initial. `TLCGet("level")`
+    /// is the level of the state before the step.
     pub(super) fn holds_for_step(
         &mut self,
         id: ExprId,
@@ -232,6 +244,7 @@ impl<'s> InvariantChecker<'s> {
         if self.is_repeatable {
             return self.eval_step(id, state);
         }
+
         self.registers.set_level(self.level.get().saturating_sub(1));
         let holds = self.eval_step(id, state);
         self.registers.set_level(self.level.get());
@@ -246,23 +259,21 @@ impl<'s> InvariantChecker<'s> {
                 state,
                 ..
             } => {
-                let result = if self.spec.is_repeatable(id) {
-                    evaluator.holds_for_step(id, *before, *state)
-                } else {
-                    None
-                };
-                let evaluate = || {
-                    let (before, state) = (evaluator.export(*before), evaluator.export(*state));
-                    self.evaluator.eval_step(self.spec, id, &before, &state)
-                };
-                result.map_or_else(evaluate, Ok)
+                if self.spec.is_repeatable(id)
+                    && let Some(holds) = evaluator.holds_for_step(id, *before, *state)
+                {
+                    return Ok(holds);
+                }
+
+                let (before, state) = (evaluator.export(*before), evaluator.export(*state));
+                self.evaluator.eval_step(self.spec, id, &before, &state)
             }
             Successor::Complete {
                 before: Some(before),
                 state,
             } => self.evaluator.eval_step(self.spec, id, before, state),
             Successor::Fast { before: None, .. } | Successor::Complete { before: None, .. } => {
-                Ok(true)
+                unreachable!("no step leads to an initial state")
             }
         }
     }

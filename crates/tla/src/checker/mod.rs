@@ -1,14 +1,17 @@
 //! A breadth-first model checker that can use several threads and counts states as TLC does.
 //!
-//! The search proceeds level by level: a level holds the states that are equally far from the initial states. The
-//! workers share the fingerprints of all states. The states themselves belong to the worker that found them, because
-//! values cannot be shared between threads. A worker that runs out of states receives some from another one as bytes.
+//! The search proceeds level by level: a level holds the states that are equally far from the
+//! initial states. The workers share the fingerprints of all states. The states themselves belong
+//! to the worker that found them, because values cannot be shared between threads. A worker that
+//! runs out of states receives some from another one as bytes.
 //!
-//! If several workers find a state on the same level, the one that a single worker would have found first keeps it. The
-//! counts, the verdict and the counterexample therefore do not depend on the number of workers or on their speed.
+//! If several workers find a state on the same level, the one that a single worker would have found
+//! first keeps it. The counts, the verdict and the counterexample therefore do not depend on the
+//! number of workers or on their speed.
 //!
-//! Like TLC, the checker compares states by 64-bit fingerprints. [`CheckResult::collision`] says how likely it is that
-//! two states had the same one. A distinct state needs 28 to 47 bytes, and the states of two levels are kept in full.
+//! Like TLC, the checker compares states by 64-bit fingerprints. [`CheckResult::collision`] says
+//! how likely it is that two states had the same one. A distinct state needs 28 to 47 bytes, and
+//! the states of two levels are kept in full.
 
 mod counterexample;
 mod coverage;
@@ -22,6 +25,8 @@ mod steps;
 mod successors;
 mod symmetry;
 mod sync;
+#[cfg(test)]
+mod tests;
 mod trace;
 mod workers;
 
@@ -52,7 +57,8 @@ pub struct CheckLimits {
     pub deadlock: bool,
     /// Whether to check properties about whole behaviours, such as `<>P`.
     pub liveness: bool,
-    /// Whether the search continues after a violation. Then the result has one counterexample for each violated condition.
+    /// Whether the search continues after a violation. Then the result has one counterexample for
+    /// each violated condition.
     pub all_violations: bool,
     /// Bounds on each evaluation.
     pub evaluation: Limits,
@@ -75,11 +81,13 @@ impl Default for CheckLimits {
 /// The result of a search.
 #[derive(Clone, Debug)]
 pub struct CheckResult {
-    /// The number of initial states and successors, including duplicates and states that a constraint excludes.
+    /// The number of initial states and successors, including duplicates and states that a
+    /// constraint excludes.
     pub generated: u64,
     /// The number of distinct states that satisfy the constraints.
     pub distinct: u64,
-    /// The number of states on the longest of the shortest paths from an initial state to each state.
+    /// The number of states on the longest of the shortest paths from an initial state to each
+    /// state.
     pub depth: usize,
     /// The number of distinct states whose successors were not generated.
     pub left_on_queue: u64,
@@ -114,7 +122,8 @@ impl CheckResult {
     }
 }
 
-/// The reason why a search ended. Each `path` leads from an initial state to the state that the verdict is about.
+/// The reason why a search ended. Each `path` leads from an initial state to the state that the
+/// verdict is about.
 #[derive(Clone, Debug)]
 pub enum Verdict {
     /// The search visited all states and found no error.
@@ -139,8 +148,9 @@ pub enum Verdict {
         name: Rc<str>,
         /// The states of the behaviour. The last ones are repeated forever.
         path: Vec<State>,
-        /// The index of the first repeated state. The step from the last state to this one has its action after the
-        /// others in [`CheckResult::actions`]. If only the last state is repeated, nothing changes any more.
+        /// The index of the first repeated state. The step from the last state to this one has its
+        /// action after the others in [`CheckResult::actions`]. If only the last state is repeated,
+        /// nothing changes any more.
         repeats_from: usize,
     },
     /// An assumption is false.
@@ -197,8 +207,8 @@ impl Verdict {
 pub struct Collision {
     /// The probability that follows from the number of states.
     pub calculated: f64,
-    /// An estimate from the smallest difference between two fingerprints. `None` if the search is incomplete or found
-    /// fewer than two states.
+    /// An estimate from the smallest difference between two fingerprints. `None` if the search is
+    /// incomplete or found fewer than two states.
     pub actual: Option<f64>,
 }
 
@@ -242,7 +252,7 @@ pub enum Limit {
     Time,
     /// The memory that the caller allows.
     Memory,
-    /// A worker panicked or could not be started, which is a bug in this program.
+    /// A worker could not be started, or could not read the values of another worker.
     InternalError,
 }
 
@@ -257,7 +267,8 @@ pub struct Workers<'l> {
     pub load: &'l (dyn Fn() -> Option<Spec> + Sync),
     /// Receives each line that the spec prints.
     pub print: &'l (dyn Fn(&str) + Sync),
-    /// Can stop a single long evaluation. After that, the [`Watch`] callback must return the limit that was reached.
+    /// Can stop a single long evaluation. After that, the [`Watch`] callback must return the limit
+    /// that was reached.
     pub interrupt: Option<Interrupt>,
 }
 
@@ -269,12 +280,20 @@ impl Workers<'_> {
         }
         evaluator
     }
+
+    /// Passes the lines that the spec has printed to the caller.
+    fn print_output(&self, evaluator: &mut Evaluator) {
+        for line in evaluator.take_output() {
+            (self.print)(&line);
+        }
+    }
 }
 
 /// Checks a spec on the caller's thread.
 ///
-/// The search visits all states that the spec can reach, and stops at the first error. If the configuration has neither
-/// `INIT` and `NEXT` nor `SPECIFICATION`, only the assumptions are checked.
+/// The search visits all states that the spec can reach, and stops at the first error. If the
+/// configuration has neither `INIT` and `NEXT` nor `SPECIFICATION`, only the assumptions are
+/// checked.
 ///
 /// ```
 /// use modelfuzz_tla::Spec;
@@ -290,8 +309,11 @@ impl Workers<'_> {
 /// Small == x < 3
 /// ====
 /// ";
-/// let files = [("Counter.tla", module), ("Counter.cfg", "INIT Init NEXT Next INVARIANT Small")];
-/// let loader = Memory::new(files.map(|(name, text)| (name.to_owned(), text.to_owned())).to_vec());
+/// let config = "INIT Init NEXT Next INVARIANT Small";
+/// let loader = Memory::new(vec![
+///     ("Counter.tla".to_owned(), module.to_owned()),
+///     ("Counter.cfg".to_owned(), config.to_owned()),
+/// ]);
 /// let spec = Spec::load(&loader, "Counter.tla", "Counter.cfg")?;
 ///
 /// let result = check(&spec, CheckLimits::default());
@@ -301,20 +323,20 @@ impl Workers<'_> {
 /// # Ok::<(), modelfuzz_tla::LoadError>(())
 /// ```
 pub fn check(spec: &Spec, limits: CheckLimits) -> CheckResult {
-    check_with(
-        spec,
-        limits,
-        &Workers {
-            count: 1,
-            load: &|| None,
-            print: &|_| {},
-            interrupt: None,
-        },
-        &|_| None,
-    )
+    let workers = Workers {
+        count: 1,
+        load: &|| None,
+        print: &|_| {},
+        interrupt: None,
+    };
+    check_with(spec, limits, &workers, &|_| None)
 }
 
 /// Checks a spec with several workers, and reports the progress to `watch`.
+///
+/// # Panics
+///
+/// If one worker panics, all workers stop and this function panics.
 pub fn check_with(
     spec: &Spec,
     limits: CheckLimits,
@@ -327,34 +349,30 @@ pub fn check_with(
         deadlock: limits.deadlock,
         ..SearchStats::default()
     });
+
     let assumptions = check_assumptions(spec, &mut evaluator);
-    evaluator
-        .take_output()
-        .iter()
-        .for_each(|line| (workers.print)(line));
-    // An evaluation also fails when it is interrupted. Then the limit is the verdict.
-    let interrupted = || watch(&Progress::default()).map(Verdict::LimitReached);
+    workers.print_output(&mut evaluator);
     if let Some(verdict) = assumptions {
-        let is_error = matches!(verdict, Verdict::Error { .. });
-        return CheckResult::without_states(interrupted().filter(|_| is_error).unwrap_or(verdict));
+        return result_before_search(verdict, watch);
     }
     if spec.init().is_none() && spec.next().is_none() {
         return CheckResult::without_states(Verdict::Ok);
     }
+
     let symmetry = match Symmetry::from_spec(spec, &mut evaluator) {
         Ok(symmetry) => symmetry,
         Err(error) => {
-            return CheckResult::without_states(interrupted().unwrap_or(Verdict::Error {
-                error,
-                path: Vec::new(),
-            }));
+            let path = Vec::new();
+            return result_before_search(Verdict::Error { error, path }, watch);
         }
     };
+
     let search = Search::new(ActionNames::from_spec(spec), workers, limits, watch);
     let search = search.with_registers(&evaluator.registers());
     let registers = workers::run(spec, symmetry.as_ref(), workers, &search);
     let (mut result, mut after) =
         counterexample::check_result(spec, symmetry.as_ref(), search, registers);
+
     if limits.liveness
         && matches!(result.verdict, Verdict::Ok | Verdict::Impossible { .. })
         && !spec.properties().liveness.is_empty()
@@ -362,17 +380,28 @@ pub fn check_with(
     {
         (result.verdict, result.actions) = (verdict, actions);
     }
+
     if matches!(result.verdict, Verdict::Ok) {
         result.verdict = counterexample::check_postconditions(spec, &mut after);
-        after
-            .take_output()
-            .iter()
-            .for_each(|line| (workers.print)(line));
+        workers.print_output(&mut after);
     }
     result
 }
 
-/// Returns the first reason why the liveness properties of a spec cannot be checked, if there is one.
+/// Returns the result of a check that ends before its first state.
+fn result_before_search(verdict: Verdict, watch: Watch<'_>) -> CheckResult {
+    // An evaluation also fails when it is interrupted. Then the limit is the verdict.
+    if matches!(verdict, Verdict::Error { .. })
+        && let Some(limit) = watch(&Progress::default())
+    {
+        return CheckResult::without_states(Verdict::LimitReached(limit));
+    }
+
+    CheckResult::without_states(verdict)
+}
+
+/// Returns the first reason why the liveness properties of a spec cannot be checked, if there is
+/// one.
 pub fn liveness_error(spec: &Spec) -> Option<Diagnostic> {
     if spec.properties().liveness.is_empty() {
         None
@@ -396,5 +425,6 @@ fn check_assumptions(spec: &Spec, evaluator: &mut Evaluator) -> Option<Verdict> 
             }
         }
     }
+
     None
 }

@@ -1,15 +1,15 @@
 //! The state that all workers of a search share, and the work between two levels.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use crate::eval::{Registers, SearchStats};
-use crate::value::{Interner, Value, read_canonical};
+use crate::value::{Interner, read_canonical};
 
 use super::counterexample::{StopEvent, StopReason};
 use super::coverage::{ActionCounts, ActionNames};
 use super::seen::{FIRST_PARENT, Key, SeenStates};
-use super::sync::{Barrier, WorkQueue};
+use super::sync::{Barrier, WorkQueue, lock};
 use super::{CheckLimits, Limit, Progress, Stage, Watch, Workers};
 
 /// The state that all workers share.
@@ -21,7 +21,8 @@ pub(super) struct Search<'w> {
     pub actions: ActionNames,
     pub queue: WorkQueue,
     pub barrier: Barrier,
-    /// The rank of the state at which the search ends on this level. States of higher rank need no successors.
+    /// The rank of the state at which the search ends on this level. States of higher rank need no
+    /// successors.
     pub last_rank: AtomicU64,
     /// The limit that stops all workers at once.
     halted: Mutex<Option<Limit>>,
@@ -34,7 +35,8 @@ pub(super) struct Search<'w> {
     registers: Vec<(i64, Vec<u8>)>,
 }
 
-/// The counters that all workers update. They have their own cache lines, so that reading other fields stays fast.
+/// The counters that all workers update. They have their own cache lines, so that reading other
+/// fields stays fast.
 #[derive(Default)]
 #[repr(align(128))]
 struct Counters {
@@ -43,7 +45,8 @@ struct Counters {
     /// The number of states without successors so far, on this level and the next.
     queued: AtomicU64,
     depth: AtomicUsize,
-    /// The highest rank whose successors were generated. It is only updated if the number of states is limited.
+    /// The highest rank whose successors were generated. It is only updated if the number of states
+    /// is limited.
     highest_rank: AtomicU64,
 }
 
@@ -65,7 +68,8 @@ pub(super) struct LevelReport {
 /// The results of the levels that are complete, and the outcome of the search.
 #[derive(Default)]
 pub(super) struct SearchLog {
-    /// The keys of the states of each level, in the order of the search. They are enough to repeat the path to a state.
+    /// The keys of the states of each level, in the order of the search. They are enough to repeat
+    /// the path to a state.
     pub levels: Vec<Arc<Vec<Key>>>,
     pub generated: u64,
     pub distinct: u64,
@@ -74,7 +78,8 @@ pub(super) struct SearchLog {
     pub counts: ActionCounts,
     /// How often each `_POSSIBLE` condition was true.
     pub possible: Vec<u64>,
-    /// The first event for each violated condition, with the depth at that time, if the search continues after it.
+    /// The first event for each violated condition, with the depth at that time, if the search
+    /// continues after it.
     pub violations: Vec<(usize, StopEvent)>,
     /// `None` while the search continues.
     pub outcome: Option<Outcome>,
@@ -98,10 +103,6 @@ pub(super) enum NextStep {
     /// Continue with the next level, whose states have these keys.
     NextLevel(Arc<Vec<Key>>),
     Stop,
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl<'w> Search<'w> {
@@ -133,46 +134,46 @@ impl<'w> Search<'w> {
 
     /// Stores the registers with which each worker starts.
     pub(super) fn with_registers(mut self, registers: &Registers) -> Search<'w> {
-        let to_bytes = |value: &Value| {
+        for (register, value) in registers.values().iter() {
             let mut bytes = Vec::new();
             value.write_canonical(&mut bytes);
-            bytes
-        };
-        self.registers = registers
-            .values()
-            .iter()
-            .map(|(register, value)| (*register, to_bytes(value)))
-            .collect();
+            self.registers.push((*register, bytes));
+        }
         self
     }
 
     /// Copies the stored registers to those of a worker.
     pub(super) fn fill_registers(&self, registers: &Registers, interner: &mut Interner) {
         for (register, bytes) in &self.registers {
-            if let Some((value, _)) = read_canonical(bytes, interner) {
-                registers.set(*register, value);
+            match read_canonical(bytes, interner) {
+                Some((value, _)) => registers.set(*register, value),
+                None => self.halt(Limit::InternalError),
             }
         }
     }
 
     /// Returns the statistics for `TLCGet`, for a state at this depth.
     pub(super) fn stats_at(&self, depth: usize) -> SearchStats {
-        let Counters {
-            generated,
-            distinct,
-            queued,
-            depth: deepest,
-            ..
-        } = &self.counters;
+        let progress = self.progress();
         SearchStats {
             level: depth as u64,
-            diameter: deepest.load(Ordering::Relaxed) as u64,
-            generated: generated.load(Ordering::Relaxed),
-            distinct: distinct.load(Ordering::Relaxed),
-            queue: queued.load(Ordering::Relaxed),
+            diameter: progress.depth as u64,
+            generated: progress.generated,
+            distinct: progress.distinct,
+            queue: progress.queued,
             workers: self.barrier.workers() as u64,
             deadlock: self.limits.deadlock,
             simulation: None,
+        }
+    }
+
+    fn progress(&self) -> Progress {
+        Progress {
+            generated: self.counters.generated.load(Ordering::Relaxed),
+            distinct: self.counters.distinct.load(Ordering::Relaxed),
+            depth: self.counters.depth.load(Ordering::Relaxed),
+            queued: self.counters.queued.load(Ordering::Relaxed),
+            stage: Stage::Search,
         }
     }
 
@@ -181,13 +182,8 @@ impl<'w> Search<'w> {
     }
 
     pub(super) fn into_log(self) -> (SearchLog, ActionNames, SeenStates) {
-        (
-            self.log
-                .into_inner()
-                .unwrap_or_else(PoisonError::into_inner),
-            self.actions,
-            self.seen,
-        )
+        let log = self.log.into_inner().expect("no worker has panicked");
+        (log, self.actions, self.seen)
     }
 
     /// Stops all workers at once.
@@ -216,9 +212,11 @@ impl<'w> Search<'w> {
     pub(super) fn count_new_state(&self) -> bool {
         self.counters.queued.fetch_add(1, Ordering::Relaxed);
         let distinct = self.counters.distinct.fetch_add(1, Ordering::Relaxed) + 1;
+
         let is_over = distinct > self.limits.states as u64;
         if is_over {
-            // Finish all states up to the highest rank, so that the end does not depend on the speed of the workers.
+            // Finish all states up to the highest rank, so that the end does not depend on the
+            // speed of the workers.
             self.last_rank.fetch_min(
                 self.counters.highest_rank.load(Ordering::Relaxed),
                 Ordering::Relaxed,
@@ -227,35 +225,23 @@ impl<'w> Search<'w> {
         is_over
     }
 
-    /// Adds to the counts of generated successors and finished states. The caller's watch may then stop the search.
+    /// Adds to the counts of generated successors and finished states. The caller's watch may then
+    /// stop the search.
     pub(super) fn report_progress(&self, generated: u64, finished: u64) {
-        let Counters {
-            generated: all,
-            distinct,
-            queued,
-            depth,
-            ..
-        } = &self.counters;
-        all.fetch_add(generated, Ordering::Relaxed);
-        if finished > 0 {
-            let subtract = |queued: u64| Some(queued.saturating_sub(finished));
-            let _ = queued.fetch_update(Ordering::Relaxed, Ordering::Relaxed, subtract);
-        }
-        let progress = Progress {
-            generated: all.load(Ordering::Relaxed),
-            distinct: distinct.load(Ordering::Relaxed),
-            depth: depth.load(Ordering::Relaxed),
-            queued: queued.load(Ordering::Relaxed),
-            stage: Stage::Search,
-        };
-        if let Some(limit) = (self.watch)(&progress) {
+        let counters = &self.counters;
+        counters.generated.fetch_add(generated, Ordering::Relaxed);
+        counters.queued.fetch_sub(finished, Ordering::Relaxed);
+
+        if let Some(limit) = (self.watch)(&self.progress()) {
             self.halt(limit);
         }
     }
 
     /// Passes lines that the spec has printed to the caller.
     pub(super) fn print(&self, lines: &[String]) {
-        lines.iter().for_each(|line| (self.print)(line));
+        for line in lines {
+            (self.print)(line);
+        }
     }
 
     pub(super) fn add_report(&self, report: LevelReport) {
@@ -277,21 +263,10 @@ impl<'w> Search<'w> {
             .copied()
             .collect();
         keys.sort_unstable();
+
         let mut log = lock(&self.log);
-        let mut violations: Vec<&StopEvent> = reports
-            .iter()
-            .flat_map(|report| &report.violations)
-            .collect();
-        violations.sort_unstable_by_key(|event| event.order());
-        for event in violations {
-            if log
-                .violations
-                .iter()
-                .all(|(_, known)| known.reason != event.reason)
-            {
-                log.violations.push((level.depth, *event));
-            }
-        }
+        log.add_violations(&level, &reports);
+
         let postponed: usize = reports.iter().map(|report| report.postponed).sum();
         let mut events: Vec<StopEvent> = reports
             .iter()
@@ -301,57 +276,54 @@ impl<'w> Search<'w> {
         events.extend(self.state_limit_event(&log, &level, &keys));
         let first = events.into_iter().min_by_key(StopEvent::order);
         let halted = *lock(&self.halted);
-        match (first, halted) {
-            (Some(event), _)
-                if halted.is_some()
-                    || event.rank <= self.last_rank.load(Ordering::Relaxed)
-                    || postponed == 0 =>
-            {
-                log.end_at_event(&level, &keys, event);
+        let last_rank = self.last_rank.load(Ordering::Relaxed);
+
+        // A postponed state may have an earlier event. If no branch applies, the workers resume
+        // this level.
+        if let Some(event) = first
+            && (halted.is_some() || event.rank <= last_rank || postponed == 0)
+        {
+            log.end_at_event(&level, &keys, event);
+        } else if let Some(limit) = halted {
+            log.end_at_limit(&level, keys.len(), postponed, limit);
+        } else if postponed == 0 {
+            let next = level.next(keys.len());
+            log.complete_level(&level, &reports, Arc::new(keys));
+            if log.outcome.is_none() && next.depth >= self.limits.depth {
+                log.outcome = Some(Outcome::Limit(Limit::Depth));
             }
-            (_, Some(limit)) => log.end_at_limit(&level, keys.len(), postponed, limit),
-            (None, None) if postponed == 0 => {
-                log.complete_level(&level, &reports, Arc::new(keys));
-                if log.outcome.is_none() && level.depth + 1 >= self.limits.depth {
-                    log.outcome = Some(Outcome::Limit(Limit::Depth));
-                }
-                *lock(&self.level) =
-                    Arc::new(level.next(log.levels.last().map_or(0, |keys| keys.len())));
-                self.counters
-                    .depth
-                    .store(level.depth + 1, Ordering::Relaxed);
-            }
-            _ => {}
+
+            self.counters.depth.store(next.depth, Ordering::Relaxed);
+            *lock(&self.level) = Arc::new(next);
         }
         drop(log);
+
         self.last_rank.store(u64::MAX, Ordering::Relaxed);
         self.counters.highest_rank.store(0, Ordering::Relaxed);
     }
 
     /// Returns the event at which the number of distinct states exceeds the limit.
     fn state_limit_event(&self, log: &SearchLog, level: &Level, keys: &[Key]) -> Option<StopEvent> {
-        let allowed = (self.limits.states as u64).checked_sub(log.distinct)?;
-        let key = keys.get(usize::try_from(allowed).ok()?)?;
-        let rank = key
-            .parent()
-            .map_or(0, |parent| parent.saturating_sub(level.first));
-        let reason = StopReason::Limit(Limit::States);
+        let allowed = self.limits.states - log.distinct as usize;
+        let key = keys.get(allowed)?;
+
         Some(StopEvent {
-            rank,
+            rank: key.parent().map_or(0, |parent| parent - level.first),
             successor: key.index(),
             new_state: None,
-            reason,
+            reason: StopReason::Limit(Limit::States),
         })
     }
 
     /// Returns the next step after the workers have finished `level`.
     pub(super) fn next_step(&self, level: &Level) -> NextStep {
         let log = lock(&self.log);
-        match (&log.outcome, log.levels.last()) {
-            (Some(_), _) => NextStep::Stop,
-            (None, Some(keys)) if log.levels.len() > level.depth => {
-                NextStep::NextLevel(keys.clone())
-            }
+        if log.outcome.is_some() {
+            return NextStep::Stop;
+        }
+
+        match log.levels.last() {
+            Some(keys) if log.levels.len() > level.depth => NextStep::NextLevel(keys.clone()),
             _ => NextStep::ResumeLevel,
         }
     }
@@ -360,21 +332,33 @@ impl<'w> Search<'w> {
 impl SearchLog {
     /// Returns the statistics for `TLCGet` after the search.
     pub(super) fn stats(&self) -> SearchStats {
-        let depth = self.depth as u64;
-        let SearchLog {
-            generated,
-            distinct,
-            left_on_queue,
-            ..
-        } = *self;
         SearchStats {
-            level: depth,
-            diameter: depth,
-            generated,
-            distinct,
-            queue: left_on_queue,
+            level: self.depth as u64,
+            diameter: self.depth as u64,
+            generated: self.generated,
+            distinct: self.distinct,
+            queue: self.left_on_queue,
             workers: 1,
             ..SearchStats::default()
+        }
+    }
+
+    /// Keeps the first violation of each condition, in the order of a single worker.
+    fn add_violations(&mut self, level: &Level, reports: &[LevelReport]) {
+        let mut events: Vec<&StopEvent> = reports
+            .iter()
+            .flat_map(|report| &report.violations)
+            .collect();
+        events.sort_unstable_by_key(|event| event.order());
+
+        for event in events {
+            let is_known = self
+                .violations
+                .iter()
+                .any(|(_, known)| known.reason == event.reason);
+            if !is_known {
+                self.violations.push((level.depth, *event));
+            }
         }
     }
 
@@ -382,16 +366,15 @@ impl SearchLog {
         self.generated += level.successors_before(level.size() as u64);
         self.distinct += keys.len() as u64;
         self.left_on_queue = keys.len() as u64;
-        reports
-            .iter()
-            .for_each(|report| self.counts.add(&report.counts));
+
         for report in reports {
+            self.counts.add(&report.counts);
             self.possible.resize(report.possible.len(), 0);
-            self.possible
-                .iter_mut()
-                .zip(&report.possible)
-                .for_each(|(sum, part)| *sum += part);
+            for (sum, part) in self.possible.iter_mut().zip(&report.possible) {
+                *sum += part;
+            }
         }
+
         if keys.is_empty() {
             // Without any state, TLC also reports depth 1.
             self.depth = self.depth.max(1);
@@ -402,10 +385,13 @@ impl SearchLog {
         }
     }
 
-    /// Ends the search at an event. The counts are those of a single worker that has come to this event.
+    /// Ends the search at an event. The counts are those of a single worker that has come to this
+    /// event.
     fn end_at_event(&mut self, level: &Level, keys: &[Key], event: StopEvent) {
         let position = event.position(level);
         self.generated += level.successors_before(event.rank) + event.generated();
+
+        // The state of the event counts as found, unless it exceeds the limit.
         let before = keys.partition_point(|key| key.position() < position);
         let with = keys.partition_point(|key| key.position() <= position);
         let found = if event.reason == StopReason::Limit(Limit::States) {
@@ -414,9 +400,11 @@ impl SearchLog {
             with
         };
         self.distinct += found as u64;
+
         let rest = (level.size() as u64).saturating_sub(event.rank + 1);
         self.left_on_queue = rest * u64::from(level.depth > 0) + before as u64;
         self.depth = level.depth + usize::from(found > 0);
+
         self.outcome = Some(match event.reason {
             StopReason::Limit(limit) => Outcome::Limit(limit),
             _ => Outcome::Event(event),
@@ -433,7 +421,8 @@ impl SearchLog {
     }
 }
 
-/// The states that are equally far from the initial states. Their ranks follow the order of the search.
+/// The states that are equally far from the initial states. Their ranks follow the order of the
+/// search.
 ///
 /// Level 0 holds one imaginary state, whose successors are the initial states.
 pub(super) struct Level {
@@ -470,7 +459,11 @@ impl Level {
 
     /// Returns the number of the state with this rank, or `None` on level 0.
     pub(super) fn parent(&self, rank: u64) -> Option<u64> {
-        (self.depth > 0).then(|| self.first + rank)
+        if self.depth == 0 {
+            None
+        } else {
+            Some(self.first + rank)
+        }
     }
 
     /// Returns the lowest key that a successor of this level can have.
@@ -478,22 +471,19 @@ impl Level {
         if self.depth == 0 {
             Key(0)
         } else {
-            Key::successor(self.first, 0, 0).unwrap_or(Key(u64::MAX))
+            Key::successor(self.first, 0, 0).expect("a successor of this level has a key")
         }
     }
 
     /// Records the number of successors of the state with this rank.
     pub(super) fn set_successors(&self, rank: u64, successors: u64) {
-        if let Some(count) = self.successors.get(rank as usize) {
-            count.store(successors, Ordering::Relaxed);
-        }
+        self.successors[rank as usize].store(successors, Ordering::Relaxed);
     }
 
     /// Returns the number of successors of all states of lower rank.
     fn successors_before(&self, rank: u64) -> u64 {
-        self.successors
+        self.successors[..rank as usize]
             .iter()
-            .take(rank as usize)
             .map(|count| count.load(Ordering::Relaxed))
             .sum()
     }

@@ -2,7 +2,9 @@
 
 use std::collections::hash_map::Entry;
 use std::hash::{BuildHasherDefault, Hasher};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
+
+use super::sync::lock;
 
 /// The number of the first initial state. Distinct states are numbered in the order of the search.
 pub(super) const FIRST_PARENT: u64 = 1 << 33;
@@ -13,27 +15,34 @@ const ACTION_BITS: u32 = 8;
 /// The number of bits for the index among the successors of one state.
 const INDEX_BITS: u32 = 22;
 
-/// The position at which a state was found. Keys are ordered as a single worker would find the states.
+/// The position at which a state was found. Keys are ordered as a single worker would find the
+/// states.
 ///
-/// From high to low bits, the key of a successor holds the number of the parent, the index of the state among the
-/// parent's successors, and the number of the action. The key of an initial state holds its index and an action. Parents
-/// are numbered from [`FIRST_PARENT`], so that initial states come first.
+/// From high to low bits, the key of a successor holds the number of the parent, the index of the
+/// state among the parent's successors, and the number of the action. The key of an initial state
+/// holds its index and an action. Parents are numbered from [`FIRST_PARENT`], so that initial
+/// states come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Key(pub(super) u64);
 
 impl Key {
     /// Returns the key of an initial state, or `None` if the index is too large.
     pub(super) fn initial(index: u64, action: u8) -> Option<Key> {
-        (index < FIRST_PARENT << (INDEX_BITS - 1))
-            .then_some(Key((index << ACTION_BITS) | u64::from(action)))
+        if index >= FIRST_PARENT << (INDEX_BITS - 1) {
+            return None;
+        }
+
+        Some(Key((index << ACTION_BITS) | u64::from(action)))
     }
 
     /// Returns the key of a successor, or `None` if a number is too large.
     pub(super) fn successor(parent: u64, index: u64, action: u8) -> Option<Key> {
-        let fits = index < 1 << INDEX_BITS && parent < FIRST_PARENT << 1;
-        fits.then_some(Key((parent << (INDEX_BITS + ACTION_BITS))
-            | (index << ACTION_BITS)
-            | u64::from(action)))
+        if index >= 1 << INDEX_BITS || parent >= FIRST_PARENT << 1 {
+            return None;
+        }
+
+        let position = (parent << INDEX_BITS) | index;
+        Some(Key((position << ACTION_BITS) | u64::from(action)))
     }
 
     /// Returns the number of the action.
@@ -62,11 +71,12 @@ impl Key {
     }
 }
 
-/// The number of parts of the set. Each part has its own lock, so that workers rarely wait for each other.
+/// The number of parts of the set. Each part has its own lock, so that workers rarely wait for each
+/// other.
 const SHARDS: usize = 256;
 
-/// Spreads fingerprints over the buckets of a table. All fingerprints of a shard have the same highest bits, so the
-/// fingerprint itself would be a bad hash.
+/// Spreads fingerprints over the buckets of a table. All fingerprints of a shard have the same
+/// highest bits, so the fingerprint itself would be a bad hash.
 #[derive(Default)]
 pub(super) struct FingerprintHasher(u64);
 
@@ -95,7 +105,8 @@ type Shard = std::collections::HashMap<u64, Key, BuildHasherDefault<FingerprintH
 pub(super) enum Insertion {
     /// The state is new.
     New,
-    /// The state was known from a later position on this level. The set now holds the earlier position.
+    /// The state was known from a later position on this level. The set now holds the earlier
+    /// position.
     Earlier,
     /// The state was known from an earlier position.
     Known,
@@ -106,9 +117,11 @@ pub(super) enum Insertion {
 #[repr(align(128))]
 struct Padded(Mutex<Shard>);
 
-/// The fingerprints of all states, each with the key of the position where the state was found first.
+/// The fingerprints of all states, each with the key of the position where the state was found
+/// first.
 ///
-/// An entry takes 17 bytes, and between 7/16 and 7/8 of a table are in use. A state therefore takes 20 to 39 bytes.
+/// An entry takes 17 bytes, and between 7/16 and 7/8 of a table are in use. A state therefore takes
+/// 20 to 39 bytes.
 pub(super) struct SeenStates {
     shards: Vec<Padded>,
 }
@@ -120,20 +133,17 @@ impl SeenStates {
         }
     }
 
-    fn shard(&self, fingerprint: u64) -> Option<MutexGuard<'_, Shard>> {
-        let shard = self.shards.get((fingerprint >> 56) as usize)?;
-        Some(shard.0.lock().unwrap_or_else(PoisonError::into_inner))
+    fn shard(&self, fingerprint: u64) -> MutexGuard<'_, Shard> {
+        lock(&self.shards[(fingerprint >> 56) as usize].0)
     }
 
-    /// Inserts a state that was found at `key`, where `level` is the lowest key of the current level.
+    /// Inserts a state that was found at `key`, where `level` is the lowest key of the current
+    /// level.
     ///
-    /// If several workers find the state on this level, the set keeps the lowest key. The result therefore does not
-    /// depend on which worker was faster.
+    /// If several workers find the state on this level, the set keeps the lowest key. The result
+    /// therefore does not depend on which worker was faster.
     pub(super) fn insert(&self, fingerprint: u64, key: Key, level: Key) -> Insertion {
-        let Some(mut shard) = self.shard(fingerprint) else {
-            return Insertion::Known;
-        };
-        match shard.entry(fingerprint) {
+        match self.shard(fingerprint).entry(fingerprint) {
             Entry::Vacant(vacant) => {
                 vacant.insert(key);
                 Insertion::New
@@ -148,25 +158,30 @@ impl SeenStates {
 
     /// Returns the key of a state.
     pub(super) fn key(&self, fingerprint: u64) -> Option<Key> {
-        self.shard(fingerprint)?.get(&fingerprint).copied()
+        self.shard(fingerprint).get(&fingerprint).copied()
     }
 
-    /// Returns the smallest difference between two fingerprints, or `None` if there are fewer than two.
+    /// Returns the smallest difference between two fingerprints, or `None` if there are fewer than
+    /// two.
     pub(super) fn closest(&self) -> Option<u64> {
-        let (mut least, mut last) = (None::<u64>, None::<u64>);
+        let mut least: Option<u64> = None;
+        let mut last = None;
+
+        // The highest bits select the shard, so the shards are in ascending order.
         for shard in &self.shards {
-            let shard = shard.0.lock().unwrap_or_else(PoisonError::into_inner);
-            let mut fingerprints: Vec<u64> = shard.keys().copied().collect();
+            let mut fingerprints: Vec<u64> = lock(&shard.0).keys().copied().collect();
             fingerprints.sort_unstable();
+
             for fingerprint in fingerprints {
-                let gap = last.map(|last| fingerprint - last);
-                least = match (least, gap) {
-                    (Some(least), Some(gap)) => Some(least.min(gap)),
-                    (least, gap) => least.or(gap),
-                };
+                if let Some(last) = last
+                    && least.is_none_or(|least| fingerprint - last < least)
+                {
+                    least = Some(fingerprint - last);
+                }
                 last = Some(fingerprint);
             }
         }
+
         least
     }
 }
@@ -176,8 +191,8 @@ const CACHE_SIZE: usize = 1 << 16;
 
 /// One worker's cache of states that need no further check. Most generated states are found here.
 ///
-/// A state is given by the fingerprint of its values, which differs from that in [`SeenStates`] if there is a view or
-/// symmetry.
+/// A state is given by the fingerprint of its values, which differs from that in [`SeenStates`] if
+/// there is a view or symmetry.
 pub(super) struct CheckedStates {
     entries: Box<[(u64, Key)]>,
 }
@@ -190,30 +205,28 @@ impl CheckedStates {
         }
     }
 
-    /// Reads the entries of several states, so that the processor has them in its own cache when they are needed. It
-    /// waits for all of them at once instead of one after another.
+    /// Reads the entries of several states, so that the processor has them in its own cache when
+    /// they are needed. It waits for all of them at once instead of one after another.
     #[inline]
     pub(super) fn prefetch(&self, fingerprints: impl Iterator<Item = u64>) {
-        let entries = fingerprints
-            .filter_map(|fingerprint| self.entries.get(fingerprint as usize % CACHE_SIZE));
+        let entries =
+            fingerprints.map(|fingerprint| self.entries[fingerprint as usize % CACHE_SIZE]);
         std::hint::black_box(entries.fold(0, |all, entry| all ^ entry.0));
     }
 
     /// Returns whether a state that is found at `key` was checked already.
     #[inline]
     pub(super) fn contains(&self, fingerprint: u64, key: Key) -> bool {
-        self.entries
-            .get(fingerprint as usize % CACHE_SIZE)
-            .is_some_and(|entry| entry.0 == fingerprint && entry.1 <= key)
+        let (known, known_key) = self.entries[fingerprint as usize % CACHE_SIZE];
+        known == fingerprint && known_key <= key
     }
 
-    /// Adds a state that [`SeenStates`] holds with this key or a lower one. It may replace another state.
+    /// Adds a state that [`SeenStates`] holds with this key or a lower one. It may replace another
+    /// state.
     #[inline]
     pub(super) fn insert(&mut self, fingerprint: u64, key: Key) {
         // The keys in the set only ever become lower.
-        if let Some(entry) = self.entries.get_mut(fingerprint as usize % CACHE_SIZE) {
-            *entry = (fingerprint, key);
-        }
+        self.entries[fingerprint as usize % CACHE_SIZE] = (fingerprint, key);
     }
 
     /// Adds a state that a constraint excludes and that violates nothing.
@@ -233,13 +246,16 @@ mod tests {
             (initial.parent(), initial.index(), initial.action()),
             (None, 5_000_000, 0)
         );
+
         let key = Key::successor(FIRST_PARENT + 7, 3, 255).unwrap();
         assert_eq!(
             (key.parent(), key.index(), key.action()),
             (Some(FIRST_PARENT + 7), 3, 255)
         );
+
         assert!(initial < key && key < Key::successor(FIRST_PARENT + 7, 4, 0).unwrap());
         assert!(key < Key::successor(FIRST_PARENT + 8, 0, 0).unwrap());
+
         assert!(
             Key::successor(FIRST_PARENT, 1 << 22, 0).is_none()
                 && Key::successor(FIRST_PARENT << 1, 0, 0).is_none()
@@ -255,6 +271,7 @@ mod tests {
         assert_eq!(seen.insert(7, Key(130), level), Insertion::Known);
         assert_eq!(seen.insert(7, Key(110), level), Insertion::Earlier);
         assert_eq!(seen.key(7), Some(Key(110)));
+
         // On the next level, the state is an old one.
         assert_eq!(seen.insert(7, Key(200), Key(200)), Insertion::Known);
         assert_eq!(seen.key(8), None);
@@ -268,6 +285,7 @@ mod tests {
                 .iter()
                 .all(|state| !checked.contains(*state, Key(1 << 60)))
         );
+
         checked.insert(7, Key(120));
         assert!(
             checked.contains(7, Key(120))
@@ -275,6 +293,7 @@ mod tests {
                 && !checked.contains(7, Key(110))
         );
         assert!(!checked.contains(7 + CACHE_SIZE as u64, Key(130)));
+
         checked.insert_excluded(7 + CACHE_SIZE as u64);
         assert!(!checked.contains(7, Key(130)) && checked.contains(7 + CACHE_SIZE as u64, Key(1)));
     }
@@ -283,6 +302,7 @@ mod tests {
     fn the_closest_fingerprints_may_be_in_two_shards() {
         let seen = SeenStates::new();
         assert_eq!(seen.closest(), None);
+
         for fingerprint in [5, (1 << 56) - 2, (1 << 56) + 1, u64::MAX] {
             seen.insert(fingerprint, Key(1), Key(0));
         }

@@ -1,9 +1,10 @@
 //! Random behaviours, for specs with too many states.
 //!
-//! Each behaviour has a number, and all of its random choices depend on the seed and on this number alone. The result
-//! therefore does not depend on the number of workers.
+//! Each behaviour has a number, and all of its random choices depend on the seed and on this number
+//! alone. The result therefore does not depend on the number of workers.
 
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 
 use rand::Rng;
@@ -17,8 +18,9 @@ use crate::state::State;
 use super::counterexample::{StopReason, violation};
 use super::invariants::InvariantChecker;
 use super::successors::{Generator, Successor};
+use super::sync::OnPanic;
 use super::{
-    CheckLimits, CheckResult, Progress, Stage, Verdict, Watch, Workers, check_assumptions,
+    CheckLimits, CheckResult, Limit, Progress, Stage, Verdict, Watch, Workers, check_assumptions,
 };
 
 /// The random behaviours of a simulation.
@@ -41,20 +43,38 @@ struct Shared<'w> {
     /// The lowest number of a behaviour with an error, or the number of all behaviours.
     end: AtomicU64,
     generated: AtomicU64,
-    is_halted: AtomicBool,
+    /// The limit that has stopped all workers.
+    halted: OnceLock<Limit>,
 }
 
-/// Checks random behaviours of a spec instead of all states. Liveness properties and postconditions are not checked.
+impl Shared<'_> {
+    /// Stops all workers after their current behaviours. The first limit counts.
+    fn halt(&self, limit: Limit) {
+        self.halted.get_or_init(|| limit);
+    }
+}
+
+/// Checks random behaviours of a spec instead of all states. Liveness properties and postconditions
+/// are not checked.
 ///
 /// ```
 /// use modelfuzz_tla::Spec;
 /// use modelfuzz_tla::checker::{CheckLimits, Simulation, Verdict, Workers, simulate};
 /// use modelfuzz_tla::loader::Memory;
 ///
-/// let module = "---- MODULE M ----\nEXTENDS Naturals\nVARIABLE x\nInit == x = 0\nNext == x' \\in {x + 1, x + 2}\n\
-///     Odd == x # 40\n====";
-/// let files = [("M.tla", module), ("M.cfg", "INIT Init NEXT Next INVARIANT Odd")];
-/// let loader = Memory::new(files.map(|(name, text)| (name.to_owned(), text.to_owned())).to_vec());
+/// let module = r"
+/// ---- MODULE M ----
+/// EXTENDS Naturals
+/// VARIABLE x
+/// Init == x = 0
+/// Next == x' \in {x + 1, x + 2}
+/// NotForty == x # 40
+/// ====
+/// ";
+/// let loader = Memory::new(vec![
+///     ("M.tla".to_owned(), module.to_owned()),
+///     ("M.cfg".to_owned(), "INIT Init NEXT Next INVARIANT NotForty".to_owned()),
+/// ]);
 /// let spec = Spec::load(&loader, "M.tla", "M.cfg")?;
 ///
 /// let workers = Workers { count: 1, load: &|| None, print: &|_| {}, interrupt: None };
@@ -78,26 +98,27 @@ pub fn simulate(
         ..SearchStats::default()
     };
     evaluator.set_progress(stats);
+
     let assumptions = check_assumptions(spec, &mut evaluator);
-    evaluator
-        .take_output()
-        .iter()
-        .for_each(|line| (workers.print)(line));
+    workers.print_output(&mut evaluator);
     if let Some(verdict) = assumptions {
         return CheckResult::without_states(verdict);
     }
+
     let shared = Shared {
         simulation,
         watch,
         next: AtomicU64::new(0),
         end: AtomicU64::new(simulation.behaviours),
         generated: AtomicU64::new(0),
-        is_halted: AtomicBool::new(false),
+        halted: OnceLock::new(),
     };
     let mut walker = Walker::new(spec, limits, workers, stats);
     thread::scope(|scope| {
+        let _guard = OnPanic(|| shared.halt(Limit::InternalError));
         for _ in 1..workers.count {
             scope.spawn(|| {
+                let _guard = OnPanic(|| shared.halt(Limit::InternalError));
                 if let Some(spec) = (workers.load)() {
                     Walker::new(&spec, limits, workers, stats).run(&shared);
                 }
@@ -105,6 +126,7 @@ pub fn simulate(
         }
         walker.run(&shared);
     });
+
     let end = shared.end.into_inner();
     let mut result = CheckResult::without_states(Verdict::Ok);
     if end < simulation.behaviours {
@@ -117,17 +139,13 @@ pub fn simulate(
             Some(Fault::Error(error)) => Verdict::Error { error, path },
             None => violation(spec, StopReason::SuccessorError, path),
         };
-    } else if let Some(limit) = watch(&Progress::default()) {
+    } else if let Some(limit) = shared.halted.into_inner() {
         result.verdict = Verdict::LimitReached(limit);
     }
+
     result.generated = shared.generated.into_inner();
-    result.behaviours = Some(
-        shared
-            .next
-            .into_inner()
-            .min(end.saturating_add(1))
-            .min(simulation.behaviours),
-    );
+    let started = shared.next.into_inner().min(simulation.behaviours);
+    result.behaviours = Some(started.min(end.saturating_add(1)));
     result
 }
 
@@ -179,20 +197,20 @@ impl<'s> Walker<'s> {
 
     /// Creates behaviours until there are enough.
     fn run(&mut self, shared: &Shared<'_>) {
-        while !shared.is_halted.load(Ordering::Relaxed) {
+        while shared.halted.get().is_none() {
             let number = shared.next.fetch_add(1, Ordering::Relaxed);
             if number >= shared.end.load(Ordering::Relaxed) {
                 shared.next.fetch_sub(1, Ordering::Relaxed);
                 return;
             }
+
             self.walk(number, &shared.simulation);
-            let output = self
-                .generator
-                .evaluator
-                .take_output()
-                .into_iter()
-                .chain(self.invariants.take_output());
-            output.for_each(|line| (self.print)(&line));
+            let mut output = self.generator.evaluator.take_output();
+            output.extend(self.invariants.take_output());
+            for line in output {
+                (self.print)(&line);
+            }
+
             let generated = shared
                 .generated
                 .fetch_add(std::mem::take(&mut self.generated), Ordering::Relaxed);
@@ -202,8 +220,10 @@ impl<'s> Walker<'s> {
                 stage: Stage::Simulation,
                 ..Progress::default()
             };
-            if (shared.watch)(&progress).is_some() {
-                shared.is_halted.store(true, Ordering::Relaxed);
+
+            // A limit can interrupt an evaluation, so the fault only counts without a limit.
+            if let Some(limit) = (shared.watch)(&progress) {
+                shared.halt(limit);
             } else if self.fault.is_some() {
                 shared.end.fetch_min(number, Ordering::Relaxed);
             }
@@ -215,9 +235,11 @@ impl<'s> Walker<'s> {
         let seed =
             crate::hash::stable64(&[simulation.seed.to_le_bytes(), number.to_le_bytes()].concat());
         let mut random = Pcg64Mcg::seed_from_u64(seed);
+
         self.path.clear();
         self.actions.clear();
         self.fault = None;
+
         while self.path.len() < simulation.depth {
             match self.step(&mut random) {
                 Ok(true) => {}
@@ -232,26 +254,50 @@ impl<'s> Walker<'s> {
 
     /// Adds a random successor to the path. Returns false if there is none.
     fn step(&mut self, random: &mut Pcg64Mcg) -> Result<bool, Fault> {
-        let Walker {
-            spec,
-            generator,
-            invariants,
-            path,
-            ..
-        } = self;
-        let before = path.last();
-        let level = path.len() as u64;
-        generator.evaluator.set_progress(SearchStats {
+        let Some((action, state)) = self.choose_successor(random)? else {
+            return Ok(false);
+        };
+
+        let before = self.path.last().cloned();
+        self.path.push(state.clone());
+        self.actions.push(action);
+
+        let successor = &mut Successor::Complete {
+            before: before.as_ref(),
+            state,
+        };
+        let mut violated = self.invariants.check_state(successor);
+        if let Ok(None) = violated {
+            violated = self.invariants.check_step(successor);
+        }
+
+        match violated.map_err(Fault::Error)? {
+            Some(reason) => Err(Fault::Violation(reason)),
+            None => Ok(true),
+        }
+    }
+
+    /// Returns a random successor that satisfies the constraints, with its action.
+    fn choose_successor(
+        &mut self,
+        random: &mut Pcg64Mcg,
+    ) -> Result<Option<(String, State)>, Fault> {
+        let before = self.path.last();
+        let level = self.path.len() as u64;
+        self.generator.evaluator.set_progress(SearchStats {
             level,
             diameter: level,
             ..self.stats
         });
-        invariants.set_level(path.len() + 1);
-        let (mut generated, mut allowed, mut error) = (0, 0, None);
+        self.invariants.set_level(self.path.len() + 1);
+
+        let mut generated = 0;
+        let mut allowed = 0;
+        let mut error = None;
         let mut chosen: Option<(String, State)> = None;
         let mut visit = |action: &str, mut state: Successor<'_>| {
             generated += 1;
-            match invariants.satisfies_constraints(&mut state) {
+            match self.invariants.satisfies_constraints(&mut state) {
                 Ok(true) => allowed += 1,
                 Ok(false) => return true,
                 Err(failed) => {
@@ -259,39 +305,24 @@ impl<'s> Walker<'s> {
                     return false;
                 }
             }
+
             // Each of the successors so far is chosen with the same probability.
             if random.random_range(0..allowed) == 0 {
                 chosen = Some((action.to_owned(), state.to_state()));
             }
             true
         };
-        generator
-            .visit(spec, before, &mut visit)
+        self.generator
+            .visit(self.spec, before, &mut visit)
             .map_err(Fault::Error)?;
         self.generated += generated;
+
         if let Some(error) = error {
             return Err(Fault::Error(error));
         }
         if generated == 0 && before.is_some() && self.checks_deadlock {
             return Err(Fault::Violation(StopReason::Deadlock));
         }
-        let Some((action, state)) = chosen else {
-            return Ok(false);
-        };
-        let before = path.last().cloned();
-        path.push(state.clone());
-        self.actions.push(action);
-        let successor = &mut Successor::Complete {
-            before: before.as_ref(),
-            state,
-        };
-        let mut violated = invariants.check_state(successor);
-        if let Ok(None) = violated {
-            violated = invariants.check_step(successor);
-        }
-        match violated.map_err(Fault::Error)? {
-            Some(reason) => Err(Fault::Violation(reason)),
-            None => Ok(true),
-        }
+        Ok(chosen)
     }
 }

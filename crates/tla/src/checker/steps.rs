@@ -12,7 +12,8 @@ use super::successors::{Successor, visit_successors};
 use super::symmetry::Symmetry;
 use super::{CheckLimits, Workers};
 
-/// A step between two states. States have numbers in the order in which they are found, beginning with 0.
+/// A step between two states. States have numbers in the order in which they are found, beginning
+/// with 0.
 #[derive(Clone, Copy, Debug)]
 pub struct Step<'s> {
     /// The number of the first state. `None` if the second state is an initial one.
@@ -27,8 +28,8 @@ pub struct Step<'s> {
     pub is_new: bool,
 }
 
-/// Calls `visit` with all steps between states whose depth is at most `limits.depth`. Steps that a constraint excludes are
-/// left out.
+/// Calls `visit` with all steps between states whose depth is at most `limits.depth`. Steps that a
+/// constraint excludes are left out.
 ///
 /// # Errors
 ///
@@ -45,6 +46,7 @@ pub fn visit_steps(
         deadlock: limits.deadlock,
         ..SearchStats::default()
     });
+
     let symmetry = Symmetry::from_spec(spec, &mut evaluator)?;
     let conditions = InvariantChecker::new(
         spec,
@@ -52,10 +54,10 @@ pub fn visit_steps(
         workers.evaluator(spec, limits.evaluation),
     );
     let mut conditions = conditions.with_registers(evaluator.registers());
+
     let mut known: Map<u64, usize> = Map::default();
     let mut open = VecDeque::from([(None, 0, None::<State>)]);
     while let Some((from, depth, before)) = open.pop_front() {
-        let mut error = None;
         let mut handle = |action: &str, state: State| -> Result<(), EvalError> {
             let successor = &mut Successor::Complete {
                 before: before.as_ref(),
@@ -64,6 +66,7 @@ pub fn visit_steps(
             if !conditions.satisfies_constraints(successor)? {
                 return Ok(());
             }
+
             let next = known.len();
             let to = *known
                 .entry(conditions.fingerprint(successor)?)
@@ -75,21 +78,25 @@ pub fn visit_steps(
                 state: &state,
                 is_new: to == next,
             });
+
             if to == next && depth + 1 < limits.depth {
                 open.push_back((Some(to), depth + 1, Some(state)));
             }
             Ok(())
         };
+
+        let mut result = Ok(());
         visit_successors(
             &mut evaluator,
             spec,
             before.as_ref(),
             &mut |action, state| {
-                error = handle(action, state).err();
-                error.is_none()
+                result = handle(action, state);
+                result.is_ok()
             },
         )?;
-        error.map_or(Ok(()), Err)?;
+        result?;
     }
+
     Ok(())
 }

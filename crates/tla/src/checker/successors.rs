@@ -23,8 +23,8 @@ const SUCCESSORS_PER_REPORT: u64 = 1024;
 /// The number of finished states after which a worker reports its progress.
 const STATES_PER_REPORT: u64 = 8;
 
-/// Calls `visit` with the successors of a state and their actions, or with the initial states if there is no state.
-/// Stops when `visit` returns false.
+/// Calls `visit` with the successors of a state and their actions, or with the initial states if
+/// there is no state. Stops when `visit` returns false.
 pub(super) fn visit_successors(
     evaluator: &mut Evaluator,
     spec: &Spec,
@@ -37,10 +37,11 @@ pub(super) fn visit_successors(
     }
 }
 
-/// A successor or an initial state. Most successors are known, so their values are only read if they are needed.
+/// A successor or an initial state. Most successors are known, so their values are only read if
+/// they are needed.
 pub(super) enum Successor<'f> {
-    /// A state in the memory of the fast evaluator, the state before it, and the changes by the step. The state before
-    /// an initial state is `None`.
+    /// A state in the memory of the fast evaluator, the state before it, and the changes by the
+    /// step. The state before an initial state is `None`.
     Fast {
         evaluator: &'f mut FastEvaluator,
         before: Option<StateRef>,
@@ -79,7 +80,8 @@ impl Successor<'_> {
             Successor::Fast { changes, .. } => return changes.contains(variable),
             Successor::Complete { before, state } => (before, state),
         };
-        let fingerprint = |state: &State| state.get(variable).map(Value::fingerprint);
+
+        let fingerprint = |state: &State| state.values()[variable].fingerprint();
         before.is_none_or(|before| fingerprint(before) != fingerprint(state))
     }
 
@@ -112,8 +114,9 @@ impl Successor<'_> {
     }
 }
 
-/// The number of failures that the fast evaluator may have more than successes. After that, the search no longer asks it.
-const FAILURES: u64 = 10;
+/// The number of failures that the fast evaluator may have more than successes. After that, the
+/// search no longer asks it.
+const MAX_FAILURES: u64 = 10;
 
 /// Generates successors.
 pub(super) struct Generator {
@@ -144,6 +147,7 @@ impl Generator {
             spec.next(),
             fast_conditions(spec).chain(further.filter(|id| spec.is_repeatable(*id))),
         );
+
         Generator {
             evaluator,
             fast,
@@ -175,7 +179,8 @@ impl Generator {
         let Some(state) = state else {
             return self.generate_initial(spec, origin, handler);
         };
-        if self.failures < FAILURES {
+
+        if self.failures < MAX_FAILURES {
             let before = match state {
                 StoredState::Packed(packed) => self.fast.load(packed),
                 StoredState::Complete(state) => {
@@ -193,21 +198,17 @@ impl Generator {
                 return Ok(());
             }
         }
+
         let before = self.read_state(state);
         self.evaluator
             .visit_successors(spec, &before, &mut |name, state| {
-                handler.handle(
-                    origin,
-                    name,
-                    Successor::Complete {
-                        before: Some(&before),
-                        state,
-                    },
-                )
+                let before = Some(&before);
+                handler.handle(origin, name, Successor::Complete { before, state })
             })
     }
 
-    /// Passes the initial states to `handler`. The fast evaluator does not find them, but it checks the conditions.
+    /// Passes the initial states to `handler`. The fast evaluator does not find them, but it checks
+    /// the conditions.
     fn generate_initial(
         &mut self,
         spec: &Spec,
@@ -221,6 +222,7 @@ impl Generator {
             fast.reset();
             let state = fast.import(&initial);
             let changes = fast.all_changes(state);
+
             let known = handler.new_states.len();
             let successor = Successor::Fast {
                 evaluator: fast,
@@ -229,6 +231,7 @@ impl Generator {
                 changes,
             };
             let wants_more = handler.handle(origin, INIT, successor);
+
             if let Some(new) = handler.new_states.get_mut(known) {
                 // There can be many initial states, and their values share memory.
                 new.state = StoredState::Complete(initial);
@@ -237,7 +240,8 @@ impl Generator {
         })
     }
 
-    /// Calls `visit` with the successors of a state, or with the initial states, until `visit` returns false.
+    /// Calls `visit` with the successors of a state, or with the initial states, until `visit`
+    /// returns false.
     pub(super) fn visit(
         &mut self,
         spec: &Spec,
@@ -245,7 +249,7 @@ impl Generator {
         visit: &mut dyn FnMut(&str, Successor<'_>) -> bool,
     ) -> Result<(), EvalError> {
         if let Some(state) = before
-            && self.failures < FAILURES
+            && self.failures < MAX_FAILURES
         {
             self.fast.reset();
             let before = self.fast.import(state);
@@ -254,46 +258,36 @@ impl Generator {
                 return Ok(());
             }
         }
+
         let mut visit = |name: &str, state| visit(name, Successor::Complete { before, state });
         visit_successors(&mut self.evaluator, spec, before, &mut visit)
     }
 
-    /// Finds the successors of a state with the fast evaluator. Returns false if only the complete evaluator can.
+    /// Finds the successors of a state with the fast evaluator. Returns false if only the complete
+    /// evaluator can.
     fn find(&mut self, spec: &Spec, before: StateRef) -> bool {
-        let Generator {
-            fast,
-            found,
-            changes,
-            failures,
-            ..
-        } = self;
-        found.clear();
-        if !fast.successors(spec, before, found) {
-            *failures += 1;
+        self.found.clear();
+        if !self.fast.successors(spec, before, &mut self.found) {
+            self.failures += 1;
             return false;
         }
-        *failures = failures.saturating_sub(1);
-        let fingerprint = fast.fingerprint_of_values(before);
-        changes.clear();
-        changes.extend(
-            found
-                .iter()
-                .map(|(_, state)| fast.changes(before, fingerprint, *state)),
-        );
+        self.failures = self.failures.saturating_sub(1);
+
+        let fingerprint = self.fast.fingerprint_of_values(before);
+        self.changes.clear();
+        for (_, state) in &self.found {
+            self.changes
+                .push(self.fast.changes(before, fingerprint, *state));
+        }
         true
     }
 
-    /// Calls `visit` with the successors that [`Generator::find`] has found, until `visit` returns false.
+    /// Calls `visit` with the successors that [`Generator::find`] has found, until `visit` returns
+    /// false.
     fn each_found(&mut self, before: StateRef, visit: &mut dyn FnMut(&str, Successor<'_>) -> bool) {
-        let Generator {
-            fast,
-            found,
-            changes,
-            ..
-        } = self;
-        for ((name, state), changes) in found.iter().zip(changes) {
+        for ((name, state), changes) in self.found.iter().zip(&self.changes) {
             let successor = Successor::Fast {
-                evaluator: fast,
+                evaluator: &mut self.fast,
                 before: Some(before),
                 state: *state,
                 changes: *changes,
@@ -326,7 +320,8 @@ pub(super) struct SuccessorHandler<'s> {
     checked: CheckedStates,
     /// Whether a state that was checked once need not be checked again.
     caches_results: bool,
-    /// The new states of this level. Other workers may have found some of them at an earlier position.
+    /// The new states of this level. Other workers may have found some of them at an earlier
+    /// position.
     pub new_states: Vec<NewState>,
     pub events: Vec<StopEvent>,
     /// The violations that do not stop the search.
@@ -364,7 +359,8 @@ impl<'s> SuccessorHandler<'s> {
 
     /// Prepares for the successors of another state.
     pub(super) fn start_state(&mut self) {
-        (self.generated, self.distinct) = (0, 0);
+        self.generated = 0;
+        self.distinct = 0;
     }
 
     /// Returns the lines that conditions have printed.
@@ -386,6 +382,7 @@ impl<'s> SuccessorHandler<'s> {
     ) -> bool {
         let action = self.actions.number(action);
         self.counts.count_generated(action);
+
         let key = match origin.level.parent(origin.rank) {
             None => Key::initial(self.generated, action),
             Some(parent) => Key::successor(parent, self.generated, action),
@@ -394,10 +391,12 @@ impl<'s> SuccessorHandler<'s> {
             self.add_event(origin, None, StopReason::Limit(Limit::Successors));
             return false;
         };
+
         // For the conditions, `TLCGet("level")` is the level of the new state.
         self.invariants.set_level(origin.level.depth + 1);
         let wants_more = self.check(origin, key, state);
         self.invariants.set_level(origin.level.depth);
+
         self.generated += 1;
         if self.generated.is_multiple_of(SUCCESSORS_PER_REPORT) {
             self.search.report_progress(SUCCESSORS_PER_REPORT, 0);
@@ -405,31 +404,36 @@ impl<'s> SuccessorHandler<'s> {
         wants_more && !self.search.is_halted()
     }
 
+    /// Checks a successor, and keeps it if it is new. Returns false if the other successors are not
+    /// needed.
     fn check(&mut self, origin: &Origin<'_>, key: Key, mut state: Successor<'_>) -> bool {
         let values = state.fingerprint();
         if self.caches_results && self.checked.contains(values, key) {
+            // The state is known, but the step to it is new.
             self.check_step(origin, &mut state);
             return true;
         }
+
         let Ok(inserted) = self.insert(origin, key, &mut state) else {
             self.add_event(origin, None, StopReason::ConditionError);
             return true;
         };
-        let new = inserted.filter(|(insertion, _)| *insertion != Insertion::Known);
-        if new.is_some() || inserted.is_none() {
-            self.check_state(
-                origin,
-                new.map(|(_, fingerprint)| (fingerprint, key)),
-                &mut state,
-            );
-        }
-        if inserted.is_some() {
-            self.checked.insert(values, key);
-        }
-        self.check_step(origin, &mut state);
-        let Some((insertion, fingerprint)) = new else {
+        let Some((insertion, fingerprint)) = inserted else {
+            // As in TLC, a state that a constraint excludes must still satisfy the invariants.
+            self.check_state(origin, None, &mut state);
+            self.check_step(origin, &mut state);
             return true;
         };
+
+        self.checked.insert(values, key);
+        if insertion == Insertion::Known {
+            self.check_step(origin, &mut state);
+            return true;
+        }
+
+        self.check_state(origin, Some((fingerprint, key)), &mut state);
+        self.check_step(origin, &mut state);
+
         self.new_states.push(NewState {
             fingerprint,
             key,
@@ -452,6 +456,7 @@ impl<'s> SuccessorHandler<'s> {
             }
             Ok(None) => {}
             Ok(Some(violation)) => self.add_event(origin, new_state, violation),
+            // The error is found again for the counterexample, on the caller's thread.
             Err(_) => self.add_event(origin, new_state, StopReason::ConditionError),
         }
     }
@@ -465,8 +470,8 @@ impl<'s> SuccessorHandler<'s> {
         }
     }
 
-    /// Inserts a state into the set of seen states, and returns its fingerprint. Returns `None` if a constraint
-    /// excludes the state.
+    /// Inserts a state into the set of seen states, and returns its fingerprint. Returns `None` if
+    /// a constraint excludes the state.
     fn insert(
         &mut self,
         origin: &Origin<'_>,
@@ -476,6 +481,7 @@ impl<'s> SuccessorHandler<'s> {
         if !self.invariants.satisfies_constraints(state)? {
             return Ok(None);
         }
+
         let fingerprint = self.invariants.fingerprint(state)?;
         let insertion = self
             .search
@@ -484,7 +490,8 @@ impl<'s> SuccessorHandler<'s> {
         Ok(Some((insertion, fingerprint)))
     }
 
-    /// Counts a new state. Returns false if the successors of the current state alone exceed the limit.
+    /// Counts a new state. Returns false if the successors of the current state alone exceed the
+    /// limit.
     fn is_within_limit(&mut self) -> bool {
         self.distinct += 1;
         !self.search.count_new_state() || self.distinct <= self.search.limits.states as u64
@@ -503,32 +510,32 @@ impl<'s> SuccessorHandler<'s> {
         if is_error && self.is_interrupted() {
             return;
         }
+
         let event = StopEvent {
             rank: origin.rank,
             successor: self.generated,
             new_state,
             reason,
         };
+
         if self.search.limits.all_violations && reason.is_violation() {
             // The first event for each condition is enough.
-            if !self
-                .violations
-                .iter()
-                .any(|known| known.reason == reason && known.order() < event.order())
-            {
+            let is_earlier =
+                |known: &StopEvent| known.reason == reason && known.order() < event.order();
+            if !self.violations.iter().any(is_earlier) {
                 self.violations.push(event);
             }
             return;
         }
+
         self.search
             .last_rank
             .fetch_min(origin.rank, Ordering::Relaxed);
-        // Only the first event of a state counts.
-        if self
-            .events
-            .last()
-            .is_none_or(|last| last.rank != event.rank || last.new_state.is_some())
-        {
+
+        // Only the first event of a state counts. But an event about a new state is dropped if
+        // another worker finds that state earlier.
+        let is_final = |last: &StopEvent| last.rank == event.rank && last.new_state.is_none();
+        if !self.events.last().is_some_and(is_final) {
             self.events.push(event);
         }
     }
@@ -542,13 +549,14 @@ impl<'s> SuccessorHandler<'s> {
     /// Reports the successors and states since the last report.
     pub(super) fn report_progress(&mut self) {
         let successors = std::mem::take(&mut self.unreported_successors);
-        self.search
-            .report_progress(successors, std::mem::take(&mut self.unreported_states));
+        let states = std::mem::take(&mut self.unreported_states);
+        self.search.report_progress(successors, states);
     }
 
     /// Finishes the current state. `has_failed` says whether its successors could not be evaluated.
     pub(super) fn finish_state(&mut self, origin: &Origin<'_>, has_failed: bool) {
         origin.level.set_successors(origin.rank, self.generated);
+
         let is_deadlock =
             self.generated == 0 && origin.level.depth > 0 && self.search.limits.deadlock;
         if has_failed {
@@ -556,6 +564,7 @@ impl<'s> SuccessorHandler<'s> {
         } else if is_deadlock {
             self.add_event(origin, None, StopReason::Deadlock);
         }
+
         self.unreported_successors += self.generated % SUCCESSORS_PER_REPORT;
         self.unreported_states += u64::from(origin.level.depth > 0);
         if self.unreported_successors >= SUCCESSORS_PER_REPORT

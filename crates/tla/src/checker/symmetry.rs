@@ -12,7 +12,8 @@ use crate::value::{Permutation, Value};
 use super::images::Images;
 use super::successors::Successor;
 
-/// The maximum number of permutations. This allows one set of 8 values, or sets of 5, 5 and 2 values.
+/// The maximum number of permutations. This allows one set of 8 values, or sets of 5, 5 and 2
+/// values.
 const MAX_PERMUTATIONS: usize = 40_320;
 
 /// The group of permutations that a `SYMMETRY` set generates, without the identity.
@@ -33,6 +34,7 @@ impl Symmetry {
             return Ok(None);
         };
         let set = evaluator.eval(spec, symmetry, &State::new(Vec::new()))?;
+
         let error = |message: String| {
             let (span, name) = spec.expression_place(symmetry);
             EvalError {
@@ -41,12 +43,17 @@ impl Symmetry {
                 chain: Vec::new(),
             }
         };
+
         let set = set.as_set().map_err(|reason| error(reason.to_string()))?;
-        let given: Result<Vec<Permutation>, String> = set.iter().map(Permutation::of).collect();
-        let given = given.map_err(error)?;
-        let permutations = generate_group(&given).ok_or_else(|| {
-            error(format!("there are more than {MAX_PERMUTATIONS} permutations: use smaller sets of model values"))
-        })?;
+        let given: Result<Vec<Permutation>, _> = set.iter().map(Permutation::of).collect();
+        let given = given.map_err(|reason| error(reason.to_string()))?;
+
+        let Some(permutations) = generate_group(&given) else {
+            return Err(error(format!(
+                "there are more than {MAX_PERMUTATIONS} permutations: \
+                 use smaller sets of model values"
+            )));
+        };
         Ok(Some(Symmetry::new(spec, permutations)))
     }
 
@@ -79,8 +86,8 @@ impl Symmetry {
         State::fingerprint_of(least.iter().copied())
     }
 
-    /// Returns the fingerprint of the view of the first symmetric state. `view` is the view of this state, and it only
-    /// [copies values](copies_values) of variables.
+    /// Returns the fingerprint of the view of the first symmetric state. `view` is the view of this
+    /// state, and it only [copies values](copies_values) of variables.
     pub(super) fn fingerprint_of_view(
         &self,
         evaluator: &FastEvaluator,
@@ -105,12 +112,13 @@ impl Symmetry {
                 least = Some(permuted);
             }
         }
+
         least.map_or_else(|| state.clone(), State::new)
     }
 }
 
-/// Returns whether an expression only consists of variables, their parts, tuples and records. Then a permutation of the
-/// state has the same effect on the value.
+/// Returns whether an expression only consists of variables, their parts, tuples and records. Then
+/// a permutation of the state has the same effect on the value.
 pub(super) fn copies_values(expr: &Expr) -> bool {
     match &expr.kind {
         Kind::Var(_) => true,
@@ -127,11 +135,13 @@ pub(super) fn copies_values(expr: &Expr) -> bool {
     }
 }
 
-/// Returns all compositions of some permutations, without the identity. Returns `None` if there are too many.
+/// Returns all compositions of some permutations, without the identity. Returns `None` if there are
+/// too many.
 fn generate_group(given: &[Permutation]) -> Option<Vec<Permutation>> {
     let mut all: Vec<Permutation> = Vec::new();
     let mut known = crate::hash::Set::default();
     let mut open: Vec<Permutation> = given.to_vec();
+
     while let Some(next) = open.pop() {
         if next.is_identity() || !known.insert(next.clone()) {
             continue;
@@ -139,9 +149,11 @@ fn generate_group(given: &[Permutation]) -> Option<Vec<Permutation>> {
         if all.len() >= MAX_PERMUTATIONS {
             return None;
         }
+
         open.extend(given.iter().map(|other| next.then(other)));
         all.push(next);
     }
+
     Some(all)
 }
 
@@ -180,10 +192,12 @@ mod tests {
                 .to_vec(),
         );
         let spec = Spec::load(&files, "M.tla", "M.cfg").unwrap();
+
         let swap = permutation(&[("a", "b"), ("b", "a")]);
         let rotation = permutation(&[("a", "b"), ("b", "c"), ("c", "a")]);
         let symmetry = Symmetry::new(&spec, generate_group(&[swap, rotation]).unwrap());
         let [a, b, c, d] = ["a", "b", "c", "d"].map(Value::model);
+
         // A set, a function and a record with nested values of all kinds.
         let state = |x: &Value, y: &Value, z: &Value| {
             let pair = |first: &Value, second: &Value| {
@@ -205,6 +219,7 @@ mod tests {
                 state: state.clone(),
             })
         };
+
         let first = state(&a, &b, &c);
         for [x, y, z] in [
             [&a, &c, &b],
@@ -217,8 +232,10 @@ mod tests {
             assert_eq!(fingerprint(&first), fingerprint(&other));
             assert!(symmetry.least(&first) == symmetry.least(&other));
         }
+
         assert_ne!(fingerprint(&first), fingerprint(&state(&a, &a, &b)));
         assert_ne!(fingerprint(&first), fingerprint(&state(&a, &b, &d)));
+
         // The view of a state is permuted like the state.
         for [x, y, z] in [
             [&c, &b, &a],
@@ -233,6 +250,7 @@ mod tests {
             fast.reset();
             let (state, least) = (state(x, y, z), symmetry.least(&state(x, y, z)));
             let imported = fast.import(&state);
+
             for (variable, least) in least.values().iter().enumerate() {
                 let view = fast.values(imported)[variable];
                 assert_eq!(

@@ -3,7 +3,25 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
-/// A barrier for a fixed number of workers. Unlike [`std::sync::Barrier`], it does not block if a worker is lost.
+/// Locks a mutex even after a panic, so that the workers can stop in order. The panic reaches the
+/// caller when their threads are joined.
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// A guard that calls a function if its thread panics.
+pub(super) struct OnPanic<F: Fn()>(pub F);
+
+impl<F: Fn()> Drop for OnPanic<F> {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            (self.0)();
+        }
+    }
+}
+
+/// A barrier for a fixed number of workers. Unlike [`std::sync::Barrier`], it does not block if a
+/// worker is lost.
 pub(super) struct Barrier {
     workers: usize,
     state: Mutex<BarrierState>,
@@ -34,14 +52,16 @@ impl Barrier {
 
     /// Waits for all other workers. Returns false if one of them is lost.
     pub(super) fn wait(&self) -> bool {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = lock(&self.state);
         state.waiting += 1;
+
         if state.waiting == self.workers {
             state.waiting = 0;
             state.round += 1;
             self.complete.notify_all();
             return !state.is_broken;
         }
+
         let round = state.round;
         while state.round == round && !state.is_broken {
             state = self
@@ -54,10 +74,7 @@ impl Barrier {
 
     /// Releases all workers, because one of them is lost.
     pub(super) fn break_up(&self) {
-        self.state
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .is_broken = true;
+        lock(&self.state).is_broken = true;
         self.complete.notify_all();
     }
 }
@@ -71,8 +88,9 @@ pub(super) enum Work {
     Batch(Batch),
     /// The level is complete, because all workers are idle.
     LevelIsComplete,
-    /// The level is complete, and only the first worker has worked on it. The other workers still wait, so the first
-    /// one can continue with the next level at once. This makes small levels much faster.
+    /// The level is complete, and only the first worker has worked on it. The other workers still
+    /// wait, so the first one can continue with the next level at once. This makes small levels
+    /// much faster.
     OthersAreIdle,
 }
 
@@ -106,7 +124,7 @@ impl WorkQueue {
     }
 
     fn lock(&self) -> MutexGuard<'_, QueueState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 
     /// Whether a worker waits for states.
@@ -122,7 +140,8 @@ impl WorkQueue {
         self.changed.notify_one();
     }
 
-    /// Waits for a batch, or for the end of the level. `has_worked` says whether the worker has worked on this level.
+    /// Waits for a batch, or for the end of the level. `has_worked` says whether the worker has
+    /// worked on this level.
     pub(super) fn pop(&self, is_first: bool, has_worked: bool) -> Work {
         self.wait(is_first, has_worked, true)
     }
@@ -137,28 +156,34 @@ impl WorkQueue {
         let mut state = self.lock();
         state.idle += 1;
         state.involved += involved;
+
         loop {
             if state.is_complete {
                 return Work::LevelIsComplete;
             }
+
             if takes_batches && let Some(batch) = state.batches.pop() {
                 state.idle -= 1;
                 state.involved -= involved;
                 self.update_wanted(&state);
                 return Work::Batch(batch);
             }
+
             if state.idle == self.workers && state.batches.is_empty() {
                 if state.involved == 0 && is_first {
                     state.idle -= 1;
                     self.update_wanted(&state);
                     return Work::OthersAreIdle;
                 }
+
+                // If no other worker was involved, the first worker wakes up and ends the level.
                 state.is_complete = state.involved > 0;
                 self.changed.notify_all();
                 if state.is_complete {
                     continue;
                 }
             }
+
             self.update_wanted(&state);
             state = self
                 .changed
@@ -194,7 +219,9 @@ mod tests {
 
     #[test]
     fn no_worker_passes_the_barrier_before_all_have_reached_it() {
-        let (barrier, arrived) = (Barrier::new(4), AtomicUsize::new(0));
+        let barrier = Barrier::new(4);
+        let arrived = AtomicUsize::new(0);
+
         std::thread::scope(|scope| {
             for _ in 0..4 {
                 scope.spawn(|| {
@@ -223,6 +250,7 @@ mod tests {
     fn each_batch_is_received_once_and_all_workers_finish_together() {
         let queue = WorkQueue::new(3);
         let received = AtomicUsize::new(0);
+
         std::thread::scope(|scope| {
             for _ in 0..2 {
                 scope.spawn(|| {
@@ -233,6 +261,7 @@ mod tests {
                     }
                 });
             }
+
             for size in 0..50 {
                 queue.push(vec![(0, Vec::new()); size]);
             }
@@ -241,6 +270,7 @@ mod tests {
             }
             queue.close();
         });
+
         assert_eq!(received.into_inner(), 49 * 50 / 2);
         queue.reset();
         assert!(!queue.needs_work());
@@ -255,6 +285,7 @@ mod tests {
                 assert_eq!(queue.pop(true, true), Work::OthersAreIdle);
                 assert!(queue.needs_work());
             }
+
             queue.push(vec![(7, Vec::new())]);
             // The other worker has taken the batch, or takes it before the level ends.
             match queue.pop(true, true) {

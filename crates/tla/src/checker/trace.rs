@@ -1,9 +1,9 @@
 //! Checks a trace spec: searches for a behaviour that explains a whole log.
 //!
-//! A trace spec reads a log and lets a protocol take only the steps that the log shows. Its configuration says when the
-//! whole log is explained: with a property such as `<>(l > Len(Log))`, or with a postcondition. One behaviour that gets
-//! there is enough, because a log seldom determines all variables. For other specs, these properties are about all
-//! behaviours.
+//! A trace spec reads a log and lets a protocol take only the steps that the log shows. Its
+//! configuration says when the whole log is explained: with a property such as `<>(l > Len(Log))`,
+//! or with a postcondition. One behaviour that gets there is enough, because a log seldom
+//! determines all variables. For other specs, these properties are about all behaviours.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -65,7 +65,8 @@ pub struct LastState {
     pub path: Vec<State>,
     /// The number of states on the whole path.
     pub level: usize,
-    /// The condition of the next-state relation that is false. `None` if another condition excludes the next step.
+    /// The condition of the next-state relation that is false. `None` if another condition excludes
+    /// the next step.
     pub condition: Option<FailedCondition>,
 }
 
@@ -90,9 +91,10 @@ impl LineCounter {
 
 /// Checks a trace spec on the caller's thread.
 ///
-/// The counter tells which states explain the longest part of the log. Without one, these are the states with the longest
-/// path. If the configuration does not say when the log is explained, this is so when the counter exceeds the number of
-/// lines. `print` receives each line that the spec prints.
+/// The counter tells which states explain the longest part of the log. Without one, these are the
+/// states with the longest path. If the configuration does not say when the log is explained, this
+/// is so when the counter exceeds the number of lines. `print` receives each line that the spec
+/// prints.
 pub fn check_trace(spec: &Spec, counter: Option<LineCounter>, print: &dyn Fn(&str)) -> TraceResult {
     let mut search = Search::new(spec, counter, print);
     let verdict = match search.run() {
@@ -100,18 +102,12 @@ pub fn check_trace(spec: &Spec, counter: Option<LineCounter>, print: &dyn Fn(&st
         Err(verdict) => TraceVerdict::Stopped(*verdict),
     };
     search.print_output();
-    let Search {
-        generated,
-        nodes,
-        depth,
-        actions,
-        ..
-    } = search;
+
     TraceResult {
-        generated,
-        distinct: nodes.len() as u64,
-        depth,
-        actions,
+        generated: search.generated,
+        distinct: search.nodes.len() as u64,
+        depth: search.depth,
+        actions: search.actions,
         verdict,
     }
 }
@@ -147,20 +143,19 @@ impl<'s> Search<'s> {
             InvariantChecker::new(spec, None, Evaluator::with_limits(spec, Limits::default()));
         evaluator.registers().allow_exit();
         let conditions = conditions.with_registers(evaluator.registers());
-        let reached = vec![false; spec.properties().eventually.len()];
-        let (nodes, seen, actions) = (Vec::new(), Set::default(), BTreeMap::new());
+
         Search {
             spec,
             counter,
             print,
             evaluator,
             conditions,
-            nodes,
-            seen,
-            reached,
+            nodes: Vec::new(),
+            seen: Set::default(),
+            reached: vec![false; spec.properties().eventually.len()],
             generated: 0,
             depth: 0,
-            actions,
+            actions: BTreeMap::new(),
         }
     }
 
@@ -170,15 +165,15 @@ impl<'s> Search<'s> {
         if let Some(verdict) = check_assumptions(self.spec, &mut self.evaluator) {
             return Err(Box::new(verdict));
         }
+
         self.visit(None)?;
         let mut at = 0;
-        while let Some(level) = self.nodes.get(at).map(|node| node.level)
-            && !self.evaluator.registers().is_over()
-        {
-            self.set_progress(level, self.nodes.len() - at);
+        while at < self.nodes.len() && !self.evaluator.registers().is_over() {
+            self.set_progress(self.nodes[at].level, self.nodes.len() - at);
             self.visit(Some(at))?;
             at += 1;
         }
+
         self.set_progress(self.depth, self.nodes.len() - at);
         Ok(())
     }
@@ -197,9 +192,7 @@ impl<'s> Search<'s> {
 
     /// Generates the successors of a state, or the initial states.
     fn visit(&mut self, from: Option<usize>) -> Result<(), Box<Verdict>> {
-        let before = from
-            .and_then(|from| self.nodes.get(from))
-            .map(|node| node.state.clone());
+        let before = from.map(|from| self.nodes[from].state.clone());
         let mut successors = Vec::new();
         let found = visit_successors(
             &mut self.evaluator,
@@ -210,38 +203,32 @@ impl<'s> Search<'s> {
                 true
             },
         );
-        found.map_err(|error| {
-            Box::new(Verdict::Error {
-                error,
-                path: self.path(from, usize::MAX),
-            })
-        })?;
+        if let Err(error) = found {
+            let path = self.path(from, usize::MAX);
+            return Err(Box::new(Verdict::Error { error, path }));
+        }
         self.print_output();
+
         for (action, state) in successors {
             self.generated += 1;
             *self.actions.entry(action).or_default() += 1;
-            let path = |search: &Search<'_>| {
-                search
-                    .path(from, usize::MAX)
-                    .into_iter()
-                    .chain([state.clone()])
-                    .collect()
+            let Some(failure) = self.add(before.as_ref(), &state, from).transpose() else {
+                continue;
             };
-            match self.add(before.as_ref(), &state, from) {
-                Ok(None) => {}
-                Ok(Some(reason)) => return Err(Box::new(violation(self.spec, reason, path(self)))),
-                Err(error) => {
-                    return Err(Box::new(Verdict::Error {
-                        error,
-                        path: path(self),
-                    }));
-                }
-            }
+
+            let mut path = self.path(from, usize::MAX);
+            path.push(state);
+            return Err(Box::new(match failure {
+                Ok(reason) => violation(self.spec, reason, path),
+                Err(error) => Verdict::Error { error, path },
+            }));
         }
+
         Ok(())
     }
 
-    /// Adds a state, unless it is known or a constraint excludes it. Returns the first condition that is violated.
+    /// Adds a state, unless it is known or a constraint excludes it. Returns the first condition
+    /// that is violated.
     fn add(
         &mut self,
         before: Option<&State>,
@@ -254,25 +241,21 @@ impl<'s> Search<'s> {
         };
         let is_allowed = self.conditions.satisfies_constraints(successor)?;
         let is_new = !is_allowed || self.seen.insert(self.conditions.fingerprint(successor)?);
+
         if is_new && let Some(violated) = self.conditions.check_state(successor)? {
             return Ok(Some(violated));
         }
         if let Some(violated) = self.conditions.check_step(successor)? {
             return Ok(Some(violated));
         }
+
         if is_allowed && is_new {
-            for ((_, goal), reached) in self
-                .spec
-                .properties()
-                .eventually
-                .iter()
-                .zip(&mut self.reached)
-            {
+            let goals = &self.spec.properties().eventually;
+            for ((_, goal), reached) in goals.iter().zip(&mut self.reached) {
                 *reached = *reached || self.evaluator.holds(self.spec, *goal, state)?;
             }
-            let level = parent
-                .and_then(|parent| self.nodes.get(parent))
-                .map_or(1, |parent| parent.level + 1);
+
+            let level = parent.map_or(1, |parent| self.nodes[parent].level + 1);
             self.depth = self.depth.max(level);
             self.nodes.push(Node {
                 state: state.clone(),
@@ -285,12 +268,15 @@ impl<'s> Search<'s> {
 
     /// Returns the last states on the path from an initial state to a node, at most `max`.
     fn path(&self, to: Option<usize>, max: usize) -> Vec<State> {
-        let parent = |at: &usize| self.nodes.get(*at).and_then(|node| node.parent);
-        let places = std::iter::successors(to, parent).take(max);
-        let mut path: Vec<State> = places
-            .filter_map(|at| self.nodes.get(at))
-            .map(|node| node.state.clone())
-            .collect();
+        let mut path = Vec::new();
+        let mut next = to;
+        while let Some(at) = next
+            && path.len() < max
+        {
+            path.push(self.nodes[at].state.clone());
+            next = self.nodes[at].parent;
+        }
+
         path.reverse();
         path
     }
@@ -300,16 +286,13 @@ impl<'s> Search<'s> {
         let goals = &self.spec.properties().eventually;
         // A spec that ends the search itself knows that the log is explained.
         let is_over = self.evaluator.registers().is_over();
-        let missed = goals
-            .iter()
-            .zip(&self.reached)
-            .find(|(_, reached)| !is_over && !**reached);
-        if let Some(((name, _), _)) = missed {
+        if !is_over && let Some(missed) = self.reached.iter().position(|reached| !reached) {
             return TraceVerdict::Incomplete {
-                name: name.clone(),
+                name: goals[missed].0.clone(),
                 furthest: self.furthest(),
             };
         }
+
         match check_postconditions(self.spec, &mut self.evaluator) {
             Verdict::Postcondition { name } => TraceVerdict::Incomplete {
                 name,
@@ -330,60 +313,68 @@ impl<'s> Search<'s> {
         let Some(counter) = self.counter else {
             return TraceVerdict::NoGoal;
         };
-        let is_after_log = |line: i64| usize::try_from(line).is_ok_and(|line| line > counter.lines);
-        match self
-            .nodes
-            .iter()
-            .filter_map(|node| counter.next_line(&node.state))
-            .any(is_after_log)
-        {
-            true => TraceVerdict::Accepted,
-            false => TraceVerdict::Incomplete {
-                name: Rc::from("the whole log"),
-                furthest: self.furthest(),
-            },
+
+        for node in &self.nodes {
+            if let Some(line) = counter.next_line(&node.state)
+                && usize::try_from(line).is_ok_and(|line| line > counter.lines)
+            {
+                return TraceVerdict::Accepted;
+            }
+        }
+
+        TraceVerdict::Incomplete {
+            name: Rc::from("the whole log"),
+            furthest: self.furthest(),
         }
     }
 
     /// Returns the states that explain the longest part of the log, the last ones first.
     fn furthest(&mut self) -> Vec<LastState> {
-        let counted = |node: &Node| {
-            self.counter
-                .and_then(|counter| counter.next_line(&node.state))
-        };
-        let progress = |node: &Node| counted(node).unwrap_or(node.level as i64);
-        let most = self.nodes.iter().map(progress).max();
-        let furthest = (0..self.nodes.len())
-            .rev()
-            .filter(|at| self.nodes.get(*at).map(progress) == most);
-        let furthest: Vec<usize> = furthest.take(MAX_FURTHEST).collect();
-        let next = self.spec.next();
-        let explained = furthest.into_iter().map(|at| {
-            let path = self.path(Some(at), MAX_PATH);
-            let level = self.nodes.get(at).map_or(0, |node| node.level);
-            self.set_progress(level, 0);
-            let explain = |(next, state)| {
-                self.evaluator
-                    .explain(self.spec, next, state, &[])
-                    .ok()
-                    .flatten()
-            };
-            let condition = next.zip(path.last()).and_then(explain);
-            LastState {
-                path,
-                level,
-                condition,
+        let most = self.nodes.iter().map(|node| self.progress(node)).max();
+
+        let mut furthest = Vec::new();
+        for at in (0..self.nodes.len()).rev() {
+            if furthest.len() < MAX_FURTHEST && Some(self.progress(&self.nodes[at])) == most {
+                furthest.push(self.last_state(at));
             }
-        });
-        explained.collect()
+        }
+        furthest
+    }
+
+    /// Returns the number of the next line, or the level if no variable counts the lines.
+    fn progress(&self, node: &Node) -> i64 {
+        let line = self
+            .counter
+            .and_then(|counter| counter.next_line(&node.state));
+        line.unwrap_or(node.level as i64)
+    }
+
+    /// Explains why the node with this index has no successor.
+    fn last_state(&mut self, at: usize) -> LastState {
+        let level = self.nodes[at].level;
+        self.set_progress(level, 0);
+
+        // The log is rejected in any case, so an error only leaves out the explanation.
+        let state = &self.nodes[at].state;
+        let mut condition = None;
+        if let Some(next) = self.spec.next()
+            && let Ok(failed) = self.evaluator.explain(self.spec, next, state, &[])
+        {
+            condition = failed;
+        }
+
+        LastState {
+            path: self.path(Some(at), MAX_PATH),
+            level,
+            condition,
+        }
     }
 
     fn print_output(&mut self) {
-        let lines = self
-            .evaluator
-            .take_output()
-            .into_iter()
-            .chain(self.conditions.take_output());
-        lines.for_each(|line| (self.print)(&line));
+        let mut output = self.evaluator.take_output();
+        output.extend(self.conditions.take_output());
+        for line in output {
+            (self.print)(&line);
+        }
     }
 }

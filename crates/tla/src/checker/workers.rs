@@ -10,12 +10,13 @@ use crate::spec::Spec;
 use crate::state::State;
 use crate::value::{Interner, read_canonical};
 
+use super::counterexample::StopEvent;
 use super::invariants::InvariantChecker;
 use super::search::{Level, LevelReport, NextStep, Search};
 use super::seen::Key;
-use super::successors::{Generator, NewState, Origin, StoredState, SuccessorHandler};
+use super::successors::{Generator, Origin, StoredState, SuccessorHandler};
 use super::symmetry::Symmetry;
-use super::sync::{Batch, Work};
+use super::sync::{Batch, OnPanic, Work};
 use super::{Limit, Workers};
 
 /// The stack size of a worker in bytes. The limits on evaluation keep it within half of this.
@@ -27,7 +28,8 @@ const MAX_BATCH: usize = 256;
 /// The number of states below which a worker keeps all of them.
 const MIN_TO_SHARE: usize = 4;
 
-/// Runs all workers until the search ends. The first one runs on the current thread. Returns its registers.
+/// Runs all workers until the search ends. The first one runs on the current thread. Returns its
+/// registers.
 pub(super) fn run(
     spec: &Spec,
     symmetry: Option<&Symmetry>,
@@ -39,14 +41,14 @@ pub(super) fn run(
             let builder = thread::Builder::new()
                 .name(format!("worker {number}"))
                 .stack_size(STACK_SIZE);
-            if builder
-                .spawn_scoped(scope, || run_with_own_spec(workers, search))
-                .is_err()
-            {
+            let spawned = builder.spawn_scoped(scope, || run_with_own_spec(workers, search));
+            if spawned.is_err() {
                 stop_all(search);
             }
         }
-        let _guard = PanicGuard(search);
+
+        // The scope passes a panic on to the caller, but only after all workers have stopped.
+        let _guard = OnPanic(|| stop_all(search));
         let mut leader = Worker::new(spec, symmetry, search, workers, true);
         leader.run();
         leader.generator.evaluator.registers()
@@ -55,10 +57,11 @@ pub(super) fn run(
 
 /// Runs a worker on another thread, which needs its own copy of the spec.
 fn run_with_own_spec(workers: &Workers<'_>, search: &Search<'_>) {
-    let _guard = PanicGuard(search);
+    let _guard = OnPanic(|| stop_all(search));
     let Some(spec) = (workers.load)() else {
         return idle_worker(search);
     };
+
     let mut evaluator = Evaluator::with_limits(&spec, search.limits.evaluation);
     match Symmetry::from_spec(&spec, &mut evaluator) {
         Ok(symmetry) => Worker::new(&spec, symmetry.as_ref(), search, workers, false).run(),
@@ -66,7 +69,8 @@ fn run_with_own_spec(workers: &Workers<'_>, search: &Search<'_>) {
     }
 }
 
-/// Takes part in a search without generating states. A worker whose spec cannot be loaded does this.
+/// Takes part in a search without generating states. A worker whose spec cannot be loaded does
+/// this.
 fn idle_worker(search: &Search<'_>) {
     loop {
         let level = search.level();
@@ -74,6 +78,8 @@ fn idle_worker(search: &Search<'_>) {
         if search.is_over() {
             return;
         }
+
+        // `Worker::finish_level` waits three times.
         let all = search.barrier.wait() && search.barrier.wait() && search.barrier.wait();
         if !all || matches!(search.next_step(&level), NextStep::Stop) {
             return;
@@ -86,17 +92,6 @@ fn stop_all(search: &Search<'_>) {
     search.halt(Limit::InternalError);
     search.barrier.break_up();
     search.queue.close();
-}
-
-/// Stops the other workers if the current one panics.
-struct PanicGuard<'s>(&'s Search<'s>);
-
-impl Drop for PanicGuard<'_> {
-    fn drop(&mut self) {
-        if thread::panicking() {
-            stop_all(self.0);
-        }
-    }
 }
 
 /// A state whose successors are still to be generated.
@@ -137,6 +132,8 @@ impl<'s> Worker<'s> {
         search.fill_registers(&evaluator.registers(), &mut interner);
         let invariants = InvariantChecker::new(spec, symmetry, workers.evaluator(spec, limits));
         let invariants = invariants.with_registers(evaluator.registers());
+
+        // The leader starts with the imaginary state of level 0.
         let pending = if is_leader {
             vec![PendingState {
                 rank: 0,
@@ -145,6 +142,7 @@ impl<'s> Worker<'s> {
         } else {
             Vec::new()
         };
+
         Worker {
             spec,
             search,
@@ -166,6 +164,7 @@ impl<'s> Worker<'s> {
             if !self.finish_level(is_alone) {
                 return;
             }
+
             match self.search.next_step(&self.level) {
                 NextStep::ResumeLevel => {
                     self.pending = std::mem::take(&mut self.postponed);
@@ -182,17 +181,22 @@ impl<'s> Worker<'s> {
         }
     }
 
-    /// Combines the results of all workers. Returns false if the search is over or another worker is lost.
+    /// Combines the results of all workers. Returns false if the search is over or another worker
+    /// is lost.
     fn finish_level(&mut self, is_alone: bool) -> bool {
         if is_alone {
             self.search.add_report(self.report());
             self.search.finish_level();
             return true;
         }
+
+        // A report needs the final keys, so all workers must have finished the level.
         if self.search.is_over() || !self.search.barrier.wait() {
             return false;
         }
         self.search.add_report(self.report());
+
+        // The leader needs all reports, and the other workers need the leader's decision.
         if !self.search.barrier.wait() {
             return false;
         }
@@ -203,8 +207,8 @@ impl<'s> Worker<'s> {
         self.search.barrier.wait()
     }
 
-    /// Generates successors until no worker has states of this level left. Returns whether the other workers have
-    /// nothing to report and still wait.
+    /// Generates successors until no worker has states of this level left. Returns whether the
+    /// other workers have nothing to report and still wait.
     fn run_level(&mut self) -> bool {
         self.level = self.search.level();
         loop {
@@ -216,11 +220,13 @@ impl<'s> Worker<'s> {
                     self.postponed.push(pending);
                     continue;
                 }
+
                 self.generate_successors(&pending);
                 if self.pending.len() >= MIN_TO_SHARE && self.search.queue.needs_work() {
                     self.share_states();
                 }
             }
+
             self.successors.report_progress();
             let work = self.search.queue.pop(self.is_leader, self.has_worked);
             // The first worker may have finished levels in the meantime.
@@ -242,6 +248,7 @@ impl<'s> Worker<'s> {
             search,
             ..
         } = self;
+
         search.start_state(pending.rank);
         let origin = Origin {
             level,
@@ -250,9 +257,11 @@ impl<'s> Worker<'s> {
         generator
             .evaluator
             .set_progress(search.stats_at(level.depth));
+
         successors.start_state();
         let result = generator.generate(spec, &origin, pending.state.as_ref(), successors);
         successors.finish_state(&origin, result.is_err());
+
         search.print(&generator.evaluator.take_output());
         search.print(&successors.take_output());
     }
@@ -260,14 +269,13 @@ impl<'s> Worker<'s> {
     /// Passes up to half of the pending states to an idle worker, beginning with the highest rank.
     fn share_states(&mut self) {
         let count = (self.pending.len() / 2).min(MAX_BATCH);
-        let batch = self
-            .pending
-            .drain(..count)
-            .map(|PendingState { rank, state }| {
-                let state = state.map(|state| self.generator.read_state(&state));
-                (rank, state.map_or_else(Vec::new, |state| to_bytes(&state)))
-            });
-        self.search.queue.push(batch.collect());
+
+        let mut batch = Batch::new();
+        for PendingState { rank, state } in self.pending.drain(..count) {
+            let state = state.expect("the only state of level 0 is not shared");
+            batch.push((rank, to_bytes(&self.generator.read_state(&state))));
+        }
+        self.search.queue.push(batch);
     }
 
     fn receive(&mut self, batch: &Batch) {
@@ -280,10 +288,12 @@ impl<'s> Worker<'s> {
                 None => self.search.halt(Limit::InternalError),
             }
         }
+
         self.pending.sort_by_key(|pending| Reverse(pending.rank));
     }
 
-    /// Returns the results of this level, without the states that another worker has found at an earlier position.
+    /// Returns the results of this level, without the states that another worker has found at an
+    /// earlier position.
     fn report(&mut self) -> LevelReport {
         let Worker {
             successors, search, ..
@@ -293,22 +303,20 @@ impl<'s> Worker<'s> {
             .new_states
             .retain(|new| is_first(new.fingerprint, new.key));
         let keys: Vec<Key> = successors.new_states.iter().map(|new| new.key).collect();
-        let events = successors.events.iter().copied();
-        let events = events.filter(|event| {
-            event
-                .new_state
-                .is_none_or(|(fingerprint, key)| is_first(fingerprint, key))
-        });
-        let events = events.collect();
+
+        let is_valid = |event: &StopEvent| match event.new_state {
+            Some((fingerprint, key)) => is_first(fingerprint, key),
+            None => true,
+        };
+        let events = successors.events.iter().copied().filter(is_valid).collect();
         let mut violations = std::mem::take(&mut successors.violations);
-        violations.retain(|event| {
-            event
-                .new_state
-                .is_none_or(|(fingerprint, key)| is_first(fingerprint, key))
-        });
+        violations.retain(is_valid);
+
         let mut counts = successors.counts.clone();
-        keys.iter()
-            .for_each(|key| counts.count_distinct(key.action()));
+        for key in &keys {
+            counts.count_distinct(key.action());
+        }
+
         LevelReport {
             keys,
             events,
@@ -319,21 +327,21 @@ impl<'s> Worker<'s> {
         }
     }
 
-    /// Starts the next level with the new states of this worker. `keys` are the keys of all states of that level.
+    /// Starts the next level with the new states of this worker. `keys` are the keys of all states
+    /// of that level.
     fn start_level(&mut self, keys: &[Key]) {
-        let to_pending = |new: NewState| {
-            let rank = keys.binary_search(&new.key).unwrap_or(usize::MAX) as u64;
+        let new_states = std::mem::take(&mut self.successors.new_states);
+        let pending = new_states.into_iter().map(|new| {
+            let rank = keys.binary_search(&new.key).expect("each key was reported");
             PendingState {
-                rank,
+                rank: rank as u64,
                 state: Some(new.state),
             }
-        };
-        self.pending = std::mem::take(&mut self.successors.new_states)
-            .into_iter()
-            .map(to_pending)
-            .collect();
+        });
+        self.pending = pending.collect();
         self.pending
             .sort_unstable_by_key(|pending| Reverse(pending.rank));
+
         self.successors.events.clear();
         self.successors.counts = Default::default();
         self.has_worked = false;
@@ -343,10 +351,9 @@ impl<'s> Worker<'s> {
 /// Writes the values of a state, so that it can be sent to another thread.
 fn to_bytes(state: &State) -> Vec<u8> {
     let mut bytes = Vec::new();
-    state
-        .values()
-        .iter()
-        .for_each(|value| value.write_canonical(&mut bytes));
+    for value in state.values() {
+        value.write_canonical(&mut bytes);
+    }
     bytes
 }
 
@@ -356,7 +363,7 @@ fn from_bytes(mut bytes: &[u8], interner: &mut Interner) -> Option<State> {
     while !bytes.is_empty() {
         let (value, length) = read_canonical(bytes, interner)?;
         values.push(value);
-        bytes = bytes.get(length..)?;
+        bytes = &bytes[length..];
     }
     Some(State::new(values))
 }

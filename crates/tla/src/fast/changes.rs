@@ -1,4 +1,5 @@
-//! The difference between a state and its successor. Most steps change few variables, so only these are hashed.
+//! The difference between a state and its successor. Most steps change few variables, so only these
+//! are hashed.
 
 use super::{FastEvaluator, StateRef};
 use crate::value::fingerprint;
@@ -13,19 +14,22 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
-    /// Returns whether a step changes a variable. This may also be true for an unchanged variable from number 63 on.
+    /// Returns whether a step changes a variable. This may also be true for an unchanged variable
+    /// from number 63 on.
     #[inline]
     pub fn contains(self, variable: usize) -> bool {
         self.variables & bit(variable) != 0
     }
 }
 
-/// Returns the bit of a variable in a set of variables. Variable 63 and all later ones share the last bit.
+/// Returns the bit of a variable in a set of variables. Variable 63 and all later ones share the
+/// last bit.
 pub fn bit(variable: usize) -> u64 {
     1 << variable.min(63)
 }
 
-/// Returns the fingerprint of a state from those of its values. It is the fingerprint of a sequence of these values.
+/// Returns the fingerprint of a state from those of its values. It is the fingerprint of a sequence
+/// of these values.
 pub(crate) fn fingerprint_of_values(values: impl Iterator<Item = u64>) -> u64 {
     let terms = values
         .enumerate()
@@ -36,14 +40,15 @@ pub(crate) fn fingerprint_of_values(values: impl Iterator<Item = u64>) -> u64 {
 impl FastEvaluator {
     /// Returns the variables whose values differ in two states, as a set of [bits](bit).
     pub fn changed_variables(&self, before: StateRef, after: StateRef) -> u64 {
-        let pairs = self
-            .values(before)
-            .iter()
-            .zip(self.values(after))
-            .enumerate();
-        pairs
-            .filter(|(_, (before, after))| !self.same(**before, **after))
-            .fold(0, |bits, (at, _)| bits | bit(at))
+        let pairs = self.values(before).iter().zip(self.values(after));
+
+        let mut changed = 0;
+        for (variable, (old, new)) in pairs.enumerate() {
+            if !self.same(*old, *new) {
+                changed |= bit(variable);
+            }
+        }
+        changed
     }
 
     /// Returns the [fingerprint of all values](fingerprint_of_values) of a state.
@@ -69,15 +74,14 @@ impl FastEvaluator {
             fingerprint,
             variables: 0,
         };
-        for (at, (old, new)) in self
-            .values(before)
-            .iter()
-            .zip(self.values(after))
-            .enumerate()
-        {
+
+        let pairs = self.values(before).iter().zip(self.values(after));
+        for (at, (old, new)) in pairs.enumerate() {
             if old == new {
                 continue;
             }
+
+            // Different words can refer to equal values.
             let (old, new) = (self.fingerprint(*old), self.fingerprint(*new));
             if old != new {
                 let term = |value| fingerprint::at(at as u64 + 1, value);
@@ -88,6 +92,7 @@ impl FastEvaluator {
                 changes.variables |= bit(at);
             }
         }
+
         changes
     }
 }

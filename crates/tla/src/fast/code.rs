@@ -1,7 +1,7 @@
 //! The code that the fast evaluator runs: a list of small operations on registers.
 //!
-//! Variables, arguments, bound names and constants have fixed registers, so that most operands need no operation.
-//! Conditions are jumps. For example, `\E x \in S : x > 2 /\ Ready` becomes
+//! Variables, arguments, bound names and constants have fixed registers, so that most operands need
+//! no operation. Conditions are jumps. For example, `\E x \in S : x > 2 /\ Ready` becomes
 //!
 //! ```text
 //!        Start      iter, S
@@ -11,8 +11,9 @@
 //! next:  Next       iter, x, body
 //! ```
 //!
-//! In an action, the next operation after a choice, such as `\/` or `\E`, is the rest of the action. At its end, and
-//! whenever a condition is false, the machine returns to the last choice. So it finds all successors, as in Prolog.
+//! In an action, the next operation after a choice, such as `\/` or `\E`, is the rest of the
+//! action. At its end, and whenever a condition is false, the machine returns to the last choice.
+//! So it finds all successors, as in Prolog.
 
 use std::rc::Rc;
 
@@ -30,8 +31,8 @@ pub const BACKTRACK: Label = 0;
 
 /// One operation. `to` is the register of the result.
 ///
-/// An iterator has three registers: a collection or the last integer, the position or next integer, and the first
-/// position or integer.
+/// An iterator has three registers: a collection or the last integer, the position or next integer,
+/// and the first position or integer.
 #[derive(Clone, Copy, Debug)]
 pub enum Op {
     /// Ends the evaluation of an expression.
@@ -225,6 +226,19 @@ pub enum Op {
         count: u16,
         shape: u32,
     },
+    /// `[a : S, b : T]` by its elements, with the sets in the registers from `sets` on.
+    RecordSet {
+        to: Reg,
+        sets: Reg,
+        count: u16,
+        shape: u32,
+    },
+    /// `[S -> T]` by its elements.
+    FunctionSet {
+        to: Reg,
+        domain: Reg,
+        range: Reg,
+    },
     /// Finds the part of a function that an `EXCEPT` replaces, and its position.
     Part {
         to: Reg,
@@ -290,7 +304,8 @@ pub enum Op {
     /// Remembers the number of collected values.
     Mark(Reg),
     Push(Reg),
-    /// Creates a collection from the values since the mark. `iter` has returned their keys or elements.
+    /// Creates a collection from the values since the mark. `iter` has returned their keys or
+    /// elements.
     Collect {
         kind: Collection,
         to: Reg,
@@ -383,7 +398,8 @@ pub struct Domain {
 #[derive(Clone, Copy, Default)]
 pub struct Unit {
     pub start: Label,
-    /// The first register and the number of registers. Slot 0 is the first one, and the arguments follow.
+    /// The first register and the number of registers. Slot 0 is the first one, and the arguments
+    /// follow.
     pub first: Reg,
     pub count: u16,
 }
@@ -401,9 +417,8 @@ pub struct Code {
 
 impl Default for Code {
     fn default() -> Code {
-        let ops = vec![Op::Backtrack];
         Code {
-            ops,
+            ops: vec![Op::Backtrack],
             fields: Vec::new(),
             domains: Vec::new(),
             functions: Vec::new(),

@@ -1,10 +1,11 @@
-//! Operations on sets, sequences and functions. They return `None` if the complete evaluator must decide.
+//! Operations on sets, sequences and functions. They return `None` if the complete evaluator must
+//! decide.
 
-use super::heap::Heap;
+use super::heap::{Heap, MAX_ENUMERATED};
 use super::word::{Word, tag};
 
 /// Up to this many elements, a linear search is faster than a binary search.
-const LINEAR: usize = 8;
+const MAX_LINEAR_SEARCH: usize = 8;
 
 /// The position of an argument in the domain of a function.
 pub enum Position {
@@ -19,10 +20,12 @@ impl Heap {
     #[inline]
     pub fn position(&self, set: Word, element: Word) -> Option<usize> {
         let items = self.items(set);
+        // Values outside the heap are equal only if their words are.
         if !element.is_placed() {
             return items.iter().position(|item| *item == element);
         }
-        if items.len() <= LINEAR {
+
+        if items.len() <= MAX_LINEAR_SEARCH {
             return items.iter().position(|item| self.same(*item, element));
         }
         self.search(set, element).ok()
@@ -40,6 +43,7 @@ impl Heap {
         if set.tag() != tag::SET || element.tag() == tag::FOREIGN {
             return None;
         }
+
         if self.position(set, element).is_some() {
             return Some(true);
         }
@@ -57,11 +61,11 @@ impl Heap {
 
     /// Returns whether a value is of the same kind as the elements of a set.
     fn fits(&self, set: Word, value: Word) -> bool {
-        let last = self
-            .items(set)
-            .last()
-            .map_or(tag::MODEL, |last| last.class());
-        last == tag::MODEL || value.tag() == tag::MODEL || last == value.class()
+        // Model values come first in a set, and they can be mixed with all other values.
+        let Some(last) = self.items(set).last() else {
+            return true;
+        };
+        last.tag() == tag::MODEL || value.tag() == tag::MODEL || last.class() == value.class()
     }
 
     /// Creates a set from elements in any order. The elements are sorted in place.
@@ -69,14 +73,14 @@ impl Heap {
         if elements.iter().any(|element| element.tag() == tag::FOREIGN) {
             return None;
         }
+
         elements.sort_by(|a, b| self.compare(*a, *b));
         elements.dedup_by(|a, b| self.same(*a, *b));
-        let first = elements.iter().find(|element| element.tag() != tag::MODEL);
-        if let (Some(first), Some(last)) = (first, elements.last())
-            && first.class() != last.class()
-        {
+
+        if has_mixed_kinds(elements) {
             return None;
         }
+
         self.add_set(elements)
     }
 
@@ -85,15 +89,11 @@ impl Heap {
         if set.tag() != tag::SET || element.tag() == tag::FOREIGN || !self.fits(set, element) {
             return None;
         }
-        // The elements of a set from outside can be of several kinds.
-        let first = self.items(set).iter().find(|item| item.tag() != tag::MODEL);
-        if first.is_some_and(|first| {
-            self.items(set)
-                .last()
-                .is_some_and(|last| first.class() != last.class())
-        }) {
+        // An imported set can have elements of several kinds.
+        if has_mixed_kinds(self.items(set)) {
             return None;
         }
+
         match self.search(set, element) {
             Ok(_) => Some(set),
             Err(at) => {
@@ -113,12 +113,14 @@ impl Heap {
         if !self.contains(set, element)? {
             return Some(set);
         }
+
         kept.clear();
         kept.extend(
             self.items(set)
                 .iter()
                 .filter(|item| !self.same(**item, element)),
         );
+
         let hash = self.fingerprint(set).wrapping_sub(self.set_term(element));
         self.add(tag::SET, hash, Word::NONE, kept)
     }
@@ -128,28 +130,34 @@ impl Heap {
         if a.tag() != tag::SET || b.tag() != tag::SET {
             return None;
         }
+
         match (a.len(), b.len()) {
             (_, 0) => return Some(a),
             (0, _) => return Some(b),
-            (_, 1) => return self.with_element(a, self.item(b, 0)?),
-            (1, _) => return self.with_element(b, self.item(a, 0)?),
+            (_, 1) => return self.with_element(a, self.items(b)[0]),
+            (1, _) => return self.with_element(b, self.items(a)[0]),
             _ if a == b => return Some(a),
             _ => {}
         }
+
+        // Only the elements of the smaller set are searched and hashed.
         merged.clear();
         let (large, small) = if a.len() < b.len() { (b, a) } else { (a, b) };
-        let (mut rest, mut hash) = (self.items(large), self.fingerprint(large));
+        let mut rest = self.items(large);
+        let mut hash = self.fingerprint(large);
         for element in self.items(small) {
             let found = rest.binary_search_by(|item| self.compare(*item, *element));
             let (before, after) = rest.split_at(found.unwrap_or_else(|at| at));
             merged.extend_from_slice(before);
             rest = after;
+
             if found.is_err() {
                 merged.push(*element);
                 hash = hash.wrapping_add(self.set_term(*element));
             }
         }
         merged.extend_from_slice(rest);
+
         if merged.len() == large.len() {
             Some(large)
         } else {
@@ -168,12 +176,14 @@ impl Heap {
         if a.tag() != tag::SET || b.tag() != tag::SET {
             return None;
         }
+
         kept.clear();
         kept.extend(
             self.items(a)
                 .iter()
                 .filter(|item| self.position(b, **item).is_some() == is_common),
         );
+
         if kept.len() == a.len() {
             Some(a)
         } else {
@@ -183,14 +193,70 @@ impl Heap {
 
     /// Returns `a \subseteq b`.
     pub fn is_subset(&self, a: Word, b: Word) -> Option<bool> {
-        let is_subset = || {
-            a.len() <= b.len()
-                && self
-                    .items(a)
-                    .iter()
-                    .all(|item| self.position(b, *item).is_some())
-        };
-        (a.tag() == tag::SET && b.tag() == tag::SET).then(|| a == b || is_subset())
+        if a.tag() != tag::SET || b.tag() != tag::SET {
+            return None;
+        }
+        if a == b {
+            return Some(true);
+        }
+
+        let is_in_b = |item: &Word| self.position(b, *item).is_some();
+        Some(a.len() <= b.len() && self.items(a).iter().all(is_in_b))
+    }
+
+    /// Returns `[a : S, b : T]`. The sets are in the order of the shape.
+    pub fn record_set(&mut self, shape: u32, sets: &[Word]) -> Option<Word> {
+        self.combinations(sets, |heap, values| heap.add_record(shape, values))
+    }
+
+    /// Returns `[domain -> range]`.
+    pub fn function_set(&mut self, domain: Word, range: Word) -> Option<Word> {
+        if domain.tag() != tag::SET || range.tag() != tag::SET {
+            return None;
+        }
+
+        let sets = vec![range; domain.len()];
+        self.combinations(&sets, |heap, values| heap.add_function(domain, values))
+    }
+
+    /// Returns the set of the values that `create` makes from one element of each set.
+    fn combinations(
+        &mut self,
+        sets: &[Word],
+        create: impl Fn(&mut Heap, &[Word]) -> Option<Word>,
+    ) -> Option<Word> {
+        let mut count: usize = 1;
+        for set in sets {
+            if set.tag() != tag::SET {
+                return None;
+            }
+            count = count.checked_mul(set.len())?;
+        }
+        if count > MAX_ENUMERATED {
+            return None;
+        }
+
+        let mut elements = Vec::with_capacity(count);
+        let mut values = vec![Word::NONE; sets.len()];
+        for mut number in 0..count {
+            // The last value changes fastest, so the elements are created in ascending order.
+            for (value, set) in values.iter_mut().zip(sets).rev() {
+                *value = self.items(*set)[number % set.len()];
+                number /= set.len();
+            }
+            elements.push(create(self, &values)?);
+        }
+
+        self.add_set(&elements)
+    }
+}
+
+/// Returns whether sorted elements are of several kinds, apart from model values.
+fn has_mixed_kinds(elements: &[Word]) -> bool {
+    let first = elements.iter().find(|element| element.tag() != tag::MODEL);
+    match (first, elements.last()) {
+        (Some(first), Some(last)) => first.class() != last.class(),
+        _ => false,
     }
 }
 
@@ -201,6 +267,7 @@ impl Heap {
         if seq.tag() != tag::SEQ {
             return None;
         }
+
         let hash = self
             .fingerprint(seq)
             .wrapping_add(self.seq_term(seq.len(), element));
@@ -212,20 +279,21 @@ impl Heap {
         if a.tag() != tag::SEQ || b.tag() != tag::SEQ {
             return None;
         }
+
         match (a.len(), b.len()) {
             (_, 0) => return Some(a),
             (0, _) => return Some(b),
             _ => {}
         }
+
         joined.clear();
         joined.extend_from_slice(self.items(a));
         joined.extend_from_slice(self.items(b));
-        let terms = self
-            .items(b)
-            .iter()
-            .zip(a.len()..)
-            .map(|(item, at)| self.seq_term(at, *item));
-        let hash = terms.fold(self.fingerprint(a), u64::wrapping_add);
+
+        let mut hash = self.fingerprint(a);
+        for (item, at) in self.items(b).iter().zip(a.len()..) {
+            hash = hash.wrapping_add(self.seq_term(at, *item));
+        }
         self.add(tag::SEQ, hash, Word::NONE, joined)
     }
 
@@ -237,13 +305,13 @@ impl Heap {
         if from > to {
             return self.add_seq(&[]);
         }
-        let (first, after) = (
-            usize::try_from(from).ok()?.checked_sub(1)?,
-            usize::try_from(to).ok()?,
-        );
+
+        let first = usize::try_from(from).ok()?.checked_sub(1)?;
+        let after = usize::try_from(to).ok()?;
         if first == 0 && after == seq.len() {
             return Some(seq);
         }
+
         part.clear();
         part.extend_from_slice(self.items(seq).get(first..after)?);
         self.add_seq(part)
@@ -252,26 +320,25 @@ impl Heap {
 
 /// Functions.
 impl Heap {
-    /// Returns the position of a key in a domain if the numbers of the keys follow each other. This is so for intervals,
-    /// and for sets of model values, which get their numbers in order.
+    /// Returns the position of a key in a domain if the numbers of the keys follow each other. This
+    /// is so for intervals, and for sets of model values, which get their numbers in order.
     #[inline]
-    fn near_position(&self, domain: Word, key: Word) -> Option<usize> {
+    fn consecutive_position(&self, domain: Word, key: Word) -> Option<usize> {
         let first = self.item(domain, 0)?;
         let at = (key.0.wrapping_sub(first.0) >> 4) as usize;
         (self.item(domain, at) == Some(key)).then_some(at)
     }
 
-    /// Returns the first element of a set if the numbers of its elements follow each other, or [`Word::NONE`].
-    pub fn first_of_row(&self, set: Word) -> Word {
+    /// Returns the first element of a set if the numbers of its elements follow each other, or
+    /// [`Word::NONE`].
+    pub fn first_if_consecutive(&self, set: Word) -> Word {
         let items = self.items(set);
-        let is_row = items
-            .windows(2)
-            .all(|pair| matches!(pair, [one, next] if one.successor() == *next));
-        items
-            .first()
-            .copied()
-            .filter(|first| is_row && !first.is_placed())
-            .unwrap_or_default()
+        let is_consecutive = items.windows(2).all(|pair| pair[0].successor() == pair[1]);
+
+        match items.first() {
+            Some(first) if is_consecutive && !first.is_placed() => *first,
+            _ => Word::NONE,
+        }
     }
 
     /// Returns the position of an argument of a function.
@@ -283,22 +350,22 @@ impl Heap {
                 if key.tag() == tag::FOREIGN {
                     return None;
                 }
-                self.near_position(domain, key)
+                self.consecutive_position(domain, key)
                     .or_else(|| self.position(domain, key))
             }
-            tag::SEQ => {
-                let index = key
-                    .to_int()
-                    .and_then(|index| usize::try_from(index).ok())
-                    .and_then(|i| i.checked_sub(1));
-                index.filter(|at| *at < function.len())
-            }
+            tag::SEQ => match key.to_int() {
+                Some(index) if (1..=function.len() as i64).contains(&index) => {
+                    Some(index as usize - 1)
+                }
+                _ => None,
+            },
             tag::RECORD => self
                 .field_names(self.head(function).0 as u32)
                 .iter()
                 .position(|name| *name == key),
             _ => return None,
         };
+
         Some(found.map_or(Position::Outside, Position::At))
     }
 
@@ -319,13 +386,15 @@ impl Heap {
     /// Returns a copy of a function, record or sequence in which one value is replaced.
     #[inline(never)]
     pub fn with_value(&mut self, function: Word, at: usize, value: Word) -> Option<Word> {
-        let old = self.item(function, at)?;
+        let old = self.items(function)[at];
         if value.tag() == tag::FOREIGN {
             return None;
         }
         if self.same(old, value) {
             return Some(function);
         }
+
+        // A fingerprint is a sum with one term for each item, so only one term changes.
         let key = self.key(function, at);
         let term = |value| {
             if function.tag() == tag::SEQ {
@@ -334,6 +403,7 @@ impl Heap {
                 self.entry_term(key, value)
             }
         };
+
         let hash = self
             .fingerprint(function)
             .wrapping_sub(term(old))

@@ -4,14 +4,15 @@ use super::code::{BACKTRACK, Label, Reg, Unit};
 use super::registers::Registers;
 use super::word::Word;
 
-/// The maximum number of active calls of recursive operators. Deeper recursion is left to the complete evaluator, which
-/// explains it.
-const DEPTH: usize = 1_000;
+/// The maximum number of active calls of recursive operators. Deeper recursion is left to the
+/// complete evaluator, which explains it.
+const MAX_DEPTH: usize = 1_000;
 
 /// A point to which an action returns.
 #[derive(Clone, Copy)]
 struct Choice {
-    /// The next operation. For [`BACKTRACK`], the saved registers are restored before the next choice is tried.
+    /// The next operation. For [`BACKTRACK`], the saved registers are restored before the next
+    /// choice is tried.
     pc: Label,
     /// The number of assigned variables.
     trail: u32,
@@ -63,8 +64,8 @@ impl Control {
     }
 
     #[inline]
-    pub fn return_from_call(&mut self) -> Option<Label> {
-        self.calls.pop()
+    pub fn return_from_call(&mut self) -> Label {
+        self.calls.pop().expect("each return has a call")
     }
 
     /// Enters a recursive operator. The operator can be active already, so its registers are saved.
@@ -74,63 +75,64 @@ impl Control {
         registers: &mut Registers,
         pc: Label,
         to: Reg,
-        (number, unit): (u16, Unit),
+        number: u16,
+        unit: Unit,
     ) -> Option<()> {
-        if self.frames.len() >= DEPTH {
+        if self.frames.len() >= MAX_DEPTH {
             return None;
         }
+
         self.frames.push(Frame {
             pc,
             to,
             unit: number,
         });
         self.saved
-            .extend_from_slice(registers.block(unit.first, unit.count)?);
+            .extend_from_slice(registers.block(unit.first, unit.count));
         Some(())
     }
 
     /// Leaves a recursive operator. Returns the position of its caller.
     #[inline(never)]
-    pub fn leave(
-        &mut self,
-        registers: &mut Registers,
-        units: &[Unit],
-        value: Word,
-    ) -> Option<Label> {
-        let frame = self.frames.pop()?;
-        let unit = units.get(usize::from(frame.unit))?;
-        let first = self.saved.len().checked_sub(usize::from(unit.count))?;
-        registers.set_block(unit.first, self.saved.get(first..)?);
+    pub fn leave(&mut self, registers: &mut Registers, units: &[Unit], value: Word) -> Label {
+        let frame = self.frames.pop().expect("an operator was entered");
+        let unit = units[usize::from(frame.unit)];
+
+        let first = self.saved.len() - usize::from(unit.count);
+        registers.set_block(unit.first, &self.saved[first..]);
         self.saved.truncate(first);
+
         registers[frame.to] = value;
-        Some(frame.pc)
+        frame.pc
     }
 
     /// Prepares for a failure. `items` is the number of collected values.
     #[inline(never)]
     pub fn attempt(&mut self, handler: Label, items: usize) {
-        let (calls, frames) = (self.calls.len(), self.frames.len());
         self.attempts.push(Attempt {
             handler,
             items,
-            calls,
-            frames,
+            calls: self.calls.len(),
+            frames: self.frames.len(),
         });
     }
 
     #[inline(never)]
     pub fn end_attempt(&mut self) {
-        self.attempts.pop();
+        self.attempts.pop().expect("an attempt was started");
     }
 
-    /// Goes back to the last attempt. Returns the position of its handler and the number of collected values.
+    /// Goes back to the last attempt. Returns the position of its handler and the number of
+    /// collected values.
     #[inline(never)]
     pub fn recover(&mut self, registers: &mut Registers, units: &[Unit]) -> Option<(Label, usize)> {
         let attempt = self.attempts.pop()?;
+
         while self.frames.len() > attempt.frames {
-            self.leave(registers, units, Word::NONE)?;
+            self.leave(registers, units, Word::NONE);
         }
         self.calls.truncate(attempt.calls);
+
         Some((attempt.handler, attempt.items))
     }
 }
@@ -156,11 +158,10 @@ impl Control {
 
     #[inline(never)]
     pub fn choose(&mut self, pc: Label) {
-        let (trail, saved) = (self.trail.len() as u32, self.saved.len() as u32);
         self.choices.push(Choice {
             pc,
-            trail,
-            saved,
+            trail: self.trail.len() as u32,
+            saved: self.saved.len() as u32,
             name: self.name,
         });
     }
@@ -171,24 +172,21 @@ impl Control {
         self.choices.truncate(height);
     }
 
-    /// Saves the registers of the current action, unless no choice was added since the registers were saved last.
+    /// Saves the registers of the current action, unless no choice was added since the registers
+    /// were saved last.
     pub fn keep(&mut self, registers: &Registers, height: usize) {
-        if self.choices.len() <= height
-            || self
-                .choices
-                .last()
-                .is_some_and(|choice| choice.pc == BACKTRACK)
-        {
+        let is_saved = self.choices.last().is_some_and(|last| last.pc == BACKTRACK);
+        if self.choices.len() <= height || is_saved {
             return;
         }
+
         self.choose(BACKTRACK);
         let (first, count) = self.window;
-        self.saved
-            .extend_from_slice(registers.block(first, count).unwrap_or_default());
+        self.saved.extend_from_slice(registers.block(first, count));
     }
 
-    /// Undoes everything since the last choice and returns the position of the next alternative. Returns `None` if there
-    /// is none.
+    /// Undoes everything since the last choice and returns the position of the next alternative.
+    /// Returns `None` if there is none.
     #[inline(never)]
     pub fn backtrack(&mut self, registers: &mut Registers) -> Option<Label> {
         loop {
@@ -196,20 +194,24 @@ impl Control {
                 self.undo(registers, 0);
                 return None;
             };
+
             self.undo(registers, choice.trail as usize);
             self.name = choice.name;
-            if choice.pc == BACKTRACK {
-                let (first, count) = self.window;
-                let saved = self.saved.get(choice.saved as usize..).unwrap_or_default();
-                registers.set_block(first, saved.get(..usize::from(count)).unwrap_or_default());
-            }
-            self.saved.truncate(choice.saved as usize);
+
+            let saved = choice.saved as usize;
             if choice.pc != BACKTRACK {
+                self.saved.truncate(saved);
                 return Some(choice.pc);
             }
+
+            // This entry has no alternative. It holds the registers for the choices before it.
+            let (first, count) = self.window;
+            registers.set_block(first, &self.saved[saved..saved + usize::from(count)]);
+            self.saved.truncate(saved);
         }
     }
 
+    /// Forgets all assignments to primed variables after the first `len`.
     #[inline]
     fn undo(&mut self, registers: &mut Registers, len: usize) {
         while self.trail.len() > len

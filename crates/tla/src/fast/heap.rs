@@ -1,8 +1,8 @@
 //! The heap: the sets, sequences, records and functions to which words refer.
 //!
-//! A value in the heap has three parts: its fingerprint, a word that depends on the kind (the number of the record's
-//! shape, or the domain of the function), and its items. Values never change, and the heap only grows until it is
-//! [reset](Heap::reset).
+//! A value in the heap has three parts: its fingerprint, a word that depends on the kind (the
+//! number of the record's shape, or the domain of the function), and its items. Values never
+//! change, and the heap only grows until it is [reset](Heap::reset).
 
 use std::cmp::Ordering;
 use std::rc::Rc;
@@ -15,7 +15,10 @@ use crate::value::{Record, Seq, Set, Shape, Symbol, Value, fingerprint};
 const HEADER: usize = 2;
 
 /// The maximum number of elements of a set such as `SUBSET S` that is stored by its elements.
-const ENUMERATED: usize = 4_096;
+pub const MAX_ENUMERATED: usize = 4_096;
+
+/// The maximum nesting depth of an imported value. Deeper values become foreign.
+const MAX_IMPORTED_DEPTH: usize = 59;
 
 /// A string or the name of a model value.
 struct Name {
@@ -23,7 +26,8 @@ struct Name {
     /// The fingerprints of the string and of the model value.
     string: u64,
     model: u64,
-    /// The type of the model value with this name, which is the first letter of a name such as `S_1`.
+    /// The type of the model value with this name, which is the first letter of a name such as
+    /// `S_1`.
     model_type: Option<u8>,
     /// The position in the order of all names, or [`UNRANKED`] if the name was added later.
     rank: u32,
@@ -45,7 +49,8 @@ pub struct Heap {
     numbers: Map<Symbol, u32>,
     shapes: Vec<Fields>,
     foreign: Vec<Value>,
-    /// The constant sets of the spec by their fingerprints. Functions with an equal domain share the set.
+    /// The constant sets of the spec by their fingerprints. Functions with an equal domain share
+    /// the set.
     domains: Map<u64, Word>,
     /// Memory for importing values.
     imported: Vec<Word>,
@@ -58,12 +63,13 @@ impl Heap {
     /// Keeps all values that exist now when the heap is reset.
     pub fn keep(&mut self) {
         self.kept = (self.words.len(), self.foreign.len());
+
+        // Ranks are faster to compare than texts.
         let mut order: Vec<&mut Name> = self.names.iter_mut().collect();
         order.sort_by(|a, b| a.symbol.cmp(&b.symbol));
-        order
-            .into_iter()
-            .zip(0..)
-            .for_each(|(name, rank)| name.rank = rank);
+        for (name, rank) in order.into_iter().zip(0..) {
+            name.rank = rank;
+        }
     }
 
     /// Forgets all values that were added since the last call of [`Heap::keep`].
@@ -111,21 +117,13 @@ impl Heap {
     /// Returns words that [`Heap::add_words`] added.
     #[inline]
     pub fn words(&self, place: usize, len: usize) -> &[Word] {
-        self.words.get(place..place + len).unwrap_or_default()
-    }
-
-    #[inline]
-    pub fn word(&self, place: usize) -> Option<Word> {
-        self.words.get(place).copied()
+        &self.words[place..place + len]
     }
 
     /// Returns the items of a value in the heap: elements, or values of fields or arguments.
     #[inline]
     pub fn items(&self, value: Word) -> &[Word] {
-        let first = value.place() + HEADER;
-        self.words
-            .get(first..first + value.len())
-            .unwrap_or_default()
+        self.words(value.place() + HEADER, value.len())
     }
 
     /// Returns the fingerprint, the domain or shape, and the items of a value in the heap.
@@ -134,10 +132,11 @@ impl Heap {
         self.words(value.place(), HEADER + value.len())
     }
 
+    /// Returns one item of a value in the heap, or `None` if the value has too few items.
     #[inline]
     pub fn item(&self, value: Word, at: usize) -> Option<Word> {
         if at < value.len() {
-            self.word(value.place() + HEADER + at)
+            Some(self.words[value.place() + HEADER + at])
         } else {
             None
         }
@@ -146,22 +145,18 @@ impl Heap {
     /// Returns the domain of a function, or the number of a record's shape.
     #[inline]
     pub fn head(&self, value: Word) -> Word {
-        self.word(value.place() + 1).unwrap_or_default()
+        self.words[value.place() + 1]
     }
 
     /// Adds a value with known fingerprint. Returns `None` if it is too large.
     #[inline]
     pub fn add(&mut self, tag: u64, hash: u64, head: Word, items: &[Word]) -> Option<Word> {
-        let above = if tag == tag::FUNCTION {
-            head.depth()
-        } else {
-            0
-        };
-        let depth = items
-            .iter()
-            .fold(above, |depth, item| depth.max(item.depth()))
-            + 1;
-        let word = Word::placed(tag, depth, items.len(), self.words.len())?;
+        let mut deepest = items.iter().fold(0, |depth, item| item.depth().max(depth));
+        if tag == tag::FUNCTION {
+            deepest = deepest.max(head.depth());
+        }
+        let word = Word::placed(tag, deepest + 1, items.len(), self.words.len())?;
+
         self.words.reserve(HEADER + items.len());
         self.words.push(Word(hash));
         self.words.push(head);
@@ -173,17 +168,14 @@ impl Heap {
     #[inline]
     pub fn replaced(&mut self, value: Word, hash: u64, at: usize, item: Word) -> Option<Word> {
         let place = self.words.len();
-        let word = Word::placed(
-            value.tag(),
-            value.depth().max(item.depth() + 1),
-            value.len(),
-            place,
-        )?;
+        let depth = value.depth().max(item.depth() + 1);
+        let word = Word::placed(value.tag(), depth, value.len(), place)?;
+
         let first = value.place();
         self.words
             .extend_from_within(first..first + HEADER + value.len());
-        *self.words.get_mut(place)? = Word(hash);
-        *self.words.get_mut(place + HEADER + at)? = item;
+        self.words[place] = Word(hash);
+        self.words[place + HEADER + at] = item;
         Some(word)
     }
 
@@ -193,6 +185,7 @@ impl Heap {
         let place = self.words.len();
         let depth = value.depth().max(item.depth() + 1);
         let word = Word::placed(value.tag(), depth, value.len() + 1, place)?;
+
         let first = value.place() + HEADER;
         self.words.reserve(HEADER + value.len() + 1);
         self.words.push(Word(hash));
@@ -213,36 +206,36 @@ impl Heap {
         match value.tag() {
             tag::INT => fingerprint::of_int(value.0 as i64 >> 4),
             tag::BOOL => fingerprint::of_bool(value == Word::TRUE),
-            tag::STRING => self.names.get(value.number()).map_or(0, |name| name.string),
-            tag::MODEL => self.names.get(value.number()).map_or(0, |name| name.model),
-            tag::FOREIGN => self
-                .foreign
-                .get(value.number())
-                .map_or(0, Value::fingerprint),
-            _ => self.word(value.place()).unwrap_or_default().0,
+            tag::STRING => self.names[value.number()].string,
+            tag::MODEL => self.names[value.number()].model,
+            tag::FOREIGN => self.foreign[value.number()].fingerprint(),
+            _ => self.words[value.place()].0,
         }
     }
 
     /// Returns the text of a string or of a model value.
     #[inline]
-    pub fn symbol(&self, value: Word) -> Option<&Symbol> {
-        self.names.get(value.number()).map(|name| &name.symbol)
+    pub fn symbol(&self, value: Word) -> &Symbol {
+        &self.names[value.number()].symbol
     }
 
     /// Compares the names of two strings or of two model values.
     #[inline]
     pub fn compare_names(&self, a: Word, b: Word) -> Ordering {
-        match (self.names.get(a.number()), self.names.get(b.number())) {
-            (Some(a), Some(b)) if a.rank != UNRANKED && b.rank != UNRANKED => a.rank.cmp(&b.rank),
-            (a, b) => a.map(|name| &name.symbol).cmp(&b.map(|name| &name.symbol)),
+        let (a, b) = (&self.names[a.number()], &self.names[b.number()]);
+        if a.rank == UNRANKED || b.rank == UNRANKED {
+            a.symbol.cmp(&b.symbol)
+        } else {
+            a.rank.cmp(&b.rank)
         }
     }
 
-    /// Returns the type of a model value, if it has one.
+    /// Returns the type of a value if it is a model value with a type.
     pub fn model_type(&self, value: Word) -> Option<u8> {
-        self.names
-            .get(value.number())
-            .and_then(|name| name.model_type)
+        if value.tag() != tag::MODEL {
+            return None;
+        }
+        self.names[value.number()].model_type
     }
 
     pub fn set_term(&self, element: Word) -> u64 {
@@ -262,60 +255,57 @@ impl Heap {
 impl Heap {
     /// Adds a set with elements in strictly ascending order.
     pub fn add_set(&mut self, elements: &[Word]) -> Option<Word> {
-        let hash = elements.iter().fold(fingerprint::SET, |sum, item| {
-            sum.wrapping_add(self.set_term(*item))
-        });
+        let mut hash = fingerprint::SET;
+        for element in elements {
+            hash = hash.wrapping_add(self.set_term(*element));
+        }
+
         self.add(tag::SET, hash, Word::NONE, elements)
     }
 
     pub fn add_seq(&mut self, elements: &[Word]) -> Option<Word> {
-        let terms = elements
-            .iter()
-            .enumerate()
-            .map(|(at, item)| self.seq_term(at, *item));
-        let hash = terms.fold(fingerprint::SEQ, u64::wrapping_add);
+        let mut hash = fingerprint::SEQ;
+        for (at, element) in elements.iter().enumerate() {
+            hash = hash.wrapping_add(self.seq_term(at, *element));
+        }
+
         self.add(tag::SEQ, hash, Word::NONE, elements)
     }
 
     /// Adds a record with the values of its fields, in the order of the shape.
     #[inline(never)]
     pub fn add_record(&mut self, shape: u32, values: &[Word]) -> Option<Word> {
-        let hashes = self.shapes.get(shape as usize)?.shape.hashes();
-        let terms = hashes
-            .iter()
-            .zip(values)
-            .map(|(key, value)| fingerprint::entry(*key, self.fingerprint(*value)));
-        let hash = terms.fold(fingerprint::RECORD, u64::wrapping_add);
+        let keys = self.shapes[shape as usize].shape.hashes();
+        let mut hash = fingerprint::RECORD;
+        for (key, value) in keys.iter().zip(values) {
+            hash = hash.wrapping_add(fingerprint::entry(*key, self.fingerprint(*value)));
+        }
+
         self.add(tag::RECORD, hash, Word(u64::from(shape)), values)
     }
 
-    /// Adds a function. The result is a sequence if the domain is `1..n`, and a record if it contains strings.
+    /// Adds a function. The result is a sequence if the domain is `1..n`, and a record if it
+    /// contains strings.
     pub fn add_function(&mut self, domain: Word, values: &[Word]) -> Option<Word> {
         let keys = self.items(domain);
-        match (keys.first(), keys.last()) {
-            (None, _) => return self.add_seq(&[]),
-            (Some(first), Some(last))
-                if first.to_int() == Some(1) && last.to_int() == Some(keys.len() as i64) =>
-            {
-                return self.add_seq(values);
-            }
-            (Some(first), Some(last))
-                if first.tag() == tag::STRING && last.tag() == tag::STRING =>
-            {
-                let names = keys
-                    .iter()
-                    .filter_map(|key| self.symbol(*key).cloned())
-                    .collect();
-                let shape = self.shape(&Shape::new(names));
-                return self.add_record(shape, values);
-            }
-            _ => {}
+        let (Some(first), Some(last)) = (keys.first(), keys.last()) else {
+            return self.add_seq(&[]);
+        };
+
+        // The keys are sorted, so the first and the last key decide the kind.
+        if first.to_int() == Some(1) && last.to_int() == Some(keys.len() as i64) {
+            return self.add_seq(values);
         }
-        let terms = keys
-            .iter()
-            .zip(values)
-            .map(|(key, value)| self.entry_term(*key, *value));
-        let hash = terms.fold(fingerprint::FUNCTION, u64::wrapping_add);
+        if first.tag() == tag::STRING && last.tag() == tag::STRING {
+            let names = keys.iter().map(|key| self.symbol(*key).clone()).collect();
+            let shape = self.shape(&Shape::new(names));
+            return self.add_record(shape, values);
+        }
+
+        let mut hash = fingerprint::FUNCTION;
+        for (key, value) in keys.iter().zip(values) {
+            hash = hash.wrapping_add(self.entry_term(*key, *value));
+        }
         self.add(tag::FUNCTION, hash, domain, values)
     }
 
@@ -324,19 +314,17 @@ impl Heap {
         if let Some(number) = self.numbers.get(symbol) {
             return Word::name(tag, *number);
         }
+
         let number = self.names.len() as u32;
         let model_type = match symbol.as_str().as_bytes() {
             [letter, b'_', _, ..] => Some(*letter),
             _ => None,
         };
-        let (string, model) = (
-            fingerprint::of_string(symbol.hash()),
-            fingerprint::of_model(symbol.hash()),
-        );
+
         self.names.push(Name {
             symbol: symbol.clone(),
-            string,
-            model,
+            string: fingerprint::of_string(symbol.hash()),
+            model: fingerprint::of_model(symbol.hash()),
             model_type,
             rank: UNRANKED,
         });
@@ -346,6 +334,7 @@ impl Heap {
 
     /// Returns the number of a shape.
     pub fn shape(&mut self, shape: &Rc<Shape>) -> u32 {
+        // Most records share a shape of the spec, and pointers are faster to compare than names.
         let known = self
             .shapes
             .iter()
@@ -355,6 +344,7 @@ impl Heap {
         {
             return at as u32;
         }
+
         let names = shape
             .names()
             .iter()
@@ -370,9 +360,7 @@ impl Heap {
     /// Returns the names of the fields of a shape, in the order of the values.
     #[inline]
     pub fn field_names(&self, shape: u32) -> &[Word] {
-        self.shapes
-            .get(shape as usize)
-            .map_or(&[], |fields| &fields.names)
+        &self.shapes[shape as usize].names
     }
 }
 
@@ -382,18 +370,22 @@ impl Heap {
     pub fn import(&mut self, value: &Value) -> Word {
         let len = self.words.len();
         let mut items = std::mem::take(&mut self.imported);
-        let word = if value.depth() < 60 {
+        let word = if value.depth() as usize <= MAX_IMPORTED_DEPTH {
             self.import_part(value, &mut items)
         } else {
             None
         };
         items.clear();
         self.imported = items;
-        word.unwrap_or_else(|| {
-            self.words.truncate(len);
-            self.foreign.push(value.clone());
-            Word::name(tag::FOREIGN, self.foreign.len() as u32 - 1)
-        })
+
+        if let Some(word) = word {
+            return word;
+        }
+
+        // Drop the parts that did fit.
+        self.words.truncate(len);
+        self.foreign.push(value.clone());
+        Word::name(tag::FOREIGN, self.foreign.len() as u32 - 1)
     }
 
     /// Imports a value. `items` holds the parts of the values around it.
@@ -404,7 +396,9 @@ impl Heap {
             Value::Str(symbol) => return Some(self.name(tag::STRING, symbol)),
             Value::Model(symbol) => return Some(self.name(tag::MODEL, symbol)),
             Value::Set(set) => return self.import_set(set, items),
-            Value::Lazy(_) => return self.import_set(&value.enumerate(ENUMERATED).ok()?, items),
+            Value::Lazy(_) => {
+                return self.import_set(&value.enumerate(MAX_ENUMERATED).ok()?, items);
+            }
             Value::Seq(seq) => (tag::SEQ, Word::NONE, seq.as_slice()),
             Value::Record(record) => (
                 tag::RECORD,
@@ -417,8 +411,9 @@ impl Heap {
                 function.values(),
             ),
         };
+
         let first = self.import_all(parts, items)?;
-        let word = self.add(tag, value.fingerprint(), head, items.get(first..)?);
+        let word = self.add(tag, value.fingerprint(), head, &items[first..]);
         items.truncate(first);
         word
     }
@@ -426,19 +421,19 @@ impl Heap {
     fn import_domain(&mut self, set: &Set, items: &mut Vec<Word>) -> Option<Word> {
         let len = self.words.len();
         let domain = self.import_set(set, items)?;
-        match self.domains.get(&self.fingerprint(domain)) {
-            Some(shared) if self.same(*shared, domain) => {
-                let shared = *shared;
-                self.words.truncate(len);
-                Some(shared)
-            }
-            _ => Some(domain),
+
+        if let Some(&shared) = self.domains.get(&self.fingerprint(domain))
+            && self.same(shared, domain)
+        {
+            self.words.truncate(len);
+            return Some(shared);
         }
+        Some(domain)
     }
 
     fn import_set(&mut self, set: &Set, items: &mut Vec<Word>) -> Option<Word> {
         let first = self.import_all(set.as_slice(), items)?;
-        let word = self.add_set(items.get(first..)?);
+        let word = self.add_set(&items[first..]);
         items.truncate(first);
         word
     }
@@ -455,37 +450,30 @@ impl Heap {
 
     /// Returns the value of a word.
     pub fn export(&self, word: Word) -> Value {
-        let symbol = || {
-            self.symbol(word)
-                .cloned()
-                .unwrap_or_else(|| Symbol::new(""))
-        };
-        let items = || {
-            self.items(word)
-                .iter()
-                .map(|item| self.export(*item))
-                .collect::<Vec<Value>>()
-        };
         match word.tag() {
+            tag::BOOL => Value::Bool(word == Word::TRUE),
             tag::INT => Value::Int(word.0 as i64 >> 4),
-            tag::STRING => Value::Str(symbol()),
-            tag::MODEL => Value::Model(symbol()),
-            tag::SET => Value::Set(Set::from_sorted(items())),
-            tag::SEQ => Value::Seq(Seq::new(items())),
-            tag::RECORD => match self.shapes.get(self.head(word).0 as usize) {
-                Some(fields) => Value::Record(Record::with_shape(&fields.shape, items())),
-                None => Value::Bool(false),
-            },
-            tag::FUNCTION => match self.export(self.head(word)) {
-                Value::Set(domain) => Value::function(domain, items()),
-                other => other,
-            },
-            tag::FOREIGN => self
-                .foreign
-                .get(word.number())
-                .cloned()
-                .unwrap_or(Value::Bool(false)),
-            _ => Value::Bool(word == Word::TRUE),
+            tag::STRING => Value::Str(self.symbol(word).clone()),
+            tag::MODEL => Value::Model(self.symbol(word).clone()),
+            tag::SET => Value::Set(Set::from_sorted(self.export_items(word))),
+            tag::SEQ => Value::Seq(Seq::new(self.export_items(word))),
+            tag::RECORD => {
+                let shape = &self.shapes[self.head(word).0 as usize].shape;
+                Value::Record(Record::with_shape(shape, self.export_items(word)))
+            }
+            tag::FUNCTION => {
+                let domain = Set::from_sorted(self.export_items(self.head(word)));
+                Value::function(domain, self.export_items(word))
+            }
+            tag::FOREIGN => self.foreign[word.number()].clone(),
+            _ => unreachable!("{word:?} is not a value"),
         }
+    }
+
+    fn export_items(&self, word: Word) -> Vec<Value> {
+        self.items(word)
+            .iter()
+            .map(|item| self.export(*item))
+            .collect()
     }
 }

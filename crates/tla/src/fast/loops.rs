@@ -1,7 +1,8 @@
 //! Loops over the elements of sets and the items of sequences.
 //!
-//! An iterator has three registers. For `low..high`, these are `high`, the next integer and `low`, so that no set is
-//! created. For other collections, they are the collection, the next position and 0.
+//! An iterator has three registers. For `low..high`, these are `high`, the next integer and `low`,
+//! so that no set is created. For other collections, they are the collection, the next position and
+//! 0.
 
 use super::code::{Collection, Form, Op, Reg};
 use super::heap::Heap;
@@ -18,6 +19,7 @@ pub fn next_element(heap: &Heap, r: &mut Registers, iter: Reg) -> Option<Word> {
         tag::INT => return None,
         _ => heap.item(source, next.number())?,
     };
+
     r[iter + 1] = next.successor();
     Some(element)
 }
@@ -38,60 +40,64 @@ impl Scratch {
     pub fn collect(&mut self, op: &Op, r: &mut Registers, heap: &mut Heap) -> Option<()> {
         match *op {
             Op::Start { iter, set } => {
-                start(r, iter, (r[set].tag() == tag::SET).then_some(r[set])?)
+                if r[set].tag() != tag::SET {
+                    return None;
+                }
+                start(r, iter, r[set]);
             }
             Op::StartInterval { iter, low, high } => {
                 // The integer after the last one must exist, too.
                 Word::int(r[high].to_int()?.checked_add(1)?)?;
                 r[low].to_int()?;
-                (r[iter], r[iter + 1], r[iter + 2]) = (r[high], r[low], r[low]);
+                start_interval(r, iter, r[low], r[high]);
             }
             Op::StartDomain { iter, function } => match r[function].tag() {
-                tag::SEQ => {
-                    let (first, last) = (Word::int(1)?, Word::int(r[function].len() as i64)?);
-                    (r[iter], r[iter + 1], r[iter + 2]) = (last, first, first);
-                }
+                tag::SEQ => start_interval(r, iter, Word::index(1), Word::index(r[function].len())),
                 tag::FUNCTION => start(r, iter, heap.head(r[function])),
                 tag::RECORD => start(r, iter, heap.domain(r[function])?),
                 _ => return None,
             },
             Op::StartItems { iter, kind, of } => {
-                let is_right = match kind {
+                let has_form = match kind {
                     Form::Function => matches!(r[of].tag(), tag::SEQ | tag::RECORD | tag::FUNCTION),
                     Form::Set => r[of].tag() == tag::SET,
                     _ => r[of].tag() == tag::SEQ,
                 };
-                start(r, iter, is_right.then_some(r[of])?);
+                if !has_form {
+                    return None;
+                }
+                start(r, iter, r[of]);
             }
-            Op::StartEmpty { iter } => {
-                let (first, last) = (Word::int(1)?, Word::int(0)?);
-                (r[iter], r[iter + 1], r[iter + 2]) = (last, first, first);
-            }
-            Op::Mark(to) => r[to] = Word::int(self.items.len() as i64)?,
+            Op::StartEmpty { iter } => start_interval(r, iter, Word::index(1), Word::index(0)),
+            Op::Mark(to) => r[to] = Word::index(self.items.len()),
             Op::Collect {
                 kind,
                 to,
                 mark,
                 iter,
             } => {
-                let first = r[mark].to_int()? as usize;
-                r[to] = self.collected(kind, first, (r[iter], r[iter + 2]), heap)?;
+                let first = r[mark].to_index();
+                r[to] = self.collected(kind, first, r[iter], r[iter + 2], heap)?;
                 self.items.truncate(first);
             }
-            _ => return None,
+            _ => unreachable!("the machine has no code for {op:?}"),
         }
+
         Some(())
     }
 
-    /// Creates a collection from the values after the first ones. `source` and `low` belong to the iterator.
+    /// Creates a collection from the values after the first ones. `source` and `low` belong to the
+    /// iterator.
     fn collected(
         &mut self,
         kind: Collection,
         first: usize,
-        (source, low): (Word, Word),
+        source: Word,
+        low: Word,
         heap: &mut Heap,
     ) -> Option<Word> {
-        let items = self.items.get(first..)?;
+        let items = &self.items[first..];
+
         match kind {
             Collection::Set => {
                 self.values.clear();
@@ -104,6 +110,7 @@ impl Scratch {
                     .map(|pair| (pair[0], pair[1]))
                     .collect();
                 pairs.sort_by(|(a, _), (b, _)| heap.compare(*a, *b));
+
                 let (keys, values): (Vec<Word>, Vec<Word>) = pairs.into_iter().unzip();
                 let domain = heap.add_set(&keys)?;
                 heap.add_function(domain, &values)
@@ -119,13 +126,22 @@ impl Scratch {
             }
             Collection::Function => {
                 let domain = self.interval(low.to_int()?, source.to_int()?, heap)?;
-                heap.add_function(domain, self.items.get(first..)?)
+                heap.add_function(domain, &self.items[first..])
             }
         }
     }
 }
 
+/// Starts an iterator over the items of a collection.
 fn start(r: &mut Registers, iter: Reg, source: Word) {
-    let first = Word::int(0).unwrap_or_default();
-    (r[iter], r[iter + 1], r[iter + 2]) = (source, first, first);
+    r[iter] = source;
+    r[iter + 1] = Word::index(0);
+    r[iter + 2] = Word::index(0);
+}
+
+/// Starts an iterator over `low..high`.
+fn start_interval(r: &mut Registers, iter: Reg, low: Word, high: Word) {
+    r[iter] = high;
+    r[iter + 1] = low;
+    r[iter + 2] = low;
 }

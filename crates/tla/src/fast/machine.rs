@@ -14,8 +14,8 @@ use crate::standard::{Arith, Unary};
 
 /// The evaluation of an expression or action in one state.
 ///
-/// All functions return `None` if the complete evaluator must take over: for errors of the spec, for unusual values, and
-/// for expressions that this evaluator does not support.
+/// All functions return `None` if the complete evaluator must take over: for errors of the spec,
+/// for unusual values, and for expressions that this evaluator does not support.
 pub struct Machine {
     pub code: Code,
     pub registers: Registers,
@@ -43,16 +43,15 @@ impl Machine {
 
     /// Returns the name of the part of the next-state relation that is running.
     pub fn name(&self) -> Option<&Rc<str>> {
-        self.code
-            .names
-            .get((self.control.name as usize).checked_sub(1)?)
+        let number = self.control.name.checked_sub(1)?;
+        Some(&self.code.names[number as usize])
     }
 
     /// Returns the primed variables. Those without a value are [`Word::NONE`].
     #[inline]
     pub fn next_state(&self) -> &[Word] {
         let count = self.variables as u16;
-        self.registers.block(count, count).unwrap_or_default()
+        self.registers.block(count, count)
     }
 
     /// Forgets the values of the primed variables.
@@ -67,14 +66,16 @@ impl Machine {
         self.scratch.items.clear();
     }
 
-    /// Runs code. Returns true at a successor, and false at the end. After a successor, the next one is found from
-    /// [`BACKTRACK`] on.
+    /// Runs code. Returns true at a successor, and false at the end. After a successor, the next
+    /// one is found from [`BACKTRACK`] on.
     pub fn run(&mut self, start: Label) -> Option<bool> {
         let mut pc = start;
         loop {
             if let Some(is_found) = self.run_until_failure(pc) {
                 return Some(is_found);
             }
+
+            // An error inside of an `Op::Attempt` does not end the evaluation.
             let (handler, items) = self
                 .control
                 .recover(&mut self.registers, &self.code.units)?;
@@ -83,10 +84,8 @@ impl Machine {
         }
     }
 
-    #[expect(
-        clippy::too_many_lines,
-        reason = "one match is the fastest way to select the next operation"
-    )]
+    /// Runs operations until one of them gives up. One large `match` is the fastest way to select
+    /// the next operation.
     fn run_until_failure(&mut self, start: Label) -> Option<bool> {
         let Machine {
             code,
@@ -105,10 +104,12 @@ impl Machine {
             units,
             ..
         } = code;
+
         let mut pc = start as usize;
         loop {
-            let op = ops.get(pc)?;
+            let op = &ops[pc];
             pc += 1;
+
             match *op {
                 Op::Halt => return Some(false),
                 Op::Jump(then) => pc = then as usize,
@@ -122,19 +123,13 @@ impl Machine {
                         pc = code as usize;
                     }
                 }
-                Op::Unary {
-                    operator: Unary::Len,
-                    to,
-                    of,
-                } if r[of].tag() == tag::SEQ => {
-                    r[to] = Word::int(r[of].len() as i64)?;
-                }
-                Op::Minimum { to, a, b } => r[to] = Word::int(r[a].to_int()?.min(r[b].to_int()?))?,
                 Op::Call(code) => {
                     control.call(pc as Label);
                     pc = code as usize;
                 }
-                Op::Return => pc = control.return_from_call()? as usize,
+                Op::Return => pc = control.return_from_call() as usize,
+
+                // Conditions.
                 Op::If { is, value, then } => {
                     if r[value].to_bool()? == is {
                         pc = then as usize;
@@ -176,8 +171,16 @@ impl Machine {
                         pc = then as usize;
                     }
                 }
+
+                // Values.
+                Op::Unary {
+                    operator: Unary::Len,
+                    to,
+                    of,
+                } if r[of].tag() == tag::SEQ => r[to] = Word::index(r[of].len()),
+                Op::Minimum { to, a, b } => r[to] = Word::int(r[a].to_int()?.min(r[b].to_int()?))?,
                 Op::Field { to, record, field } => {
-                    r[to] = read_field(heap, r[record], fields.get_mut(field as usize)?)?;
+                    r[to] = read_field(heap, r[record], &mut fields[field as usize])?;
                 }
                 Op::Apply {
                     to,
@@ -185,7 +188,7 @@ impl Machine {
                     key,
                     domain,
                 } => {
-                    r[to] = apply(heap, r[function], r[key], domains.get_mut(domain as usize)?)?;
+                    r[to] = apply(heap, r[function], r[key], &mut domains[domain as usize])?;
                 }
                 Op::Arith {
                     operator: Arith::Add,
@@ -208,7 +211,7 @@ impl Machine {
                     items,
                     count,
                     shape,
-                } => r[to] = heap.add_record(shape, r.block(items, count)?)?,
+                } => r[to] = heap.add_record(shape, r.block(items, count))?,
                 Op::Part {
                     to,
                     position,
@@ -218,7 +221,8 @@ impl Machine {
                     let Position::At(at) = heap.position_of(r[function], r[key])? else {
                         return None;
                     };
-                    (r[to], r[position]) = (heap.item(r[function], at)?, Word::int(at as i64)?);
+                    r[to] = heap.items(r[function])[at];
+                    r[position] = Word::index(at);
                 }
                 Op::Replace {
                     to,
@@ -226,9 +230,10 @@ impl Machine {
                     position,
                     value,
                 } => {
-                    r[to] =
-                        heap.with_value(r[function], r[position].to_int()? as usize, r[value])?;
+                    r[to] = heap.with_value(r[function], r[position].to_index(), r[value])?;
                 }
+
+                // Loops.
                 Op::Next { iter, name, again } => {
                     if let Some(element) = next_element(heap, r, iter) {
                         *steps = steps.checked_sub(1)?;
@@ -237,13 +242,15 @@ impl Machine {
                     }
                 }
                 Op::Push(value) => scratch.items.push(r[value]),
+
+                // Actions.
                 Op::Assign { variable, value } => {
                     if !assign(heap, r, control, variable, r[value])? {
                         pc = BACKTRACK as usize;
                     }
                 }
                 Op::Unchanged { variable, count } => {
-                    if !keep_values(heap, r, control, variable, (count, *variables as u16))? {
+                    if !keep_values(heap, r, control, variable, count, *variables as u16)? {
                         pc = BACKTRACK as usize;
                     }
                 }
@@ -261,10 +268,14 @@ impl Machine {
                     }
                 }
                 Op::Found if control.trail.len() == *variables => return Some(true),
+                // The complete evaluator explains which variable has no value.
+                Op::Found => return None,
                 Op::Backtrack => match control.backtrack(r) {
                     Some(next) => pc = next as usize,
                     None => return Some(false),
                 },
+
+                // Recursion.
                 Op::Enter {
                     to,
                     args,
@@ -272,9 +283,11 @@ impl Machine {
                     count,
                 } => {
                     *steps = steps.checked_sub(1)?;
-                    let unit = *units.get(usize::from(number))?;
-                    scratch.set_values(r.block(args, count)?);
-                    control.enter(r, pc as Label, to, (number, unit))?;
+                    let unit = units[usize::from(number)];
+
+                    // The arguments can be in the registers of the same operator.
+                    scratch.set_values(r.block(args, count));
+                    control.enter(r, pc as Label, to, number, unit)?;
                     r.set_block(unit.first + 1, &scratch.values);
                     pc = unit.start as usize;
                 }
@@ -289,9 +302,14 @@ impl Machine {
                         pc = then as usize;
                     }
                 }
-                Op::Leave(value) => pc = control.leave(r, units, r[value])? as usize,
+                Op::Leave(value) => pc = control.leave(r, units, r[value]) as usize,
+
+                // Errors.
+                Op::Fail => return None,
                 Op::Attempt(handler) => control.attempt(handler, scratch.items.len()),
                 Op::EndAttempt => control.end_attempt(),
+
+                // Rare operations are in other functions, which keeps this loop small.
                 Op::IfInDomain { .. }
                 | Op::IfSubset { .. }
                 | Op::IfInInterval { .. }
@@ -302,7 +320,7 @@ impl Machine {
                     }
                 }
                 Op::Once { .. } | Op::Cut(_) | Op::Height(_) | Op::Keep(_) | Op::Name(_) => {
-                    change_choices(op, r, control, *variables)?;
+                    change_choices(op, r, control, *variables);
                 }
                 _ => scratch.apply(op, r, heap, functions)?,
             }
@@ -316,6 +334,7 @@ fn read_field(heap: &Heap, record: Word, field: &mut Field) -> Option<Word> {
     if record.tag() != tag::RECORD {
         return None;
     }
+
     let shape = heap.head(record).0;
     if shape != field.shape {
         field.at = heap
@@ -324,36 +343,38 @@ fn read_field(heap: &Heap, record: Word, field: &mut Field) -> Option<Word> {
             .position(|name| *name == field.name)?;
         field.shape = shape;
     }
+
     heap.item(record, field.at)
 }
 
-/// Returns the value of a function for an argument. Most domains are intervals or sets of model values, which have
-/// numbers that follow each other.
+/// Returns the value of a function for an argument. Most domains are intervals or sets of model
+/// values, which have numbers that follow each other.
 #[inline(never)]
 fn apply(heap: &Heap, function: Word, key: Word, last: &mut Domain) -> Option<Word> {
     if function.tag() == tag::SEQ {
-        return heap.item(
-            function,
-            usize::try_from(key.to_int()?).ok()?.checked_sub(1)?,
-        );
+        let index = usize::try_from(key.to_int()?).ok()?;
+        return heap.item(function, index.checked_sub(1)?);
     }
+
     if function.tag() == tag::FUNCTION {
         let domain = heap.head(function);
         if domain != last.domain {
             // Another set can later have the place of a set that is not kept.
             let first = if heap.is_kept(domain) {
-                heap.first_of_row(domain)
+                heap.first_if_consecutive(domain)
             } else {
                 Word::NONE
             };
             *last = Domain { domain, first };
         }
+
         let at = key.0.wrapping_sub(last.first.0);
         // Keys of another kind differ in the last bits.
         if at & 15 == 0 && at >> 4 < function.len() as u64 && !last.first.is_none() {
             return heap.item(function, (at >> 4) as usize);
         }
     }
+
     match heap.position_of(function, key)? {
         Position::At(at) => heap.item(function, at),
         Position::Outside => None,
@@ -373,19 +394,22 @@ fn assign(
     if !known.is_none() {
         return heap.equal(known, value);
     }
+
     r[variable] = value;
     control.trail.push(variable);
     Some(true)
 }
 
-/// Assigns the old values to `count` primed variables. Returns false if one of them has another value.
+/// Assigns the old values to `count` primed variables. Returns false if one of them has another
+/// value.
 #[inline(never)]
 fn keep_values(
     heap: &Heap,
     r: &mut Registers,
     control: &mut Control,
     first: Reg,
-    (count, variables): (u16, u16),
+    count: u16,
+    variables: u16,
 ) -> Option<bool> {
     for variable in first..first + count {
         if r[variable].is_none() {
@@ -395,9 +419,11 @@ fn keep_values(
             return Some(false);
         }
     }
+
     Some(true)
 }
 
+/// Returns whether a value has a form. `count` is the length of a tuple or the shape of a record.
 #[inline(never)]
 fn has_form(heap: &Heap, value: Word, form: Form, count: u16) -> Option<bool> {
     let is_function = matches!(value.tag(), tag::SEQ | tag::RECORD | tag::FUNCTION);
@@ -411,18 +437,14 @@ fn has_form(heap: &Heap, value: Word, form: Form, count: u16) -> Option<bool> {
     }
 }
 
+/// Runs an operation that marks, saves or removes the choices of an action.
 #[inline(never)]
-fn change_choices(
-    op: &Op,
-    r: &mut Registers,
-    control: &mut Control,
-    variables: usize,
-) -> Option<()> {
+fn change_choices(op: &Op, r: &mut Registers, control: &mut Control, variables: usize) {
     match *op {
         Op::Once { height, is_later } => {
             let is_once = r[is_later] == Word::TRUE && control.trail.len() == variables;
             r[height] = if is_once {
-                Word::int(control.height() as i64)?
+                Word::index(control.height())
             } else {
                 Word::FALSE
             };
@@ -432,10 +454,9 @@ fn change_choices(
                 control.cut(height as usize);
             }
         }
-        Op::Height(to) => r[to] = Word::int(control.height() as i64)?,
-        Op::Keep(height) => control.keep(r, r[height].to_int()? as usize),
+        Op::Height(to) => r[to] = Word::index(control.height()),
+        Op::Keep(height) => control.keep(r, r[height].to_index()),
         Op::Name(name) => control.name = name + 1,
-        _ => {}
+        _ => unreachable!("{op:?} does not change choices"),
     }
-    Some(())
 }

@@ -27,7 +27,13 @@ impl FastEvaluator {
             .iter()
             .map(|value| self.machine.heap.import(value))
             .collect();
-        StateRef(self.machine.heap.add_words(&words) as u32)
+        self.add_state(&words)
+    }
+
+    /// Adds words that begin with the variables of a state.
+    pub(super) fn add_state(&mut self, words: &[Word]) -> StateRef {
+        let place = self.machine.heap.add_words(words);
+        StateRef(u32::try_from(place).expect("the heap has fewer than 2^32 words"))
     }
 
     /// Returns a copy of a state that is independent of this evaluator.
@@ -91,8 +97,8 @@ impl FastEvaluator {
         }
     }
 
-    /// Returns the argument of a function, the index of a sequence or the name of a record's field for a position in
-    /// [`FastEvaluator::parts`].
+    /// Returns the argument of a function, the index of a sequence or the name of a record's field
+    /// for a position in [`FastEvaluator::parts`].
     pub fn key(&self, function: Word, at: usize) -> Word {
         self.machine.heap.key(function, at)
     }
@@ -131,7 +137,8 @@ impl FastEvaluator {
         self.machine.heap.shape(shape)
     }
 
-    /// Adds a record with the values of its fields, in the order of the shape. Returns `None` if it is too large.
+    /// Adds a record with the values of its fields, in the order of the shape. Returns `None` if it
+    /// is too large.
     pub fn add_record(&mut self, shape: u32, values: &[Word]) -> Option<Word> {
         self.machine.heap.add_record(shape, values)
     }

@@ -21,28 +21,33 @@ impl Memos {
     }
 
     /// Adds a function and returns its number.
-    pub fn add(&mut self, domain: Word) -> Option<Word> {
+    pub fn add(&mut self, domain: Word) -> Word {
         self.0.push(Memo {
             domain,
             known: Map::default(),
         });
-        Word::int(self.0.len() as i64 - 1)
+        Word::index(self.0.len() - 1)
     }
 
-    /// Returns the value for an argument, if it is known.
+    /// Returns the value for an argument, or `Some(None)` if the value is not known yet. Gives up
+    /// if the argument is outside the domain.
     pub fn recall(&self, memo: Word, key: Word, heap: &Heap) -> Option<Option<Word>> {
-        let memo = self.0.get(memo.to_int()? as usize)?;
-        match memo.known.get(&heap.fingerprint(key)) {
-            Some((known, value)) if heap.same(*known, key) => Some(Some(*value)),
-            _ => heap.has_element(memo.domain, key)?.then_some(None),
+        let memo = &self.0[memo.to_index()];
+        if let Some(&(known, value)) = memo.known.get(&heap.fingerprint(key))
+            && heap.same(known, key)
+        {
+            return Some(Some(value));
+        }
+
+        if heap.has_element(memo.domain, key)? {
+            Some(None)
+        } else {
+            None
         }
     }
 
-    pub fn remember(&mut self, memo: Word, key: Word, value: Word, heap: &Heap) -> Option<()> {
-        self.0
-            .get_mut(memo.to_int()? as usize)?
-            .known
-            .insert(heap.fingerprint(key), (key, value));
-        Some(())
+    pub fn remember(&mut self, memo: Word, key: Word, value: Word, heap: &Heap) {
+        let memo = &mut self.0[memo.to_index()];
+        memo.known.insert(heap.fingerprint(key), (key, value));
     }
 }

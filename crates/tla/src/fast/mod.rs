@@ -1,10 +1,15 @@
 //! A fast evaluator for steps and conditions that need no explanation.
 //!
-//! A fuzzer evaluates millions of small steps. [`FastEvaluator`] stores values as 64-bit [words](Word) in one block of
-//! memory, which it reuses for the next execution. So it neither counts references nor frees values one by one.
+//! A fuzzer evaluates millions of small steps. [`FastEvaluator`] stores values as 64-bit
+//! [words](Word) in one block of memory, which it reuses for the next execution. So it neither
+//! counts references nor frees values one by one.
 //!
-//! The fast evaluator supports the common operators of TLA+. It leaves everything else to the complete [`Evaluator`]:
-//! rare operators, unusual values and all errors. So the results are always those of the complete evaluator.
+//! The fast evaluator supports the common operators of TLA+. It leaves everything else to the
+//! complete [`Evaluator`]: rare operators, unusual values and all errors. So the results are always
+//! those of the complete evaluator.
+//!
+//! A function of this module *gives up* by returning `None`. Any spec can cause this. A wrong
+//! register, label or place in the heap is a bug of modelfuzz, and causes a panic.
 
 mod changes;
 mod code;
@@ -37,19 +42,19 @@ use crate::state::State;
 use crate::value::Value;
 use code::{BACKTRACK, Reg};
 use machine::Machine;
-use translate::{Constants, Entry, HIGHEST, Translator};
+use translate::{Constants, Entry, MAX_HEIGHT, Translator};
 
 pub use changes::bit;
 pub(crate) use changes::{Changes, fingerprint_of_values};
 pub use packed::PackedState;
 pub use word::Word;
 
-/// The maximum number of elements that the quantifiers of one evaluation visit. Longer evaluations are left to the
-/// complete evaluator.
-const STEPS: u64 = 1_000_000;
+/// The maximum number of elements that the quantifiers of one evaluation visit. Longer evaluations
+/// are left to the complete evaluator.
+const MAX_STEPS: u64 = 1_000_000;
 
 /// The maximum number of successors of one state that the fast evaluator keeps.
-const SUCCESSORS: usize = 100_000;
+const MAX_SUCCESSORS: usize = 100_000;
 
 /// A state in the memory of a [`FastEvaluator`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,7 +85,7 @@ pub struct FastEvaluator {
     expressions: Map<u32, Entry>,
     constants: Constants,
     /// The places of expressions and actions that are left to the complete evaluator.
-    others: Vec<Site>,
+    unsupported: Vec<Site>,
     variables: usize,
     /// The number of evaluations by the complete evaluator.
     fallbacks: u64,
@@ -105,7 +110,7 @@ impl FastEvaluator {
             actions: Map::default(),
             expressions: Map::default(),
             constants: Constants::default(),
-            others: Vec::new(),
+            unsupported: Vec::new(),
             variables,
             fallbacks: 0,
             exported: None,
@@ -113,8 +118,8 @@ impl FastEvaluator {
         }
     }
 
-    /// Translates the code of actions and expressions. The complete evaluator evaluates all others. This code and all
-    /// values so far are kept when the memory is [reset](FastEvaluator::reset).
+    /// Translates the code of actions and expressions. The complete evaluator evaluates all others.
+    /// This code and all values so far are kept when the memory is [reset](FastEvaluator::reset).
     pub fn prepare(
         &mut self,
         spec: &Spec,
@@ -124,30 +129,29 @@ impl FastEvaluator {
         let program = spec.program();
         let Machine { heap, code, .. } = &mut self.machine;
         let mut translator = Translator::new(program, heap, code, &mut self.constants);
+
         for id in actions {
-            let source = program
-                .actions
-                .get(id.0 as usize)
-                .filter(|source| source.height <= HIGHEST);
-            if let Some(entry) = source.and_then(|source| translator.action(source)) {
+            let source = &program.actions[id.0 as usize];
+            if source.height <= MAX_HEIGHT
+                && let Some(entry) = translator.action(source)
+            {
                 self.actions.insert(id.0, entry);
             }
         }
         for id in expressions {
-            let source = program
-                .expressions
-                .get(id.0 as usize)
-                .filter(|source| source.height <= HIGHEST);
-            if let Some(entry) = source.and_then(|source| translator.expression(source)) {
+            let source = &program.expressions[id.0 as usize];
+            if source.height <= MAX_HEIGHT
+                && let Some(entry) = translator.expression(source)
+            {
                 self.expressions.insert(id.0, entry);
             }
         }
-        self.others.extend(translator.finish());
+        self.unsupported.extend(translator.finish());
+
         self.constants.load(&mut self.machine.registers);
-        self.constants
-            .values
-            .iter()
-            .for_each(|value| self.machine.heap.share_domain(*value));
+        for value in &self.constants.values {
+            self.machine.heap.share_domain(*value);
+        }
         self.machine.heap.keep();
     }
 
@@ -156,16 +160,20 @@ impl FastEvaluator {
         &mut self.complete
     }
 
-    /// Compares each further result with that of the complete evaluator. A difference is an error of this crate, which the
-    /// evaluation returns.
+    /// Compares each further result with that of the complete evaluator. A difference is an error
+    /// of this crate, which the evaluation returns.
     pub fn compare_results(&mut self) {
         self.is_compared = true;
     }
 
-    /// Returns the places of all expressions and actions that only the complete evaluator supports, in the order of the
-    /// source.
+    /// Returns the places of all expressions and actions that only the complete evaluator supports,
+    /// in the order of the source.
     pub fn unsupported(&self, spec: &Spec) -> Vec<Span> {
-        let mut spans: Vec<Span> = self.others.iter().map(|site| spec.span_of(*site)).collect();
+        let mut spans: Vec<Span> = self
+            .unsupported
+            .iter()
+            .map(|site| spec.span_of(*site))
+            .collect();
         spans.sort_by_key(|span| (span.file.0, span.start, span.end));
         spans.dedup();
         spans
@@ -174,6 +182,12 @@ impl FastEvaluator {
     /// Returns the number of evaluations that were left to the complete evaluator.
     pub fn fallbacks(&self) -> u64 {
         self.fallbacks
+    }
+
+    /// Cleans up before the complete evaluator repeats an evaluation.
+    fn give_up(&mut self) {
+        self.fallbacks += 1;
+        self.machine.clear();
     }
 
     /// Finds the successors of a state by an action, without duplicates, and adds them to `out`.
@@ -189,29 +203,24 @@ impl FastEvaluator {
         args: &[Word],
         out: &mut Vec<StateRef>,
     ) -> Result<(), EvalError> {
-        let (first, len) = (out.len(), self.machine.heap.len());
+        let first = out.len();
+        let heap_len = self.machine.heap.len();
+
         if self.try_step(action, state, args, out).is_some() {
             if self.is_compared {
-                self.compare_step(
-                    spec,
-                    action,
-                    state,
-                    args,
-                    out.get(first..).unwrap_or_default(),
-                )?;
+                self.compare_step(spec, action, state, args, &out[first..])?;
             }
             if out.len() == first {
-                self.machine.heap.truncate(len);
+                // Without a successor, nothing refers to the new values.
+                self.machine.heap.truncate(heap_len);
             }
             return Ok(());
         }
-        self.fallbacks += 1;
-        self.machine.clear();
+
+        self.give_up();
         out.truncate(first);
-        let args: Vec<Value> = args
-            .iter()
-            .map(|arg| self.machine.heap.export(*arg))
-            .collect();
+
+        let args: Vec<Value> = args.iter().map(|arg| self.value(*arg)).collect();
         let state = self.last_exported(state);
         let mut found = Vec::new();
         self.complete
@@ -220,8 +229,9 @@ impl FastEvaluator {
         Ok(())
     }
 
-    /// Finds the successors of a state by the next-state relation, including duplicates, with the names of their actions.
-    /// The order is that of [`Evaluator::successors`]. Returns false if only the complete evaluator can find them.
+    /// Finds the successors of a state by the next-state relation, including duplicates, with the
+    /// names of their actions. The order is that of [`Evaluator::successors`]. Returns false if
+    /// only the complete evaluator can find them.
     pub fn successors(
         &mut self,
         spec: &Spec,
@@ -232,12 +242,13 @@ impl FastEvaluator {
             return false;
         };
         let (_, relation) = spec.action_place(next);
+
         let is_complete = self.try_successors(next, state, &relation, out).is_some();
         if !is_complete {
-            self.fallbacks += 1;
-            self.machine.clear();
+            self.give_up();
             out.clear();
         }
+
         is_complete
     }
 
@@ -250,13 +261,19 @@ impl FastEvaluator {
     ) -> Option<()> {
         let entry = self.actions.get(&next.0)?;
         self.machine.start(state, entry.window);
+
         let mut is_found = self.machine.run(entry.start)?;
-        while is_found && out.len() < SUCCESSORS {
+        while is_found {
+            if out.len() >= MAX_SUCCESSORS {
+                return None;
+            }
+
             let name = self.machine.name().unwrap_or(relation).clone();
             out.push((name, self.machine.keep_next_state()?));
             is_found = self.machine.run(BACKTRACK)?;
         }
-        (!is_found).then_some(())
+
+        Some(())
     }
 
     fn try_step(
@@ -270,15 +287,16 @@ impl FastEvaluator {
         if args.len() != entry.params.len() {
             return None;
         }
+
         self.machine.start(state, entry.window);
         for (param, arg) in entry.params.iter().zip(args) {
             self.machine.registers[*param] = *arg;
         }
+
         let first = out.len();
         let mut is_found = self.machine.run(entry.start)?;
         while is_found {
-            let is_known = out
-                .get(first..)?
+            let is_known = out[first..]
                 .iter()
                 .any(|known| self.machine.is_next(*known));
             if !is_known {
@@ -286,6 +304,7 @@ impl FastEvaluator {
             }
             is_found = self.machine.run(BACKTRACK)?;
         }
+
         Some(())
     }
 
@@ -306,23 +325,23 @@ impl FastEvaluator {
         let len = self.machine.heap.len();
         let result = self.try_eval(expr, state).and_then(Word::to_bool);
         self.machine.heap.truncate(len);
-        match result {
-            Some(holds) if self.is_compared => {
-                let state = self.last_exported(state);
-                let value = self.complete.holds(spec, expr, &state);
-                compared(spec, expr, &Value::Bool(holds), &value.map(Value::Bool)).map(|()| holds)
-            }
-            Some(holds) => Ok(holds),
-            None => {
-                self.fallbacks += 1;
-                self.machine.clear();
-                let state = self.last_exported(state);
-                self.complete.holds(spec, expr, &state)
-            }
+
+        let Some(holds) = result else {
+            self.give_up();
+            let state = self.last_exported(state);
+            return self.complete.holds(spec, expr, &state);
+        };
+
+        if self.is_compared {
+            let state = self.last_exported(state);
+            let complete = self.complete.holds(spec, expr, &state).map(Value::Bool);
+            compare_values(spec, expr, &Value::Bool(holds), &complete)?;
         }
+        Ok(holds)
     }
 
-    /// Evaluates an expression in a state and passes the value to `read`. The value is forgotten afterwards.
+    /// Evaluates an expression in a state and passes the value to `read`. The value is forgotten
+    /// afterwards.
     ///
     /// # Errors
     ///
@@ -340,18 +359,18 @@ impl FastEvaluator {
                 if self.is_compared {
                     let state = self.last_exported(state);
                     let complete = self.complete.eval(spec, expr, &state);
-                    compared(spec, expr, &self.value(value), &complete)?;
+                    compare_values(spec, expr, &self.value(value), &complete)?;
                 }
                 value
             }
             None => {
-                self.fallbacks += 1;
-                self.machine.clear();
+                self.give_up();
                 let state = self.last_exported(state);
                 let value = self.complete.eval(spec, expr, &state)?;
                 self.machine.heap.import(&value)
             }
         };
+
         let result = read(self, value);
         self.machine.heap.truncate(len);
         Ok(result)
@@ -359,14 +378,15 @@ impl FastEvaluator {
 
     /// Returns a copy of a state for the complete evaluator. The last copy is kept.
     fn last_exported(&mut self, state: StateRef) -> State {
-        match &self.exported {
-            Some((known, copy)) if *known == state => copy.clone(),
-            _ => {
-                let copy = self.export(state);
-                self.exported = Some((state, copy.clone()));
-                copy
-            }
+        if let Some((known, copy)) = &self.exported
+            && *known == state
+        {
+            return copy.clone();
         }
+
+        let copy = self.export(state);
+        self.exported = Some((state, copy.clone()));
+        copy
     }
 
     /// Fails if the complete evaluator finds other successors, or finds them in another order.
@@ -384,6 +404,7 @@ impl FastEvaluator {
         let result = self
             .complete
             .step(spec, action, &state, &args, &mut expected);
+
         let found: Vec<State> = found
             .iter()
             .map(|state| self.last_exported(*state))
@@ -391,18 +412,20 @@ impl FastEvaluator {
         if result.is_ok() && found == expected {
             return Ok(());
         }
+
         let (span, name) = spec.action_place(action);
-        Err(different(
+        Err(difference_error(
             span,
             format!(
-                "`{name}` leads to {found:?}, but the complete evaluator finds {expected:?} {result:?}"
+                "`{name}` leads to {found:?}, \
+                 but the complete evaluator finds {expected:?} {result:?}"
             ),
         ))
     }
 }
 
 /// Fails if the complete evaluator found another value.
-fn compared(
+fn compare_values(
     spec: &Spec,
     expr: ExprId,
     value: &Value,
@@ -411,14 +434,15 @@ fn compared(
     if complete.as_ref() == Ok(value) {
         return Ok(());
     }
+
     let (span, name) = spec.expression_place(expr);
-    Err(different(
+    Err(difference_error(
         span,
         format!("`{name}` is {value}, but the complete evaluator returns {complete:?}"),
     ))
 }
 
-fn different(span: Span, difference: String) -> EvalError {
+fn difference_error(span: Span, difference: String) -> EvalError {
     let message =
         format!("internal error: {difference}; please report this bug together with the spec");
     EvalError {
@@ -431,7 +455,7 @@ fn different(span: Span, difference: String) -> EvalError {
 impl Machine {
     /// Prepares for an evaluation in a state. `window` are the registers that the code changes.
     fn start(&mut self, state: StateRef, window: (Reg, u16)) {
-        self.steps = STEPS;
+        self.steps = MAX_STEPS;
         self.control.window = window;
         self.scratch.memos.clear();
         self.registers
@@ -440,10 +464,9 @@ impl Machine {
 
     /// Adds the state that the primed variables describe.
     fn keep_next_state(&mut self) -> Option<StateRef> {
-        let next = self
-            .registers
-            .block(self.variables as u16, self.variables as u16)?;
-        Some(StateRef(u32::try_from(self.heap.add_words(next)).ok()?))
+        let count = self.variables as u16;
+        let place = self.heap.add_words(self.registers.block(count, count));
+        Some(StateRef(u32::try_from(place).ok()?))
     }
 
     /// Returns whether the primed variables have the values of a state.

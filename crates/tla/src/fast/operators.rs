@@ -11,7 +11,7 @@ use crate::standard::{Binary, StrictFn, Unary};
 use crate::value::Value;
 
 /// The maximum size of an interval that is stored by its elements.
-const LONGEST: i64 = 1_000_000;
+const MAX_LENGTH: i64 = 1_000_000;
 
 /// Memory for values that are being created.
 #[derive(Default)]
@@ -31,10 +31,10 @@ pub fn jumps(op: &Op, r: &Registers, heap: &Heap) -> Option<Option<Label>> {
             element,
             function,
             then,
-        } => (
-            matches!(heap.position_of(r[function], r[element])?, Position::At(_)) == is,
-            then,
-        ),
+        } => {
+            let position = heap.position_of(r[function], r[element])?;
+            (matches!(position, Position::At(_)) == is, then)
+        }
         Op::IfSubset { is, a, b, then } => (heap.is_subset(r[a], r[b])? == is, then),
         Op::IfInInterval {
             is,
@@ -42,17 +42,16 @@ pub fn jumps(op: &Op, r: &Registers, heap: &Heap) -> Option<Option<Label>> {
             bounds,
             then,
         } => {
-            let (value, low, high) = (
-                r[element].to_int()?,
-                r[bounds].to_int()?,
-                r[bounds + 1].to_int()?,
-            );
+            let value = r[element].to_int()?;
+            let low = r[bounds].to_int()?;
+            let high = r[bounds + 1].to_int()?;
             ((low <= value && value <= high) == is, then)
         }
         Op::IfEmpty { iter, then } => (!has_more(r, iter), then),
         Op::IfAssigned { variable, then } => (!r[variable].is_none(), then),
-        _ => return None,
+        _ => unreachable!("{op:?} is not a rare condition"),
     };
+
     Some(holds.then_some(then))
 }
 
@@ -72,7 +71,7 @@ impl Scratch {
         functions: &[StrictFn],
     ) -> Option<()> {
         match *op {
-            Op::Item { to, seq, at } => r[to] = heap.item(r[seq], usize::from(at))?,
+            Op::Item { to, seq, at } => r[to] = heap.items(r[seq])[usize::from(at)],
             Op::Arith { operator, to, a, b } => {
                 r[to] = Word::int(operator.apply(r[a].to_int()?, r[b].to_int()?).ok()?)?;
             }
@@ -94,15 +93,16 @@ impl Scratch {
                 function,
             } => {
                 let args: Vec<Value> = r
-                    .block(args, count)?
+                    .block(args, count)
                     .iter()
                     .map(|arg| heap.export(*arg))
                     .collect();
-                r[to] = heap.import(&functions.get(function as usize)?(&args).ok()?);
+                let value = functions[function as usize](&args).ok()?;
+                r[to] = heap.import(&value);
             }
-            Op::NewMemo { to, domain } => r[to] = self.memos.add(r[domain])?,
+            Op::NewMemo { to, domain } => r[to] = self.memos.add(r[domain]),
             Op::Remember { memo, key, value } => {
-                self.memos.remember(r[memo], r[key], r[value], heap)?
+                self.memos.remember(r[memo], r[key], r[value], heap);
             }
             Op::Function {
                 to,
@@ -110,24 +110,38 @@ impl Scratch {
                 count,
                 domain,
             } => {
-                r[to] = heap.add_function(r[domain], r.block(items, count)?)?;
+                r[to] = heap.add_function(r[domain], r.block(items, count))?;
+            }
+            Op::RecordSet {
+                to,
+                sets,
+                count,
+                shape,
+            } => r[to] = heap.record_set(shape, r.block(sets, count))?,
+            Op::FunctionSet { to, domain, range } => {
+                r[to] = heap.function_set(r[domain], r[range])?
             }
             Op::Reverse { to, seq } => {
-                self.values.clear();
-                self.values.extend(heap.items(r[seq]).iter().rev());
-                r[to] = (r[seq].tag() == tag::SEQ).then(|| heap.add_seq(&self.values))??;
+                if r[seq].tag() != tag::SEQ {
+                    return None;
+                }
+                self.set_values(heap.items(r[seq]));
+                self.values.reverse();
+                r[to] = heap.add_seq(&self.values)?;
             }
             Op::CheckTuple { value, count } => {
-                (r[value].tag() == tag::SEQ && r[value].len() == usize::from(count))
-                    .then_some(())?;
+                if r[value].tag() != tag::SEQ || r[value].len() != usize::from(count) {
+                    return None;
+                }
             }
-            Op::Tuple { to, items, count } => r[to] = heap.add_seq(r.block(items, count)?)?,
+            Op::Tuple { to, items, count } => r[to] = heap.add_seq(r.block(items, count))?,
             Op::SetEnum { to, items, count } => {
-                self.set_values(r.block(items, count)?);
+                self.set_values(r.block(items, count));
                 r[to] = heap.set_of(&mut self.values)?;
             }
             _ => self.collect(op, r, heap)?,
         }
+
         Some(())
     }
 
@@ -144,6 +158,8 @@ impl Scratch {
             }
             (Unary::Head | Unary::Tail, _) => None,
             _ => {
+                // The other operators are rare, so they work on the values of the complete
+                // evaluator.
                 let value = heap.export(value);
                 let result = match operator {
                     Unary::Powerset => value.powerset().ok()?,
@@ -177,9 +193,10 @@ impl Scratch {
     }
 
     pub fn interval(&mut self, low: i64, high: i64, heap: &mut Heap) -> Option<Word> {
-        if high.checked_sub(low)? > LONGEST {
+        if high.checked_sub(low)? > MAX_LENGTH {
             return None;
         }
+
         self.values.clear();
         for value in low..=high {
             self.values.push(Word::int(value)?);

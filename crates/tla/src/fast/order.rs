@@ -1,6 +1,7 @@
 //! Equality and order of words, which are the same as those of [`Value`](crate::value::Value).
 //!
-//! Functions that return `None` leave the decision to the complete evaluator, because the values cannot be compared.
+//! Functions that return `None` leave the decision to the complete evaluator, because the values
+//! cannot be compared.
 
 use std::cmp::Ordering;
 
@@ -22,6 +23,7 @@ impl Heap {
         if a == b {
             return Some(true);
         }
+
         match (a.tag(), b.tag()) {
             (tag::INT, tag::INT) | (tag::BOOL, tag::BOOL) | (tag::STRING, tag::STRING) => {
                 Some(false)
@@ -35,6 +37,7 @@ impl Heap {
         if a.tag() == tag::FOREIGN || b.tag() == tag::FOREIGN {
             return None;
         }
+
         if self.same(a, b) {
             Some(true)
         } else {
@@ -49,8 +52,8 @@ impl Heap {
             || (a.is_placed() && a.tag() == b.tag() && a.len() == b.len() && self.same_parts(a, b))
     }
 
-    /// Compares values with the same kind and length. The nesting depth of values in the heap is limited, so recursion
-    /// is safe.
+    /// Compares values with the same kind and length. The nesting depth of values in the heap is
+    /// limited, so recursion is safe.
     fn same_parts(&self, a: Word, b: Word) -> bool {
         let is_same_head = match a.tag() {
             tag::FOREIGN => return false,
@@ -58,6 +61,8 @@ impl Heap {
             tag::FUNCTION => self.same(self.head(a), self.head(b)),
             _ => true,
         };
+
+        // Different fingerprints decide most comparisons, but equal fingerprints prove nothing.
         self.fingerprint(a) == self.fingerprint(b)
             && is_same_head
             && self
@@ -85,14 +90,7 @@ impl Heap {
 
     /// Returns whether two values can be compared of which at least one is a model value.
     fn are_comparable_models(&self, a: Word, b: Word) -> bool {
-        let model_type = |word: Word| {
-            if word.tag() == tag::MODEL {
-                self.model_type(word)
-            } else {
-                None
-            }
-        };
-        match (model_type(a), model_type(b)) {
+        match (self.model_type(a), self.model_type(b)) {
             (Some(first), Some(second)) => first == second,
             (Some(_), None) => b.tag() == tag::MODEL,
             (None, Some(_)) => a.tag() == tag::MODEL,
@@ -115,10 +113,12 @@ impl Heap {
         if a == b {
             return Difference::Decided(Ordering::Equal);
         }
+
         let (first, second) = (a.class(), b.class());
         if first != second {
             return Difference::Decided(first.cmp(&second));
         }
+
         Difference::Decided(match first {
             tag::INT => (a.0 as i64).cmp(&(b.0 as i64)),
             tag::BOOL => a.0.cmp(&b.0),
@@ -136,14 +136,13 @@ impl Heap {
         if a.len() != b.len() {
             return Difference::Decided(a.len().cmp(&b.len()));
         }
-        let differing = self
-            .items(a)
-            .iter()
-            .zip(self.items(b))
-            .find(|(a, b)| !self.same(**a, **b));
-        differing.map_or(Difference::Decided(Ordering::Equal), |(a, b)| {
-            Difference::At(*a, *b)
-        })
+
+        for (first, second) in self.items(a).iter().zip(self.items(b)) {
+            if !self.same(*first, *second) {
+                return Difference::At(*first, *second);
+            }
+        }
+        Difference::Decided(Ordering::Equal)
     }
 
     /// Compares two functions by size, then by the first pair of argument and value that differs.
@@ -151,6 +150,7 @@ impl Heap {
         if a.len() != b.len() {
             return Difference::Decided(a.len().cmp(&b.len()));
         }
+
         for (at, (first, second)) in self.items(a).iter().zip(self.items(b)).enumerate() {
             let (key, other) = (self.key(a, at), self.key(b, at));
             if !self.same(key, other) {
@@ -160,19 +160,16 @@ impl Heap {
                 return Difference::At(*first, *second);
             }
         }
+
         Difference::Decided(Ordering::Equal)
     }
 
     /// Returns an element of the domain of a function.
     pub fn key(&self, function: Word, at: usize) -> Word {
         match function.tag() {
-            tag::RECORD => self
-                .field_names(self.head(function).0 as u32)
-                .get(at)
-                .copied()
-                .unwrap_or_default(),
-            tag::FUNCTION => self.item(self.head(function), at).unwrap_or_default(),
-            _ => Word::int(at as i64 + 1).unwrap_or_default(),
+            tag::RECORD => self.field_names(self.head(function).0 as u32)[at],
+            tag::FUNCTION => self.items(self.head(function))[at],
+            _ => Word::index(at + 1),
         }
     }
 }

@@ -1,8 +1,9 @@
 //! States outside the memory of the fast evaluator.
 //!
-//! A model checker keeps millions of states that it does not evaluate now. A packed state is a copy of all words that
-//! belong to one state. The memory has the same length after each [reset](FastEvaluator::reset), so the copy already
-//! contains the places that its values will have. Loading it is one copy of memory.
+//! A model checker keeps millions of states that it does not evaluate now. A packed state is a copy
+//! of all words that belong to one state. The memory has the same length after each
+//! [reset](FastEvaluator::reset), so the copy already contains the places that its values will
+//! have. Loading it is one copy of memory.
 
 use super::heap::Heap;
 use super::word::{Word, tag};
@@ -12,36 +13,36 @@ use super::{FastEvaluator, StateRef};
 pub struct PackedState(Box<[Word]>);
 
 impl FastEvaluator {
-    /// Copies a state. Returns `None` if a variable has a rare value that only the complete evaluator understands.
+    /// Copies a state. Returns `None` if a variable has a rare value that only the complete
+    /// evaluator understands.
     pub(crate) fn pack(&mut self, state: StateRef) -> Option<PackedState> {
-        let mut packed = std::mem::take(&mut self.machine.scratch.values);
-        packed.clear();
         let heap = &self.machine.heap;
+        let packed = &mut self.machine.scratch.values;
+
+        packed.clear();
         packed.extend_from_slice(heap.words(state.0 as usize, self.variables));
-        let is_packed = heap.pack_parts(0, self.variables, &mut packed);
-        let state = is_packed.map(|()| PackedState(Box::from(packed.as_slice())));
-        self.machine.scratch.values = packed;
-        state
+        heap.pack_parts(0, self.variables, packed)?;
+
+        Some(PackedState(Box::from(packed.as_slice())))
     }
 
-    /// Resets the memory and adds a state. [`FastEvaluator::prepare`] must not have been called since it was packed.
+    /// Resets the memory and adds a state. [`FastEvaluator::prepare`] must not have been called
+    /// since it was packed.
     pub(crate) fn load(&mut self, state: &PackedState) -> StateRef {
         self.reset();
-        StateRef(self.machine.heap.add_words(&state.0) as u32)
+        self.add_state(&state.0)
     }
 }
 
 impl Heap {
-    /// Adds the values to which some words of `packed` refer, and changes these words accordingly. Values that survive a
-    /// reset are not copied.
+    /// Adds the values to which some words of `packed` refer, and changes these words accordingly.
+    /// Values that survive a reset are not copied.
     fn pack_parts(&self, first: usize, count: usize, packed: &mut Vec<Word>) -> Option<()> {
         for at in first..first + count {
-            let word = *packed.get(at)?;
-            if !word.is_placed() {
-                continue;
+            let word = packed[at];
+            if word.is_placed() {
+                packed[at] = self.packed(word, packed)?;
             }
-            let word = self.packed(word, packed)?;
-            *packed.get_mut(at)? = word;
         }
         Some(())
     }
@@ -55,13 +56,17 @@ impl Heap {
         if word.place() < kept_words {
             return Some(word);
         }
+
         let first = packed.len();
         packed.extend_from_slice(self.with_header(word));
+
         // Values of depth 1 have no parts in the heap.
         if word.depth() > 1 {
+            // The header contains no value, except for the domain of a function.
             let skipped = if word.tag() == tag::FUNCTION { 1 } else { 2 };
             self.pack_parts(first + skipped, word.len() + 2 - skipped, packed)?;
         }
+
         word.moved(kept_words + first)
     }
 }

@@ -14,37 +14,27 @@ pub struct Registers(Box<[Word; COUNT]>);
 impl Registers {
     pub fn new() -> Registers {
         let words = vec![Word::NONE; COUNT].into_boxed_slice();
-        Registers(
-            words
-                .try_into()
-                .unwrap_or_else(|_| unreachable!("the number of registers is constant")),
-        )
+        Registers(words.try_into().expect("there are `COUNT` words"))
     }
 
     /// Returns neighbouring registers.
     #[inline]
-    pub fn block(&self, first: Reg, count: u16) -> Option<&[Word]> {
+    pub fn block(&self, first: Reg, count: u16) -> &[Word] {
         let first = usize::from(first);
-        self.0.get(first..first + usize::from(count))
+        &self.0[first..first + usize::from(count)]
     }
 
     /// Forgets the values of neighbouring registers.
     #[inline(never)]
     pub fn clear(&mut self, first: Reg, count: u16) {
-        self.0
-            .iter_mut()
-            .skip(usize::from(first))
-            .take(usize::from(count))
-            .for_each(|register| *register = Word::NONE);
+        let first = usize::from(first);
+        self.0[first..first + usize::from(count)].fill(Word::NONE);
     }
 
     /// Sets neighbouring registers.
     pub fn set_block(&mut self, first: Reg, values: &[Word]) {
-        self.0
-            .iter_mut()
-            .skip(usize::from(first))
-            .zip(values)
-            .for_each(|(register, value)| *register = *value);
+        let first = usize::from(first);
+        self.0[first..first + values.len()].copy_from_slice(values);
     }
 }
 

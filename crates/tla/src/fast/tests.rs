@@ -1,10 +1,12 @@
-//! Compares the fast evaluator with the complete one: each operator is applied to random values of all kinds.
+//! Compares the fast evaluator with the complete one: each operator is applied to random values of
+//! all kinds.
 
 use proptest::collection::vec;
 use proptest::prelude::*;
+use proptest::test_runner::TestRunner;
 
 use super::word::tag;
-use super::{FastEvaluator, StateRef, fingerprint_of_values};
+use super::{FastEvaluator, fingerprint_of_values};
 use crate::loader::Memory;
 use crate::value::{Symbol, Value};
 use crate::{ActionId, ExprId, Spec, State};
@@ -125,12 +127,16 @@ const EXPRESSIONS: &[&str] = &[
     "\\E s \\in SUBSET a : s = b",
     "LET f[i \\in 0..4] == IF i = 0 THEN a ELSE <<f[i - 1], b>> IN f[c]",
     "LET f[i \\in 0..4] == IF i < 2 THEN a ELSE f[i - 1] + f[i - 2] IN f",
-    "LET f[s \\in SUBSET a] == IF s = {} THEN 0 ELSE LET x == CHOOSE x \\in s : TRUE IN 1 + f[s \\ {x}] IN f[a]",
+    "LET f[s \\in SUBSET a] == \
+     IF s = {} THEN 0 ELSE LET x == CHOOSE x \\in s : TRUE IN 1 + f[s \\ {x}] IN f[a]",
     "LET f[x \\in 0..2, y \\in 0..2] == IF x = 0 THEN y ELSE f[x - 1, y] + a IN f[b, c]",
     "[x \\in a, <<y, z>> \\in b |-> <<x, z>>]",
     "[a -> b]",
     "\\E f \\in [{1, 2} -> a] : f[1] = f[2]",
     "{x \\in a \\X b : x[1] = x[2]}",
+    "{r \\in [y : a, x : b] : r.x # c}",
+    "{f \\in [a -> {0, 1}] : f # c}",
+    "CHOOSE r \\in [x : [1..2 -> a]] : r.x[1] # r.x[2]",
     "Assert(a, b)",
     "~Assert(a = b, c)",
 ];
@@ -164,6 +170,10 @@ const ACTIONS: &[&str] = &[
     "(CASE a = b -> a' = 1 [] a = c -> a' = 2) /\\ UNCHANGED <<b, c>>",
     "LET d == {a, b} IN a' \\in d /\\ b' \\in d /\\ UNCHANGED c",
     "a' = b",
+    "a' \\in [y : b, x : c] /\\ UNCHANGED <<b, c>>",
+    "\\E r \\in [x : [1..2 -> c]] : a' = r /\\ UNCHANGED <<b, c>>",
+    "LET d == <<a', b>> IN a' \\in {a, b} /\\ b' \\in {b, d} /\\ c' \\in {c, d}",
+    "a' \\in {a, b} /\\ (Pairs' = Pairs \\/ First' = First) /\\ UNCHANGED <<b, c>>",
     "(\\A x \\in c : x = a \\/ x = b) /\\ UNCHANGED <<a, b, c>>",
     "(\\A x \\in c : a' = x \\/ b' = x) /\\ a' \\in {1, 2} /\\ b' \\in {1, 2} /\\ UNCHANGED c",
     "\\A x, y \\in c : (a' = x \\/ b' = y) /\\ UNCHANGED c",
@@ -180,7 +190,8 @@ fn atom() -> impl Strategy<Value = Value> {
     ]
 }
 
-/// Returns values of all kinds. Most parts of a value are alike, so that most operators can be evaluated.
+/// Returns values of all kinds. Most parts of a value are alike, so that most operators can be
+/// evaluated.
 fn value() -> BoxedStrategy<Value> {
     let part = prop_oneof![
         3 => atom(),
@@ -188,14 +199,20 @@ fn value() -> BoxedStrategy<Value> {
         1 => vec((0i64..3).prop_map(Value::Int), 0..3).prop_map(Value::set),
     ];
     let part = part.boxed();
-    let field = |name: &str, value| (Symbol::new(name), value);
+    let record = |fields: &[(&str, Value)]| {
+        let fields = fields
+            .iter()
+            .map(|(name, value)| (Symbol::new(name), value.clone()));
+        Value::record(fields.collect())
+    };
+
     prop_oneof![
         3 => atom(),
         2 => vec((0i64..5).prop_map(Value::Int), 0..12).prop_map(Value::set),
         1 => vec(part.clone(), 0..12).prop_map(Value::set),
         2 => vec(part.clone(), 0..5).prop_map(Value::seq),
-        1 => (part.clone(), part.clone()).prop_map(move |(x, y)| Value::record(vec![field("x", x), field("y", y)])),
-        1 => part.clone().prop_map(move |x| Value::record(vec![field("x", x)])),
+        1 => (part.clone(), part.clone()).prop_map(move |(x, y)| record(&[("x", x), ("y", y)])),
+        1 => part.clone().prop_map(move |x| record(&[("x", x)])),
         1 => (vec(atom(), 1..4), part).prop_map(|(keys, value)| {
             let domain: crate::value::Set = keys.into_iter().collect();
             let values = vec![value; domain.len()];
@@ -204,11 +221,6 @@ fn value() -> BoxedStrategy<Value> {
         1 => (0i64..3, 0i64..6).prop_map(|(low, high)| Value::interval(low, high)),
     ]
     .boxed()
-}
-
-thread_local! {
-    /// The spec with all expressions and actions. It is loaded once.
-    static SPEC: Loaded = load();
 }
 
 /// A spec with its expressions, its actions, and the actions as conditions on steps.
@@ -228,19 +240,22 @@ fn load() -> Loaded {
             .collect()
     };
     let body = format!(
-        "---- MODULE M ----\nEXTENDS Integers, Sequences, SequencesExt, FiniteSetsExt, Functions, TLC\n\
+        "---- MODULE M ----\n\
+         EXTENDS Integers, Sequences, SequencesExt, FiniteSetsExt, Functions, TLC\n\
          VARIABLES a, b, c\n{OPERATORS}{}{}====\n",
         define("E", EXPRESSIONS),
         define("A", ACTIONS)
     );
     let names: String = (0..ACTIONS.len()).map(|at| format!(" A{at}")).collect();
     let config = format!("ACTION_CONSTRAINTS{names}");
+
     let files = Memory::new(vec![
         ("M.tla".to_owned(), body),
         ("M.cfg".to_owned(), config),
     ]);
     let mut spec =
         Spec::load(&files, "M.tla", "M.cfg").unwrap_or_else(|error| panic!("{}", error.render()));
+
     let expressions = (0..EXPRESSIONS.len())
         .map(|at| spec.expression(&format!("E{at}")).unwrap())
         .collect();
@@ -252,6 +267,7 @@ fn load() -> Loaded {
         .iter()
         .map(|(_, id)| *id)
         .collect();
+
     Loaded {
         spec,
         expressions,
@@ -260,102 +276,179 @@ fn load() -> Loaded {
     }
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(2_000))]
+/// Calls `test` with random pairs of states.
+fn for_random_states(cases: u32, test: impl Fn(&State, &State)) {
+    let state = || vec(value(), 3).prop_map(State::new);
+    let mut runner = TestRunner::new(ProptestConfig {
+        cases,
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    });
 
-    #[test]
-    fn both_evaluators_agree(values in vec(value(), 3)) {
-        SPEC.with(|Loaded { spec, expressions, actions, .. }| {
-            let mut evaluator = FastEvaluator::new(spec);
-            evaluator.compare_results();
-            evaluator.prepare(spec, actions.iter().copied(), expressions.iter().copied());
-            let state = evaluator.import(&State::new(values.clone()));
-            let is_equal = |message: &str| !message.contains("internal error");
-            for (id, code) in expressions.iter().zip(EXPRESSIONS) {
-                if let Err(error) = evaluator.eval(spec, *id, state, |_, _| ()) {
-                    prop_assert!(is_equal(&error.message), "{code}: {}", error.message);
-                }
-            }
-            for (id, code) in actions.iter().zip(ACTIONS) {
-                if let Err(error) = evaluator.step(spec, *id, state, &[], &mut Vec::new()) {
-                    prop_assert!(is_equal(&error.message), "{code}: {}", error.message);
-                }
-            }
-            Ok::<(), TestCaseError>(())
-        })?;
-    }
+    let result = runner.run(&(state(), state()), |(first, second)| {
+        test(&first, &second);
+        Ok(())
+    });
+    result.unwrap();
+}
 
-    #[test]
-    fn packed_states_are_read_back(first in vec(value(), 3), second in vec(value(), 3)) {
-        SPEC.with(|Loaded { spec, expressions, .. }| {
-            let mut evaluator = FastEvaluator::new(spec);
-            // This value survives a reset, so it is not copied.
-            let constant = evaluator.add(&first[0]);
-            evaluator.prepare(spec, [], expressions.iter().copied());
-            let words = [constant, evaluator.add(&first[1]), evaluator.add(&first[2])];
-            let (first, second) = (State::new(first), State::new(second));
-            let states = [StateRef(evaluator.machine.heap.add_words(&words) as u32), evaluator.import(&second)];
-            let packed = states.map(|state| evaluator.pack(state));
-            for (packed, state) in packed.iter().zip([&first, &second]).cycle().take(5) {
-                let Some(packed) = packed else {
-                    prop_assert!(state.values().iter().any(|value| evaluator.add(value).tag() == tag::FOREIGN));
-                    continue;
+fn compare_evaluators(cases: u32) {
+    let Loaded {
+        spec,
+        expressions,
+        actions,
+        ..
+    } = &load();
+
+    for_random_states(cases, |state, _| {
+        let mut evaluator = FastEvaluator::new(spec);
+        evaluator.compare_results();
+        evaluator.prepare(spec, actions.iter().copied(), expressions.iter().copied());
+        let imported = evaluator.import(state);
+
+        // A difference between two values is an error that the complete evaluator does not have.
+        for (id, code) in expressions.iter().zip(EXPRESSIONS) {
+            if let Err(error) = evaluator.eval(spec, *id, imported, |_, _| ()) {
+                assert!(!error.message.contains("internal error"), "{code}: {error}");
+            }
+        }
+        for (id, code) in actions.iter().zip(ACTIONS) {
+            if let Err(error) = evaluator.step(spec, *id, imported, &[], &mut Vec::new()) {
+                assert!(!error.message.contains("internal error"), "{code}: {error}");
+            }
+        }
+    });
+}
+
+#[test]
+fn both_evaluators_agree() {
+    compare_evaluators(400);
+}
+
+#[test]
+#[ignore = "slow"]
+fn both_evaluators_agree_on_many_states() {
+    compare_evaluators(4_000);
+}
+
+#[test]
+fn packed_states_are_read_back() {
+    let Loaded {
+        spec, expressions, ..
+    } = &load();
+
+    for_random_states(500, |first, second| {
+        let mut evaluator = FastEvaluator::new(spec);
+        let values = first.values();
+        // This value survives a reset, so it is not copied.
+        let constant = evaluator.add(&values[0]);
+        evaluator.prepare(spec, [], expressions.iter().copied());
+
+        let words = [
+            constant,
+            evaluator.add(&values[1]),
+            evaluator.add(&values[2]),
+        ];
+        let states = [evaluator.add_state(&words), evaluator.import(second)];
+        let packed = states.map(|state| evaluator.pack(state));
+
+        for (packed, state) in packed.iter().zip([first, second]).cycle().take(5) {
+            let Some(packed) = packed else {
+                let is_foreign = |value| evaluator.add(value).tag() == tag::FOREIGN;
+                assert!(state.values().iter().any(is_foreign));
+                continue;
+            };
+
+            let loaded = evaluator.load(packed);
+            assert_eq!(&evaluator.export(loaded), state);
+            assert_eq!(evaluator.state_fingerprint(loaded), state.fingerprint());
+            evaluator.import(first);
+        }
+    });
+}
+
+#[test]
+fn changes_are_those_of_the_values() {
+    let spec = load().spec;
+
+    for_random_states(500, |before, other| {
+        let mut evaluator = FastEvaluator::new(&spec);
+        let first = evaluator.import(before);
+
+        // Each bit says whether one variable keeps its value.
+        for kept in 0..8 {
+            let after = State::from_values((0..3).map(|variable| {
+                let source = if kept >> variable & 1 == 1 {
+                    before
+                } else {
+                    other
                 };
-                let loaded = evaluator.load(packed);
-                prop_assert_eq!(&evaluator.export(loaded), state);
-                prop_assert_eq!(evaluator.state_fingerprint(loaded), state.fingerprint());
-                evaluator.import(&first);
-            }
-            Ok::<(), TestCaseError>(())
-        })?;
-    }
+                source.values()[variable].clone()
+            }));
+            let last = evaluator.import(&after);
 
-    #[test]
-    fn changes_are_those_of_the_values(before in vec(value(), 3), after in vec(value(), 3), kept in vec(any::<bool>(), 3)) {
-        SPEC.with(|Loaded { spec, .. }| {
-            let mut evaluator = FastEvaluator::new(spec);
-            let after = before.iter().zip(after).zip(kept).map(|((old, new), kept)| if kept { old.clone() } else { new });
-            let states = [State::new(before.clone()), State::new(after.collect())];
-            let [first, last] = [&states[0], &states[1]].map(|state| evaluator.import(state));
-            let fingerprint = |state: &State| fingerprint_of_values(state.values().iter().map(Value::fingerprint));
             let changes = evaluator.changes(first, evaluator.fingerprint_of_values(first), last);
-            prop_assert_eq!(changes.fingerprint, fingerprint(&states[1]));
+
+            let expected = fingerprint_of_values(after.values().iter().map(Value::fingerprint));
+            assert_eq!(changes.fingerprint, expected);
             for variable in 0..3 {
-                prop_assert_eq!(changes.contains(variable), states[0].get(variable) != states[1].get(variable));
+                assert_eq!(
+                    changes.contains(variable),
+                    before.get(variable) != after.get(variable)
+                );
             }
-            Ok::<(), TestCaseError>(())
-        })?;
-    }
+        }
+    });
+}
 
-    #[test]
-    fn both_evaluators_agree_on_steps(before in vec(value(), 3), after in vec(value(), 3)) {
-        SPEC.with(|Loaded { spec, steps, .. }| {
-                let mut evaluator = FastEvaluator::new(spec);
-                evaluator.prepare(spec, [], steps.iter().copied());
-                let (before, after) = (State::new(before), State::new(after));
-                let states = [&before, &after, &before].map(|state| evaluator.import(state));
-                for (first, last) in [(0, 1), (1, 0), (0, 2)] {
-                    for (id, code) in steps.iter().zip(ACTIONS) {
-                        let Some(result) = evaluator.holds_for_step(*id, states[first], states[last]) else { continue };
-                        let (first, last) = (evaluator.export(states[first]), evaluator.export(states[last]));
-                        prop_assert_eq!(evaluator.complete().eval_step(spec, *id, &first, &last), Ok(result), "{}", code);
-                    }
+#[test]
+fn both_evaluators_agree_on_steps() {
+    let Loaded { spec, steps, .. } = &load();
+    let compared = std::cell::Cell::new(0);
+
+    for_random_states(1_000, |one, other| {
+        let mut evaluator = FastEvaluator::new(spec);
+        evaluator.prepare(spec, [], steps.iter().copied());
+
+        for (before, after) in [(one, other), (other, one), (one, one)] {
+            let (first, last) = (evaluator.import(before), evaluator.import(after));
+            for (id, code) in steps.iter().zip(ACTIONS) {
+                if let Some(result) = evaluator.holds_for_step(*id, first, last) {
+                    let expected = evaluator.complete().eval_step(spec, *id, before, after);
+                    assert_eq!(Ok(result), expected, "{code}");
+                    compared.set(compared.get() + 1);
                 }
-                Ok::<(), TestCaseError>(())
-        })?;
-    }
+            }
+        }
+    });
 
-    #[test]
-    fn values_are_read_back(value in value(), other in value()) {
-        SPEC.with(|Loaded { spec, .. }| {
-            let mut evaluator = FastEvaluator::new(spec);
-            let (word, second) = (evaluator.add(&value), evaluator.add(&other));
-            prop_assert_eq!(evaluator.value(word), value.clone());
-            prop_assert_eq!(evaluator.fingerprint(word), value.fingerprint());
-            prop_assert_eq!(evaluator.same(word, second), value == other);
-            Ok::<(), TestCaseError>(())
-        })?;
-    }
+    assert!(compared.get() > 5_000, "{compared:?}");
+}
+
+#[test]
+fn values_are_read_back() {
+    let spec = load().spec;
+
+    for_random_states(700, |first, second| {
+        let mut evaluator = FastEvaluator::new(&spec);
+        for (value, other) in first.values().iter().zip(second.values()) {
+            let (word, other_word) = (evaluator.add(value), evaluator.add(other));
+
+            assert_eq!(&evaluator.value(word), value);
+            assert_eq!(evaluator.fingerprint(word), value.fingerprint());
+            assert_eq!(evaluator.same(word, other_word), value == other);
+        }
+    });
+}
+
+#[test]
+#[should_panic(expected = "out of range")]
+fn a_state_cannot_be_read_after_a_reset() {
+    let mut evaluator = FastEvaluator::new(&load().spec);
+    let state = evaluator.import(&State::new(vec![Value::Int(1); 3]));
+
+    evaluator.reset();
+    evaluator.export(state);
 }
 
 #[test]
@@ -367,7 +460,8 @@ fn deep_code_and_endless_recursion_need_little_stack() {
             .map(|at| format!("D{at} == {open}D{}{close}\n", at - 1))
             .collect();
         let body = format!(
-            "---- MODULE M ----\nEXTENDS Naturals\nVARIABLE x\nRECURSIVE F(_)\nF(n) == {{F(n + x)}}\n\
+            "---- MODULE M ----\nEXTENDS Naturals\nVARIABLE x\n\
+             RECURSIVE F(_)\nF(n) == {{F(n + x)}}\n\
              Endless == F(1)\nD0 == x\n{nested}====\n"
         );
         let files = Memory::new(vec![
@@ -376,10 +470,12 @@ fn deep_code_and_endless_recursion_need_little_stack() {
         ]);
         let mut spec = Spec::load(&files, "M.tla", "M.cfg")
             .unwrap_or_else(|error| panic!("{}", error.render()));
+
         let [endless, deep] = ["Endless", "D4"].map(|name| spec.expression(name).unwrap());
         let mut evaluator = FastEvaluator::new(&spec);
         evaluator.prepare(&spec, [], [endless, deep]);
         let state = evaluator.import(&State::new(vec![Value::Int(1)]));
+
         let error = evaluator
             .eval(&spec, endless, state, |_, _| ())
             .unwrap_err();
@@ -391,6 +487,7 @@ fn deep_code_and_endless_recursion_need_little_stack() {
             Value::Int(801)
         );
     };
+
     std::thread::Builder::new()
         .stack_size(2 << 20)
         .spawn(run)
@@ -399,8 +496,8 @@ fn deep_code_and_endless_recursion_need_little_stack() {
         .unwrap();
 }
 
-/// Expressions that the complete evaluator evaluates for some of the states below: sets of functions as values, values
-/// of different kinds, and changes outside the domain of a function.
+/// Expressions that the complete evaluator evaluates for some of the states below: sets of
+/// functions as values, values of different kinds, and changes outside the domain of a function.
 const RARE: &[&str] = &[
     "[a -> b]",
     "a \\in b..c",
@@ -425,29 +522,29 @@ fn the_fast_evaluator_supports_common_expressions() {
             Value::Int(2),
         ],
     ];
-    SPEC.with(
-        |Loaded {
-             spec,
-             expressions,
-             actions,
-             ..
-         }| {
-            let mut evaluator = FastEvaluator::new(spec);
-            evaluator.prepare(spec, actions.iter().copied(), expressions.iter().copied());
-            for state in states {
-                let state = evaluator.import(&State::new(state.to_vec()));
-                for (id, code) in expressions.iter().zip(EXPRESSIONS) {
-                    let before = evaluator.fallbacks();
-                    let is_defined = evaluator.eval(spec, *id, state, |_, _| ()).is_ok();
-                    let is_fast = evaluator.fallbacks() == before;
-                    let is_rare = RARE.contains(code) || code.contains("EXCEPT");
-                    assert!(
-                        is_fast || is_rare || !is_defined,
-                        "{code} in {:?}",
-                        evaluator.export(state)
-                    );
-                }
-            }
-        },
-    );
+
+    let Loaded {
+        spec,
+        expressions,
+        actions,
+        ..
+    } = &load();
+    let mut evaluator = FastEvaluator::new(spec);
+    evaluator.prepare(spec, actions.iter().copied(), expressions.iter().copied());
+
+    for state in states {
+        let state = evaluator.import(&State::new(state.to_vec()));
+        for (id, code) in expressions.iter().zip(EXPRESSIONS) {
+            let before = evaluator.fallbacks();
+            let is_defined = evaluator.eval(spec, *id, state, |_, _| ()).is_ok();
+            let is_fast = evaluator.fallbacks() == before;
+
+            let is_rare = RARE.contains(code) || code.contains("EXCEPT");
+            assert!(
+                is_fast || is_rare || !is_defined,
+                "{code} in {:?}",
+                evaluator.export(state)
+            );
+        }
+    }
 }

@@ -1,10 +1,10 @@
 //! Words: values in 64 bits.
 
-/// A value in 64 bits. Integers, booleans, strings and model values are in the word itself. Other values are in a
-/// heap, and the word says where.
+/// A value in 64 bits. Integers, booleans, strings and model values are in the word itself. Other
+/// values are in a heap, and the word says where.
 ///
-/// Bits 0 to 3 are the tag. For values in a heap, the next 6 bits are the nesting depth, 22 bits are the number of
-/// items, and 32 bits are the place.
+/// Bits 0 to 3 are the tag. For values in a heap, the next 6 bits are the nesting depth, 22 bits
+/// are the number of items, and 32 bits are the place.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Word(pub(super) u64);
 
@@ -18,15 +18,16 @@ pub mod tag {
     pub const SEQ: u64 = 6;
     pub const RECORD: u64 = 7;
     pub const FUNCTION: u64 = 8;
-    /// A value that only the complete evaluator understands, such as `Nat`. It is never part of another value.
+    /// A value that only the complete evaluator understands, such as `Nat`. It is never part of
+    /// another value.
     pub const FOREIGN: u64 = 9;
 }
 
 /// The maximum nesting depth of a value in a heap.
-const DEEPEST: u64 = 63;
+const MAX_DEPTH: u64 = 63;
 
 /// The maximum number of items of a value in a heap.
-const LONGEST: usize = (1 << 22) - 1;
+const MAX_LENGTH: usize = (1 << 22) - 1;
 
 impl Word {
     /// No value: an empty slot, or a variable that has not been assigned.
@@ -47,6 +48,18 @@ impl Word {
         (word >> 4 == value).then_some(Word(word as u64 | tag::INT))
     }
 
+    /// Returns the word of a length or position, which always fits into 60 bits.
+    #[inline]
+    pub(super) fn index(index: usize) -> Word {
+        Word((index as u64) << 4 | tag::INT)
+    }
+
+    /// Returns the number that [`Word::index`] has stored.
+    #[inline]
+    pub(super) fn to_index(self) -> usize {
+        self.to_int().expect("the register holds an index") as usize
+    }
+
     /// Returns the word of a string or model value with a number in the table of names.
     #[inline]
     pub(super) fn name(tag: u64, number: u32) -> Word {
@@ -57,8 +70,11 @@ impl Word {
     #[inline]
     pub(super) fn placed(tag: u64, depth: u64, length: usize, place: usize) -> Option<Word> {
         let place = u32::try_from(place).ok()?;
-        let fits = depth <= DEEPEST && length <= LONGEST;
-        fits.then_some(Word(
+        if depth > MAX_DEPTH || length > MAX_LENGTH {
+            return None;
+        }
+
+        Some(Word(
             tag | depth << 4 | (length as u64) << 10 | u64::from(place) << 32,
         ))
     }
@@ -121,8 +137,9 @@ impl Word {
     #[inline]
     pub(super) fn depth(self) -> u64 {
         match self.tag() {
-            tag::FOREIGN => DEEPEST,
-            tag if tag >= tag::SET => self.0 >> 4 & DEEPEST,
+            // With this depth, a value that contains a foreign value is too deep for the heap.
+            tag::FOREIGN => MAX_DEPTH,
+            tag if tag >= tag::SET => self.0 >> 4 & MAX_DEPTH,
             _ => 0,
         }
     }
@@ -130,7 +147,7 @@ impl Word {
     /// Returns the number of items of a value in the heap.
     #[inline]
     pub(super) fn len(self) -> usize {
-        (self.0 >> 10) as usize & LONGEST
+        (self.0 >> 10) as usize & MAX_LENGTH
     }
 
     /// Returns the place in the heap.
@@ -160,6 +177,7 @@ mod tests {
             (word.tag(), word.depth(), word.len(), word.place()),
             (tag::RECORD, 63, 4_000_000, 4_000_000_000)
         );
+
         assert_eq!(Word::placed(tag::SEQ, 64, 0, 0), None);
         assert_eq!(Word::placed(tag::SEQ, 0, 1 << 22, 0), None);
         assert_eq!(Word::placed(tag::SEQ, 0, 0, 1 << 32), None);

@@ -1,12 +1,13 @@
 //! An automaton that accepts the behaviours that satisfy some formulas.
 //!
-//! A state of the automaton is a set of formulas that the rest of the behaviour must satisfy. Each step of the behaviour
-//! takes a transition: the step satisfies the test of the transition, and the steps after it satisfy the formulas of the
-//! next state. `<>F` is either satisfied now or postponed. A behaviour is accepted if no formula is postponed forever.
+//! A state of the automaton is a set of formulas that the rest of the behaviour must satisfy. Each
+//! step of the behaviour takes a transition: the step satisfies the test of the transition, and the
+//! steps after it satisfy the formulas of the next state. `<>F` is either satisfied now or
+//! postponed. A behaviour is accepted if no formula is postponed forever.
 
 use crate::hash::Map;
 
-use super::normal::{Normal, Test};
+use super::normal::{Normal, Test, index_of};
 
 /// The maximum number of states and of transitions from one state.
 const MAX_SIZE: usize = 10_000;
@@ -39,6 +40,7 @@ pub(super) struct Automaton {
 /// Sorted indices of formulas.
 type Obligations = Vec<usize>;
 
+#[derive(Default)]
 struct Builder {
     /// The formulas that occur in obligations.
     formulas: Vec<Normal>,
@@ -50,8 +52,8 @@ struct Builder {
 /// A transition that is not complete yet.
 #[derive(Clone, Default)]
 struct Draft {
-    /// The formulas that the rest of the behaviour must satisfy from this step on, the first one last. The order decides
-    /// which conditions are evaluated first.
+    /// The formulas that the rest of the behaviour must satisfy from this step on, the first one
+    /// last. The order decides which conditions are evaluated first.
     now: Vec<Normal>,
     tests: Vec<Test>,
     next: Obligations,
@@ -71,21 +73,17 @@ impl Draft {
 }
 
 impl Automaton {
-    /// Creates an automaton for the conjunction of formulas. Returns `None` if it would be too large.
+    /// Creates an automaton for the conjunction of formulas. Returns `None` if it would be too
+    /// large.
     pub(super) fn new(formulas: &[Normal]) -> Option<Automaton> {
-        let mut builder = Builder {
-            formulas: Vec::new(),
-            eventualities: Vec::new(),
-            states: Map::default(),
-            open: Vec::new(),
-        };
-        let first = formulas
-            .iter()
-            .fold(Obligations::new(), |mut all, formula| {
-                insert(&mut all, builder.formula(formula));
-                all
-            });
+        let mut builder = Builder::default();
+        let mut first = Obligations::new();
+        for formula in formulas {
+            insert(&mut first, builder.formula(formula));
+        }
         builder.state(first);
+
+        // The transitions of one state can add further states.
         let mut transitions = Vec::new();
         while let Some(obligations) = builder.open.get(transitions.len()).cloned() {
             transitions.push(builder.transitions(&obligations)?);
@@ -93,6 +91,7 @@ impl Automaton {
                 return None;
             }
         }
+
         Some(Automaton {
             transitions,
             eventualities: builder.eventualities.len(),
@@ -114,20 +113,23 @@ impl Builder {
         state
     }
 
+    /// Returns the ways in which one step can meet the obligations, or `None` if there are too
+    /// many.
     fn transitions(&mut self, obligations: &Obligations) -> Option<Vec<Transition>> {
         let now = obligations
             .iter()
             .rev()
-            .filter_map(|at| self.formulas.get(*at))
-            .cloned()
+            .map(|at| self.formulas[*at].clone())
             .collect();
         let mut drafts = vec![Draft {
             now,
             ..Draft::default()
         }];
+
         let mut found = Vec::new();
         while let Some(mut draft) = drafts.pop() {
             let Some(formula) = draft.now.pop() else {
+                // The draft is complete. Only the most general transitions are needed.
                 if !found.iter().any(|other: &Draft| other.includes(&draft)) {
                     found.retain(|other| !draft.includes(other));
                     found.push(draft);
@@ -137,6 +139,7 @@ impl Builder {
                 }
                 continue;
             };
+
             match formula {
                 Normal::Test(Test::Bool(false)) => continue,
                 Normal::Test(test) => draft.tests.push(test),
@@ -150,10 +153,12 @@ impl Builder {
                     continue;
                 }
                 Normal::Always(ref inner) => {
+                    // `[]F` requires `F` now, and `[]F` after this step.
                     insert(&mut draft.next, self.formula(&formula));
                     draft.now.push((**inner).clone());
                 }
                 Normal::Eventually(ref inner) => {
+                    // `<>F` requires `F` now, or `<>F` after this step.
                     let mut later = draft.clone();
                     insert(&mut later.next, self.formula(&formula));
                     insert(
@@ -161,32 +166,23 @@ impl Builder {
                         index_of(&mut self.eventualities, &formula),
                     );
                     drafts.push(later);
+
                     draft.now.push((**inner).clone());
                 }
             }
             drafts.push(draft);
         }
-        let to_transition = |draft: Draft| {
-            let target = self.state(draft.next);
-            Transition {
-                test: Test::All(draft.tests),
-                target,
-                postponed: draft.postponed,
-            }
-        };
-        Some(found.into_iter().map(to_transition).collect())
-    }
-}
 
-/// Returns the index of a formula, and adds it if it is new.
-fn index_of(formulas: &mut Vec<Normal>, formula: &Normal) -> usize {
-    formulas
-        .iter()
-        .position(|known| known == formula)
-        .unwrap_or_else(|| {
-            formulas.push(formula.clone());
-            formulas.len() - 1
-        })
+        let mut transitions = Vec::new();
+        for draft in found {
+            transitions.push(Transition {
+                test: Test::All(draft.tests),
+                target: self.state(draft.next),
+                postponed: draft.postponed,
+            });
+        }
+        Some(transitions)
+    }
 }
 
 /// Inserts a number into a sorted list without duplicates.

@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::collections::VecDeque;
 
 use crate::eval::{EvalError, Evaluator, SearchStats};
-use crate::hash::Map;
+use crate::hash::{Map, Set};
 use crate::spec::Spec;
 use crate::state::State;
 
@@ -32,25 +32,23 @@ impl Bits {
     }
 
     fn push(&mut self, row: &[bool]) {
-        let word = |part: &[bool]| {
-            part.iter()
-                .rev()
-                .fold(0, |word, bit| (word << 1) | u64::from(*bit))
-        };
-        self.words.extend(row.chunks(64).map(word));
+        for part in row.chunks(64) {
+            let mut word = 0;
+            for (at, bit) in part.iter().enumerate() {
+                word |= u64::from(*bit) << at;
+            }
+            self.words.push(word);
+        }
     }
 
     fn get(&self, row: usize, column: usize) -> bool {
-        let word = self
-            .words
-            .get(row * self.width + column / 64)
-            .copied()
-            .unwrap_or_default();
+        let word = self.words[row * self.width + column / 64];
         (word >> (column % 64)) & 1 == 1
     }
 }
 
-/// The graph of the reachable states. Each state has an edge to itself, because behaviours may stutter.
+/// The graph of the reachable states. Each state has an edge to itself, because behaviours may
+/// stutter.
 pub(super) struct Graph {
     /// The fingerprints of the states, in the order in which they were found.
     pub fingerprints: Vec<u64>,
@@ -63,7 +61,8 @@ pub(super) struct Graph {
     targets: Vec<u32>,
     states: Bits,
     steps: Bits,
-    /// The conditions that could not be evaluated, by their state or edge. Other conditions may decide first.
+    /// The conditions that could not be evaluated, by their state or edge. Other conditions may
+    /// decide first.
     errors: Map<(usize, Bit), EvalError>,
     /// The first error that a test has met.
     met: Cell<Option<(usize, Bit, u32)>>,
@@ -72,13 +71,13 @@ pub(super) struct Graph {
 impl Graph {
     /// Returns the edges of a state.
     pub(super) fn edges(&self, state: u32) -> std::ops::Range<usize> {
-        let bound = |at: usize| self.first_edges.get(at).copied().unwrap_or_default();
-        bound(state as usize)..bound(state as usize + 1)
+        let state = state as usize;
+        self.first_edges[state]..self.first_edges[state + 1]
     }
 
     /// Returns the state to which an edge leads.
     pub(super) fn target(&self, edge: usize) -> u32 {
-        self.targets.get(edge).copied().unwrap_or_default()
+        self.targets[edge]
     }
 
     /// Whether an edge from this state satisfies a test.
@@ -93,6 +92,7 @@ impl Graph {
                 {
                     self.met.set(Some((row, *bit, state)));
                 }
+
                 if bit.is_step {
                     self.steps.get(row, bit.at) == *value
                 } else {
@@ -115,21 +115,25 @@ impl Graph {
     /// Returns the first error that a test has met, and the state where it occurred.
     pub(super) fn error(&self) -> Option<(EvalError, u32)> {
         let (row, bit, state) = self.met.get()?;
-        Some((self.errors.get(&(row, bit))?.clone(), state))
+        Some((self.errors[&(row, bit)].clone(), state))
     }
 
     /// Returns a shortest path from an initial state to a state.
     pub(super) fn path_to(&self, state: u32) -> Vec<u32> {
-        let parent = |state: &u32| {
-            self.parents
-                .get(*state as usize)
-                .copied()
-                .filter(|parent| parent != state)
-        };
-        let mut path: Vec<u32> = std::iter::successors(Some(state), parent).collect();
-        path.reverse();
-        path
+        path_from_root(&self.parents, state)
     }
+}
+
+/// Returns the path from a root to a node. A root is its own parent.
+pub(super) fn path_from_root(parents: &[u32], mut node: u32) -> Vec<u32> {
+    let mut path = vec![node];
+    while parents[node as usize] != node {
+        node = parents[node as usize];
+        path.push(node);
+    }
+
+    path.reverse();
+    path
 }
 
 /// A step to a state, with the truth of all conditions on steps.
@@ -141,6 +145,14 @@ struct Step {
 }
 
 impl Step {
+    fn to(target: u32) -> Step {
+        Step {
+            target,
+            row: Vec::new(),
+            errors: Vec::new(),
+        }
+    }
+
     /// Adds the result of the next condition.
     fn add(&mut self, holds: Result<bool, EvalError>) {
         let holds = holds.unwrap_or_else(|error| {
@@ -154,8 +166,8 @@ impl Step {
 /// The reason why no graph could be built.
 pub(super) enum Failure {
     Limit(Limit),
-    /// A condition or a successor cannot be evaluated in the last state of this path. The fingerprints are those of all
-    /// states so far.
+    /// A condition or a successor cannot be evaluated in the last state of this path. The
+    /// fingerprints are those of all states so far.
     Error(EvalError, Vec<u32>, Vec<u64>),
 }
 
@@ -186,6 +198,7 @@ impl<'s> Explorer<'s> {
         generator.evaluator.share_registers(evaluator.registers());
         let invariants =
             InvariantChecker::new(spec, None, other()).with_registers(evaluator.registers());
+
         let graph = Graph {
             fingerprints: Vec::new(),
             initial: 0,
@@ -197,6 +210,7 @@ impl<'s> Explorer<'s> {
             errors: Map::default(),
             met: Cell::new(None),
         };
+
         Explorer {
             spec,
             conditions,
@@ -215,10 +229,13 @@ impl<'s> Explorer<'s> {
         self.successors(None)
             .map_err(|error| Failure::Error(error, Vec::new(), Vec::new()))?;
         self.graph.initial = self.graph.fingerprints.len();
+
         let mut finished = 0;
         while let Some((number, state)) = self.queue.pop_front() {
             let added = self.add_state(number, &state);
             finished += 1;
+
+            // An evaluation also fails when a limit interrupts it, so the limit comes first.
             if added.is_err() || finished % STATES_PER_REPORT == 0 || self.queue.is_empty() {
                 let distinct = self.graph.fingerprints.len() as u64;
                 let queued = distinct - finished;
@@ -233,6 +250,7 @@ impl<'s> Explorer<'s> {
                     return Err(Failure::Limit(limit));
                 }
             }
+
             if let Err(error) = added {
                 return Err(Failure::Error(
                     error,
@@ -241,6 +259,7 @@ impl<'s> Explorer<'s> {
                 ));
             }
         }
+
         Ok(self.graph)
     }
 
@@ -248,27 +267,32 @@ impl<'s> Explorer<'s> {
     fn add_state(&mut self, number: u32, state: &State) -> Result<(), EvalError> {
         let mut steps = vec![self.stuttering_step(number, state)];
         steps.extend(self.successors(Some((number, state)))?);
+
         let mut satisfied = vec![false; self.conditions.steps.len()];
-        for Step {
-            target,
-            row,
-            errors,
-        } in steps
-        {
-            for (at, error) in errors {
-                self.graph
-                    .errors
-                    .insert((self.graph.targets.len(), Bit { is_step: true, at }), error);
+        for step in steps {
+            let edge = self.graph.targets.len();
+            for (at, error) in step.errors {
+                let bit = Bit { is_step: true, at };
+                self.graph.errors.insert((edge, bit), error);
             }
-            satisfied
-                .iter_mut()
-                .zip(&row)
-                .for_each(|(satisfied, holds)| *satisfied |= holds);
-            self.graph.steps.push(&row);
-            self.graph.targets.push(target);
+            for (satisfied, holds) in satisfied.iter_mut().zip(&step.row) {
+                *satisfied |= holds;
+            }
+
+            self.graph.steps.push(&step.row);
+            self.graph.targets.push(step.target);
         }
         self.graph.first_edges.push(self.graph.targets.len());
-        // Like TLC, evaluate conditions on a state after its successors have been added to the queue. Trace specs rely on this.
+
+        self.add_state_conditions(number, state, &satisfied);
+        Ok(())
+    }
+
+    /// Evaluates the conditions on a state. `satisfied` says which conditions on steps are true for
+    /// one of its edges.
+    fn add_state_conditions(&mut self, number: u32, state: &State, satisfied: &[bool]) {
+        // Like TLC, evaluate conditions on a state after its successors have been added to the
+        // queue. Trace specs rely on this.
         let stats = SearchStats {
             generated: self.generated,
             distinct: self.graph.fingerprints.len() as u64,
@@ -277,16 +301,15 @@ impl<'s> Explorer<'s> {
             ..SearchStats::default()
         };
         self.evaluator.set_progress(stats);
+
         let mut row = Vec::with_capacity(self.conditions.states.len());
         for (at, condition) in self.conditions.states.iter().enumerate() {
             let this = Bit { is_step: false, at };
-            let mut proofs = self
-                .conditions
-                .proofs
-                .iter()
-                .filter(|(enabled, _)| *enabled == this);
-            let is_proved =
-                proofs.any(|(_, occurs)| occurs.is_step && satisfied.get(occurs.at) == Some(&true));
+
+            // A step of a fair action proves that the action is enabled.
+            let is_proved = self.conditions.proofs.iter().any(|(enabled, occurs)| {
+                *enabled == this && occurs.is_step && satisfied[occurs.at]
+            });
             let holds = if is_proved {
                 Ok(true)
             } else {
@@ -294,17 +317,14 @@ impl<'s> Explorer<'s> {
             };
             row.push(self.graph.value(holds, number as usize, this));
         }
+
         self.graph.states.push(&row);
-        Ok(())
     }
 
     /// Returns the step from a state to itself.
     fn stuttering_step(&mut self, number: u32, state: &State) -> Step {
-        let mut step = Step {
-            target: number,
-            row: Vec::new(),
-            errors: Vec::new(),
-        };
+        let mut step = Step::to(number);
+
         for (at, condition) in self.conditions.steps.iter().enumerate() {
             // A stuttering step is no step of a fair action.
             let is_fair = self
@@ -320,27 +340,21 @@ impl<'s> Explorer<'s> {
             };
             step.add(holds);
         }
+
         step
     }
 
     /// Finds the successors of a state, or the initial states. Returns each of them once.
     fn successors(&mut self, origin: Option<(u32, &State)>) -> Result<Vec<Step>, EvalError> {
-        let Explorer {
-            spec,
-            conditions,
-            generator,
-            invariants,
-            known,
-            queue,
-            graph,
-            generated,
-            ..
-        } = self;
         let before = origin.map(|(_, state)| state);
-        let (mut found, mut seen, mut error) = (Vec::new(), crate::hash::Set::default(), None);
+        let from = origin.map(|(number, _)| number);
+        let mut found = Vec::new();
+        let mut seen = Set::default();
+        let mut error = None;
+
         let mut visit = |_: &str, mut state: Successor<'_>| {
-            *generated += 1;
-            let fingerprint = match fingerprint(invariants, &mut state) {
+            self.generated += 1;
+            let fingerprint = match fingerprint(&mut self.invariants, &mut state) {
                 Ok(Some(fingerprint)) => fingerprint,
                 Ok(None) => return true,
                 Err(failed) => {
@@ -348,32 +362,32 @@ impl<'s> Explorer<'s> {
                     return false;
                 }
             };
-            let new = u32::try_from(known.len()).unwrap_or(u32::MAX);
-            let number = *known.entry(fingerprint).or_insert(new);
+
+            let new = u32::try_from(self.known.len()).expect("there are fewer than 2^32 states");
+            let number = *self.known.entry(fingerprint).or_insert(new);
             if number == new {
-                graph.fingerprints.push(fingerprint);
-                graph
-                    .parents
-                    .push(origin.map_or(number, |(parent, _)| parent));
-                queue.push_back((number, state.to_state()));
+                self.graph.fingerprints.push(fingerprint);
+                // An initial state is its own parent.
+                self.graph.parents.push(from.unwrap_or(number));
+                self.queue.push_back((number, state.to_state()));
             }
-            if seen.insert(number) && origin.is_some_and(|(from, _)| from != number) {
-                let mut step = Step {
-                    target: number,
-                    row: Vec::with_capacity(conditions.steps.len()),
-                    errors: Vec::new(),
-                };
-                let holds = conditions
-                    .steps
-                    .iter()
-                    .map(|condition| invariants.holds_for_step(condition.code, &mut state));
-                holds.for_each(|holds| step.add(holds));
+
+            // The caller adds the step from the state to itself.
+            if seen.insert(number) && from.is_some_and(|from| from != number) {
+                let mut step = Step::to(number);
+                for condition in &self.conditions.steps {
+                    step.add(self.invariants.holds_for_step(condition.code, &mut state));
+                }
                 found.push(step);
             }
             true
         };
-        generator.visit(spec, before, &mut visit)?;
-        error.map_or(Ok(found), Err)
+
+        self.generator.visit(self.spec, before, &mut visit)?;
+        match error {
+            Some(error) => Err(error),
+            None => Ok(found),
+        }
     }
 }
 
@@ -382,8 +396,8 @@ fn fingerprint(
     invariants: &mut InvariantChecker<'_>,
     state: &mut Successor<'_>,
 ) -> Result<Option<u64>, EvalError> {
-    match invariants.satisfies_constraints(state)? {
-        true => invariants.fingerprint(state).map(Some),
-        false => Ok(None),
+    if !invariants.satisfies_constraints(state)? {
+        return Ok(None);
     }
+    invariants.fingerprint(state).map(Some)
 }

@@ -1,10 +1,13 @@
-//! Checks liveness properties, such as `<>P` and `P ~> Q`, under the fairness conditions of the specification.
+//! Checks liveness properties, such as `<>P` and `P ~> Q`, under the fairness conditions of the
+//! specification.
 //!
-//! A counterexample is a behaviour that satisfies the fairness conditions and the negation of a property. In a finite
-//! graph of states, there is such a behaviour only if there is one that ends in a loop. After the search for violations of
-//! other conditions, this check builds the graph with all edges, and looks for such a loop.
+//! A counterexample is a behaviour that satisfies the fairness conditions and the negation of a
+//! property. In a finite graph of states, there is such a behaviour only if there is one that ends
+//! in a loop. After the search for violations of other conditions, this check builds the graph with
+//! all edges, and looks for such a loop.
 //!
-//! The graph is built without `SYMMETRY`, because a loop of symmetric states need not be a loop of the spec.
+//! The graph is built without `SYMMETRY`, because a loop of symmetric states need not be a loop of
+//! the spec.
 
 mod automaton;
 mod graph;
@@ -36,8 +39,8 @@ struct Negation {
     cases: Vec<(Case, Automaton)>,
 }
 
-/// Checks all liveness properties. Returns a verdict and the actions of its path if one of them is violated, or if the
-/// check fails.
+/// Checks all liveness properties. Returns a verdict and the actions of its path if one of them is
+/// violated, or if the check fails.
 ///
 /// `evaluator` has the registers that the assumptions have set.
 pub(super) fn check(
@@ -52,12 +55,14 @@ pub(super) fn check(
         Ok(negations) => negations,
         Err(error) => return Some((to_verdict(error), Vec::new())),
     };
+
     let mut replay = Replay {
         spec,
         evaluator: workers.evaluator(spec, limits.evaluation),
         invariants: InvariantChecker::new(spec, None, workers.evaluator(spec, limits.evaluation)),
     };
     replay.evaluator.share_registers(evaluator.registers());
+
     let graph = match Explorer::new(spec, &conditions, limits, workers, evaluator).build(watch) {
         Ok(graph) => graph,
         Err(Failure::Limit(limit)) => return Some((Verdict::LimitReached(limit), Vec::new())),
@@ -66,9 +71,11 @@ pub(super) fn check(
             return Some((Verdict::Error { error, path }, actions));
         }
     };
+
     for Negation { name, cases } in &negations {
         for (case, automaton) in cases {
             let found = product::find(&graph, case, automaton);
+            // The result is unreliable if it depends on a condition that cannot be evaluated.
             if let Some((error, state)) = graph.error() {
                 let (path, actions) = replay.path(&graph.path_to(state), &graph.fingerprints);
                 return Some((Verdict::Error { error, path }, actions));
@@ -78,6 +85,7 @@ pub(super) fn check(
             }
         }
     }
+
     None
 }
 
@@ -86,12 +94,13 @@ pub(super) fn unsupported(spec: &Spec) -> Option<Diagnostic> {
     negations(spec, &mut Conditions::default()).err()
 }
 
+/// Converts each property into the cases in which a fair behaviour violates it.
 fn negations(spec: &Spec, conditions: &mut Conditions) -> Result<Vec<Negation>, Diagnostic> {
-    let fairness = spec
-        .fairness()
-        .cloned()
-        .transpose()?
-        .unwrap_or(Formula::Bool(true));
+    let fairness = match spec.fairness() {
+        Some(fairness) => fairness.clone()?,
+        None => Formula::Bool(true),
+    };
+
     let mut negations = Vec::new();
     for part in &spec.properties().liveness {
         let violated = Formula::And(vec![
@@ -104,15 +113,18 @@ fn negations(spec: &Spec, conditions: &mut Conditions) -> Result<Vec<Negation>, 
                 "this temporal formula is too large to be checked",
             )
         };
+
         let found = cases(Normal::new(&violated, true, conditions)).ok_or_else(too_large)?;
-        let with_automaton =
-            |case: Case| Automaton::new(&case.rest).map(|automaton| (case, automaton));
-        let cases: Option<Vec<_>> = found.into_iter().map(with_automaton).collect();
-        negations.push(Negation {
-            name: part.name.name.clone(),
-            cases: cases.ok_or_else(too_large)?,
-        });
+        let mut cases = Vec::new();
+        for case in found {
+            let automaton = Automaton::new(&case.rest).ok_or_else(too_large)?;
+            cases.push((case, automaton));
+        }
+
+        let name = part.name.name.clone();
+        negations.push(Negation { name, cases });
     }
+
     Ok(negations)
 }
 
@@ -144,47 +156,47 @@ impl Replay<'_> {
     ) -> (Verdict, Vec<String>) {
         let Lasso { path, repeats_from } = lasso;
         let (states, mut actions) = self.path(path, &graph.fingerprints);
-        if let [.., last] = states.as_slice()
-            && let Some(first) = path
-                .get(*repeats_from)
-                .filter(|first| Some(*first) != path.last())
-            && let Some((action, _)) =
-                self.successor(Some(last), graph.fingerprints.get(*first as usize))
+
+        // Add the action that closes the loop, unless the behaviour stutters.
+        let first = path[*repeats_from];
+        let fingerprint = graph.fingerprints[first as usize];
+        if path.last() != Some(&first)
+            && let Some(last) = states.last()
+            && let Some((action, _)) = self.successor(Some(last), fingerprint)
         {
             actions.push(action);
         }
-        (
-            Verdict::Liveness {
-                name: name.clone(),
-                path: states,
-                repeats_from: *repeats_from,
-            },
-            actions,
-        )
+
+        let verdict = Verdict::Liveness {
+            name: name.clone(),
+            path: states,
+            repeats_from: *repeats_from,
+        };
+        (verdict, actions)
     }
 
     fn path(&mut self, path: &[u32], fingerprints: &[u64]) -> (Vec<State>, Vec<String>) {
-        let (mut states, mut actions) = (Vec::<State>::new(), Vec::new());
+        let mut states = Vec::new();
+        let mut actions = Vec::new();
+
         for number in path {
-            let fingerprint = fingerprints.get(*number as usize);
-            let Some((action, state)) =
-                self.successor(states.last().cloned().as_ref(), fingerprint)
-            else {
+            let fingerprint = fingerprints[*number as usize];
+            let Some((action, state)) = self.successor(states.last(), fingerprint) else {
+                // A limit has interrupted the evaluation, or the successors depend on `TLCGet`.
                 break;
             };
             states.push(state);
             actions.push(action);
         }
+
         (states, actions)
     }
 
     /// Returns the successor of a state, or the initial state, that has a fingerprint.
-    fn successor(
-        &mut self,
-        before: Option<&State>,
-        fingerprint: Option<&u64>,
-    ) -> Option<(String, State)> {
-        let (mut found, invariants) = (None, &mut self.invariants);
+    fn successor(&mut self, before: Option<&State>, fingerprint: u64) -> Option<(String, State)> {
+        let mut found = None;
+
+        // After an error, the successor is missing. The path is shorter, but the verdict stays.
         let _ = visit_successors(
             &mut self.evaluator,
             self.spec,
@@ -194,7 +206,7 @@ impl Replay<'_> {
                     before,
                     state: state.clone(),
                 };
-                if invariants.fingerprint(successor).ok().as_ref() == fingerprint {
+                if self.invariants.fingerprint(successor) == Ok(fingerprint) {
                     found = Some((action.to_owned(), state));
                 }
                 found.is_none()

@@ -12,7 +12,8 @@ pub(super) struct Conditions {
     pub states: Vec<Condition>,
     /// The conditions on steps.
     pub steps: Vec<Condition>,
-    /// For fairness conditions, `ENABLED <<A>>_v` and `<<A>>_v`. A step that satisfies the second proves the first.
+    /// For fairness conditions, `ENABLED <<A>>_v` and `<<A>>_v`. A step that satisfies the second
+    /// proves the first.
     pub proofs: Vec<(Bit, Bit)>,
 }
 
@@ -30,18 +31,22 @@ impl Conditions {
         } else {
             &mut self.states
         };
-        let at = all
-            .iter()
-            .position(|known| *known == condition)
-            .unwrap_or_else(|| {
-                all.push(condition);
-                all.len() - 1
-            });
+
         Bit {
             is_step: condition.is_step,
-            at,
+            at: index_of(all, &condition),
         }
     }
+}
+
+/// Returns the index of an item, and adds the item if it is new.
+pub(super) fn index_of<T: Clone + PartialEq>(items: &mut Vec<T>, item: &T) -> usize {
+    if let Some(at) = items.iter().position(|known| known == item) {
+        return at;
+    }
+
+    items.push(item.clone());
+    items.len() - 1
 }
 
 /// A formula without temporal operators, about one step.
@@ -73,6 +78,8 @@ impl Normal {
                 .map(|part| Normal::new(part, is_true, conditions))
                 .collect()
         };
+
+        // A negation swaps `/\` with `\/`, and `[]` with `<>`.
         match formula {
             Formula::Bool(value) => Normal::Test(Test::Bool(*value == is_true)),
             Formula::Condition(condition) => {
@@ -108,7 +115,8 @@ impl Normal {
     }
 }
 
-/// `WF_v(A)` is `[]<>(~ENABLED <<A>>_v \/ <<A>>_v)`, and `SF_v(A)` is `<>[]~ENABLED <<A>>_v \/ []<><<A>>_v`.
+/// `WF_v(A)` is `[]<>(~ENABLED <<A>>_v \/ <<A>>_v)`, and `SF_v(A)` is
+/// `<>[]~ENABLED <<A>>_v \/ []<><<A>>_v`.
 fn fair(fairness: &Fairness, is_true: bool, conditions: &mut Conditions) -> Normal {
     let Fairness {
         is_strong,
@@ -119,6 +127,7 @@ fn fair(fairness: &Fairness, is_true: bool, conditions: &mut Conditions) -> Norm
         let proof = (conditions.bit(*enabled), conditions.bit(*occurs));
         conditions.proofs.push(proof);
     }
+
     let disabled = Normal::new(enabled, !is_true, conditions);
     let occurs = Normal::new(occurs, is_true, conditions);
     match (*is_strong, is_true) {
@@ -135,29 +144,31 @@ fn fair(fairness: &Fairness, is_true: bool, conditions: &mut Conditions) -> Norm
     }
 }
 
+/// Returns the tests of all parts, or `None` if a part has a temporal operator.
 fn tests(parts: &[Normal]) -> Option<Vec<Test>> {
-    let test = |part: &Normal| {
-        if let Normal::Test(test) = part {
-            Some(test.clone())
-        } else {
-            None
-        }
-    };
-    parts.iter().map(test).collect()
+    let mut tests = Vec::new();
+    for part in parts {
+        let Normal::Test(test) = part else {
+            return None;
+        };
+        tests.push(test.clone());
+    }
+    Some(tests)
 }
 
 fn and(parts: Vec<Normal>) -> Normal {
     if let Some(tests) = tests(&parts) {
         return Normal::Test(Test::All(tests));
     }
-    let flatten = |part| {
-        if let Normal::And(inner) = part {
-            inner
-        } else {
-            vec![part]
+
+    let mut flat = Vec::new();
+    for part in parts {
+        match part {
+            Normal::And(inner) => flat.extend(inner),
+            _ => flat.push(part),
         }
-    };
-    single(parts.into_iter().flat_map(flatten).collect(), Normal::And)
+    }
+    single(flat, Normal::And)
 }
 
 fn or(mut parts: Vec<Normal>) -> Normal {
@@ -167,27 +178,27 @@ fn or(mut parts: Vec<Normal>) -> Normal {
         .filter_map(|part| as_eventually(part).cloned())
         .collect();
     parts.retain(|part| !eventual.contains(part));
+
     if let Some(tests) = tests(&parts) {
         return Normal::Test(Test::Any(tests));
     }
-    let flatten = |part| {
-        if let Normal::Or(inner) = part {
-            inner
-        } else {
-            vec![part]
+
+    let mut flat = Vec::new();
+    for part in parts {
+        match part {
+            Normal::Or(inner) => flat.extend(inner),
+            _ => flat.push(part),
         }
-    };
-    single(parts.into_iter().flat_map(flatten).collect(), Normal::Or)
+    }
+    single(flat, Normal::Or)
 }
 
 /// Returns the only part, or combines several parts.
 fn single(mut parts: Vec<Normal>, combine: fn(Vec<Normal>) -> Normal) -> Normal {
-    match parts.pop() {
-        Some(part) if parts.is_empty() => part,
-        part => {
-            parts.extend(part);
-            combine(parts)
-        }
+    if parts.len() == 1 {
+        parts.remove(0)
+    } else {
+        combine(parts)
     }
 }
 
@@ -203,13 +214,18 @@ fn always(inner: Normal) -> Normal {
     match inner {
         Normal::Always(_) => inner,
         Normal::And(parts) => and(parts.into_iter().map(always).collect()),
-        Normal::Or(parts) => match split_end(parts) {
-            (end, rest) if end.is_empty() => Normal::Always(Box::new(or(rest))),
-            (mut end, rest) => {
-                end.extend((!rest.is_empty()).then(|| always(or(rest))));
-                or(end)
+        Normal::Or(parts) => {
+            let (mut end, rest) = split_end(parts);
+            if end.is_empty() {
+                return Normal::Always(Box::new(or(rest)));
             }
-        },
+
+            // `[](E \/ F)` is `E \/ []F` if `E` is only about the end of the behaviour.
+            if !rest.is_empty() {
+                end.push(always(or(rest)));
+            }
+            or(end)
+        }
         inner if inner.is_about_end() => inner,
         inner => Normal::Always(Box::new(inner)),
     }
@@ -219,13 +235,18 @@ fn eventually(inner: Normal) -> Normal {
     match inner {
         Normal::Eventually(_) => inner,
         Normal::Or(parts) => or(parts.into_iter().map(eventually).collect()),
-        Normal::And(parts) => match split_end(parts) {
-            (end, rest) if end.is_empty() => Normal::Eventually(Box::new(and(rest))),
-            (mut end, rest) => {
-                end.extend((!rest.is_empty()).then(|| eventually(and(rest))));
-                and(end)
+        Normal::And(parts) => {
+            let (mut end, rest) = split_end(parts);
+            if end.is_empty() {
+                return Normal::Eventually(Box::new(and(rest)));
             }
-        },
+
+            // `<>(E /\ F)` is `E /\ <>F` if `E` is only about the end of the behaviour.
+            if !rest.is_empty() {
+                end.push(eventually(and(rest)));
+            }
+            and(end)
+        }
         inner if inner.is_about_end() => inner,
         inner => Normal::Eventually(Box::new(inner)),
     }
@@ -251,18 +272,20 @@ pub(super) struct Case {
     pub rest: Vec<Normal>,
 }
 
-/// Splits a formula into cases. A behaviour satisfies the formula exactly if it satisfies one of the cases. Returns
-/// `None` if there are too many.
+/// Splits a formula into cases. A behaviour satisfies the formula exactly if it satisfies one of
+/// the cases. Returns `None` if there are too many.
 pub(super) fn cases(formula: Normal) -> Option<Vec<Case>> {
     let mut cases = vec![Case::default()];
     let mut open = vec![formula];
+
     while let Some(formula) = open.pop() {
         if let Some(recurrence) = recurrence(&formula) {
-            cases
-                .iter_mut()
-                .for_each(|case| case.recurrences.push(recurrence.clone()));
+            for case in &mut cases {
+                case.recurrences.push(recurrence.clone());
+            }
             continue;
         }
+
         match formula {
             Normal::And(parts) => open.extend(parts),
             Normal::Or(parts) => {
@@ -278,11 +301,14 @@ pub(super) fn cases(formula: Normal) -> Option<Vec<Case>> {
                 }
                 cases = split;
             }
-            other => cases
-                .iter_mut()
-                .for_each(|case| case.rest.push(other.clone())),
+            other => {
+                for case in &mut cases {
+                    case.rest.push(other.clone());
+                }
+            }
         }
     }
+
     Some(cases)
 }
 
@@ -302,26 +328,27 @@ fn recurrence(formula: &Normal) -> Option<Recurrence> {
     } else {
         std::slice::from_ref(formula)
     };
-    let (mut given, mut then) = (None, Vec::new());
+
+    let mut given = None;
+    let mut then = Vec::new();
     for part in parts {
-        match part {
-            Normal::Always(inner) => match &**inner {
-                Normal::Eventually(inner) => match &**inner {
-                    Normal::Test(test) => then.push(test.clone()),
-                    _ => return None,
-                },
-                _ => return None,
-            },
-            Normal::Eventually(inner) => match &**inner {
-                Normal::Always(inner) => match &**inner {
-                    Normal::Test(test) if given.is_none() => given = Some(negate(test)),
-                    _ => return None,
-                },
-                _ => return None,
-            },
-            _ => return None,
+        if let Normal::Always(inner) = part
+            && let Normal::Eventually(inner) = &**inner
+            && let Normal::Test(test) = &**inner
+        {
+            then.push(test.clone());
+        } else if let Normal::Eventually(inner) = part
+            && let Normal::Always(inner) = &**inner
+            && let Normal::Test(test) = &**inner
+            && given.is_none()
+        {
+            // `<>[]P \/ F` is `[]<>~P => F`.
+            given = Some(negate(test));
+        } else {
+            return None;
         }
     }
+
     Some(Recurrence {
         given: given.unwrap_or(Test::Bool(true)),
         then: Test::Any(then),

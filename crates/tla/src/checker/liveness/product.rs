@@ -1,7 +1,8 @@
-//! Searches for a behaviour that satisfies a case: a path in the graph of states that ends in a loop.
+//! Searches for a behaviour that satisfies a case: a path in the graph of states that ends in a
+//! loop.
 //!
-//! The search runs in the product of the graph and an automaton. A behaviour stays in one strongly connected component
-//! in the end. A component that satisfies all conditions contains such a loop.
+//! The search runs in the product of the graph and an automaton. A behaviour stays in one strongly
+//! connected component in the end. A component that satisfies all conditions contains such a loop.
 
 use std::collections::VecDeque;
 use std::collections::hash_map::Entry;
@@ -9,7 +10,7 @@ use std::collections::hash_map::Entry;
 use crate::hash::Map;
 
 use super::automaton::{Automaton, Transition};
-use super::graph::Graph;
+use super::graph::{Graph, path_from_root};
 use super::normal::{Case, Recurrence};
 
 /// A node of the product: a state of the graph with a state of the automaton.
@@ -46,8 +47,10 @@ pub(super) struct Product<'g> {
     graph: &'g Graph,
     automaton: &'g Automaton,
     recurrences: &'g [Recurrence],
+    /// The state of the graph and the state of the automaton for each node.
     nodes: Vec<(u32, usize)>,
-    /// The number of the node for each state of the automaton and each state of the graph, or `NONE`.
+    /// The number of the node for each state of the automaton and each state of the graph, or
+    /// `NONE`.
     numbers: Vec<Vec<Node>>,
     /// The node from which each node was found first.
     parents: Vec<Node>,
@@ -58,12 +61,24 @@ pub(super) struct Product<'g> {
     indices: Vec<Index>,
 }
 
-/// The order in which Tarjan's algorithm visited a node, and the lowest order that the node reaches. In finished
-/// components, the second number is `NONE`. For nodes that were not visited, both are.
+/// The order in which Tarjan's algorithm visited a node, and the lowest order that the node
+/// reaches. In finished components, the second number is `NONE`. For nodes that were not visited,
+/// both are.
 #[derive(Clone, Copy)]
 struct Index {
     order: u32,
     lowest: u32,
+}
+
+impl Index {
+    const UNVISITED: Index = Index {
+        order: NONE,
+        lowest: NONE,
+    };
+    const FINISHED: Index = Index {
+        order: 0,
+        lowest: NONE,
+    };
 }
 
 /// A set of nodes, and the conditions whose `given` no edge may satisfy any more.
@@ -79,24 +94,19 @@ pub(super) fn find(graph: &Graph, case: &Case, automaton: &Automaton) -> Option<
         nodes: (0..product.nodes.len() as Node).collect(),
         forbidden: Vec::new(),
     };
+
     let mut open = product.split(&all);
-    while let Some(component) = open.pop() {
-        match product.missing(&component) {
-            missing if missing.is_empty() => return Some(product.lasso(&component)),
-            missing => {
-                let forbidden = component
-                    .forbidden
-                    .iter()
-                    .chain(&missing)
-                    .copied()
-                    .collect();
-                open.extend(product.split(&Component {
-                    nodes: component.nodes,
-                    forbidden,
-                }));
-            }
+    while let Some(mut component) = open.pop() {
+        let missing = product.missing(&component);
+        if missing.is_empty() {
+            return Some(product.lasso(&component));
         }
+
+        // A smaller loop may avoid all edges that require the missing conditions.
+        component.forbidden.extend(missing);
+        open.extend(product.split(&component));
     }
+
     None
 }
 
@@ -118,55 +128,55 @@ impl<'g> Product<'g> {
             last_component: 0,
             indices: Vec::new(),
         };
-        (0..graph.initial as u32).for_each(|state| product.add((state, 0), state));
+
+        // The first nodes have the numbers of their states, so each is its own parent.
+        for state in 0..graph.initial as u32 {
+            product.add(state, 0, state);
+        }
+
         let mut number = 0;
-        while let Some((state, place)) = product.nodes.get(number as usize).copied() {
+        while let Some(&(state, automaton_state)) = product.nodes.get(number as usize) {
             for edge in graph.edges(state) {
-                for transition in automaton.transitions.get(place).into_iter().flatten() {
+                for transition in &automaton.transitions[automaton_state] {
                     if graph.satisfies(&transition.test, state, edge) {
-                        product.add((graph.target(edge), transition.target), number);
+                        product.add(graph.target(edge), transition.target, number);
                     }
                 }
             }
             number += 1;
         }
+
         product.components = vec![0; product.nodes.len()];
-        product.indices = vec![
-            Index {
-                order: NONE,
-                lowest: NONE
-            };
-            product.nodes.len()
-        ];
+        product.indices = vec![Index::UNVISITED; product.nodes.len()];
         product
     }
 
-    fn add(&mut self, (state, place): (u32, usize), parent: Node) {
-        let new = self.nodes.len() as Node;
-        let Some(numbers) = self.numbers.get_mut(place) else {
-            return;
-        };
+    /// Adds a node unless it is known.
+    fn add(&mut self, state: u32, automaton_state: usize, parent: Node) {
+        // States of the automaton that no behaviour reaches need no memory.
+        let numbers = &mut self.numbers[automaton_state];
         if numbers.is_empty() {
             numbers.resize(self.graph.fingerprints.len(), NONE);
         }
-        if let Some(number @ &mut NONE) = numbers.get_mut(state as usize) {
-            *number = new;
-            self.nodes.push((state, place));
+
+        let number = &mut numbers[state as usize];
+        if *number == NONE {
+            *number = Node::try_from(self.nodes.len()).expect("there are fewer than 2^32 nodes");
+            self.nodes.push((state, automaton_state));
             self.parents.push(parent);
         }
     }
 
     fn state(&self, node: Node) -> u32 {
-        self.nodes.get(node as usize).map_or(0, |(state, _)| *state)
+        self.nodes[node as usize].0
     }
 
     /// Returns the next edge of a node, and advances the position.
     fn next_edge(&self, node: Node, position: &mut Position) -> Option<Edge<'g>> {
-        let (state, place) = self.nodes.get(node as usize).copied()?;
-        let (edges, transitions) = (
-            self.graph.edges(state),
-            self.automaton.transitions.get(place)?,
-        );
+        let (state, automaton_state) = self.nodes[node as usize];
+        let edges = self.graph.edges(state);
+        let transitions = &self.automaton.transitions[automaton_state];
+
         loop {
             let edge = edges.start + position.edge;
             if edge >= edges.end {
@@ -180,11 +190,9 @@ impl<'g> Product<'g> {
                 continue;
             };
             position.transition += 1;
+
             if self.graph.satisfies(&transition.test, state, edge) {
-                let numbers = self.numbers.get(transition.target);
-                let target =
-                    numbers.and_then(|numbers| numbers.get(self.graph.target(edge) as usize));
-                let target = target.copied().unwrap_or(NONE);
+                let target = self.numbers[transition.target][self.graph.target(edge) as usize];
                 return Some(Edge {
                     target,
                     edge,
@@ -194,38 +202,40 @@ impl<'g> Product<'g> {
         }
     }
 
-    /// Returns the next edge that stays in the current component and satisfies no forbidden condition.
+    /// Returns the next edge that stays in the current component and satisfies no forbidden
+    /// condition.
     fn next_inner_edge(
         &self,
         node: Node,
         position: &mut Position,
         forbidden: &[usize],
     ) -> Option<Edge<'g>> {
-        let component = |node: Node| self.components.get(node as usize);
+        let component = self.components[node as usize];
+
         while let Some(edge) = self.next_edge(node, position) {
-            if component(edge.target) == component(node)
-                && !forbidden
-                    .iter()
-                    .any(|condition| self.is_given(*condition, node, &edge))
-            {
+            let is_inside = self.components[edge.target as usize] == component;
+            let is_given = |condition: &usize| self.is_given(*condition, node, &edge);
+            if is_inside && !forbidden.iter().any(is_given) {
                 return Some(edge);
             }
         }
         None
     }
 
-    /// Returns the number of conditions: the recurrences of the case, and the eventualities of the automaton.
+    /// Returns the number of conditions: the recurrences of the case, and the eventualities of the
+    /// automaton.
     fn conditions(&self) -> usize {
         self.recurrences.len() + self.automaton.eventualities
     }
 
     /// Whether a loop with this edge must satisfy a condition.
     fn is_given(&self, condition: usize, node: Node, edge: &Edge<'_>) -> bool {
-        let recurrence = self.recurrences.get(condition);
-        recurrence.is_none_or(|recurrence| {
-            self.graph
-                .satisfies(&recurrence.given, self.state(node), edge.edge)
-        })
+        let Some(recurrence) = self.recurrences.get(condition) else {
+            // Each loop must satisfy the eventualities of the automaton.
+            return true;
+        };
+        self.graph
+            .satisfies(&recurrence.given, self.state(node), edge.edge)
     }
 
     /// Whether a loop with this edge satisfies a condition.
@@ -244,21 +254,21 @@ impl<'g> Product<'g> {
     fn enter(&mut self, nodes: &[Node]) {
         self.last_component += 1;
         for node in nodes {
-            if let Some(component) = self.components.get_mut(*node as usize) {
-                *component = self.last_component;
-            }
+            self.components[*node as usize] = self.last_component;
         }
     }
 
     /// Returns the conditions that some edge of a component requires, but no edge satisfies.
     fn missing(&mut self, component: &Component) -> Vec<usize> {
         self.enter(&component.nodes);
+
         let mut missing: Vec<usize> = (0..self.conditions()).collect();
         missing.retain(|condition| !component.forbidden.contains(condition));
         self.visit_edges(component, &mut |product, node, edge| {
             missing.retain(|condition| !product.is_satisfied(*condition, node, edge));
             !missing.is_empty()
         });
+
         let mut given = vec![false; missing.len()];
         self.visit_edges(component, &mut |product, node, edge| {
             for (given, condition) in given.iter_mut().zip(&missing) {
@@ -266,6 +276,7 @@ impl<'g> Product<'g> {
             }
             given.contains(&false)
         });
+
         missing
             .into_iter()
             .zip(given)
@@ -290,8 +301,8 @@ impl<'g> Product<'g> {
         }
     }
 
-    /// Returns the strongly connected components of a set of nodes. The one that is nearest to the initial states comes
-    /// last.
+    /// Returns the strongly connected components of a set of nodes. The one that is nearest to the
+    /// initial states comes last.
     fn split(&mut self, within: &Component) -> Vec<Component> {
         self.enter(&within.nodes);
         let mut tarjan = Tarjan {
@@ -299,15 +310,10 @@ impl<'g> Product<'g> {
             visited: 0,
             stack: Vec::new(),
         };
-        within.nodes.iter().for_each(|node| {
-            tarjan.set(
-                *node,
-                Index {
-                    order: NONE,
-                    lowest: NONE,
-                },
-            )
-        });
+        for node in &within.nodes {
+            tarjan.set(*node, Index::UNVISITED);
+        }
+
         let mut found = Vec::new();
         for root in &within.nodes {
             if tarjan.index(*root).order == NONE {
@@ -315,10 +321,14 @@ impl<'g> Product<'g> {
             }
         }
         self.indices = tarjan.indices;
+
         // Nodes are numbered by their distance from the initial states.
-        found.iter_mut().for_each(|nodes| nodes.sort_unstable());
+        for nodes in &mut found {
+            nodes.sort_unstable();
+        }
         found.retain(|nodes| self.has_inner_edge(nodes, &within.forbidden));
         found.sort_unstable_by(|left, right| right.first().cmp(&left.first()));
+
         found
             .into_iter()
             .map(|nodes| Component {
@@ -331,9 +341,14 @@ impl<'g> Product<'g> {
     /// Whether a component has an edge. Those with several nodes always have one.
     fn has_inner_edge(&self, nodes: &[Node], forbidden: &[usize]) -> bool {
         let [node] = nodes else { return true };
+
         let mut position = Position::default();
-        let inner = std::iter::from_fn(|| self.next_inner_edge(*node, &mut position, forbidden));
-        inner.into_iter().any(|edge| edge.target == *node)
+        while let Some(edge) = self.next_inner_edge(*node, &mut position, forbidden) {
+            if edge.target == *node {
+                return true;
+            }
+        }
+        false
     }
 }
 
@@ -353,8 +368,10 @@ impl Tarjan {
         forbidden: &[usize],
         found: &mut Vec<Vec<Node>>,
     ) {
+        // Paths can have millions of nodes, so recursion would overflow the stack.
         let mut calls = vec![(root, Position::default())];
         self.visit(root);
+
         while let Some((node, position)) = calls.last_mut() {
             let node = *node;
             if let Some(edge) = product.next_inner_edge(node, position, forbidden) {
@@ -363,35 +380,35 @@ impl Tarjan {
                         self.visit(edge.target);
                         calls.push((edge.target, Position::default()));
                     }
+                    // The target belongs to a finished component.
                     Index { lowest: NONE, .. } => {}
                     Index { order, .. } => self.lower(node, order),
                 }
                 continue;
             }
+
             calls.pop();
             let Index { order, lowest } = self.index(node);
             if let Some((caller, _)) = calls.last() {
                 self.lower(*caller, lowest);
             }
+
             if order == lowest {
-                let start = self
-                    .stack
-                    .iter()
-                    .rposition(|other| *other == node)
-                    .unwrap_or_default();
-                let component = self.stack.split_off(start);
-                component.iter().for_each(|node| {
-                    self.set(
-                        *node,
-                        Index {
-                            order: 0,
-                            lowest: NONE,
-                        },
-                    )
-                });
-                found.push(component);
+                found.push(self.pop_component(node));
             }
         }
+    }
+
+    /// Removes the component whose first visited node is `root` from the stack.
+    fn pop_component(&mut self, root: Node) -> Vec<Node> {
+        let start = self.stack.iter().rposition(|node| *node == root);
+        let start = start.expect("an unfinished node is on the stack");
+
+        let component = self.stack.split_off(start);
+        for node in &component {
+            self.set(*node, Index::FINISHED);
+        }
+        component
     }
 
     fn visit(&mut self, node: Node) {
@@ -407,27 +424,16 @@ impl Tarjan {
     }
 
     fn index(&self, node: Node) -> Index {
-        self.indices.get(node as usize).copied().unwrap_or(Index {
-            order: 0,
-            lowest: NONE,
-        })
+        self.indices[node as usize]
     }
 
     fn set(&mut self, node: Node, index: Index) {
-        if let Some(place) = self.indices.get_mut(node as usize) {
-            *place = index;
-        }
+        self.indices[node as usize] = index;
     }
 
     fn lower(&mut self, node: Node, to: u32) {
-        let Index { order, lowest } = self.index(node);
-        self.set(
-            node,
-            Index {
-                order,
-                lowest: lowest.min(to),
-            },
-        );
+        let index = &mut self.indices[node as usize];
+        index.lowest = index.lowest.min(to);
     }
 }
 
@@ -436,64 +442,69 @@ type Step<'p> = (Node, Edge<'p>);
 
 /// Counterexamples.
 impl<'g> Product<'g> {
-    /// Returns a path to the nearest node of a component, and a loop there that satisfies all conditions.
+    /// Returns a path to the nearest node of a component, and a loop there that satisfies all
+    /// conditions.
     fn lasso(&mut self, component: &Component) -> Lasso {
         self.enter(&component.nodes);
-        let start = component.nodes.first().copied().unwrap_or_default();
-        let parent = |node: &Node| {
-            self.parents
-                .get(*node as usize)
-                .copied()
-                .filter(|parent| parent != node)
-        };
-        let mut path: Vec<Node> = std::iter::successors(Some(start), parent).collect();
-        path.reverse();
+        let start = component.nodes[0];
+
+        let mut path = self.states(path_from_root(&self.parents, start));
+        let repeats_from = path.len() - 1;
+
+        // The loop begins and ends in the last state of the path.
+        let mut nodes = vec![start];
+        for (_, edge) in self.fair_loop(component, start) {
+            nodes.push(edge.target);
+        }
+        if let [_, between @ .., _] = self.states(nodes).as_slice() {
+            path.extend(between);
+        }
+
+        Lasso { path, repeats_from }
+    }
+
+    /// Returns the states on a path, without stuttering steps.
+    fn states(&self, path: Vec<Node>) -> Vec<u32> {
+        let mut states: Vec<u32> = path.into_iter().map(|node| self.state(node)).collect();
+        states.dedup();
+        states
+    }
+
+    /// Returns a loop from `start` that satisfies all conditions.
+    fn fair_loop(&self, component: &Component, start: Node) -> Vec<Step<'g>> {
         let back = |_: Node, edge: &Edge<'g>| edge.target == start;
         let mut steps = self.walk(component, start, &back);
+
         // Each detour satisfies one more condition.
         while let Some(condition) = self.unsatisfied(component, &steps) {
             let detour = self.walk(component, start, &|node, edge| {
                 self.is_satisfied(condition, node, edge)
             });
-            let Some((_, last)) = detour.last().copied() else {
-                break;
-            };
+            let (_, last) = *detour.last().expect("a walk has at least one step");
             steps.extend(detour);
             if last.target != start {
                 steps.extend(self.walk(component, last.target, &back));
             }
         }
-        let states = |nodes: &mut dyn Iterator<Item = Node>| {
-            let mut states: Vec<u32> = nodes.map(|node| self.state(node)).collect();
-            states.dedup();
-            states
-        };
-        let mut path = states(&mut path.into_iter());
-        let repeats_from = path.len().saturating_sub(1);
-        // The loop begins and ends in the last state of the path.
-        let repeated =
-            states(&mut std::iter::once(start).chain(steps.iter().map(|(_, edge)| edge.target)));
-        path.extend(
-            repeated
-                .iter()
-                .take(repeated.len().saturating_sub(1))
-                .skip(1),
-        );
-        Lasso { path, repeats_from }
+
+        steps
     }
 
     /// Returns a condition that a loop must satisfy, but does not.
     fn unsatisfied(&self, component: &Component, steps: &[Step<'g>]) -> Option<usize> {
-        let mut conditions =
-            (0..self.conditions()).filter(|condition| !component.forbidden.contains(condition));
-        conditions.find(|condition| {
-            steps
-                .iter()
-                .any(|(node, edge)| self.is_given(*condition, *node, edge))
-                && !steps
-                    .iter()
-                    .any(|(node, edge)| self.is_satisfied(*condition, *node, edge))
-        })
+        for condition in 0..self.conditions() {
+            if component.forbidden.contains(&condition) {
+                continue;
+            }
+
+            let requires = |(node, edge): &Step<'g>| self.is_given(condition, *node, edge);
+            let satisfies = |(node, edge): &Step<'g>| self.is_satisfied(condition, *node, edge);
+            if steps.iter().any(requires) && !steps.iter().any(satisfies) {
+                return Some(condition);
+            }
+        }
+
+        None
     }
 
     /// Returns a shortest path inside of the current component whose last step satisfies `is_goal`.
@@ -506,22 +517,25 @@ impl<'g> Product<'g> {
         let mut reached: Map<Node, Option<Step<'g>>> = Map::default();
         reached.insert(from, None);
         let mut queue = VecDeque::from([from]);
+
         while let Some(node) = queue.pop_front() {
             let mut position = Position::default();
             while let Some(edge) = self.next_inner_edge(node, &mut position, &component.forbidden) {
                 if is_goal(node, &edge) {
-                    let before = |(node, _): &Step<'g>| reached.get(node).copied().flatten();
+                    let before = |(node, _): &Step<'g>| reached[node];
                     let mut steps: Vec<Step<'g>> =
                         std::iter::successors(Some((node, edge)), before).collect();
                     steps.reverse();
                     return steps;
                 }
+
                 if let Entry::Vacant(new) = reached.entry(edge.target) {
                     new.insert(Some((node, edge)));
                     queue.push_back(edge.target);
                 }
             }
         }
-        Vec::new()
+
+        unreachable!("the component is strongly connected and has an edge for each condition")
     }
 }

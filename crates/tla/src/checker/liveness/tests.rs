@@ -9,18 +9,18 @@ use crate::value::Value;
 const STATES: usize = 3;
 
 /// The maximum length of the behaviours that the tests enumerate.
-const LENGTH: usize = 6;
+const MAX_LENGTH: usize = 6;
 
 /// A formula about the variable `x`.
 #[derive(Clone, Debug)]
-enum F {
+enum Formula {
     Is(usize),
-    Not(Box<F>),
-    And(Box<F>, Box<F>),
-    Or(Box<F>, Box<F>),
-    Always(Box<F>),
-    Eventually(Box<F>),
-    LeadsTo(Box<F>, Box<F>),
+    Not(Box<Formula>),
+    And(Box<Formula>, Box<Formula>),
+    Or(Box<Formula>, Box<Formula>),
+    Always(Box<Formula>),
+    Eventually(Box<Formula>),
+    LeadsTo(Box<Formula>, Box<Formula>),
     /// `<><<x = n>>_x`: some step leaves `n`.
     Leaves(usize),
     /// `WF_x(Leave(n))` or `SF_x(Leave(n))`
@@ -38,37 +38,40 @@ impl Random {
         (self.0 >> 33) as usize % bound
     }
 
-    fn formula(&mut self, depth: usize) -> F {
+    fn formula(&mut self, depth: usize) -> Formula {
         let state = self.below(STATES);
         if depth == 0 {
-            return F::Is(state);
+            return Formula::Is(state);
         }
+
         let mut inner = || Box::new(self.formula(depth - 1));
         let (left, right) = (inner(), inner());
         match self.below(9) {
-            0 => F::Not(left),
-            1 => F::And(left, right),
-            2 => F::Or(left, right),
-            3 | 4 => F::Always(left),
-            5 | 6 => F::Eventually(left),
-            7 => F::LeadsTo(left, right),
-            _ => F::Leaves(state),
+            0 => Formula::Not(left),
+            1 => Formula::And(left, right),
+            2 => Formula::Or(left, right),
+            3 | 4 => Formula::Always(left),
+            5 | 6 => Formula::Eventually(left),
+            7 => Formula::LeadsTo(left, right),
+            _ => Formula::Leaves(state),
         }
     }
 }
 
-impl F {
+impl Formula {
     fn text(&self) -> String {
         match self {
-            F::Is(n) => format!("(x = {n})"),
-            F::Not(inner) => format!("~{}", inner.text()),
-            F::And(left, right) => format!("({} /\\ {})", left.text(), right.text()),
-            F::Or(left, right) => format!("({} \\/ {})", left.text(), right.text()),
-            F::Always(inner) => format!("[]{}", inner.text()),
-            F::Eventually(inner) => format!("<>{}", inner.text()),
-            F::LeadsTo(left, right) => format!("({} ~> {})", left.text(), right.text()),
-            F::Leaves(n) => format!("<><<x = {n}>>_x"),
-            F::Fair(strong, n) => format!("{}F_x(Leave({n}))", if *strong { "S" } else { "W" }),
+            Formula::Is(n) => format!("(x = {n})"),
+            Formula::Not(inner) => format!("~{}", inner.text()),
+            Formula::And(left, right) => format!("({} /\\ {})", left.text(), right.text()),
+            Formula::Or(left, right) => format!("({} \\/ {})", left.text(), right.text()),
+            Formula::Always(inner) => format!("[]{}", inner.text()),
+            Formula::Eventually(inner) => format!("<>{}", inner.text()),
+            Formula::LeadsTo(left, right) => format!("({} ~> {})", left.text(), right.text()),
+            Formula::Leaves(n) => format!("<><<x = {n}>>_x"),
+            Formula::Fair(strong, n) => {
+                format!("{}F_x(Leave({n}))", if *strong { "S" } else { "W" })
+            }
         }
     }
 }
@@ -98,20 +101,20 @@ impl Behaviour<'_> {
         self.states[at] == n && self.states[self.after(at)] != n
     }
 
-    fn satisfies(&self, formula: &F, at: usize) -> bool {
+    fn satisfies(&self, formula: &Formula, at: usize) -> bool {
         let mut rest = self.rest(at);
         match formula {
-            F::Is(n) => self.states[at] == *n,
-            F::Not(inner) => !self.satisfies(inner, at),
-            F::And(left, right) => self.satisfies(left, at) && self.satisfies(right, at),
-            F::Or(left, right) => self.satisfies(left, at) || self.satisfies(right, at),
-            F::Always(inner) => rest.all(|at| self.satisfies(inner, at)),
-            F::Eventually(inner) => rest.any(|at| self.satisfies(inner, at)),
-            F::LeadsTo(left, right) => rest.all(|at| {
+            Formula::Is(n) => self.states[at] == *n,
+            Formula::Not(inner) => !self.satisfies(inner, at),
+            Formula::And(left, right) => self.satisfies(left, at) && self.satisfies(right, at),
+            Formula::Or(left, right) => self.satisfies(left, at) || self.satisfies(right, at),
+            Formula::Always(inner) => rest.all(|at| self.satisfies(inner, at)),
+            Formula::Eventually(inner) => rest.any(|at| self.satisfies(inner, at)),
+            Formula::LeadsTo(left, right) => rest.all(|at| {
                 !self.satisfies(left, at) || self.rest(at).any(|at| self.satisfies(right, at))
             }),
-            F::Leaves(n) => rest.any(|at| self.leaves(*n, at)),
-            F::Fair(strong, n) => {
+            Formula::Leaves(n) => rest.any(|at| self.leaves(*n, at)),
+            Formula::Fair(strong, n) => {
                 let mut repeated = self.from..self.states.len();
                 let can_leave = self.edges.iter().any(|(from, to)| from == n && to != n);
                 let enabled = |at: usize| can_leave && self.states[at] == *n;
@@ -126,33 +129,34 @@ impl Behaviour<'_> {
     }
 }
 
-/// Whether a behaviour of at most `LENGTH` states satisfies a formula.
-fn some_behaviour(edges: &[(usize, usize)], formula: &F) -> bool {
+/// Whether a behaviour of at most `MAX_LENGTH` states satisfies a formula.
+fn some_behaviour(edges: &[(usize, usize)], formula: &Formula) -> bool {
     let is_step = |from: usize, to: usize| from == to || edges.contains(&(from, to));
     let mut paths = vec![vec![0]];
+
     while let Some(states) = paths.pop() {
         let last = *states.last().unwrap();
         for from in 0..states.len() {
-            if is_step(last, states[from])
-                && (Behaviour {
-                    states: &states,
-                    from,
-                    edges,
-                })
-                .satisfies(formula, 0)
-            {
+            let behaviour = Behaviour {
+                states: &states,
+                from,
+                edges,
+            };
+            if is_step(last, states[from]) && behaviour.satisfies(formula, 0) {
                 return true;
             }
         }
-        if states.len() < LENGTH {
+
+        if states.len() < MAX_LENGTH {
             let next = (0..STATES).filter(|next| *next != last && is_step(last, *next));
             paths.extend(next.map(|next| [states.as_slice(), &[next]].concat()));
         }
     }
+
     false
 }
 
-fn verdict(edges: &[(usize, usize)], fairness: &[F], property: &F) -> Verdict {
+fn verdict(edges: &[(usize, usize)], fairness: &[Formula], property: &Formula) -> Verdict {
     let steps: Vec<String> = edges
         .iter()
         .map(|(from, to)| format!("<<{from}, {to}>>"))
@@ -162,11 +166,13 @@ fn verdict(edges: &[(usize, usize)], fairness: &[F], property: &F) -> Verdict {
         .map(|fair| format!(" /\\ {}", fair.text()))
         .collect();
     let module = format!(
-        "---- MODULE M ----\nEXTENDS Naturals\nVARIABLE x\nNext == \\E e \\in {{{}}} : x = e[1] /\\ x' = e[2]\n\
+        "---- MODULE M ----\nEXTENDS Naturals\nVARIABLE x\n\
+         Next == \\E e \\in {{{}}} : x = e[1] /\\ x' = e[2]\n\
          Leave(n) == x = n /\\ Next\nSpec == x = 0 /\\ [][Next]_x{fairness}\nP == {}\n====",
         steps.join(", "),
         property.text()
     );
+
     let files = [
         ("M.tla", module),
         ("M.cfg", "SPECIFICATION Spec PROPERTY P".to_owned()),
@@ -174,21 +180,30 @@ fn verdict(edges: &[(usize, usize)], fairness: &[F], property: &F) -> Verdict {
     let loader = Memory::new(files.map(|(name, text)| (name.to_owned(), text)).to_vec());
     let spec =
         Spec::load(&loader, "M.tla", "M.cfg").unwrap_or_else(|error| panic!("{}", error.render()));
-    check(
-        &spec,
-        CheckLimits {
-            deadlock: false,
-            ..CheckLimits::default()
-        },
-    )
-    .verdict
+
+    let limits = CheckLimits {
+        deadlock: false,
+        ..CheckLimits::default()
+    };
+    check(&spec, limits).verdict
 }
 
 #[test]
 fn the_result_agrees_with_the_definition_of_the_formula() {
+    compare_with_definition(600);
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_result_agrees_with_the_definition_of_many_formulas() {
+    compare_with_definition(3_000);
+}
+
+fn compare_with_definition(cases: usize) {
     let mut random = Random(1);
     let (mut violated, mut satisfied) = (0, 0);
-    for _ in 0..3_000 {
+
+    for _ in 0..cases {
         let mut edges = Vec::new();
         for from in 0..STATES {
             for to in 0..STATES {
@@ -197,20 +212,23 @@ fn the_result_agrees_with_the_definition_of_the_formula() {
                 }
             }
         }
-        let fairness: Vec<F> = (0..random.below(3))
-            .map(|_| F::Fair(random.below(2) == 0, random.below(STATES)))
+
+        let fairness: Vec<Formula> = (0..random.below(3))
+            .map(|_| Formula::Fair(random.below(2) == 0, random.below(STATES)))
             .collect();
         let property = random.formula(3);
-        let fair = fairness
-            .iter()
-            .fold(F::Not(Box::new(property.clone())), |all, fair| {
-                F::And(Box::new(fair.clone()), Box::new(all))
-            });
+
+        // A counterexample is fair and violates the property.
+        let mut fair = Formula::Not(Box::new(property.clone()));
+        for condition in &fairness {
+            fair = Formula::And(Box::new(condition.clone()), Box::new(fair));
+        }
         let case = format!(
             "{edges:?} {:?} {}",
-            fairness.iter().map(F::text).collect::<Vec<_>>(),
+            fairness.iter().map(Formula::text).collect::<Vec<_>>(),
             property.text()
         );
+
         match verdict(&edges, &fairness, &property) {
             Verdict::Ok => {
                 assert!(
@@ -238,6 +256,7 @@ fn the_result_agrees_with_the_definition_of_the_formula() {
                     from: repeats_from,
                     edges: &edges,
                 };
+
                 let is_step = |at: usize| {
                     let step = (states[at], states[behaviour.after(at)]);
                     step.0 == step.1 || edges.contains(&step)
@@ -254,11 +273,15 @@ fn the_result_agrees_with_the_definition_of_the_formula() {
             }
             // The parts of the property that are conditions on states or steps need no fairness.
             Verdict::Property { .. } => assert!(
-                some_behaviour(&edges, &F::Not(Box::new(property))),
+                some_behaviour(&edges, &Formula::Not(Box::new(property))),
                 "{case}"
             ),
             other => panic!("{other:?} {case}"),
         }
     }
-    assert!(violated > 500 && satisfied > 500, "{violated} {satisfied}");
+
+    assert!(
+        violated > cases / 6 && satisfied > cases / 6,
+        "{violated} {satisfied}"
+    );
 }

@@ -1,19 +1,21 @@
 //! Translates actions.
 //!
-//! The registers of iterators stay in use until the end of the action, because the machine may return to them.
+//! The registers of iterators stay in use until the end of the action, because the machine may
+//! return to them.
 
 use super::Translator;
 use crate::compile::ir::{Action, Binder, Expr, Target};
 use crate::fast::code::{BACKTRACK, Op, Reg};
 
 impl<'a> Translator<'a> {
-    /// Translates an action. The following code runs once for each way in which the action can be true.
+    /// Translates an action. The following code runs once for each way in which the action can be
+    /// true.
     pub fn step(&mut self, action: &'a Action) {
         match action {
             Action::Guard(guard) => self.jump_if(guard, false, BACKTRACK),
             Action::Assign(variable, value) => self.scoped(|translator| {
                 let value = translator.value(value);
-                translator.add(Op::Assign {
+                translator.emit(Op::Assign {
                     variable: translator.variables + *variable as Reg,
                     value,
                 });
@@ -33,37 +35,19 @@ impl<'a> Translator<'a> {
                 }
             }
             Action::Or(parts) => self.alternatives(parts),
-            Action::Exists(binders, body) => {
-                let iters: Vec<Reg> = binders
-                    .iter()
-                    .map(|binder| self.iterate(&binder.set))
-                    .collect();
-                for (at, (binder, iter)) in binders.iter().zip(&iters).enumerate().rev() {
-                    if at + 1 < iters.len() {
-                        self.add(Op::Move {
-                            to: iter + 1,
-                            from: iter + 2,
-                        });
-                    }
-                    let name = self.element(binder);
-                    self.add(Op::Try { iter: *iter, name });
-                    self.facts.enter_loop();
-                    if let Target::Tuple(_) = binder.target {
-                        self.bind(&binder.target, name);
-                    }
-                }
-                self.step(body);
-            }
+            Action::Exists(binders, body) => self.exists(binders, body),
             Action::All(binders, body) => self.for_all(binders, body),
             Action::If(parts) => {
                 let (condition, then, otherwise) = &**parts;
                 let (other, end) = (self.label(), self.label());
                 self.jump_if(condition, false, other);
+
                 self.step(then);
-                self.add(Op::Jump(end));
-                self.set(other);
+                self.emit(Op::Jump(end));
+
+                self.set_label(other);
                 self.step(otherwise);
-                self.set(end);
+                self.set_label(end);
             }
             Action::Case(arms, other, _) => {
                 let end = self.label();
@@ -71,69 +55,104 @@ impl<'a> Translator<'a> {
                     let next = self.label();
                     self.jump_if(guard, false, next);
                     self.step(body);
-                    self.add(Op::Jump(end));
-                    self.set(next);
+                    self.emit(Op::Jump(end));
+                    self.set_label(next);
                 }
+
                 match other {
                     Some(other) => self.step(other),
-                    None => self.add(Op::Fail),
+                    None => self.emit(Op::Fail),
                 }
-                self.set(end);
+                self.set_label(end);
             }
             Action::Let(slots, body) => {
                 self.clear(slots);
                 self.step(body);
             }
             Action::Named(piece) => {
-                self.code.names.push(piece.0.clone());
-                self.add(Op::Name(self.code.names.len() as u32 - 1));
-                self.step(&piece.2);
+                let (name, _, body) = &**piece;
+                self.code.names.push(name.clone());
+                self.emit(Op::Name(self.code.names.len() as u32 - 1));
+                self.step(body);
             }
-            Action::Compose(_, site) | Action::Call(_, site) => self.leave(*site),
+            Action::Compose(_, site) | Action::Call(_, site) => self.give_up(*site),
         }
     }
 
-    /// Translates an action that needs to be true in only one way if all variables are assigned and the register
-    /// `is_later` is TRUE.
+    /// Translates `\E x \in S : A` for an action.
+    fn exists(&mut self, binders: &'a [Binder], body: &'a Action) {
+        let iters: Vec<Reg> = binders
+            .iter()
+            .map(|binder| self.iterate(&binder.set))
+            .collect();
+
+        // The first name changes fastest, as in TLC, so its choice comes last.
+        for (at, (binder, &iter)) in binders.iter().zip(&iters).enumerate().rev() {
+            if at + 1 < iters.len() {
+                self.rewind(iter);
+            }
+
+            let name = self.element(binder);
+            self.emit(Op::Try { iter, name });
+            self.facts.enter_loop();
+            if let Target::Tuple(_) = binder.target {
+                self.bind(&binder.target, name);
+            }
+        }
+
+        self.step(body);
+    }
+
+    /// Translates an action that needs to be true in only one way if all variables are assigned and
+    /// the register `is_later` is TRUE.
     fn once(&mut self, is_later: Reg, action: &'a Action) {
         let height = self.temporary(1);
-        self.add(Op::Once { height, is_later });
+        self.emit(Op::Once { height, is_later });
         self.step(action);
-        self.add(Op::Cut(height));
+        self.emit(Op::Cut(height));
     }
 
+    /// Translates a disjunction of actions.
     fn alternatives(&mut self, parts: &'a [Action]) {
         let [parts @ .., last] = parts else {
-            return self.add(Op::Backtrack);
+            return self.emit(Op::Backtrack);
         };
-        let (end, first, mut next) = (self.label(), self.next, self.next);
+
+        let end = self.label();
+        let first = self.next;
+        let mut highest = first;
         for part in parts {
             let other = self.label();
-            self.add(Op::Choice(other));
+            self.emit(Op::Choice(other));
             self.step(part);
-            self.add(Op::Jump(end));
-            self.set(other);
+            self.emit(Op::Jump(end));
+            self.set_label(other);
+
             // Only one alternative uses its registers at a time.
-            next = next.max(std::mem::replace(&mut self.next, first));
+            highest = highest.max(self.next);
+            self.next = first;
         }
+
         self.step(last);
         self.facts.enter_loop();
-        self.next = self.next.max(next);
-        self.set(end);
+        self.next = self.next.max(highest);
+        self.set_label(end);
     }
 
-    /// Translates `\A x \in S : A` for an action. The machine may return to a choice for an earlier element, so it saves
-    /// the registers after each element.
+    /// Translates `\A x \in S : A` for an action. The machine may return to a choice for an earlier
+    /// element, so it saves the registers after each element.
     fn for_all(&mut self, binders: &'a [Binder], body: &'a Action) {
         let (height, is_later) = (self.temporary(1), self.temporary(1));
-        self.add(Op::Height(height));
+        self.emit(Op::Height(height));
         let from = self.truth(false);
-        self.add(Op::Move { to: is_later, from });
+        self.emit(Op::Move { to: is_later, from });
+
         self.each_binding(binders, &mut |translator, _, _| {
             translator.once(is_later, body);
-            translator.add(Op::Keep(height));
+            translator.emit(Op::Keep(height));
+
             let from = translator.truth(true);
-            translator.add(Op::Move { to: is_later, from });
+            translator.emit(Op::Move { to: is_later, from });
         });
         self.facts.enter_loop();
     }
@@ -141,37 +160,44 @@ impl<'a> Translator<'a> {
     /// Translates `x' \in S`.
     fn assign_in(&mut self, variable: Reg, set: &'a Expr) {
         let (known, end) = (self.label(), self.label());
-        self.add(Op::IfAssigned {
+        self.emit(Op::IfAssigned {
             variable,
             then: known,
         });
-        let (iter, name) = (self.iterate(set), self.temporary(1));
-        self.add(Op::Try { iter, name });
+
+        // A variable without a value gets each element in turn.
+        let iter = self.iterate(set);
+        let name = self.temporary(1);
+        self.emit(Op::Try { iter, name });
         self.facts.enter_loop();
-        self.add(Op::Assign {
+        self.emit(Op::Assign {
             variable,
             value: name,
         });
-        self.add(Op::Jump(end));
-        self.set(known);
+        self.emit(Op::Jump(end));
+
+        // For a variable with a value, the formula is a condition.
+        self.set_label(known);
         self.scoped(|translator| {
             let set = translator.value(set);
-            translator.add(Op::IfIn {
+            translator.emit(Op::IfIn {
                 is: false,
                 element: variable,
                 set,
                 then: BACKTRACK,
             });
         });
-        self.set(end);
+        self.set_label(end);
     }
 
     fn unchanged(&mut self, variables: &[u32]) {
         let mut variables = variables.to_vec();
         variables.sort_unstable();
+
+        // One operation handles neighbouring variables.
         for run in variables.chunk_by(|one, next| one + 1 == *next) {
-            let first = run.first().copied().unwrap_or_default() as Reg;
-            self.add(Op::Unchanged {
+            let first = run[0] as Reg;
+            self.emit(Op::Unchanged {
                 variable: self.variables + first,
                 count: run.len() as u16,
             });

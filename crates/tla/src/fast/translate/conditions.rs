@@ -34,16 +34,19 @@ impl<'a> Translator<'a> {
     pub fn truth_to(&mut self, expr: &'a Expr, to: Reg) {
         let (is_false, end) = (self.label(), self.label());
         self.jump_if(expr, false, is_false);
+
         let from = self.truth(true);
-        self.add(Op::Move { to, from });
-        self.add(Op::Jump(end));
-        self.set(is_false);
+        self.emit(Op::Move { to, from });
+        self.emit(Op::Jump(end));
+
+        self.set_label(is_false);
         let from = self.truth(false);
-        self.add(Op::Move { to, from });
-        self.set(end);
+        self.emit(Op::Move { to, from });
+        self.set_label(end);
     }
 
-    /// Translates a condition. The code jumps to `then` if the condition is `is`, and goes on otherwise.
+    /// Translates a condition. The code jumps to `then` if the condition is `is`, and goes on
+    /// otherwise.
     pub fn jump_if(&mut self, expr: &'a Expr, is: bool, then: Label) {
         self.scoped(|translator| translator.condition(expr, is, then));
     }
@@ -52,14 +55,14 @@ impl<'a> Translator<'a> {
         match &expr.kind {
             Kind::Not(operand) => self.condition(operand, !is, then),
             Kind::And(parts) => self.decide(false, is, then, |translator, decided| {
-                parts
-                    .iter()
-                    .for_each(|part| translator.jump_if(part, false, decided));
+                for part in parts {
+                    translator.jump_if(part, false, decided);
+                }
             }),
             Kind::Or(parts) => self.decide(true, is, then, |translator, decided| {
-                parts
-                    .iter()
-                    .for_each(|part| translator.jump_if(part, true, decided));
+                for part in parts {
+                    translator.jump_if(part, true, decided);
+                }
             }),
             Kind::Implies(pair) => self.decide(true, is, then, |translator, decided| {
                 translator.jump_if(&pair[0], false, decided);
@@ -69,15 +72,15 @@ impl<'a> Translator<'a> {
                 let [a, b] = [self.temporary(1), self.temporary(1)];
                 self.truth_to(&pair[0], a);
                 self.truth_to(&pair[1], b);
-                self.add(Op::IfEqual { is, a, b, then });
+                self.emit(Op::IfEqual { is, a, b, then });
             }
             Kind::Equal(pair) => {
                 let (a, b) = self.pair(pair);
-                self.add(Op::IfEqual { is, a, b, then });
+                self.emit(Op::IfEqual { is, a, b, then });
             }
             Kind::Compare(operator, pair) => {
                 let (a, b) = self.pair(pair);
-                self.add(Op::IfCompare {
+                self.emit(Op::IfCompare {
                     operator: *operator,
                     is,
                     a,
@@ -89,11 +92,13 @@ impl<'a> Translator<'a> {
                 let [condition, yes, no] = &**parts;
                 let (other, end) = (self.label(), self.label());
                 self.jump_if(condition, false, other);
+
                 self.jump_if(yes, is, then);
-                self.add(Op::Jump(end));
-                self.set(other);
+                self.emit(Op::Jump(end));
+
+                self.set_label(other);
                 self.jump_if(no, is, then);
-                self.set(end);
+                self.set_label(end);
             }
             Kind::Let(slots, body) => {
                 self.clear(slots);
@@ -103,10 +108,10 @@ impl<'a> Translator<'a> {
                 // The complete evaluator reports a failed assertion.
                 let holds = self.label();
                 self.jump_if(&pair[0], true, holds);
-                self.add(Op::Fail);
-                self.set(holds);
+                self.emit(Op::Fail);
+                self.set_label(holds);
                 if is {
-                    self.add(Op::Jump(then));
+                    self.emit(Op::Jump(then));
                 }
             }
             Kind::All(bind) => self.quantifier(false, bind, is, then),
@@ -115,8 +120,8 @@ impl<'a> Translator<'a> {
         }
     }
 
-    /// Translates a condition that is decided as soon as one of its parts is. `translate` adds code that jumps to its
-    /// label if the condition is `decided`, and goes on otherwise.
+    /// Translates a condition that is decided as soon as one of its parts is. `translate` adds code
+    /// that jumps to its label if the condition is `decided`, and goes on otherwise.
     fn decide(
         &mut self,
         decided: bool,
@@ -127,10 +132,12 @@ impl<'a> Translator<'a> {
         if is == decided {
             return translate(self, then);
         }
+
+        // The code must jump if no part decides the condition.
         let other = self.label();
         translate(self, other);
-        self.add(Op::Jump(then));
-        self.set(other);
+        self.emit(Op::Jump(then));
+        self.set_label(other);
     }
 
     /// Translates a quantifier that is `decided` as soon as its body is.
@@ -142,11 +149,12 @@ impl<'a> Translator<'a> {
         });
     }
 
+    /// Translates the forms of `\in` and `\subseteq`. Other conditions are evaluated as values.
     fn membership(&mut self, expr: &'a Expr, is: bool, then: Label) {
         match &expr.kind {
             Kind::In(pair) => {
                 let (element, set) = self.pair(pair);
-                self.add(Op::IfIn {
+                self.emit(Op::IfIn {
                     is,
                     element,
                     set,
@@ -155,7 +163,7 @@ impl<'a> Translator<'a> {
             }
             Kind::InDomain(pair) => {
                 let (element, function) = self.pair(pair);
-                self.add(Op::IfInDomain {
+                self.emit(Op::IfInDomain {
                     is,
                     element,
                     function,
@@ -164,13 +172,13 @@ impl<'a> Translator<'a> {
             }
             Kind::SubsetEq(pair) => {
                 let (a, b) = self.pair(pair);
-                self.add(Op::IfSubset { is, a, b, then });
+                self.emit(Op::IfSubset { is, a, b, then });
             }
             Kind::InInterval(parts) => {
                 let [element, bounds @ ..] = &**parts;
                 let element = self.value(element);
-                let (bounds, _) = self.all(bounds);
-                self.add(Op::IfInInterval {
+                let (bounds, _) = self.operands(bounds);
+                self.emit(Op::IfInInterval {
                     is,
                     element,
                     bounds,
@@ -182,7 +190,7 @@ impl<'a> Translator<'a> {
                 self.decide(true, is, then, |translator, decided| {
                     for item in items {
                         let b = translator.value(item);
-                        translator.add(Op::IfEqual {
+                        translator.emit(Op::IfEqual {
                             is: true,
                             a,
                             b,
@@ -193,12 +201,12 @@ impl<'a> Translator<'a> {
             }
             Kind::InFilter(both) => {
                 let (element, bind) = &**both;
-                let Some(binder) = bind.binders.first() else {
-                    return self.add(Op::Fail);
-                };
-                let (element, set) = (self.value(element), self.value(&binder.set));
+                let binder = &bind.binders[0];
+                let element = self.value(element);
+                let set = self.value(&binder.set);
+
                 self.decide(false, is, then, |translator, decided| {
-                    translator.add(Op::IfIn {
+                    translator.emit(Op::IfIn {
                         is: false,
                         element,
                         set,
@@ -216,7 +224,7 @@ impl<'a> Translator<'a> {
             }
             _ => {
                 let value = self.value(expr);
-                self.add(Op::If { is, value, then });
+                self.emit(Op::If { is, value, then });
             }
         }
     }
@@ -224,18 +232,18 @@ impl<'a> Translator<'a> {
     /// Binds names to an element.
     pub fn bind(&mut self, target: &'a Target, element: Reg) {
         match target {
-            Target::Slot(slot) => self.add(Op::Move {
-                to: self.place(*slot),
+            Target::Slot(slot) => self.emit(Op::Move {
+                to: self.slot_register(*slot),
                 from: element,
             }),
             Target::Tuple(slots) => {
-                self.add(Op::CheckTuple {
+                self.emit(Op::CheckTuple {
                     value: element,
                     count: slots.len() as u16,
                 });
                 for (at, slot) in slots.iter().enumerate() {
-                    self.add(Op::Item {
-                        to: self.place(*slot),
+                    self.emit(Op::Item {
+                        to: self.slot_register(*slot),
                         seq: element,
                         at: at as u16,
                     });
@@ -244,7 +252,8 @@ impl<'a> Translator<'a> {
         }
     }
 
-    /// Translates the conditions on the parts of a value. The code jumps to `no` if one of them is false.
+    /// Translates the conditions on the parts of a value. The code jumps to `no` if one of them is
+    /// false.
     fn members(&mut self, value: Reg, members: &'a Members, no: Label) {
         let unless = |kind, count| Op::Unless {
             kind,
@@ -252,40 +261,45 @@ impl<'a> Translator<'a> {
             count,
             then: no,
         };
+
         match members {
             Members::Functions(domain, test) => {
-                self.add(unless(Form::Function, 0));
-                let [a, b] = [self.temporary(1), self.value(domain)];
-                self.add(Op::Unary {
+                self.emit(unless(Form::Function, 0));
+
+                let a = self.temporary(1);
+                let b = self.value(domain);
+                self.emit(Op::Unary {
                     operator: Unary::Domain,
                     to: a,
                     of: value,
                 });
-                self.add(Op::IfEqual {
+                self.emit(Op::IfEqual {
                     is: false,
                     a,
                     b,
                     then: no,
                 });
+
                 self.all_items(Form::Function, value, test, no);
             }
             Members::Records(shape, tests) => {
                 let Ok(shape) = u16::try_from(self.heap.shape(shape)) else {
-                    return self.add(Op::Fail);
+                    return self.emit(Op::Fail);
                 };
-                self.add(unless(Form::Record, shape));
+
+                self.emit(unless(Form::Record, shape));
                 self.each_item(value, tests, no);
             }
             Members::Tuples(tests) => {
-                self.add(unless(Form::Tuple, tests.len() as u16));
+                self.emit(unless(Form::Tuple, tests.len() as u16));
                 self.each_item(value, tests, no);
             }
             Members::Subsets(test) => {
-                self.add(unless(Form::Set, 0));
+                self.emit(unless(Form::Set, 0));
                 self.all_items(Form::Set, value, test, no);
             }
             Members::Sequences(test) => {
-                self.add(unless(Form::Seq, 0));
+                self.emit(unless(Form::Seq, 0));
                 self.all_items(Form::Seq, value, test, no);
             }
         }
@@ -294,12 +308,13 @@ impl<'a> Translator<'a> {
     /// Translates one condition on all items of a value.
     fn all_items(&mut self, kind: Form, value: Reg, (slot, test): &'a Test, no: Label) {
         let iter = self.temporary(3);
-        self.add(Op::StartItems {
+        self.emit(Op::StartItems {
             iter,
             kind,
             of: value,
         });
-        let name = self.place(*slot);
+
+        let name = self.slot_register(*slot);
         self.repeat(iter, name, |translator, _| {
             translator.jump_if(test, false, no)
         });
@@ -308,8 +323,8 @@ impl<'a> Translator<'a> {
     /// Translates a condition for each item of a value.
     fn each_item(&mut self, value: Reg, tests: &'a [Test], no: Label) {
         for (at, (slot, test)) in tests.iter().enumerate() {
-            self.add(Op::Item {
-                to: self.place(*slot),
+            self.emit(Op::Item {
+                to: self.slot_register(*slot),
                 seq: value,
                 at: at as u16,
             });

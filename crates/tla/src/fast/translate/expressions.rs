@@ -1,7 +1,7 @@
 //! Translates expressions.
 
 use super::facts::Computation;
-use super::{Delayed, HIGHEST, RESULT, Recursive, SHARED, Translator};
+use super::{Delayed, DelayedKey, MAX_HEIGHT, RESULT, Recursive, SHARED_REGISTERS, Translator};
 use crate::compile::ir::{self, Argument, Expr, Kind, LazyId, UnitId};
 use crate::fast::code::{Label, Op, Reg, Unit};
 use crate::fast::word::tag;
@@ -9,31 +9,28 @@ use crate::standard::{Arith, Binary, Compare, StrictFn, Unary};
 use crate::value::Value;
 
 impl<'a> Translator<'a> {
-    /// Translates an expression and returns the register of its value. Names and constants need no operation.
+    /// Translates an expression and returns the register of its value. Names and constants need no
+    /// operation.
     pub fn value(&mut self, expr: &'a Expr) -> Reg {
         match &expr.kind {
             Kind::Const(value) => self.constant(value),
             Kind::Var(variable) => *variable as Reg,
             Kind::Primed(variable) => {
                 let register = self.variables + *variable as Reg;
-                self.add(Op::Check(register));
+                self.emit(Op::Check(register));
                 register
             }
             Kind::Slot(slot) | Kind::Param(slot) => {
-                let name = self.place(*slot);
+                let name = self.slot_register(*slot);
                 self.facts.renamed(name)
             }
             Kind::Lazy(slot, lazy) => {
-                let name = self.place(*slot);
-                if let Some(delayed) = self.program.lazies.get(lazy.0 as usize) {
-                    self.force(&delayed.expr, name);
-                }
+                let name = self.slot_register(*slot);
+                self.force(&self.program.lazies[lazy.0 as usize].expr, name);
                 name
             }
             Kind::Outer(hops, inner) => {
-                let inside = self
-                    .frames
-                    .split_off(self.frames.len().saturating_sub(*hops as usize));
+                let inside = self.frames.split_off(self.frames.len() - *hops as usize);
                 let register = self.value(inner);
                 self.frames.extend(inside);
                 register
@@ -56,8 +53,8 @@ impl<'a> Translator<'a> {
         }
     }
 
-    /// Translates an expression whose value belongs into a register. The register does not change before the value is
-    /// known.
+    /// Translates an expression whose value belongs into a register. The register does not change
+    /// before the value is known.
     pub fn value_to(&mut self, expr: &'a Expr, to: Reg) {
         self.scoped(|translator| translator.compute(expr, to));
     }
@@ -87,7 +84,7 @@ impl<'a> Translator<'a> {
             Kind::Pick(compare, selects_first, pair) => {
                 let (a, b) = self.pair(pair);
                 let is_less = matches!(compare, Compare::Less | Compare::LessEqual);
-                self.add(if is_less == *selects_first {
+                self.emit(if is_less == *selects_first {
                     Op::Minimum { to, a, b }
                 } else {
                     Op::Maximum { to, a, b }
@@ -97,11 +94,13 @@ impl<'a> Translator<'a> {
                 let [condition, then, otherwise] = &**parts;
                 let (other, end) = (self.label(), self.label());
                 self.jump_if(condition, false, other);
+
                 self.value_to(then, to);
-                self.add(Op::Jump(end));
-                self.set(other);
+                self.emit(Op::Jump(end));
+
+                self.set_label(other);
                 self.value_to(otherwise, to);
-                self.set(end);
+                self.set_label(end);
             }
             Kind::Case(case) => {
                 let end = self.label();
@@ -109,14 +108,15 @@ impl<'a> Translator<'a> {
                     let next = self.label();
                     self.jump_if(guard, false, next);
                     self.value_to(value, to);
-                    self.add(Op::Jump(end));
-                    self.set(next);
+                    self.emit(Op::Jump(end));
+                    self.set_label(next);
                 }
+
                 match &case.other {
                     Some(other) => self.value_to(other, to),
-                    None => self.add(Op::Fail),
+                    None => self.emit(Op::Fail),
                 }
-                self.set(end);
+                self.set_label(end);
             }
             Kind::Let(slots, body) => {
                 self.clear(slots);
@@ -137,7 +137,7 @@ impl<'a> Translator<'a> {
             }
             Kind::Unary(operator, operand) => {
                 let of = self.value(operand);
-                self.add(Op::Unary {
+                self.emit(Op::Unary {
                     operator: *operator,
                     to,
                     of,
@@ -145,22 +145,22 @@ impl<'a> Translator<'a> {
             }
             Kind::Binary(operator, pair) => self.binary(*operator, pair, to),
             Kind::Strict("SubSeq", _, args) if args.len() == 3 => {
-                let (args, _) = self.all(args);
-                self.add(Op::SubSeq { to, args });
+                let (args, _) = self.operands(args);
+                self.emit(Op::SubSeq { to, args });
             }
             Kind::Strict(_, function, args) => self.standard(*function, args, to),
             Kind::Tuple(items) => {
-                let (items, count) = self.all(items);
-                self.add(Op::Tuple { to, items, count });
+                let (items, count) = self.operands(items);
+                self.emit(Op::Tuple { to, items, count });
             }
             Kind::SetEnum(items) => {
-                let (items, count) = self.all(items);
-                self.add(Op::SetEnum { to, items, count });
+                let (items, count) = self.operands(items);
+                self.emit(Op::SetEnum { to, items, count });
             }
             Kind::Record(shape, values) => {
                 let shape = self.heap.shape(shape);
-                let (items, count) = self.all(values);
-                self.add(Op::Record {
+                let (items, count) = self.operands(values);
+                self.emit(Op::Record {
                     to,
                     items,
                     count,
@@ -172,6 +172,7 @@ impl<'a> Translator<'a> {
                 let Some(last) = except.updates.len().checked_sub(1) else {
                     return self.move_to(to, function);
                 };
+
                 for (at, update) in except.updates.iter().enumerate() {
                     let result = if at == last { to } else { self.temporary(1) };
                     self.update(function, &update.path, update, result);
@@ -180,25 +181,26 @@ impl<'a> Translator<'a> {
             }
             Kind::Call(call) => {
                 if self.call(call, to).is_none() {
-                    self.leave(expr.site);
+                    self.give_up(expr.site);
                 }
             }
             Kind::Recursive(function) => {
                 if self.recursive_function(function, to).is_none() {
-                    self.leave(expr.site);
+                    self.give_up(expr.site);
                 }
             }
             Kind::Memo(slot, hops, argument) => {
                 if self.recursive_call(*slot, *hops, argument, to).is_none() {
-                    self.leave(expr.site);
+                    self.give_up(expr.site);
                 }
             }
-            Kind::Fail(_) => self.add(Op::Fail),
+            Kind::Fail(_) => self.emit(Op::Fail),
             _ => self.loop_to(expr, to),
         }
     }
 
-    /// Translates a set whose elements are needed. Unlike other values, the set need not know the type of its elements.
+    /// Translates a set whose elements are needed. Unlike other values, the set need not know the
+    /// type of its elements.
     pub fn elements(&mut self, set: &'a Expr) -> Reg {
         let to = self.temporary(1);
         match &set.kind {
@@ -209,12 +211,50 @@ impl<'a> Translator<'a> {
         to
     }
 
+    /// Translates the set of a loop. The machine creates sets of records and functions by their
+    /// elements, and gives up if they are large.
+    pub fn enumerated(&mut self, set: &'a Expr) -> Reg {
+        match &set.kind {
+            Kind::RecordSet(shape, fields) => {
+                let sets = self.temporary(fields.len());
+                for (field, to) in fields.iter().zip(sets..) {
+                    let from = self.enumerated(field);
+                    self.move_to(to, from);
+                }
+
+                let to = self.temporary(1);
+                let shape = self.heap.shape(shape);
+                self.emit(Op::RecordSet {
+                    to,
+                    sets,
+                    count: fields.len() as u16,
+                    shape,
+                });
+                to
+            }
+            Kind::FunctionSet(pair) => {
+                let domain = self.enumerated(&pair[0]);
+                let range = self.enumerated(&pair[1]);
+
+                let to = self.temporary(1);
+                self.emit(Op::FunctionSet { to, domain, range });
+                to
+            }
+            Kind::Let(slots, body) => {
+                self.clear(slots);
+                self.enumerated(body)
+            }
+            _ => self.elements(set),
+        }
+    }
+
     /// Translates an operator that works on complete values.
     fn standard(&mut self, function: StrictFn, args: &'a [Expr], to: Reg) {
-        let (args, count) = self.all(args);
+        let (args, count) = self.operands(args);
         self.code.functions.push(function);
         let function = self.code.functions.len() as u32 - 1;
-        self.add(Op::Standard {
+
+        self.emit(Op::Standard {
             to,
             args,
             count,
@@ -222,8 +262,9 @@ impl<'a> Translator<'a> {
         });
     }
 
-    /// Translates operands into neighbouring registers. Returns the first register and their number.
-    pub fn all(&mut self, parts: &'a [Expr]) -> (Reg, u16) {
+    /// Translates operands into neighbouring registers. Returns the first register and their
+    /// number.
+    pub fn operands(&mut self, parts: &'a [Expr]) -> (Reg, u16) {
         let first = self.temporary(parts.len());
         for (part, to) in parts.iter().zip(first..) {
             self.value_to(part, to);
@@ -238,25 +279,28 @@ impl<'a> Translator<'a> {
 
     fn binary(&mut self, operator: Binary, pair: &'a [Expr; 2], to: Reg) {
         let [left, right] = pair;
+
+        // `S \cup {x}` and `S \ {x}` are common, and they need no set for `x`.
         if let (Binary::Union | Binary::Difference, Kind::SetEnum(items)) = (operator, &right.kind)
             && let [item] = &**items
         {
             let (set, element) = (self.value(left), self.value(item));
             let is_union = operator == Binary::Union;
-            self.add(if is_union {
+            self.emit(if is_union {
                 Op::With { to, set, element }
             } else {
                 Op::Without { to, set, element }
             });
             return;
         }
+
         let (a, b) = self.pair(pair);
-        self.add(Op::Binary { operator, to, a, b });
+        self.emit(Op::Binary { operator, to, a, b });
     }
 
     fn move_to(&mut self, to: Reg, from: Reg) {
         if from != to {
-            self.add(Op::Move { to, from });
+            self.emit(Op::Move { to, from });
         }
     }
 
@@ -282,12 +326,17 @@ impl<'a> Translator<'a> {
     /// Translates a path. `to` is the register in which the value is needed, if there is one.
     fn path(&mut self, path: &'a ir::PathExpr, to: Option<Reg>) -> Reg {
         let mut value = self.value(&path.root);
+
         for (at, step) in path.steps.iter().enumerate() {
-            let (from, to) = (value, to.filter(|_| at + 1 == path.steps.len()));
+            let from = value;
+            let is_last = at + 1 == path.steps.len();
+            let to = if is_last { to } else { None };
+
             value = match step {
                 ir::Step::Field(name, ..) => {
                     let name = self.heap.name(tag::STRING, name);
-                    let (key, field) = (self.constants.register(name), self.field(name));
+                    let key = self.constants.register(name);
+                    let field = self.field(name);
                     self.share(Computation::Field(from, key), to, |to| Op::Field {
                         to,
                         record: from,
@@ -306,20 +355,20 @@ impl<'a> Translator<'a> {
                 }
             };
         }
+
         value
     }
 
     /// Translates one change of an `EXCEPT`.
     fn update(&mut self, function: Reg, path: &'a [Expr], update: &'a ir::Update, to: Reg) {
         self.scoped(|translator| {
-            let [key, rest @ ..] = path else {
-                return translator.add(Op::Fail);
-            };
+            let (key, rest) = path.split_first().expect("an EXCEPT has a path");
             let key = translator.value(key);
             let position = translator.temporary(1);
+
             let value = if rest.is_empty() {
-                translator.add(Op::Part {
-                    to: translator.place(update.at),
+                translator.emit(Op::Part {
+                    to: translator.slot_register(update.at),
                     position,
                     function,
                     key,
@@ -327,7 +376,7 @@ impl<'a> Translator<'a> {
                 translator.value(&update.value)
             } else {
                 let [part, changed] = [translator.temporary(1), translator.temporary(1)];
-                translator.add(Op::Part {
+                translator.emit(Op::Part {
                     to: part,
                     position,
                     function,
@@ -336,7 +385,8 @@ impl<'a> Translator<'a> {
                 translator.update(part, rest, update, changed);
                 changed
             };
-            translator.add(Op::Replace {
+
+            translator.emit(Op::Replace {
                 to,
                 function,
                 position,
@@ -350,65 +400,73 @@ impl<'a> Translator<'a> {
 impl<'a> Translator<'a> {
     /// Returns the register for the value of a definition. Recursive operators have none.
     fn shared_name(&mut self, id: u32) -> Option<Reg> {
-        let known = self.shared.iter().position(|shared| *shared == id);
-        let is_free = self.shared.len() < SHARED
-            && self.next_kept > usize::from(self.first_shared) + self.shared.len();
-        let at = known.or_else(|| is_free.then_some(self.shared.len()))?;
-        let name = self.first_shared + at as Reg;
-        if known.is_none() {
-            self.shared.push(id);
-            self.facts.clear_first(name);
+        if let Some(at) = self.shared.iter().position(|shared| *shared == id) {
+            return Some(self.first_shared + at as Reg);
         }
+
+        let name = self.first_shared + self.shared.len() as Reg;
+        if self.shared.len() >= SHARED_REGISTERS || usize::from(name) >= self.next_kept {
+            return None;
+        }
+
+        self.shared.push(id);
+        self.facts.clear_first(name);
         Some(name)
     }
 
-    /// Returns the label of the code of a delayed expression. `key` is the register that keeps the value, or the number of
-    /// an expression whose value is not kept.
-    pub fn delay(&mut self, expr: &'a Expr, key: Result<Reg, LazyId>) -> Label {
-        let number = key.map_err(|lazy| lazy.0);
-        if let Some(label) = self.known.get(&number) {
+    /// Returns the label of the code of a delayed expression.
+    pub(super) fn delay(&mut self, expr: &'a Expr, key: DelayedKey) -> Label {
+        if let Some(label) = self.known.get(&key) {
             return *label;
         }
+
         let label = self.label();
-        self.known.insert(number, label);
+        self.known.insert(key, label);
+
+        let to = match key {
+            DelayedKey::Kept(name) => name,
+            DelayedKey::Volatile(_) => RESULT,
+        };
         self.delayed.push(Delayed {
             label,
             expr,
-            name: key.ok(),
+            to,
             frames: self.frames.clone(),
         });
         label
     }
 
     fn call_delayed(&mut self, lazy: LazyId, to: Reg) {
-        let Some(delayed) = self.program.lazies.get(lazy.0 as usize) else {
-            return self.add(Op::Fail);
-        };
-        let code = self.delay(&delayed.expr, Err(lazy));
-        self.add(Op::Call(code));
-        self.add(Op::Move { to, from: RESULT });
+        let expr = &self.program.lazies[lazy.0 as usize].expr;
+        let code = self.delay(expr, DelayedKey::Volatile(lazy.0));
+
+        self.emit(Op::Call(code));
+        self.emit(Op::Move { to, from: RESULT });
     }
 
-    /// Translates a call of a recursive operator. Returns `None` if an operator is passed as an argument.
+    /// Translates a call of a recursive operator. Returns `None` if an operator is passed as an
+    /// argument.
     fn call(&mut self, call: &'a ir::CallExpr, to: Reg) -> Option<()> {
-        let supported =
-            |arg: &Argument| !matches!(arg, Argument::Operator(..) | Argument::Received(..));
-        let outside = self.frames.len().checked_sub(call.hops as usize)?;
-        let unit = call
-            .args
-            .iter()
-            .all(supported)
-            .then(|| self.unit(call.unit, outside))??;
+        let is_operator =
+            |arg: &Argument| matches!(arg, Argument::Operator(..) | Argument::Received(..));
+        if call.args.iter().any(is_operator) {
+            return None;
+        }
+
+        let outside = self.frames.len() - call.hops as usize;
+        let unit = self.unit(call.unit, outside)?;
+
         let args = self.temporary(call.args.len());
         for (arg, to) in call.args.iter().zip(args..) {
             match arg {
                 Argument::Ready(expr) => self.value_to(expr, to),
                 Argument::Lazy(lazy) | Argument::Eager(lazy) => self.call_delayed(*lazy, to),
-                Argument::Operator(..) | Argument::Received(..) => return None,
+                Argument::Operator(..) | Argument::Received(..) => unreachable!("checked above"),
             }
         }
+
         self.facts.reads_all = true;
-        self.add(Op::Enter {
+        self.emit(Op::Enter {
             to,
             args,
             unit,
@@ -417,34 +475,35 @@ impl<'a> Translator<'a> {
         Some(())
     }
 
-    /// Returns the number of a recursive operator. `outside` is the number of frames that surround its definition.
+    /// Returns the number of a recursive operator. `outside` is the number of frames that surround
+    /// its definition.
     pub fn unit(&mut self, id: UnitId, outside: usize) -> Option<u16> {
         if let Some(number) = self.units.get(&id.0) {
             return Some(*number);
         }
-        let source = self.program.units.get(id.0 as usize)?;
-        let height = source.body.as_ref().and(source.info.as_ref())?.height;
-        let number = u16::try_from(self.code.units.len())
-            .ok()
-            .filter(|_| height <= HIGHEST)?;
+
+        let source = &self.program.units[id.0 as usize];
+        if source.body.is_none() || source.info.as_ref()?.height > MAX_HEIGHT {
+            return None;
+        }
+        let number = u16::try_from(self.code.units.len()).ok()?;
+
+        // `Translator::finish` translates the body and fills in this entry.
         self.code.units.push(Unit::default());
         self.units.insert(id.0, number);
         self.recursive.push(Recursive {
             number,
             id,
-            outside: self.frames.get(..outside)?.to_vec(),
+            outside: self.frames[..outside].to_vec(),
         });
         Some(number)
     }
 }
 
 fn function_set(args: &[Value]) -> Result<Value, String> {
-    let [domain, range] = args else {
-        return Err(String::new());
-    };
-    Value::function_set(domain, range).map_err(|_| String::new())
+    Value::function_set(&args[0], &args[1]).map_err(|error| error.to_string())
 }
 
 fn product(sets: &[Value]) -> Result<Value, String> {
-    Value::product(sets.to_vec()).map_err(|_| String::new())
+    Value::product(sets.to_vec()).map_err(|error| error.to_string())
 }

@@ -1,9 +1,9 @@
 //! Values that are known at a point of the code, so that nothing is computed twice.
 //!
-//! Code runs from top to bottom except for jumps. At a label, only those facts are known that were known at all jumps to
-//! the label.
+//! Code runs from top to bottom except for jumps. At a label, only those facts are known that were
+//! known at all jumps to the label.
 
-use super::{MOST, RESULT, Translator};
+use super::{DelayedKey, MAX_REGISTERS, RESULT, Translator};
 use crate::compile::ir::Expr;
 use crate::fast::code::{Label, Op, Reg};
 use crate::hash::Map;
@@ -60,7 +60,7 @@ pub struct Facts {
 }
 
 /// The maximum nesting depth of delayed expressions that are evaluated at their place.
-const DEPTH: u32 = 20;
+const MAX_DEPTH: u32 = 20;
 
 impl Facts {
     pub fn new() -> Facts {
@@ -78,26 +78,25 @@ impl Facts {
         self.enter_loop();
     }
 
-    /// Starts to translate an expression or action. Each one is translated twice: the first time, the uses of delayed
-    /// expressions are counted.
+    /// Starts to translate an expression or action. Each one is translated twice: the first time,
+    /// the uses of delayed expressions are counted.
     pub fn start_pass(&mut self, is_counted: bool) {
         self.start();
         self.first = self.current;
         self.is_counted = is_counted;
-        match is_counted {
-            true => self
-                .uses
-                .values_mut()
-                .for_each(|found| found.is_direct &= found.count == 1),
-            false => {
-                self.uses.clear();
-                self.reads_all = false;
+
+        if is_counted {
+            for usage in self.uses.values_mut() {
+                usage.is_direct &= usage.count == 1;
             }
+        } else {
+            self.uses.clear();
+            self.reads_all = false;
         }
     }
 
-    /// Notes that the following code can run more often than the code before. Returns the number of the loop that contains
-    /// the new one.
+    /// Notes that the following code can run more often than the code before. Returns the number of
+    /// the loop that contains the new one.
     pub fn enter_loop(&mut self) -> u32 {
         self.loops += 1;
         std::mem::replace(&mut self.current, self.loops)
@@ -114,34 +113,37 @@ impl Facts {
 
     /// Notes a jump to a label.
     pub fn jump(&mut self, label: Label) {
-        if let Some(before) = self.before.get_mut(label as usize) {
-            *before = self.known.len().min(*before);
-        }
+        let before = &mut self.before[label as usize];
+        *before = self.known.len().min(*before);
     }
 
     /// Forgets the facts that are not known at all jumps to a label.
     pub fn set_label(&mut self, label: Label) {
         self.open.retain(|open| *open != label);
-        self.forget_after(self.before.get(label as usize).copied().unwrap_or_default());
+        self.forget_after(self.before[label as usize]);
     }
 
     /// Forgets all facts after the first ones. Other facts can get their places.
     fn forget_after(&mut self, count: usize) {
-        if count < self.known.len() {
-            self.known.truncate(count);
-            for label in &self.open {
-                if let Some(before) = self.before.get_mut(*label as usize) {
-                    *before = (*before).min(count);
-                }
-            }
+        if count >= self.known.len() {
+            return;
+        }
+
+        self.known.truncate(count);
+        for label in &self.open {
+            let before = &mut self.before[*label as usize];
+            *before = count.min(*before);
         }
     }
 
-    /// Replaces a bound name by a register with the same value, or ends this. Returns whether other code may read the
-    /// name.
+    /// Replaces a bound name by a register with the same value, or ends this. Returns whether other
+    /// code may read the name.
     pub fn rename(&mut self, name: Reg, register: Option<Reg>) -> bool {
         self.names.retain(|(known, _)| *known != name);
-        self.names.extend(register.map(|register| (name, register)));
+        if let Some(register) = register {
+            self.names.push((name, register));
+        }
+
         !self.is_counted
             || self.reads_all
             || self.uses.get(&name).is_some_and(|found| found.count > 0)
@@ -152,6 +154,7 @@ impl Facts {
         if let Some((_, register)) = self.names.iter().find(|(known, _)| *known == name) {
             return *register;
         }
+
         if !self.is_counted {
             self.uses.entry(name).or_default().count += 1;
         }
@@ -188,11 +191,14 @@ impl Facts {
         self.uses.entry(name).or_default().cleared = self.first;
     }
 
-    /// Notes that the value of a delayed expression is forgotten. Returns false if no operation is needed for this.
+    /// Notes that the value of a delayed expression is forgotten. Returns false if no operation is
+    /// needed for this.
     pub fn clear(&mut self, name: Reg) -> bool {
         self.forget(name);
+
         let found = self.uses.entry(name).or_default();
-        (found.cleared, found.recent) = (self.current, 0);
+        found.cleared = self.current;
+        found.recent = 0;
         !(self.is_counted && found.is_direct)
     }
 }
@@ -214,8 +220,8 @@ impl Computation {
 }
 
 impl<'a> Translator<'a> {
-    /// Returns the register of a result. Adds the operation unless the result is known. `to` is the register in which the
-    /// result is needed, if there is one.
+    /// Returns the register of a result. Adds the operation unless the result is known. `to` is the
+    /// register in which the result is needed, if there is one.
     pub fn share(
         &mut self,
         computation: Computation,
@@ -225,12 +231,15 @@ impl<'a> Translator<'a> {
         if let Some(known) = self.facts.find(computation) {
             return known;
         }
+
         let to = to.unwrap_or_else(|| self.keep());
-        self.add(op(to));
+        self.emit(op(to));
+
         // Temporary registers get other values later.
         let first = self.first_temporary;
-        let is_kept =
-            |register: Reg| !(first..MOST).contains(&usize::from(register)) && register != RESULT;
+        let is_kept = |register: Reg| {
+            !(first..MAX_REGISTERS).contains(&usize::from(register)) && register != RESULT
+        };
         if is_kept(to) && computation.operands().into_iter().all(is_kept) {
             self.facts.known.push(Some((computation, to)));
         }
@@ -242,35 +251,35 @@ impl<'a> Translator<'a> {
         if self.facts.is_forced(name) {
             return;
         }
-        let Facts {
-            current,
-            is_counted,
-            depth,
-            uses,
-            ..
-        } = &mut self.facts;
-        let found = uses.entry(name).or_default();
-        let runs_once = found.cleared == *current;
-        let is_cleared = !*is_counted || !found.is_direct;
-        if !is_cleared && runs_once && *depth < DEPTH {
-            *depth += 1;
+
+        let facts = &mut self.facts;
+        let usage = facts.uses.entry(name).or_default();
+        let runs_once = usage.cleared == facts.current;
+        let is_direct = facts.is_counted && usage.is_direct;
+
+        if !facts.is_counted {
+            usage.recent += 1;
+            usage.is_direct = runs_once && (usage.count == 0 || usage.is_direct);
+            usage.count = usage.count.max(usage.recent);
+        }
+
+        if is_direct && runs_once && facts.depth < MAX_DEPTH {
+            // This is the only use, so the expression needs neither a test nor a call.
+            facts.depth += 1;
             self.value_to(expr, name);
             self.facts.depth -= 1;
         } else {
-            if !*is_counted {
-                found.recent += 1;
-                found.is_direct = runs_once && (found.count == 0 || found.is_direct);
-                found.count = found.count.max(found.recent);
-            }
-            if !is_cleared {
-                self.add(Op::Clear {
+            // No operation has cleared the register of an expression with a direct use.
+            if is_direct {
+                self.emit(Op::Clear {
                     first: name,
                     count: 1,
                 });
             }
-            let code = self.delay(expr, Ok(name));
-            self.add(Op::Force { name, code });
+            let code = self.delay(expr, DelayedKey::Kept(name));
+            self.emit(Op::Force { name, code });
         }
+
         self.facts.known.push(Some((Computation::Forced, name)));
     }
 }

@@ -5,7 +5,8 @@ use crate::compile::ir::{Bind, Binder, Expr, HigherExpr, Kind, Target};
 use crate::fast::code::{Collection, Form, Label, Op, Reg};
 use crate::standard::{Binary, Higher, Unary};
 
-/// Translates the body of a loop. Gets the register of the element, and the label of the next element.
+/// Translates the body of a loop. Gets the register of the element, and the label of the next
+/// element.
 pub type Body<'b, 'a> = &'b mut dyn FnMut(&mut Translator<'a>, Reg, Label);
 
 impl<'a> Translator<'a> {
@@ -16,11 +17,13 @@ impl<'a> Translator<'a> {
                 let found = self.label();
                 self.visit(bind, &mut |translator, element, next| {
                     translator.jump_if(&bind.body, false, next);
-                    translator.add(Op::Move { to, from: element });
-                    translator.add(Op::Jump(found));
+                    translator.emit(Op::Move { to, from: element });
+                    translator.emit(Op::Jump(found));
                 });
-                self.add(Op::Fail);
-                self.set(found);
+
+                // No element satisfies the condition.
+                self.emit(Op::Fail);
+                self.set_label(found);
             }
             Kind::Filter(bind) => self.collect(
                 Collection::Subset,
@@ -28,79 +31,98 @@ impl<'a> Translator<'a> {
                 bind,
                 &mut |translator, element, next| {
                     translator.jump_if(&bind.body, false, next);
-                    translator.add(Op::Push(element));
+                    translator.emit(Op::Push(element));
                 },
             ),
-            Kind::Map(bind) | Kind::Function(bind)
-                if bind.binders.len() == 1
-                    && self.unrolled(bind, matches!(expr.kind, Kind::Map(_)), to) => {}
-            Kind::Map(bind) => self.collect(Collection::Set, to, bind, &mut |translator, _, _| {
-                let value = translator.value(&bind.body);
-                translator.add(Op::Push(value));
-            }),
+            Kind::Map(bind) => self.map(Collection::Set, bind, to),
             Kind::Function(bind) if bind.binders.len() == 1 => {
-                self.collect(Collection::Function, to, bind, &mut |translator, _, _| {
-                    let value = translator.value(&bind.body);
-                    translator.add(Op::Push(value));
-                });
+                self.map(Collection::Function, bind, to)
             }
             Kind::Function(bind) => self.function_of_tuples(bind, to),
-            Kind::Restrict(pair) => {
-                let [set, function] = &**pair;
-                let (mark, iter, end) = (self.temporary(1), self.iterate(set), self.label());
-                self.add(Op::Mark(mark));
-                self.add(Op::IfEmpty { iter, then: end });
-                let (function, key, domain) =
-                    (self.value(function), self.temporary(1), self.domain());
-                self.repeat(iter, key, |translator, _| {
-                    translator.add(Op::Apply {
-                        to: key,
-                        function,
-                        key,
-                        domain,
-                    });
-                    translator.add(Op::Push(key));
-                });
-                self.set(end);
-                self.add(Op::Collect {
-                    kind: Collection::Function,
-                    to,
-                    mark,
-                    iter,
-                });
-            }
+            Kind::Restrict(pair) => self.restrict(&pair[0], &pair[1], to),
             Kind::Select(select) => {
                 let (seq, element, test) = &**select;
-                let (of, mark, iter) = (self.value(seq), self.temporary(1), self.temporary(3));
-                self.add(Op::Mark(mark));
-                self.add(Op::StartItems {
-                    iter,
-                    kind: Form::Seq,
-                    of,
-                });
-                let name = self.place(*element);
-                self.repeat(iter, name, |translator, next| {
-                    translator.jump_if(test, false, next);
-                    translator.add(Op::Push(name));
-                });
-                self.add(Op::Collect {
-                    kind: Collection::Seq,
-                    to,
-                    mark,
-                    iter,
-                });
+                self.select_seq(seq, self.slot_register(*element), test, to);
             }
             Kind::Higher(fold) => self.fold(fold, expr, to),
-            _ => self.leave(expr.site),
+            _ => self.give_up(expr.site),
         }
+    }
+
+    /// Translates `{e : x \in S}` or `[x \in S |-> e]`.
+    fn map(&mut self, kind: Collection, bind: &'a Bind, to: Reg) {
+        if bind.binders.len() == 1 && self.unrolled(bind, kind == Collection::Set, to) {
+            return;
+        }
+
+        self.collect(kind, to, bind, &mut |translator, _, _| {
+            let value = translator.value(&bind.body);
+            translator.emit(Op::Push(value));
+        });
+    }
+
+    /// Translates `[x \in set |-> function[x]]`.
+    fn restrict(&mut self, set: &'a Expr, function: &'a Expr, to: Reg) {
+        let mark = self.temporary(1);
+        let iter = self.iterate(set);
+        let end = self.label();
+        self.emit(Op::Mark(mark));
+
+        // For an empty set, an error in the function does not count.
+        self.emit(Op::IfEmpty { iter, then: end });
+        let function = self.value(function);
+        let key = self.temporary(1);
+        let domain = self.domain();
+        self.repeat(iter, key, |translator, _| {
+            translator.emit(Op::Apply {
+                to: key,
+                function,
+                key,
+                domain,
+            });
+            translator.emit(Op::Push(key));
+        });
+
+        self.set_label(end);
+        self.emit(Op::Collect {
+            kind: Collection::Function,
+            to,
+            mark,
+            iter,
+        });
+    }
+
+    /// Translates `SelectSeq(seq, Test)`. The test reads the item from the register `name`.
+    fn select_seq(&mut self, seq: &'a Expr, name: Reg, test: &'a Expr, to: Reg) {
+        let of = self.value(seq);
+        let mark = self.temporary(1);
+        let iter = self.temporary(3);
+
+        self.emit(Op::Mark(mark));
+        self.emit(Op::StartItems {
+            iter,
+            kind: Form::Seq,
+            of,
+        });
+        self.repeat(iter, name, |translator, next| {
+            translator.jump_if(test, false, next);
+            translator.emit(Op::Push(name));
+        });
+
+        self.emit(Op::Collect {
+            kind: Collection::Seq,
+            to,
+            mark,
+            iter,
+        });
     }
 
     /// Translates a loop that creates a collection from the values that the body pushes.
     fn collect(&mut self, kind: Collection, to: Reg, bind: &'a Bind, body: Body<'_, 'a>) {
         let mark = self.temporary(1);
-        self.add(Op::Mark(mark));
+        self.emit(Op::Mark(mark));
         let iter = self.each_binding(&bind.binders, body);
-        self.add(Op::Collect {
+        self.emit(Op::Collect {
             kind,
             to,
             mark,
@@ -108,42 +130,57 @@ impl<'a> Translator<'a> {
         });
     }
 
-    /// Translates an operator that folds a set, a sequence or a function. The order of the elements is that of TLC.
+    /// Translates an operator that folds a set, a sequence or a function. The order of the elements
+    /// is that of TLC.
     fn fold(&mut self, fold: &'a HigherExpr, expr: &'a Expr, to: Reg) {
-        let [first, second] = fold.slots.map(|slot| self.place(slot));
-        let (args, _) = self.all(&fold.args);
-        let (kind, [base, mut of], [result, element]) = match fold.operator {
-            Higher::FoldSet => (Form::Set, [args, args + 1], [second, first]),
-            Higher::FoldFunction => (Form::Function, [args, args + 1], [second, first]),
-            Higher::FoldLeft => (Form::Seq, [args, args + 1], [first, second]),
-            Higher::FoldRight => (Form::Seq, [args + 1, args], [second, first]),
-            _ => return self.leave(expr.site),
+        let [first, second] = fold.slots.map(|slot| self.slot_register(slot));
+        let (args, _) = self.operands(&fold.args);
+
+        let kind = match fold.operator {
+            Higher::FoldSet => Form::Set,
+            Higher::FoldFunction => Form::Function,
+            Higher::FoldLeft | Higher::FoldRight => Form::Seq,
+            _ => return self.give_up(expr.site),
         };
+
+        // The operators differ in the order of their arguments.
+        let (result, element) = match fold.operator {
+            Higher::FoldLeft => (first, second),
+            _ => (second, first),
+        };
+        let (base, mut of) = match fold.operator {
+            Higher::FoldRight => (args + 1, args),
+            _ => (args, args + 1),
+        };
+
         if fold.operator == Higher::FoldRight {
             let reversed = self.temporary(1);
-            self.add(Op::Reverse {
+            self.emit(Op::Reverse {
                 to: reversed,
                 seq: of,
             });
             of = reversed;
         }
+
         let iter = self.temporary(3);
-        self.add(Op::StartItems { iter, kind, of });
-        self.add(Op::Move {
+        self.emit(Op::StartItems { iter, kind, of });
+        self.emit(Op::Move {
             to: result,
             from: base,
         });
+
         self.repeat(iter, element, |translator, _| {
             let from = translator.value(&fold.body);
-            translator.add(Op::Move { to: result, from });
+            translator.emit(Op::Move { to: result, from });
         });
-        self.add(Op::Move { to, from: result });
+        self.emit(Op::Move { to, from: result });
     }
 }
 
 /// Loops.
 impl<'a> Translator<'a> {
-    /// Translates a quantifier or `CHOOSE`. The loop ends early, so the order of the elements is that of TLC.
+    /// Translates a quantifier or `CHOOSE`. The loop ends early, so the order of the elements is
+    /// that of TLC.
     pub fn visit(&mut self, bind: &'a Bind, body: Body<'_, 'a>) {
         if let Some(constants) = self.constants(bind) {
             return self.copies(&bind.binders, &constants, body);
@@ -151,58 +188,68 @@ impl<'a> Translator<'a> {
         self.each_binding(&bind.binders, body);
     }
 
-    /// Translates a loop over all combinations of elements. The first name changes fastest, as in TLC. Returns the
-    /// iterator of the first name.
+    /// Translates a loop over all combinations of elements. The first name changes fastest, as in
+    /// TLC. Returns the iterator of the first name.
     pub fn each_binding(&mut self, binders: &'a [Binder], body: Body<'_, 'a>) -> Reg {
         let iters: Vec<Reg> = binders
             .iter()
             .map(|binder| self.iterate(&binder.set))
             .collect();
         self.nested(binders, &iters, body);
-        iters.first().copied().unwrap_or_default()
+        iters[0]
     }
 
     fn nested(&mut self, binders: &'a [Binder], iters: &[Reg], body: Body<'_, 'a>) {
         let ([outer @ .., binder], [others @ .., iter]) = (binders, iters) else {
-            return;
+            unreachable!("a loop binds at least one name");
         };
         let element = self.element(binder);
-        // The iterators of the inner loops start again for each element.
+
         self.repeat(*iter, element, |translator, next| {
             if let Target::Tuple(_) = binder.target {
                 translator.bind(&binder.target, element);
             }
+
             match others.last() {
                 None => body(translator, element, next),
                 Some(inner) => {
-                    translator.add(Op::Move {
-                        to: inner + 1,
-                        from: inner + 2,
-                    });
+                    translator.rewind(*inner);
                     translator.nested(outer, others, body);
                 }
             }
         });
     }
 
+    /// Starts the iterator of an inner loop again.
+    pub fn rewind(&mut self, iter: Reg) {
+        self.emit(Op::Move {
+            to: iter + 1,
+            from: iter + 2,
+        });
+    }
+
     /// Returns the register to which an iterator writes its elements.
     pub fn element(&mut self, binder: &'a Binder) -> Reg {
         match &binder.target {
-            Target::Slot(slot) => self.place(*slot),
+            Target::Slot(slot) => self.slot_register(*slot),
             Target::Tuple(_) => self.temporary(1),
         }
     }
 
-    /// Translates a loop over the other elements of an iterator. `body` gets the label of the next element.
+    /// Translates a loop over the other elements of an iterator. `body` gets the label of the next
+    /// element.
     pub fn repeat(&mut self, iter: Reg, name: Reg, body: impl FnOnce(&mut Self, Label)) {
+        // The test is at the end of the loop, so each element needs only one jump.
         let (again, next) = (self.label(), self.label());
-        self.add(Op::Jump(next));
-        self.set(again);
+        self.emit(Op::Jump(next));
+
+        self.set_label(again);
         let outer = self.facts.enter_loop();
         self.scoped(|translator| body(translator, next));
         self.facts.leave_loop(outer);
-        self.set(next);
-        self.add(Op::Next { iter, name, again });
+
+        self.set_label(next);
+        self.emit(Op::Next { iter, name, again });
     }
 
     /// Translates the start of a loop over a set. Returns its iterator.
@@ -214,32 +261,35 @@ impl<'a> Translator<'a> {
 
     fn start(&mut self, set: &'a Expr, iter: Reg) {
         match &set.kind {
-            // An error in the condition counts as true, because the condition is evaluated too early.
+            // An error in the condition counts as true, because the condition is evaluated too
+            // early.
             Kind::When(pair) => {
                 let [condition, set] = &**pair;
                 let (no, failed, end) = (self.label(), self.label(), self.label());
-                self.add(Op::Attempt(failed));
+                self.emit(Op::Attempt(failed));
                 self.jump_if(condition, false, no);
-                self.add(Op::EndAttempt);
-                self.set(failed);
+                self.emit(Op::EndAttempt);
+
+                self.set_label(failed);
                 self.start(set, iter);
-                self.add(Op::Jump(end));
-                self.set(no);
-                self.add(Op::EndAttempt);
-                self.add(Op::StartEmpty { iter });
-                self.set(end);
+                self.emit(Op::Jump(end));
+
+                self.set_label(no);
+                self.emit(Op::EndAttempt);
+                self.emit(Op::StartEmpty { iter });
+                self.set_label(end);
             }
             Kind::Binary(Binary::Interval, pair) => {
                 let (low, high) = self.pair(pair);
-                self.add(Op::StartInterval { iter, low, high });
+                self.emit(Op::StartInterval { iter, low, high });
             }
             Kind::Unary(Unary::Domain, function) => {
                 let function = self.value(function);
-                self.add(Op::StartDomain { iter, function });
+                self.emit(Op::StartDomain { iter, function });
             }
             _ => {
-                let set = self.elements(set);
-                self.add(Op::Start { iter, set });
+                let set = self.enumerated(set);
+                self.emit(Op::Start { iter, set });
             }
         }
     }

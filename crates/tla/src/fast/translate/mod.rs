@@ -17,17 +17,18 @@ use crate::hash::Map;
 use crate::value::Value;
 use facts::Facts;
 
-/// The maximum nesting depth of translated code. The complete evaluator limits the stack of deeper code.
-pub const HIGHEST: u32 = 1_000;
+/// The maximum nesting depth of translated code. The complete evaluator limits the stack of deeper
+/// code.
+pub const MAX_HEIGHT: u32 = 1_000;
 
 /// The maximum number of registers of expressions and actions. The others are for constants.
-const MOST: usize = COUNT / 2;
+const MAX_REGISTERS: usize = COUNT / 2;
 
 /// The number of registers of an expression or action that keep results for later operations.
-const KEPT: usize = 512;
+const KEPT_REGISTERS: usize = 512;
 
 /// The number of registers of an expression or action for definitions whose uses share a value.
-const SHARED: usize = 64;
+const SHARED_REGISTERS: usize = 64;
 
 /// The register for the value of a delayed expression that is not kept.
 const RESULT: Reg = Reg::MAX;
@@ -35,12 +36,21 @@ const RESULT: Reg = Reg::MAX;
 /// A label that has no position yet.
 const UNPLACED: Label = Label::MAX;
 
+/// The identity of a delayed expression. All uses with the same key call the same code.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum DelayedKey {
+    /// This register keeps the value.
+    Kept(Reg),
+    /// The expression with this number is evaluated again for each use.
+    Volatile(u32),
+}
+
 /// A delayed expression that must still be translated.
 struct Delayed<'a> {
     label: Label,
     expr: &'a Expr,
-    /// The register that keeps the value.
-    name: Option<Reg>,
+    /// The register for the value.
+    to: Reg,
     frames: Vec<Reg>,
 }
 
@@ -83,23 +93,19 @@ impl Constants {
 
     /// Returns the value of a constant from its register.
     fn word(&self, register: Reg) -> Word {
-        self.values
-            .get(usize::from(RESULT - register) - 1)
-            .copied()
-            .unwrap_or_default()
+        self.values[usize::from(RESULT - register) - 1]
     }
 
     /// Returns the register of a constant.
     fn register(&mut self, value: Word) -> Reg {
-        let count = self.values.len();
-        // With more constants than registers, the code is not used.
-        let register = *self
-            .known
-            .entry(value.0)
-            .or_insert(RESULT - 1 - count.min(MOST) as Reg);
-        if self.known.len() > count {
-            self.values.push(value);
+        if let Some(register) = self.known.get(&value.0) {
+            return *register;
         }
+
+        // With more constants than registers, the code is not used.
+        let register = RESULT - 1 - self.values.len().min(MAX_REGISTERS) as Reg;
+        self.known.insert(value.0, register);
+        self.values.push(value);
         register
     }
 }
@@ -116,9 +122,11 @@ pub struct Translator<'a> {
     facts: Facts,
     /// The positions of the labels. The first label is [`BACKTRACK`](super::code::BACKTRACK).
     labels: Vec<Label>,
-    /// The first registers of the current frame and of those that surround it, the current one last.
+    /// The first registers of the current frame and of those that surround it, the current one
+    /// last.
     frames: Vec<Reg>,
-    /// The definitions whose uses share a value, in the order of their registers, and the first of these registers.
+    /// The definitions whose uses share a value, in the order of their registers, and the first of
+    /// these registers.
     shared: Vec<u32>,
     first_shared: Reg,
     /// The next register that keeps a result, and the first temporary one.
@@ -132,13 +140,13 @@ pub struct Translator<'a> {
     most: usize,
     /// Whether the current expression or action needs too many registers.
     is_full: bool,
-    known: Map<Result<Reg, u32>, Label>,
+    known: Map<DelayedKey, Label>,
     delayed: Vec<Delayed<'a>>,
     units: Map<u32, u16>,
     recursive: Vec<Recursive>,
     /// The numbers of recursive functions by the register of their known values.
     functions: Map<Reg, u16>,
-    others: Vec<Site>,
+    unsupported: Vec<Site>,
 }
 
 impl<'a> Translator<'a> {
@@ -172,60 +180,62 @@ impl<'a> Translator<'a> {
             units: Map::default(),
             recursive: Vec::new(),
             functions: Map::default(),
-            others: Vec::new(),
+            unsupported: Vec::new(),
         }
     }
 
     /// Translates an expression. Returns `None` if it needs too many registers.
     pub fn expression(&mut self, entry: &'a ir::Entry<Expr>) -> Option<Entry> {
         let mut result = 0;
-        let start = self.region(entry.frame, KEPT, |translator| {
+        let start = self.region(entry.frame, KEPT_REGISTERS, |translator| {
             result = translator.value(&entry.code);
-            translator.add(Op::Halt);
+            translator.emit(Op::Halt);
         })?;
         Some(self.entry(start, result, &[]))
     }
 
     /// Translates an action. Returns `None` if it needs too many registers.
     pub fn action(&mut self, entry: &'a ir::Entry<Action>) -> Option<Entry> {
-        let start = self.region(entry.frame, KEPT, |translator| {
+        let start = self.region(entry.frame, KEPT_REGISTERS, |translator| {
             translator.step(&entry.code);
-            translator.add(Op::Found);
+            translator.emit(Op::Found);
         })?;
         Some(self.entry(start, 0, &entry.params))
     }
 
     fn entry(&self, start: Label, result: Reg, params: &[u32]) -> Entry {
-        let first = self.place(0);
+        let first = self.slot_register(0);
         let window = (first, (self.highest - usize::from(first)) as u16);
         Entry {
             start,
             result,
-            params: params.iter().map(|slot| self.place(*slot)).collect(),
+            params: params
+                .iter()
+                .map(|slot| self.slot_register(*slot))
+                .collect(),
             window,
         }
     }
 
-    /// Translates the recursive operators, and sets the labels. Returns the origins of expressions and actions that are
-    /// left to the complete evaluator.
+    /// Translates the recursive operators, and sets the labels. Returns the origins of expressions
+    /// and actions that are left to the complete evaluator.
     pub fn finish(mut self) -> Vec<Site> {
         while let Some(unit) = self.recursive.pop() {
             self.recursive(unit);
         }
-        for op in self.code.ops.iter_mut().skip(self.first) {
+
+        for op in &mut self.code.ops[self.first..] {
             if let Some(label) = op.label() {
-                *label = self
-                    .labels
-                    .get(*label as usize)
-                    .copied()
-                    .unwrap_or(UNPLACED);
+                *label = self.labels[*label as usize];
+                assert_ne!(*label, UNPLACED, "each label has a position");
             }
         }
-        self.others
+
+        self.unsupported
     }
 
-    /// Translates code with its own registers: the slots of the current frame, those that keep results, and temporary
-    /// ones. Returns `None` if there are too few registers.
+    /// Translates code with its own registers: the slots of the current frame, those that keep
+    /// results, and temporary ones. Returns `None` if there are too few registers.
     fn region(
         &mut self,
         slots: usize,
@@ -234,19 +244,23 @@ impl<'a> Translator<'a> {
     ) -> Option<Label> {
         let start = self.code.ops.len();
         self.shared.clear();
+
+        // The first pass only counts the uses of names. The second pass replaces its code.
         for is_counted in [false, true] {
             self.code.ops.truncate(start);
             self.facts.start_pass(is_counted);
             self.known.clear();
+
             self.is_full = false;
-            self.next = usize::from(self.place(0));
+            self.next = usize::from(self.slot_register(0));
             self.highest = self.next;
             self.temporary(slots);
-            self.first_shared = self.temporary(if kept > 0 { SHARED } else { 0 });
+            self.first_shared = self.temporary(if kept > 0 { SHARED_REGISTERS } else { 0 });
             self.clear_names((self.first_shared..).take(self.shared.len()).collect());
             self.next_kept = self.next;
             self.temporary(kept);
             self.first_temporary = self.next;
+
             translate(self);
             while let Some(delayed) = self.delayed.pop() {
                 // The caller of this code uses the other registers.
@@ -254,52 +268,58 @@ impl<'a> Translator<'a> {
                 self.delayed(delayed);
             }
         }
+
         self.most = self.most.max(self.highest);
-        (!self.is_full && self.constants.values.len() < MOST).then_some(start as Label)
+        if self.is_full || self.constants.values.len() >= MAX_REGISTERS {
+            return None;
+        }
+        Some(start as Label)
     }
 
     fn delayed(&mut self, delayed: Delayed<'a>) {
         self.facts.start();
-        self.set(delayed.label);
+        self.set_label(delayed.label);
+
         let frames = std::mem::replace(&mut self.frames, delayed.frames);
-        self.value_to(delayed.expr, delayed.name.unwrap_or(RESULT));
-        self.add(Op::Return);
+        self.value_to(delayed.expr, delayed.to);
+        self.emit(Op::Return);
         self.frames = frames;
     }
 
+    /// Translates the body of a recursive operator.
     fn recursive(&mut self, unit: Recursive) {
-        let Some(source) = self.program.units.get(unit.id.0 as usize) else {
-            return;
-        };
-        let Some(body) = &source.body else { return };
-        let (first, frames) = (
-            self.most as Reg,
-            std::mem::replace(&mut self.frames, unit.outside),
-        );
+        let source = &self.program.units[unit.id.0 as usize];
+        let body = source.body.as_ref().expect("a called operator has a body");
+
+        // Any code can call the operator, so its registers follow all others.
+        let first = self.most as Reg;
+        let frames = std::mem::replace(&mut self.frames, unit.outside);
         self.frames.push(first);
         let start = self.region(source.frame.max(source.params.len() + 2), 0, |translator| {
             if let Some(targets) = &source.targets {
                 translator.bind_argument(targets, first + 1);
             }
             let value = translator.value(body);
-            translator.add(Op::Leave(value));
+            translator.emit(Op::Leave(value));
         });
         self.frames = frames;
-        // No operation has the last position, so the call fails.
-        let start = start.unwrap_or(UNPLACED);
-        if let Some(known) = self.code.units.get_mut(usize::from(unit.number)) {
-            *known = Unit {
-                start,
-                first,
-                count: (self.highest - usize::from(first)) as u16,
-            };
-        }
+
+        // If the body needs too many registers, each call gives up.
+        let start = start.unwrap_or_else(|| {
+            self.emit(Op::Fail);
+            self.code.ops.len() as Label - 1
+        });
+        self.code.units[usize::from(unit.number)] = Unit {
+            start,
+            first,
+            count: (self.highest - usize::from(first)) as u16,
+        };
     }
 }
 
 /// Labels, registers and constants.
 impl<'a> Translator<'a> {
-    fn add(&mut self, mut op: Op) {
+    fn emit(&mut self, mut op: Op) {
         if let Some(label) = op.label() {
             self.facts.jump(*label);
         }
@@ -313,19 +333,19 @@ impl<'a> Translator<'a> {
     }
 
     /// Places a label before the next operation.
-    fn set(&mut self, label: Label) {
+    fn set_label(&mut self, label: Label) {
         self.facts.set_label(label);
-        if let Some(position) = self.labels.get_mut(label as usize) {
-            *position = self.code.ops.len() as Label;
-        }
+        self.labels[label as usize] = self.code.ops.len() as Label;
     }
 
     /// Returns the first of some unused registers.
     fn temporary(&mut self, count: usize) -> Reg {
-        if self.next + count > MOST {
+        if self.next + count > MAX_REGISTERS {
+            // `Translator::region` rejects this code, so any register will do.
             self.is_full = true;
             return 0;
         }
+
         let first = self.next;
         self.next += count;
         self.highest = self.highest.max(self.next);
@@ -349,8 +369,10 @@ impl<'a> Translator<'a> {
     }
 
     /// Returns the register of a slot in the current frame.
-    fn place(&self, slot: u32) -> Reg {
-        self.frames.last().copied().unwrap_or_default() + slot as Reg
+    fn slot_register(&self, slot: u32) -> Reg {
+        let frame = self.frames.last().expect("code runs in a frame");
+        // Only rejected code has more slots than there are registers.
+        frame.wrapping_add(slot as Reg)
     }
 
     fn constant(&mut self, value: &Value) -> Reg {
@@ -362,18 +384,20 @@ impl<'a> Translator<'a> {
             let word = self.heap.import(value);
             return self.constants.register(word);
         }
+
         let fingerprint = value.fingerprint();
-        match self.constants.imported.get(&fingerprint) {
-            Some((known, register)) if known == value => *register,
-            _ => {
-                let word = self.heap.import(value);
-                let register = self.constants.register(word);
-                self.constants
-                    .imported
-                    .insert(fingerprint, (value.clone(), register));
-                register
-            }
+        if let Some((known, register)) = self.constants.imported.get(&fingerprint)
+            && known == value
+        {
+            return *register;
         }
+
+        let word = self.heap.import(value);
+        let register = self.constants.register(word);
+        self.constants
+            .imported
+            .insert(fingerprint, (value.clone(), register));
+        register
     }
 
     fn truth(&mut self, value: bool) -> Reg {
@@ -397,22 +421,24 @@ impl<'a> Translator<'a> {
     }
 
     /// Leaves an expression or action to the complete evaluator.
-    fn leave(&mut self, site: Site) {
-        self.others.push(site);
-        self.add(Op::Fail);
+    fn give_up(&mut self, site: Site) {
+        self.unsupported.push(site);
+        self.emit(Op::Fail);
     }
 
     /// Forgets the values of delayed expressions.
     fn clear(&mut self, slots: &[u32]) {
-        self.clear_names(slots.iter().map(|slot| self.place(*slot)).collect());
+        self.clear_names(slots.iter().map(|slot| self.slot_register(*slot)).collect());
     }
 
     fn clear_names(&mut self, mut names: Vec<Reg>) {
         names.retain(|name| self.facts.clear(*name));
         names.sort_unstable();
+
+        // One operation handles neighbouring registers.
         for run in names.chunk_by(|one, next| one + 1 == *next) {
-            self.add(Op::Clear {
-                first: run.first().copied().unwrap_or_default(),
+            self.emit(Op::Clear {
+                first: run[0],
                 count: run.len() as u16,
             });
         }

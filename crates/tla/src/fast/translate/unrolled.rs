@@ -1,4 +1,5 @@
-//! Loops over small constant sets, such as `\A i \in Server : P(i)`, become one copy of the body for each element.
+//! Loops over small constant sets, such as `\A i \in Server : P(i)`, become one copy of the body
+//! for each element.
 //!
 //! So the machine needs no iterator, and results that do not depend on the loop are computed once.
 
@@ -10,10 +11,10 @@ use crate::fast::word::{Word, tag};
 use crate::standard::Binary;
 
 /// The maximum number of elements.
-const ELEMENTS: usize = 7;
+const MAX_ELEMENTS: usize = 7;
 
 /// The maximum number of operands and operators in all copies.
-const SIZE: usize = 400;
+const MAX_SIZE: usize = 400;
 
 /// A small constant set.
 pub struct Constants {
@@ -23,33 +24,32 @@ pub struct Constants {
 }
 
 impl<'a> Translator<'a> {
-    /// Returns the elements of all sets of a quantifier if the loop can be replaced by copies of its body.
+    /// Returns the elements of all sets of a quantifier if the loop can be replaced by copies of
+    /// its body.
     pub fn constants(&mut self, bind: &'a Bind) -> Option<Vec<Constants>> {
         let constants = bind
             .binders
             .iter()
             .map(|binder| self.constant_set(binder))
             .collect::<Option<Vec<Constants>>>()?;
+
         let copies: usize = constants.iter().map(|set| set.elements.len()).product();
-        let mut left = SIZE.checked_div(copies)?;
+        let mut left = MAX_SIZE.checked_div(copies)?;
         self.measure(&bind.body, &mut left);
         (left > 0).then_some(constants)
     }
 
-    /// Translates `{e : x \in S}` or `[x \in S |-> e]` for a small constant set `S`. Returns false for other sets.
+    /// Translates `{e : x \in S}` or `[x \in S |-> e]` for a small constant set `S`. Returns false
+    /// for other sets.
     pub fn unrolled(&mut self, bind: &'a Bind, is_set: bool, to: Reg) -> bool {
         let Some(constants) = self.constants(bind) else {
             return false;
         };
-        let [
-            Constants {
-                elements,
-                except: None,
-            },
-        ] = &*constants
-        else {
+        let Constants { elements, except } = &constants[0];
+        if except.is_some() {
             return false;
-        };
+        }
+
         let count = elements.len() as u16;
         let items = self.temporary(elements.len());
         let mut item = items;
@@ -57,11 +57,12 @@ impl<'a> Translator<'a> {
             translator.value_to(&bind.body, item);
             item += 1;
         });
+
         if is_set {
-            self.add(Op::SetEnum { to, items, count });
-        } else if let Some(binder) = bind.binders.first() {
-            let domain = self.value(&binder.set);
-            self.add(Op::Function {
+            self.emit(Op::SetEnum { to, items, count });
+        } else {
+            let domain = self.value(&bind.binders[0].set);
+            self.emit(Op::Function {
                 to,
                 items,
                 count,
@@ -71,10 +72,12 @@ impl<'a> Translator<'a> {
         true
     }
 
+    /// Returns the elements for `x \in S` or `x \in S \ {e}` if `S` is small and constant.
     fn constant_set(&mut self, binder: &'a Binder) -> Option<Constants> {
         let Target::Slot(_) = binder.target else {
             return None;
         };
+
         let (set, except) = match &binder.set.kind {
             Kind::Binary(Binary::Difference, pair) => match &pair[1].kind {
                 Kind::SetEnum(items) if items.len() == 1 => (&pair[0], items.first()),
@@ -85,11 +88,13 @@ impl<'a> Translator<'a> {
         let Kind::Const(value) = &set.kind else {
             return None;
         };
+
         let set = self.constant(value);
         let set = self.constants.word(set);
-        if set.tag() != tag::SET || set.len() > ELEMENTS {
+        if set.tag() != tag::SET || set.len() > MAX_ELEMENTS {
             return None;
         }
+
         let elements: Vec<Word> = self.heap.items(set).to_vec();
         let elements = elements
             .into_iter()
@@ -107,11 +112,10 @@ impl<'a> Translator<'a> {
         if *left == 0 {
             return;
         }
+
         match &expr.kind {
             Kind::Lazy(_, lazy) | Kind::Volatile(lazy) => {
-                if let Some(delayed) = self.program.lazies.get(lazy.0 as usize) {
-                    self.measure(&delayed.expr, left);
-                }
+                self.measure(&self.program.lazies[lazy.0 as usize].expr, left);
             }
             Kind::Outer(_, inner) => self.measure(inner, left),
             Kind::Case(_) | Kind::Except(_) | Kind::Call(_) => *left = left.saturating_sub(20),
@@ -127,40 +131,47 @@ impl<'a> Translator<'a> {
             }
             _ => {}
         }
+
         expr.operands(&mut |operand| self.measure(operand, left));
     }
 
-    /// Translates a copy of a body for each combination of elements. The first name changes fastest, as in TLC.
+    /// Translates a copy of a body for each combination of elements. The first name changes
+    /// fastest, as in TLC.
     pub fn copies(&mut self, binders: &'a [Binder], constants: &[Constants], body: Body<'_, 'a>) {
         let ([binders @ .., binder], [others @ .., constants]) = (binders, constants) else {
-            return;
+            unreachable!("a loop binds at least one name");
         };
         let Target::Slot(slot) = binder.target else {
-            return;
+            unreachable!("loops over tuples of names are not unrolled");
         };
-        let name = self.place(slot);
+
+        let name = self.slot_register(slot);
         for element in &constants.elements {
             let next = self.label();
             if let Some(except) = constants.except {
-                self.add(Op::IfEqual {
+                self.emit(Op::IfEqual {
                     is: true,
                     a: *element,
                     b: except,
                     then: next,
                 });
             }
+
+            // The body reads the constant directly. Only other code needs the name's register.
             if self.facts.rename(name, Some(*element)) {
-                self.add(Op::Move {
+                self.emit(Op::Move {
                     to: name,
                     from: *element,
                 });
             }
+
             self.scoped(|translator| match others {
                 [] => body(translator, *element, next),
                 _ => translator.copies(binders, others, body),
             });
-            self.set(next);
+            self.set_label(next);
         }
+
         self.facts.rename(name, None);
     }
 }
