@@ -1,6 +1,7 @@
 //! Options for executions, which most commands about a target accept.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use clap::Args;
 
@@ -28,15 +29,15 @@ pub struct ExecutionArgs {
     pub oracles: Option<String>,
 
     /// Inject a bug into the system, to check that modelfuzz finds it
-    #[arg(long, value_name = "BUG", alias = "fault")]
+    #[arg(long, value_name = "BUG")]
     pub inject: Option<String>,
 
     /// Coverage that guides libFuzzer: model, events, code, model+code or none
-    #[arg(long, value_name = "KIND", alias = "guide", hide_short_help = true)]
+    #[arg(long, value_name = "KIND", hide_short_help = true)]
     pub coverage: Option<String>,
 
     /// Executions to check against the spec: new, all or auto
-    #[arg(long, value_name = "WHICH", alias = "follow", hide_short_help = true)]
+    #[arg(long, value_name = "WHICH", hide_short_help = true)]
     pub check: Option<String>,
 
     /// Operator of the spec that replaces the VIEW of the configuration
@@ -52,19 +53,19 @@ pub struct ExecutionArgs {
     pub symmetry: bool,
 
     /// Maximum number of spec states that may match the events
-    #[arg(long, value_name = "N", alias = "frontier", hide_short_help = true, value_parser = number(1, 1 << 20))]
+    #[arg(long, value_name = "N", hide_short_help = true, value_parser = number(1, 1 << 20))]
     pub max_matching_states: Option<usize>,
 
     /// Number of libFuzzer counters for spec states, a power of two
-    #[arg(long, value_name = "N", alias = "states", hide_short_help = true, value_parser = power_of_two)]
+    #[arg(long, value_name = "N", hide_short_help = true, value_parser = power_of_two)]
     pub state_counters: Option<usize>,
 
     /// Number of libFuzzer counters for steps of the spec, a power of two
-    #[arg(long, value_name = "N", alias = "transitions", hide_short_help = true, value_parser = power_of_two)]
+    #[arg(long, value_name = "N", hide_short_help = true, value_parser = power_of_two)]
     pub step_counters: Option<usize>,
 
     /// Number of libFuzzer counters for coverage keys, a power of two
-    #[arg(long, value_name = "N", alias = "facets", hide_short_help = true, value_parser = power_of_two)]
+    #[arg(long, value_name = "N", hide_short_help = true, value_parser = power_of_two)]
     pub key_counters: Option<usize>,
 
     /// Options that only this target knows, by name.
@@ -78,6 +79,7 @@ impl ExecutionArgs {
     pub fn or(self, recorded: ExecutionArgs) -> ExecutionArgs {
         let mut extra = recorded.extra;
         extra.extend(self.extra);
+
         ExecutionArgs {
             nodes: self.nodes.or(recorded.nodes),
             choices: self.choices.or(recorded.choices),
@@ -98,30 +100,34 @@ impl ExecutionArgs {
     }
 }
 
-/// Converts an option that an earlier version recorded with a schedule. Returns `None` for options that no longer
-/// exist.
-pub fn current_option(option: &str) -> Option<String> {
-    let (name, value) = option.split_once('=').unwrap_or((option, ""));
-    match (name, value) {
-        ("--model", "off") => Some("--no-model".to_owned()),
-        ("--symmetry", "on") => Some("--symmetry".to_owned()),
-        ("--symmetry", "") => Some(option.to_owned()),
-        (
-            "--model" | "--symmetry" | "--learn" | "--without" | "--remember" | "--model-cache",
-            _,
-        ) => None,
-        ("--guide", "trace") => Some("--coverage=events".to_owned()),
-        ("--allow", bug) => Some(format!("--ignore-bug={bug}")),
-        ("--mend", bug) => Some(format!("--patch-bug={bug}")),
-        _ => Some(option.to_owned()),
+/// An error for the value of an option that takes a number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum InvalidNumber {
+    /// The value is not between this minimum and this maximum.
+    OutOfRange(usize, usize),
+    /// The value is not a number above 0.
+    NotPositive,
+    /// The value is not a power of two.
+    NotPowerOfTwo,
+}
+
+impl fmt::Display for InvalidNumber {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::OutOfRange(min, max) => write!(f, "expected a number from {min} to {max}"),
+            Self::NotPositive => f.write_str("expected a positive number"),
+            Self::NotPowerOfTwo => f.write_str("expected a power of two"),
+        }
     }
 }
 
+impl std::error::Error for InvalidNumber {}
+
 /// Returns a parser for numbers from `min` to `max`.
-fn number(min: usize, max: usize) -> impl Fn(&str) -> Result<usize, String> + Clone {
+fn number(min: usize, max: usize) -> impl Fn(&str) -> Result<usize, InvalidNumber> + Clone {
     move |text| match text.parse() {
         Ok(number) if (min..=max).contains(&number) => Ok(number),
-        _ => Err(format!("expected a number from {min} to {max}")),
+        _ => Err(InvalidNumber::OutOfRange(min, max)),
     }
 }
 
@@ -130,40 +136,23 @@ fn number(min: usize, max: usize) -> impl Fn(&str) -> Result<usize, String> + Cl
 /// # Errors
 ///
 /// Fails for all other texts.
-pub fn positive(text: &str) -> Result<u64, String> {
-    text.parse()
-        .ok()
-        .filter(|number| *number > 0)
-        .ok_or_else(|| "expected a positive number".to_owned())
+pub fn positive(text: &str) -> Result<u64, InvalidNumber> {
+    match text.parse() {
+        Ok(number) if number > 0 => Ok(number),
+        _ => Err(InvalidNumber::NotPositive),
+    }
 }
 
-fn power_of_two(text: &str) -> Result<usize, String> {
-    let number = text
-        .parse::<usize>()
-        .ok()
-        .filter(|number| number.is_power_of_two());
-    number.ok_or_else(|| "expected a power of two".to_owned())
+fn power_of_two(text: &str) -> Result<usize, InvalidNumber> {
+    match text.parse::<usize>() {
+        Ok(number) if number.is_power_of_two() => Ok(number),
+        _ => Err(InvalidNumber::NotPowerOfTwo),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn recorded_options_of_earlier_versions_are_converted() {
-        let convert = |option: &str| current_option(option).unwrap_or_default();
-        assert_eq!(convert("--model=off"), "--no-model");
-        assert_eq!(convert("--symmetry=on"), "--symmetry");
-        assert_eq!(convert("--symmetry"), "--symmetry");
-        assert_eq!(convert("--symmetry=off"), "");
-        assert_eq!(convert("--learn=on"), "");
-        assert_eq!(convert("--allow=lost_vote"), "--ignore-bug=lost_vote");
-        assert_eq!(
-            convert("--fault=lost_vote"),
-            "--fault=lost_vote",
-            "an alias of --inject"
-        );
-    }
 
     #[test]
     fn the_command_line_wins_over_recorded_options() {
@@ -177,6 +166,7 @@ mod tests {
             no_model: true,
             ..ExecutionArgs::default()
         };
+
         let both = given.or(recorded);
         assert_eq!(
             (both.nodes, both.choices, both.no_model),

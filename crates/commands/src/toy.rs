@@ -4,11 +4,11 @@ use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
 
 /// A counter modulo 8. Each write adds 1.
 #[derive(Debug)]
-pub struct Toy;
+pub(crate) struct Toy;
 
 /// The spec of the counter.
 const SPEC: &str = "---- MODULE Toy ----
@@ -40,6 +40,10 @@ impl Target for Toy {
         }
     }
 
+    fn schedule_may_set(&self, option: &str) -> bool {
+        option == "speed"
+    }
+
     fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
         &[
             ("bad", "the third write does what the spec forbids"),
@@ -47,7 +51,7 @@ impl Target for Toy {
         ]
     }
 
-    fn spec(&self, _: &Options) -> Result<SpecFiles, String> {
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
         let files = vec![
             ("Toy.tla".to_owned(), SPEC.to_owned()),
             ("Toy.cfg".to_owned(), CONFIG.to_owned()),
@@ -59,18 +63,14 @@ impl Target for Toy {
         })
     }
 
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &[]
-    }
-
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, String> {
+    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         match options.nodes {
             3 | 4 => Ok(Box::new(Counter {
                 nodes: options.nodes,
                 bug: options.injected_bug.clone(),
                 writes: 0,
             })),
-            nodes => Err(format!("--nodes={nodes}: toy has 3 or 4 nodes")),
+            nodes => Err(format!("--nodes={nodes}: toy has 3 or 4 nodes").into()),
         }
     }
 }
@@ -94,6 +94,7 @@ impl System for Counter {
         let Choice::Write { node, .. } = choice else {
             return Applied::Skipped;
         };
+
         self.writes += 1;
         let name = match self.bug.as_deref() {
             Some("bad") if self.writes == 3 => "Bad",
