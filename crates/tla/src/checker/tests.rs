@@ -120,7 +120,7 @@ fn a_primed_argument_is_evaluated_again_for_each_step_and_element() {
 fn a_primed_definition_has_another_value_in_a_nested_action() {
     let nested_actions = [
         r"ENABLED (x' \in 8..9 /\ next = 10)",
-        r"CanJump(2, next = 10)",
+        r"CanJump(0, next = 10)",
         r"(x' \in 8..9 /\ next = 10) \cdot (x' \in 0..3)",
         r"LET RECURSIVE F(_) F(n) == IF n = 0 THEN next ELSE F(n - 1)
           IN F(1) < 5 /\ ENABLED (x' = 9 /\ F(1) = 10)",

@@ -63,8 +63,8 @@ impl<'t> Compiler<'t> {
     /// compute.
     fn shared(&mut self, id: DefId, mut code: Code) -> Code {
         let info = &code.info;
-        let depends_on_more =
-            info.primed || info.maybe_primed || info.outer || !info.free.is_empty();
+        let is_fixed = !info.is_volatile() || (self.primed && self.has_fixed_step());
+        let depends_on_more = !is_fixed || info.outer || !info.free.is_empty();
         let is_unusual =
             info.opaque || info.varies || info.late || info.random || self.composition.is_some();
         let is_slow = matches!(
@@ -76,11 +76,19 @@ impl<'t> Compiler<'t> {
                 | Kind::Higher(_)
                 | Kind::Call(_)
         );
+        // A property reads its refinement mapping again for each action of the refined spec.
+        let may_be_mapping = self.has_fixed_step()
+            && matches!(
+                code.expr.kind,
+                Kind::If(_) | Kind::Case(_) | Kind::Let(..) | Kind::Filter(_)
+            );
 
-        if is_slow && !depends_on_more && !is_unusual {
+        if (is_slow || may_be_mapping) && !depends_on_more && !is_unusual {
+            // The primed and the unprimed value have different numbers.
+            let number = 2 * id.0 + u32::from(self.primed);
             let site = code.expr.site;
             code.expr = Expr {
-                kind: Kind::Shared(id.0, Box::new(code.expr)),
+                kind: Kind::Shared(number, Box::new(code.expr)),
                 site,
             };
             code.info.height = code.info.height.saturating_add(1);
@@ -250,7 +258,8 @@ impl<'t> Compiler<'t> {
             return self.operator_argument(arg, arity, span, info);
         }
 
-        let code = self.strict(arg, span)?;
+        // The called unit may evaluate its argument inside of `ENABLED`.
+        let code = self.without_fixed_step(|compiler| compiler.strict(arg, span))?;
         info.add(&code.info);
         if matches!(
             code.expr.kind,

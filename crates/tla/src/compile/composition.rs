@@ -25,12 +25,13 @@ impl<'t> Compiler<'t> {
         let [first, second] = args else {
             unreachable!("a composition without two sides");
         };
-        let (first, first_info) = self.action_code(first, env, false)?;
+        let (first, first_info) =
+            self.without_fixed_step(|compiler| compiler.action_code(first, env, false))?;
 
         // Collect the variables that the second action reads. An outer composition needs them, too.
         let outer = self.composition.replace(self.frame.depth);
         let before = std::mem::take(&mut self.intermediate);
-        let second = self.action_code(second, env, false);
+        let second = self.without_fixed_step(|compiler| compiler.action_code(second, env, false));
         self.composition = outer;
         let read: Box<[u32]> = self.intermediate.iter().collect();
         self.intermediate.extend(&before);

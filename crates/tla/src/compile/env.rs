@@ -224,6 +224,9 @@ pub struct Suspended<'t> {
     pub call: Option<u32>,
     /// The code that reads the unprimed and the primed value, if it was needed.
     pub code: RefCell<[Option<Code>; 2]>,
+    /// The same for code that keeps a value although it reads primed variables. This code is only
+    /// right where [`Compiler::has_fixed_step`] is true.
+    pub step_code: RefCell<[Option<Code>; 2]>,
     /// The slots that must be emptied before the body that uses this binding.
     pub slots: RefCell<Vec<SlotId>>,
 }
@@ -243,6 +246,7 @@ impl<'t> Suspended<'t> {
             recursive: None,
             call,
             code: RefCell::default(),
+            step_code: RefCell::default(),
             slots: RefCell::default(),
         }
     }
@@ -325,18 +329,46 @@ impl<'t> Compiler<'t> {
         }
 
         let index = usize::from(self.primed);
-        let known = suspended.code.borrow()[index].as_ref().and_then(Code::leaf);
+        let mut known = suspended.code.borrow()[index].as_ref().and_then(Code::leaf);
+        if self.has_fixed_step() && known.as_ref().is_none_or(|code| code.info.is_volatile()) {
+            known = suspended.step_code.borrow()[index]
+                .as_ref()
+                .and_then(Code::leaf);
+        }
+
         let code = match known {
             Some(code) => code,
             None => {
                 let code = self.compile_suspended(suspended)?;
                 let code = self.store_when_needed(code, suspended);
-                suspended.code.borrow_mut()[index] = code.leaf();
+                let cache = if self.has_fixed_step() && code.info.is_volatile() {
+                    &suspended.step_code
+                } else {
+                    &suspended.code
+                };
+                cache.borrow_mut()[index] = code.leaf();
                 code
             }
         };
 
         Ok(self.read_in_outer_frame(suspended.frame.depth, code))
+    }
+
+    /// Returns whether the primed variables keep their values while the current code runs.
+    ///
+    /// Then a primed argument is evaluated once, and not for each use. Otherwise, the time for a
+    /// refinement mapping would grow exponentially with the depth of its calls.
+    pub(super) fn has_fixed_step(&self) -> bool {
+        // `ENABLED` assigns primed variables, and it can call any unit.
+        self.is_step_given && self.enabled.is_none() && self.open_units.is_empty()
+    }
+
+    /// Compiles code that may run while an action assigns the primed variables.
+    pub(super) fn without_fixed_step<T>(&mut self, make: impl FnOnce(&mut Self) -> T) -> T {
+        let outer = std::mem::replace(&mut self.is_step_given, false);
+        let made = make(self);
+        self.is_step_given = outer;
+        made
     }
 
     /// Compiles the expression of a binding in its own frame.
@@ -362,7 +394,7 @@ impl<'t> Compiler<'t> {
 
         let site = code.expr.site;
         let mut info = code.info;
-        let volatile = info.is_volatile();
+        let volatile = info.is_volatile() && !self.has_fixed_step();
         let lazy = self.delay(code.expr, info.height, volatile);
         info.height = 1;
 

@@ -92,6 +92,8 @@ pub struct Compiler<'t> {
     primed: bool,
     /// The depth of the frame that contains a `\cdot`, while its second action is compiled.
     composition: Option<u32>,
+    /// Whether this is a condition on a step whose states are both known, such as a property.
+    is_step_given: bool,
     /// The variables that second actions of `\cdot` read without a prime.
     intermediate: Ids,
     /// The innermost `ENABLED` that is being compiled.
@@ -152,6 +154,7 @@ impl<'t> Compiler<'t> {
             exact: false,
             primed: false,
             composition: None,
+            is_step_given: false,
             intermediate: Ids::default(),
             enabled: None,
             first_site,
@@ -186,6 +189,7 @@ impl<'t> Compiler<'t> {
     ///
     /// Fails if the condition cannot be evaluated for a step.
     pub fn condition(mut self, name: &Rc<str>, def: DefId, path: &'t Path) -> Result<ExprId> {
+        self.is_step_given = true;
         let code = self.entry(def, path)?;
         Ok(self.add_expression(name, code))
     }

@@ -79,6 +79,7 @@ impl<'t> Compiler<'t> {
         // The bindings belong to the code of one part, so collect the parts again for each of them.
         for index in 0.. {
             self.start_entry();
+            self.is_step_given = true;
             let mut parts = PropertyParts::default();
             let env = self.enter_instances(path, &Env::default(), &mut parts.fresh);
 

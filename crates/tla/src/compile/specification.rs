@@ -84,6 +84,7 @@ impl<'t> Compiler<'t> {
     ///
     /// Fails if a conjunct cannot be checked.
     pub fn fairness(mut self, name: &Rc<str>, def: DefId, path: &'t Path) -> Result<Formula> {
+        self.is_step_given = true;
         let SpecificationParts {
             fairness,
             mut fresh,
