@@ -59,6 +59,9 @@ pub struct ValidateArgs {
     /// Set an environment variable that a trace spec reads
     #[arg(long, value_name = "NAME=VALUE")]
     env: Vec<String>,
+    /// Allow a trace spec to read this file, or the files in this folder, besides the log
+    #[arg(long, value_name = "PATH")]
+    allow_read: Vec<PathBuf>,
     /// Form of the result
     #[arg(long, value_enum, default_value = "text")]
     format: Format,
@@ -263,7 +266,7 @@ fn log_format(args: &ValidateArgs) -> Result<LogFormat, CommandError> {
             let error = |error: String| CommandError::usage(format!("{}: {error}", path.display()));
             let text = std::fs::read_to_string(path)
                 .map_err(|problem| error(format!("could not read the file: {problem}")))?;
-            LogFormat::parse(&text).map_err(error)?
+            LogFormat::parse(&text).map_err(|problem| error(problem.to_string()))?
         }
     };
     args.ignore.iter().for_each(|event| format.ignore(event));

@@ -11,7 +11,7 @@ use modelfuzz_cli::{
     CommandError, Console, Exit, MinimizeArgs, Outcome, SearchLimits, TriageArgs, is_descriptor,
     shell_command,
 };
-use modelfuzz_engine::minimise::{self, FailedRun, Minimised, minimise};
+use modelfuzz_engine::minimize::{self, FailedRun, Minimized};
 use modelfuzz_engine::oracle::Class;
 
 use super::Runner;
@@ -184,7 +184,7 @@ impl Minimiser<'_> {
         &mut self,
         schedule: &Schedule,
         in_child: bool,
-    ) -> Result<Option<(Minimised, Duration)>, CommandError> {
+    ) -> Result<Option<(Minimized, Duration)>, CommandError> {
         let start = Instant::now();
         let max_executions = self.limits.executions;
         let mut search = Search {
@@ -193,7 +193,7 @@ impl Minimiser<'_> {
             start,
         };
 
-        let minimised = minimise(&mut search, schedule, max_executions)?;
+        let minimised = minimize::minimize(&mut search, schedule, max_executions)?;
         Ok(minimised.map(|minimised| (minimised, start.elapsed())))
     }
 
@@ -201,7 +201,7 @@ impl Minimiser<'_> {
     /// process.
     fn repro_file(
         &mut self,
-        minimised: &Minimised,
+        minimised: &Minimized,
         in_child: bool,
     ) -> Result<ReproFile, CommandError> {
         if in_child {
@@ -264,7 +264,7 @@ struct Search<'a, 'b> {
     start: Instant,
 }
 
-impl minimise::Runner for Search<'_, '_> {
+impl minimize::Runner for Search<'_, '_> {
     type Error = CommandError;
 
     fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {

@@ -1,8 +1,8 @@
 //! The resolved tree, in which every name is a reference to its definition.
 //!
-//! Each definition is resolved once, in its own module. The substitutions of an `INSTANCE` are not copied into the
-//! definitions. Instead, a reference has the [`Path`] of the instances that it goes through, and the compiler applies
-//! the substitutions.
+//! Each definition is resolved once, in its own module. The substitutions of an `INSTANCE` are not
+//! copied into the definitions. Instead, a reference has the [`Path`] of the instances that it goes
+//! through, and the compiler applies the substitutions.
 
 use std::rc::Rc;
 
@@ -16,8 +16,8 @@ pub struct DefId(pub u32);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DeclId(pub u32);
 
-/// The index of a bound name in [`Resolved::locals`]: a parameter, a quantified name, or an operator or instance of a
-/// `LET`.
+/// The index of a bound name in [`Resolved::locals`]: a parameter, a quantified name, or an
+/// operator or instance of a `LET`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LocalId(pub u32);
 
@@ -48,7 +48,8 @@ pub struct Resolved {
     pub root_decls: Vec<DeclId>,
     /// The assumptions of all modules.
     pub assumptions: Vec<Expr>,
-    /// The assumptions of the root module and of the modules that it extends, as indices into `assumptions`.
+    /// The assumptions of the root module and of the modules that it extends, as indices into
+    /// `assumptions`.
     pub checked: Vec<usize>,
 }
 
@@ -63,6 +64,17 @@ pub struct Decl {
     pub variable: bool,
     /// Where it is declared.
     pub span: Span,
+}
+
+impl Decl {
+    /// Returns "constant" or "variable", for messages.
+    pub(crate) fn kind(&self) -> &'static str {
+        if self.variable {
+            "variable"
+        } else {
+            "constant"
+        }
+    }
 }
 
 /// A defined operator.
@@ -91,9 +103,11 @@ pub struct Def {
 pub enum Body {
     /// An ordinary definition, `Op(a) == e`.
     Expr(Expr),
-    /// `f[x \in S] == e`, where `e` uses `f`. The expression is the function, in which the `LocalId` refers to `f`.
+    /// `f[x \in S] == e`, where `e` uses `f`. The expression is the function, in which the
+    /// `LocalId` refers to `f`.
     Function(LocalId, Expr),
-    /// The evaluator implements the operator. The name of the module and the name of the operator identify it.
+    /// The evaluator implements the operator. The name of the module and the name of the operator
+    /// identify it.
     Native,
     /// An operator that was declared by `RECURSIVE` but is not defined yet.
     Missing,
@@ -106,6 +120,21 @@ pub struct Param {
     pub local: LocalId,
     /// The number of its arguments.
     pub arity: usize,
+}
+
+impl Param {
+    /// Creates a parameter that takes a value and not an operator.
+    pub(crate) fn value(local: LocalId) -> Param {
+        Param { local, arity: 0 }
+    }
+
+    /// Creates a parameter of an operator without a body, so no expression refers to it.
+    pub(crate) fn unnamed(arity: usize) -> Param {
+        Param {
+            local: LocalId(u32::MAX),
+            arity,
+        }
+    }
 }
 
 /// A bound name.
@@ -177,7 +206,8 @@ pub struct Expr {
 pub struct Label {
     /// The name as written.
     pub name: Rc<str>,
-    /// Its parameters: all names that are bound between the label and the enclosing definition or label.
+    /// Its parameters: all names that are bound between the label and the enclosing definition or
+    /// label.
     pub params: Vec<LocalId>,
 }
 
@@ -283,7 +313,7 @@ pub enum Builtin {
     Eventually,
     /// `~>`.
     LeadsTo,
-    /// `-+>`.
+    /// `-+->`.
     Guarantees,
 }
 
@@ -383,7 +413,8 @@ pub struct Selector {
 /// The kind of a selector.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SelectorKind {
-    /// `!2`: an operand, conjunct, argument or set, counted from 1. `!<<` is the first, `!>>` the second.
+    /// `!2`: an operand, conjunct, argument or set, counted from 1. `!<<` is the first, `!>>` the
+    /// second.
     Number(usize),
     /// `!(e)`, or `!@` for an operator: the body of an expression that binds names.
     Body,
@@ -482,11 +513,44 @@ impl Resolved {
             .find(|(seen, _)| **seen == *name)
             .map(|(_, entity)| entity)
     }
+
+    /// Returns a constant or variable of this tree.
+    pub fn decl(&self, id: DeclId) -> &Decl {
+        &self.decls[id.0 as usize]
+    }
+
+    /// Returns a definition of this tree.
+    pub fn def(&self, id: DefId) -> &Def {
+        &self.defs[id.0 as usize]
+    }
+
+    pub(crate) fn def_mut(&mut self, id: DefId) -> &mut Def {
+        &mut self.defs[id.0 as usize]
+    }
+
+    /// Returns a bound name of this tree.
+    pub fn local(&self, id: LocalId) -> &Local {
+        &self.locals[id.0 as usize]
+    }
+
+    /// Returns an instance of this tree.
+    pub fn instance(&self, id: InstanceId) -> &Instance {
+        &self.instances[id.0 as usize]
+    }
 }
 
 impl Expr {
-    /// Calls `visit` with each direct subexpression. Definitions of a `LET` and operators passed as arguments are
-    /// left out.
+    /// Creates an expression without a label.
+    pub(crate) fn new(kind: ExprKind, span: Span) -> Expr {
+        Expr {
+            kind: Box::new(kind),
+            span,
+            label: None,
+        }
+    }
+
+    /// Calls `visit` with each direct subexpression. Definitions of a `LET` and operators passed as
+    /// arguments are left out.
     pub fn children<'e>(&'e self, visit: &mut dyn FnMut(&'e Expr)) {
         match &*self.kind {
             ExprKind::Int(_)
@@ -502,59 +566,68 @@ impl Expr {
             | ExprKind::Or(parts)
             | ExprKind::SetEnum(parts)
             | ExprKind::Tuple(parts)
-            | ExprKind::Product(parts) => parts.iter().for_each(visit),
-            ExprKind::Call(_, args) => args.iter().for_each(|arg| {
-                if let Arg::Value(expr) = arg {
-                    visit(expr);
+            | ExprKind::Product(parts) => {
+                for part in parts {
+                    visit(part);
                 }
-            }),
+            }
+            ExprKind::Call(_, args) => visit_values(args, visit),
             ExprKind::Part(part) => {
-                let args = part
-                    .args
-                    .iter()
-                    .chain(part.steps.iter().flat_map(|step| &step.args));
-                args.for_each(|arg| {
-                    if let Arg::Value(expr) = arg {
-                        visit(expr);
-                    }
-                });
+                visit_values(&part.args, visit);
+                for step in &part.steps {
+                    visit_values(&step.args, visit);
+                }
             }
             ExprKind::Quantifier(_, binders, body)
             | ExprKind::SetMap(binders, body)
             | ExprKind::Function(binders, body) => {
-                binders
-                    .iter()
-                    .filter_map(|binder| binder.set.as_ref())
-                    .for_each(&mut *visit);
+                for set in binders.iter().flat_map(|binder| &binder.set) {
+                    visit(set);
+                }
                 visit(body);
             }
             ExprKind::Choose(binder, body) | ExprKind::SetFilter(binder, body) => {
-                binder.set.iter().for_each(&mut *visit);
+                if let Some(set) = &binder.set {
+                    visit(set);
+                }
                 visit(body);
             }
             ExprKind::Record(fields) | ExprKind::RecordSet(fields) => {
-                fields.iter().for_each(|(_, value)| visit(value));
+                for (_, value) in fields {
+                    visit(value);
+                }
             }
             ExprKind::Case(arms, other) => {
-                arms.iter().for_each(|(guard, value)| {
+                for (guard, value) in arms {
                     visit(guard);
                     visit(value);
-                });
-                other.iter().for_each(visit);
+                }
+                if let Some(value) = other {
+                    visit(value);
+                }
             }
             ExprKind::Except(base, updates) => {
                 visit(base);
-                updates.iter().for_each(|update| {
-                    update.path.iter().for_each(&mut *visit);
+                for update in updates {
+                    for step in &update.path {
+                        visit(step);
+                    }
                     visit(&update.value);
-                });
+                }
             }
-            ExprKind::If(a, b, c) => [a, b, c].into_iter().for_each(visit),
+            ExprKind::If(condition, then, otherwise) => {
+                visit(condition);
+                visit(then);
+                visit(otherwise);
+            }
             ExprKind::FunctionSet(a, b)
             | ExprKind::FunctionApply(a, b)
             | ExprKind::Square(a, b)
             | ExprKind::Angle(a, b)
-            | ExprKind::Fairness(_, a, b) => [a, b].into_iter().for_each(visit),
+            | ExprKind::Fairness(_, a, b) => {
+                visit(a);
+                visit(b);
+            }
             ExprKind::Field(record, _) => visit(record),
             ExprKind::Let(_, body) => visit(body),
         }
@@ -569,6 +642,15 @@ impl Expr {
             if let Arg::Operator(Operator::Lambda(lambda)) = arg {
                 visit(&lambda.body);
             }
+        }
+    }
+}
+
+/// Calls `visit` with each argument that is not an operator.
+fn visit_values<'e>(args: &'e [Arg], visit: &mut dyn FnMut(&'e Expr)) {
+    for arg in args {
+        if let Arg::Value(expr) = arg {
+            visit(expr);
         }
     }
 }
