@@ -201,16 +201,22 @@ impl Heap {
 /// Fingerprints, which are equal to those of [`Value`].
 impl Heap {
     /// Returns the fingerprint of a value.
-    #[inline]
+    #[inline(always)]
     pub fn fingerprint(&self, value: Word) -> u64 {
         match value.tag() {
             tag::INT => fingerprint::of_int(value.0 as i64 >> 4),
             tag::BOOL => fingerprint::of_bool(value == Word::TRUE),
             tag::STRING => self.names[value.number()].string,
             tag::MODEL => self.names[value.number()].model,
-            tag::FOREIGN => self.foreign[value.number()].fingerprint(),
+            tag::FOREIGN => self.foreign_fingerprint(value),
             _ => self.words[value.place()].0,
         }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn foreign_fingerprint(&self, value: Word) -> u64 {
+        self.foreign[value.number()].fingerprint()
     }
 
     /// Returns the text of a string or of a model value.
