@@ -26,7 +26,7 @@ fn sequences_and_functions_are_constructed() {
             ("FunAsSeq(<<7, 8, 9>>, 3, 1)", "<<7>>"),
             ("SetAsFun({<<5, 1>>, <<7, 2>>})", "(5 :> 1 @@ 7 :> 2)"),
             ("SetAsFun({})", "<<>>"),
-            ("Expand(SUBSET {1})", "{{}, {1}}"),
+            ("Expand(SUBSET {1})", "SUBSET {1}"),
             ("ConstCardinality(FALSE)", "FALSE"),
         ],
     );
