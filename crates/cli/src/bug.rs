@@ -11,8 +11,8 @@ pub const BUG_NOTICE: &str = "error: this is a bug of modelfuzz, not of your sys
 /// Tells the user that the panic which was just printed is a bug of modelfuzz.
 pub fn print_bug_notice() {
     print_message(format_args!(
-        "{BUG_NOTICE}\nhelp: please report the bug with your command and this output (version \
-         {})\n",
+        "{BUG_NOTICE}\n\
+         help: please report the bug with your command and this output (version {})\n",
         env!("CARGO_PKG_VERSION")
     ));
 }

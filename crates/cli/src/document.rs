@@ -68,11 +68,19 @@ impl Document {
     pub fn html(&self) -> String {
         let title = escape(&self.title);
         let mut page = format!(
-            "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n<meta \
-             http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src \
-             'unsafe-inline'\">\n<meta name=\"viewport\" content=\"width=device-width, \
-             initial-scale=1\">\n<title>{title}</title>\n<style>\n{}</style>\n</head>\n<body>\\
-             n<h1>{title}</h1>\n",
+            "<!DOCTYPE html>\n\
+             <html lang=\"en\">\n\
+             <head>\n\
+             <meta charset=\"utf-8\">\n\
+             <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src \
+             'unsafe-inline'\">\n\
+             <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
+             <title>{title}</title>\n\
+             <style>\n\
+             {}</style>\n\
+             </head>\n\
+             <body>\n\
+             <h1>{title}</h1>\n",
             include_str!("document.css")
         );
 
@@ -184,8 +192,14 @@ mod tests {
 
     #[test]
     fn documents_are_printed_as_markdown() {
-        let expected = "# a < b\n\n## Head\n\nLine & more\n\n| name | x\\|y |\n| --- | --- |\n| \
-                        `--a` | 1 |\n\n- one\n- two\n";
+        let expected = "# a < b\n\n\
+                        ## Head\n\n\
+                        Line & more\n\n\
+                        | name | x\\|y |\n\
+                        | --- | --- |\n\
+                        | `--a` | 1 |\n\n\
+                        - one\n\
+                        - two\n";
         assert_eq!(document().markdown(), expected);
     }
 
@@ -194,6 +208,7 @@ mod tests {
         let page = document().html();
         for part in [
             "<title>a &lt; b</title>",
+            "<body>\n<h1>a &lt; b</h1>",
             "<p>Line &amp; more</p>",
             "<td>--a</td><td>1</td>",
             "<svg></svg></figure>",

@@ -163,8 +163,9 @@ fn difference(first: &ExecutionLog, second: &ExecutionLog) -> String {
         )
     } else {
         format!(
-            "{intro}after {same} equal events\n  first execution:  {one}\n  second execution: \
-             {other}\n"
+            "{intro}after {same} equal events\n  \
+             first execution:  {one}\n  \
+             second execution: {other}\n"
         )
     }
 }
@@ -222,8 +223,8 @@ fn write_trace_spec(
 
     writeln!(
         console.err,
-        "wrote {out}\nTo check it with TLC: cd {} && java -cp tla2tools.jar tlc2.TLC \
-         {TRACE_MODULE}",
+        "wrote {out}\n\
+         To check it with TLC: cd {} && java -cp tla2tools.jar tlc2.TLC {TRACE_MODULE}",
         quoted(out)
     )?;
     Ok(exit(explanation.failure.as_ref()))

@@ -393,8 +393,11 @@ mod tests {
         let file = file(&["Add", "Add"]);
         let text = file.text();
         assert!(text.starts_with(
-            "# modelfuzz schedule, format 1\n# target toy\n# nodes 4\n# options --nodes=4\n# spec \
-             1:"
+            "# modelfuzz schedule, format 1\n\
+             # target toy\n\
+             # nodes 4\n\
+             # options --nodes=4\n\
+             # spec 1:"
         ));
         assert_eq!(ReproFile::parse(&text).unwrap(), file, "{text}");
         assert!(
@@ -404,9 +407,13 @@ mod tests {
 
     #[test]
     fn only_comments_at_the_start_have_a_meaning() {
-        let text = "# modelfuzz schedule, format 1\n# options --nodes=4   --speed=fast \n\n# \
-                    target toy\nheal\n# target practice: n1 is the target of all writes\n# \
-                    options are few here\nwrite n1 1\n";
+        let text = "# modelfuzz schedule, format 1\n\
+                    # options --nodes=4   --speed=fast \n\n\
+                    # target toy\n\
+                    heal\n\
+                    # target practice: n1 is the target of all writes\n\
+                    # options are few here\n\
+                    write n1 1\n";
         let file = ReproFile::parse(text).unwrap();
         assert_eq!(file.options, ["--nodes=4", "--speed=fast"]);
         assert_eq!(

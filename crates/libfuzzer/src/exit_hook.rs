@@ -17,7 +17,8 @@ static IS_RUNNING: AtomicBool = AtomicBool::new(false);
 /// The number of seconds that one execution may take, as in fuzz runs.
 const TIMEOUT_SECONDS: u32 = 60;
 
-const HELP: &str = "\nhelp: `modelfuzz minimize` and `modelfuzz triage` run schedules in child \
+const HELP: &str = "\n\
+                    help: `modelfuzz minimize` and `modelfuzz triage` run schedules in child \
                     processes, and report crashes and hangs\n";
 
 /// Starts to watch the process, until [`remove`] is called.

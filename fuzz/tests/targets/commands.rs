@@ -182,8 +182,11 @@ fn a_text_file_replays_with_the_recorded_options() {
     let (_, file) = folder.find("forbidden");
 
     let text = folder.text(&format!("{file}.txt"));
-    let head = "# modelfuzz schedule, format 1\n# target canary\n# nodes 3\n# options \
-                --inject=forbidden\n# spec 1:";
+    let head = "# modelfuzz schedule, format 1\n\
+                # target canary\n\
+                # nodes 3\n\
+                # options --inject=forbidden\n\
+                # spec 1:";
     assert!(
         text.contains(head) && text.contains("\n#> Copy(i = "),
         "{text}"
@@ -243,8 +246,9 @@ fn replay_finds_nondeterminism() {
     let output = folder.canary("replay file --inject=nondeterminism", DIFFERS);
     output.prints("the system is not deterministic");
     output.prints(
-        "after 0 equal events\n  first execution:  (end of the execution)\n  second execution: \
-         Add(i = n1)\n",
+        "after 0 equal events\n  \
+         first execution:  (end of the execution)\n  \
+         second execution: Add(i = n1)\n",
     );
 }
 

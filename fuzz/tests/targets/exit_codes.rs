@@ -1,6 +1,8 @@
 //! Commands that end without a verdict: panics of modelfuzz itself, and closed pipes.
 
-use crate::runner::{FAILING_SCHEDULE, Folder, INTERNAL, OUTPUT_CLOSED, Output, bytes};
+#[cfg(debug_assertions)]
+use crate::runner::INTERNAL;
+use crate::runner::{FAILING_SCHEDULE, Folder, OUTPUT_CLOSED, Output, bytes};
 
 #[test]
 #[cfg(debug_assertions)]

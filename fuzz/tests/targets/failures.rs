@@ -114,9 +114,15 @@ fn failing_schedule(bug: &str) -> (Folder, String) {
 }
 
 #[test]
-fn inputs_that_crash_can_be_minimised_and_grouped() {
+fn inputs_that_crash_can_be_minimised() {
     for (bug, class) in CRASHES {
         check_minimize(bug, class);
+    }
+}
+
+#[test]
+fn triage_groups_inputs_that_crash() {
+    for (bug, class) in CRASHES {
         check_triage(bug, class);
     }
 }

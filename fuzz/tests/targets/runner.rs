@@ -23,8 +23,16 @@ pub const CRASH: i32 = 77;
 
 /// A schedule that triggers the fatal bugs of `canary`: it writes five times to the first register
 /// while the last node is down. Six choices are enough.
-pub const FAILING_SCHEDULE: &str = "write n1\nwrite n2\ncrash n3 lose\nwrite n1\nrestart \
-                                    n1\nwrite n1\nwrite n2\nwrite n1\nwrite n1\nwrite n2\n";
+pub const FAILING_SCHEDULE: &str = "write n1\n\
+                                    write n2\n\
+                                    crash n3 lose\n\
+                                    write n1\n\
+                                    restart n1\n\
+                                    write n1\n\
+                                    write n2\n\
+                                    write n1\n\
+                                    write n1\n\
+                                    write n2\n";
 
 /// A temporary folder for one test. It is removed at the end, unless the test fails.
 pub struct Folder(TempDir);

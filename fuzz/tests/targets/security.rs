@@ -283,8 +283,13 @@ fn damaged_schedules_and_corpora_cause_no_panic() {
     let folder = Folder::new();
     folder.create("corpus");
     let original = report(
-        "target canary\n# options --nodes=3 --choices=40\n#> Add(i = n1)\n#= 0\ndeliver n1->n2 \
-         2\ntick n2 3\nheal",
+        "target canary\n\
+         # options --nodes=3 --choices=40\n\
+         #> Add(i = n1)\n\
+         #= 0\n\
+         deliver n1->n2 2\n\
+         tick n2 3\n\
+         heal",
     );
     let commands = [
         "replay",

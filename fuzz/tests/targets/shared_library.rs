@@ -251,8 +251,8 @@ fn minimize_keeps_the_message_of_the_library() {
 fn check_target_reports_failures_and_changed_digests() {
     let (_, output) = run("CHECK", "check-target --runs=5", FAILURE);
     output.prints(
-        "FAILURE executions: 5 of 5 schedules ended in a failure\n        for example, check: a < \
-         b\n",
+        "FAILURE executions: 5 of 5 schedules ended in a failure\n        \
+         for example, check: a < b\n",
     );
 
     run("DIGEST", "check-target --runs=5", DIFFERS)

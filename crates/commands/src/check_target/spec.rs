@@ -113,8 +113,8 @@ fn missing_conditions(spec: &Spec, counts: &Counts) -> Vec<String> {
 
         problems.push(format!(
             "{action}({params}): the next-state relation requires {parameter} \\in {set}, but \
-             {action} does not check this, so the model accepts every {parameter}\nadd \
-             {action}Event({params}) == {parameter} \\in {set} /\\ {action}({params}) to the \
+             {action} does not check this, so the model accepts every {parameter}\n\
+             add {action}Event({params}) == {parameter} \\in {set} /\\ {action}({params}) to the \
              mapping module, and report the event {action}Event instead"
         ));
     }
@@ -221,9 +221,9 @@ ReceiveEvent(i, m) == m \in msgs /\ Receive(i, m)";
         };
 
         let expected = "Receive(i, m): the next-state relation requires m \\in msgs, but Receive \
-                        does not check this, so the model accepts every m\nadd ReceiveEvent(i, m) \
-                        == m \\in msgs /\\ Receive(i, m) to the mapping module, and report the \
-                        event ReceiveEvent instead";
+                        does not check this, so the model accepts every m\n\
+                        add ReceiveEvent(i, m) == m \\in msgs /\\ Receive(i, m) to the mapping \
+                        module, and report the event ReceiveEvent instead";
         assert_eq!(found("Receive"), [expected]);
         assert_eq!(found("ReceiveEvent"), [] as [&str; 0]);
     }

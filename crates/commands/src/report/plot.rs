@@ -63,8 +63,10 @@ impl Plot {
 
         let title = escape(&format!("{} over {}", self.y, self.x));
         format!(
-            "<p class=\"legend\">{}</p>\n<svg width=\"{WIDTH}\" height=\"{HEIGHT}\" viewBox=\"0 0 \
-             {WIDTH} {HEIGHT}\" role=\"img\" aria-label=\"{title}\">\n{svg}</svg>\n",
+            "<p class=\"legend\">{}</p>\n\
+             <svg width=\"{WIDTH}\" height=\"{HEIGHT}\" viewBox=\"0 0 {WIDTH} {HEIGHT}\" \
+             role=\"img\" aria-label=\"{title}\">\n\
+             {svg}</svg>\n",
             legend.trim_end()
         )
     }

@@ -176,8 +176,8 @@ fn wrong_options_in_a_file_are_explained() {
     for command in commands {
         let (_, err, exit) = run_line(&format!("{command} {file}"));
         let expected = format!(
-            "error: --nodes=9: toy has 3 or 4 nodes\nnote: the file {file} sets these options: \
-             --nodes=9\n"
+            "error: --nodes=9: toy has 3 or 4 nodes\n\
+             note: the file {file} sets these options: --nodes=9\n"
         );
         assert_eq!((err, exit), (expected, Exit::Usage), "{command}");
     }

@@ -10,8 +10,11 @@ fn minimize_writes_the_smallest_schedule_to_a_new_file() {
     assert_eq!(exit, Exit::Success);
 
     let small = format!("{file}.min");
-    let start = "write n1 1\nwrite n1 1\nwrite n1 1\n\nfailure: conformance: Bad has no \
-                 action\nminimised from 7 to 3 choices in ";
+    let start = "write n1 1\n\
+                 write n1 1\n\
+                 write n1 1\n\n\
+                 failure: conformance: Bad has no action\n\
+                 minimised from 7 to 3 choices in ";
     let end = format!("\nreplay: modelfuzz replay toy {small} --inject=bad\n");
     assert!(out.starts_with(start) && out.ends_with(&end), "{out}");
     assert_eq!(fs::read(&small).unwrap(), writes(3));
@@ -63,8 +66,11 @@ fn triage_groups_files_by_cause() {
     let (out, _, exit) = run_line(&format!("triage {path} --inject=bad --out={path}/out"));
     assert_eq!(exit, Exit::Failure);
     let expected = format!(
-        "conformance: Bad has no action\n  3 files, such as {path}/3; minimised to 3 \
-             choices:\n    write n1 1\n    write n1 1\n    write n1 1\n"
+        "conformance: Bad has no action\n  \
+         3 files, such as {path}/3; minimised to 3 choices:\n    \
+         write n1 1\n    \
+         write n1 1\n    \
+         write n1 1\n"
     );
     assert!(out.starts_with(&expected), "{out}");
     assert!(

@@ -133,8 +133,10 @@ fn text_files_contain_their_options_and_show_later_changes() {
     let (out, err, exit) = run_line(&format!("replay {fixed}"));
     let note = "note: the spec has changed since the schedule was recorded\n";
     assert_eq!((err.as_str(), exit), (note, Exit::Differs));
-    let difference = "the execution differs from the recorded one at choice 3 (write n1 1), event \
-                      1\n  recorded: Bad(node = n1)\n  now:      Add(node = n1)\n";
+    let difference = "the execution differs from the recorded one at choice 3 (write n1 1), \
+                      event 1\n  \
+                      recorded: Bad(node = n1)\n  \
+                      now:      Add(node = n1)\n";
     assert!(out.ends_with(difference), "{out}");
 
     let other = folder.file(
@@ -151,9 +153,13 @@ fn text_files_contain_their_options_and_show_later_changes() {
 #[test]
 fn a_recorded_failure_that_does_not_happen_is_a_difference() {
     let folder = Folder::new();
-    let text = "# modelfuzz schedule, format 1\n# target toy\n# options --inject=bad \
-                --no-model\n# finding conformance: Bad has no action\nwrite n1 1\nwrite n1 \
-                1\nwrite n1 1\n";
+    let text = "# modelfuzz schedule, format 1\n\
+                # target toy\n\
+                # options --inject=bad --no-model\n\
+                # finding conformance: Bad has no action\n\
+                write n1 1\n\
+                write n1 1\n\
+                write n1 1\n";
     let (out, err, exit) = run_line(&format!(
         "replay {}",
         folder.file("old.txt", text.as_bytes())

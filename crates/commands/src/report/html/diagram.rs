@@ -78,10 +78,11 @@ pub(super) fn draw(explanation: &Explanation, rows: &[Row], lanes: &Lanes, page:
     let height = rows.last().expect("the start has a row").bottom();
     push_line!(
         page,
-        "<svg style=\"left:{LEFT}px\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} \
-         {height}\" role=\"img\" aria-label=\"messages between the nodes, with time from top to \
-         bottom\">\n<defs><marker id=\"head\" viewBox=\"0 0 8 8\" refX=\"8\" refY=\"4\" \
-         markerWidth=\"8\" markerHeight=\"8\" orient=\"auto\"><path class=\"head\" d=\"M0 0L8 4L0 \
+        "<svg style=\"left:{LEFT}px\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 \
+         {width} {height}\" role=\"img\" aria-label=\"messages between the nodes, with time from \
+         top to bottom\">\n\
+         <defs><marker id=\"head\" viewBox=\"0 0 8 8\" refX=\"8\" refY=\"4\" markerWidth=\"8\" \
+         markerHeight=\"8\" orient=\"auto\"><path class=\"head\" d=\"M0 0L8 4L0 \
          8z\"/></marker></defs>"
     );
 

@@ -27,11 +27,18 @@ pub fn html(explanation: &Explanation) -> String {
 
     let mut page = String::new();
     page.push_str(&format!(
-        "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n<meta \
-         http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src \
-         'unsafe-inline'; script-src 'unsafe-inline'\">\n<meta name=\"viewport\" \
-         content=\"width=device-width, \
-         initial-scale=1\">\n<title>{title}</title>\n<style>\n{}</style>\n</head>\n<body>\n",
+        "<!DOCTYPE html>\n\
+         <html lang=\"en\">\n\
+         <head>\n\
+         <meta charset=\"utf-8\">\n\
+         <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src \
+         'unsafe-inline'; script-src 'unsafe-inline'\">\n\
+         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
+         <title>{title}</title>\n\
+         <style>\n\
+         {}</style>\n\
+         </head>\n\
+         <body>\n",
         include_str!("style.css")
     ));
     add_header(explanation, &mut page);
@@ -84,14 +91,16 @@ fn add_header(explanation: &Explanation, page: &mut String) {
     }
 
     page.push_str(
-        "</p>\n<p class=\"keys\">Keys: <kbd>j</kbd> next step, <kbd>k</kbd> previous step, \
-         <kbd>n</kbd> and <kbd>p</kbd> the same among the steps that can have led to the failure, \
-         <kbd>v</kbd> the failure, <kbd>a</kbd> all steps.<br>\nDot: the node acts. Diamond: a \
-         request of the client, or a crash, restart, loss or partition. Arrow: a message (dashed: \
-         a copy, cross: lost, ring: still in the network). Grey band: the node is down. Coloured \
-         bands: the two sides of a partition.</p>\n</header>\n<input type=\"checkbox\" \
-         id=\"all\"><label for=\"all\">highlight all steps, not only those that can have led to \
-         the failure</label>\n",
+        "</p>\n\
+         <p class=\"keys\">Keys: <kbd>j</kbd> next step, <kbd>k</kbd> previous step, <kbd>n</kbd> \
+         and <kbd>p</kbd> the same among the steps that can have led to the failure, <kbd>v</kbd> \
+         the failure, <kbd>a</kbd> all steps.<br>\n\
+         Dot: the node acts. Diamond: a request of the client, or a crash, restart, loss or \
+         partition. Arrow: a message (dashed: a copy, cross: lost, ring: still in the network). \
+         Grey band: the node is down. Coloured bands: the two sides of a partition.</p>\n\
+         </header>\n\
+         <input type=\"checkbox\" id=\"all\"><label for=\"all\">highlight all steps, not only \
+         those that can have led to the failure</label>\n",
     );
 }
 
