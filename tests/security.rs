@@ -1,6 +1,7 @@
 //! Tests of the promises about specs in SECURITY.md. Each test runs the program on a hostile spec.
 
-#![cfg(all(test, target_os = "linux"))]
+#![cfg(test)]
+#![cfg(target_os = "linux")]
 
 use std::fs;
 use std::os::unix::fs::symlink;
