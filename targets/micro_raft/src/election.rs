@@ -18,7 +18,7 @@ impl MicroRaft {
             return;
         }
 
-        self.term = self.term + 1;
+        self.term += 1;
         self.vote = Some(self.id);
         self.role = Role::Candidate;
         self.leader = None;

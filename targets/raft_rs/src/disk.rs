@@ -118,7 +118,7 @@ impl Base {
     pub fn take(&mut self, records: impl Iterator<Item = Record>, members: &Members) {
         self.members = members.clone();
         for record in records {
-            self.last = self.last + 1;
+            self.last += 1;
             self.term = record.term;
             if record.is_write() {
                 self.written.push(record.value);
