@@ -56,7 +56,7 @@ fn check_corpus(target: &str) {
         "random --seeds=seeds --runs=100 --choices=60",
         SUCCESS,
     );
-    let corpus = repository("corpus").join(target);
+    let corpus = repository("corpus/seeds");
     assert_eq!(
         folder.files("seeds"),
         folder.files(corpus.to_str().unwrap())
