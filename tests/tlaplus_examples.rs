@@ -1,5 +1,5 @@
-//! Runs `modelfuzz check` on the models of github.com/tlaplus/Examples. Compares the results with those of TLC, which are
-//! in `tests/tlaplus-examples.json`.
+//! Runs `modelfuzz check` on the models of github.com/tlaplus/Examples. Compares the results with
+//! those of TLC, which are in `tests/tlaplus-examples.json`.
 //!
 //! `.ci/public-specs` runs these tests every night. Environment variables control them:
 //!
@@ -170,8 +170,8 @@ fn print_row(model: &Value, ours: Option<&Outcome>, comparison: &Comparison, tim
     }
 }
 
-/// Returns the result of TLC, as far as it is comparable. A search that ends at a violation visits states in any order,
-/// so only the length of the counterexample is compared.
+/// Returns the result of TLC, as far as it is comparable. A search that ends at a violation visits
+/// states in any order, so only the length of the counterexample is compared.
 fn expected(model: &Value) -> Outcome {
     let number = |key: &str| model[key].as_u64();
     let all = |verdict: &str| Outcome {

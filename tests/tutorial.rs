@@ -1,4 +1,5 @@
-//! A complete target in one file: a lock server, its spec, and an injected bug that violates the spec.
+//! A complete target in one file: a lock server, its spec, and an injected bug that violates the
+//! spec.
 
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 
@@ -178,7 +179,8 @@ impl Node for LockNode {
 }
 
 impl LockNode {
-    /// Gives the lock to a client or takes it back. The event is emitted when the decision is on disk.
+    /// Gives the lock to a client or takes it back. The event is emitted when the decision is on
+    /// disk.
     fn decide(
         &mut self,
         name: &'static str,

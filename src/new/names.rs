@@ -42,7 +42,7 @@ const KEYWORDS: &[&str] = &[
 /// # Errors
 ///
 /// Returns the reason why the name is invalid.
-pub fn check_name(name: &str) -> Result<(), String> {
+pub(super) fn check_name(name: &str) -> Result<(), String> {
     let starts = name.starts_with(|c: char| c.is_ascii_lowercase());
     let plain = name
         .chars()

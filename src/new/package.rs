@@ -75,7 +75,7 @@ fn matches_pattern(name: &str, pattern: &str) -> bool {
 ///
 /// Returns an error if the manifest is invalid or already has a dependency, a feature or a binary
 /// with this name.
-pub fn add_target(manifest: &str, name: &str, place: &Place) -> Result<String, String> {
+pub(super) fn add_target(manifest: &str, name: &str, place: &Place) -> Result<String, String> {
     let mut document: DocumentMut = manifest
         .parse()
         .map_err(|error| format!("invalid TOML: {error}"))?;

@@ -1,4 +1,5 @@
-//! A small system. A node becomes a primary when its timeout expires, and copies all writes to the other nodes.
+//! A small system. A node becomes a primary when its timeout expires, and copies all writes to the
+//! other nodes.
 
 use modelfuzz_adapter::cluster::{Boot, Context, Durable, Node};
 use modelfuzz_adapter::node::NodeId;

@@ -1,5 +1,5 @@
-//! A target whose executions contain everything that a diagram can show. Nodes call each other, and the spec allows each
-//! node to hear two calls.
+//! A target whose executions contain everything that a diagram can show. Nodes call each other, and
+//! the spec allows each node to hear two calls.
 
 use modelfuzz_adapter::cluster::{Boot, Cluster, Context, Durable, Node, System};
 use modelfuzz_adapter::node::NodeId;

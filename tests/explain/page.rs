@@ -1,4 +1,5 @@
-//! Reads HTML pages, and checks their layout in Chromium. The environment variable `CHROMIUM` can name another browser.
+//! Reads HTML pages, and checks their layout in Chromium. The environment variable `CHROMIUM` can
+//! name another browser.
 
 use std::fs;
 use std::path::Path;
@@ -11,8 +12,8 @@ use serde_json::Value;
 
 use crate::{EVERYTHING, explain, explain_with};
 
-/// Returns the start tags of a page, in order, without the contents of scripts and styles. Panics if the end tags do not
-/// match.
+/// Returns the start tags of a page, in order, without the contents of scripts and styles. Panics
+/// if the end tags do not match.
 pub fn tags(page: &str) -> Vec<&str> {
     const VOID: [&str; 4] = ["meta", "br", "input", "!DOCTYPE"];
     let mut tags = Vec::new();
@@ -54,7 +55,8 @@ pub fn attribute<'a>(tag: &'a str, name: &str) -> Option<&'a str> {
     tag[start..].split('"').next()
 }
 
-/// Returns the IDs and the top positions of the rows, and the total height, as a browser lays them out.
+/// Returns the IDs and the top positions of the rows, and the total height, as a browser lays them
+/// out.
 pub fn rows(page: &str) -> (Vec<(String, usize)>, usize) {
     let mut top = 0;
     let mut rows = Vec::new();
@@ -116,7 +118,8 @@ fn chromium() -> Option<String> {
     None
 }
 
-/// Opens a page in the browser. Returns the report of `check.js` and the page, or `None` if there is no browser.
+/// Opens a page in the browser. Returns the report of `check.js` and the page, or `None` if there
+/// is no browser.
 fn open(test: &str, explanation: &Explanation, dark: bool) -> Option<(Value, String)> {
     let chromium = chromium()?;
 

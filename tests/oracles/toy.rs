@@ -1,5 +1,5 @@
-//! A replicated log on three nodes, which share memory instead of sending messages. It has one injected bug for each
-//! oracle.
+//! A replicated log on three nodes, which share memory instead of sending messages. It has one
+//! injected bug for each oracle.
 
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::node::NodeId;

@@ -35,9 +35,11 @@ pub fn check_determinism(target: &dyn Target, options: &Options) {
     }
 }
 
-/// Runs random schedules on one system. Returns the applied choices and the events of each schedule as text.
+/// Runs random schedules on one system. Returns the applied choices and the events of each schedule
+/// as text.
 ///
-/// Systems that start slowly use this function instead of [`check_determinism`], and compare two results.
+/// Systems that start slowly use this function instead of [`check_determinism`], and compare two
+/// results.
 pub fn random_traces(target: &dyn Target, options: &Options, schedules: u64) -> Vec<String> {
     let mut system = target.system(options).unwrap();
     (0..schedules)

@@ -65,7 +65,8 @@ pub fn failure(target: &dyn Target, schedule: &Schedule, options: &Options) -> O
         .map(|failure| failure.class.to_string())
 }
 
-/// Reads a schedule from `tests/findings` in the root of this repository. Files with the extension `txt` contain text.
+/// Reads a schedule from `tests/findings` in the root of this repository. Files with the extension
+/// `txt` contain text.
 pub fn recorded_schedule(target: &dyn Target, file: &str) -> Schedule {
     let path = repository()
         .join("tests/findings")
@@ -80,8 +81,8 @@ pub fn recorded_schedule(target: &dyn Target, file: &str) -> Schedule {
     }
 }
 
-/// Returns whether a system is in the build, so that its tests can run. Otherwise calls [`skip`] with the software that
-/// was missing.
+/// Returns whether a system is in the build, so that its tests can run. Otherwise calls [`skip`]
+/// with the software that was missing.
 pub fn is_built(built: bool, missing: &str) -> bool {
     if !built {
         skip(&format!(
@@ -91,7 +92,8 @@ pub fn is_built(built: bool, missing: &str) -> bool {
     built
 }
 
-/// Returns the command `go`. If `.ci/setup` installed Go, because this machine has none or an old one, returns that one.
+/// Returns the command `go`. If `.ci/setup` installed Go, because this machine has none or an old
+/// one, returns that one.
 pub fn go() -> Command {
     let installed = repository().join("target/tools/go/bin/go");
     Command::new(if installed.is_file() {
@@ -101,7 +103,8 @@ pub fn go() -> Command {
     })
 }
 
-/// Prints why a test is skipped. Panics instead if the environment variable `CI` is set, because CI installs all tools.
+/// Prints why a test is skipped. Panics instead if the environment variable `CI` is set, because CI
+/// installs all tools.
 #[expect(
     clippy::disallowed_methods,
     reason = "CI services set this environment variable"

@@ -1,7 +1,7 @@
 //! Story files: tests that compare the output for some input with the expected output.
 //!
-//! A story is a sequence of paragraphs, which are separated by blank lines. Each paragraph contains the input, a line
-//! `----`, and the expected output. Comments start with `#`.
+//! A story is a sequence of paragraphs, which are separated by blank lines. Each paragraph contains
+//! the input, a line `----`, and the expected output. Comments start with `#`.
 
 use std::fmt::Write;
 use std::fs;
@@ -14,8 +14,9 @@ use modelfuzz_adapter::trace::{Event, Trace, Value};
 
 /// Checks all stories in `tests/stories/FOLDER` of the tested package.
 ///
-/// `new_run` is called for each file. It returns a function that returns the output for each input. If the environment
-/// variable `UPDATE_STORIES` is 1, the expected output in the files is replaced by the actual output.
+/// `new_run` is called for each file. It returns a function that returns the output for each input.
+/// If the environment variable `UPDATE_STORIES` is 1, the expected output in the files is replaced
+/// by the actual output.
 pub fn check_stories<F: FnMut(&str) -> String>(folder: &str, new_run: impl Fn() -> F) {
     // `cargo test` runs tests in the folder of their package.
     let folder = Path::new("tests/stories").join(folder);
@@ -72,8 +73,8 @@ fn update() -> bool {
 
 /// Checks the stories about the clusters of a target.
 ///
-/// An input `cluster NODES [BUG] [OPTION=VALUE]` starts a new cluster. Any other input is a schedule for the current
-/// cluster, and the output is the applied choices with their events.
+/// An input `cluster NODES [BUG] [OPTION=VALUE]` starts a new cluster. Any other input is a
+/// schedule for the current cluster, and the output is the applied choices with their events.
 pub fn check_cluster_stories(target: &'static dyn Target) {
     check_stories("", || {
         let mut system: Option<Box<dyn System>> = None;

@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Returns the path of `tla2tools.jar`: the environment variable `TLA2TOOLS_JAR` or `target/tools/tla2tools.jar`.
+/// Returns the path of `tla2tools.jar`: the environment variable `TLA2TOOLS_JAR` or
+/// `target/tools/tla2tools.jar`.
 ///
 /// If the file does not exist, calls [`skip`](crate::skip) and returns `None`.
 #[expect(
@@ -23,8 +24,8 @@ pub fn jar() -> Option<PathBuf> {
 
 /// Creates a command that runs TLC with one worker. The caller adds the spec.
 ///
-/// `work` is a temporary folder for this run. `library` is a folder with additional modules. `brief` makes short runs
-/// faster, because it disables Java's optimising compiler.
+/// `work` is a temporary folder for this run. `library` is a folder with additional modules.
+/// `brief` makes short runs faster, because it disables Java's optimising compiler.
 pub fn command(jar: &Path, work: &Path, library: Option<&Path>, brief: bool) -> Command {
     let mut command = Command::new("java");
     if let Some(library) = library {

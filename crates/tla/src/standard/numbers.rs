@@ -42,7 +42,7 @@ impl Arith {
     ///
     /// Fails if the result is not defined or does not fit into 64 bits.
     #[inline]
-    pub fn apply(self, left: i64, right: i64) -> Result<i64, String> {
+    pub(crate) fn apply(self, left: i64, right: i64) -> Result<i64, String> {
         let result = match self {
             Arith::Add => left.checked_add(right),
             Arith::Subtract => left.checked_sub(right),
