@@ -23,6 +23,7 @@
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <sys/timerfd.h>
+#include <sys/uio.h>
 #include <sys/utsname.h>
 #include <sys/wait.h>
 #include <dirent.h>
@@ -77,6 +78,7 @@ static void *sleep_forever(void *argument) {
     (void)argument;
     for (;;)
         pause();
+    return NULL;
 }
 
 static void threads(void) {
@@ -285,7 +287,7 @@ static void machine(void) {
 
     uint64_t before = __rdtsc();
     usleep(1000000);
-    printf("rdtsc: %lu\n", __rdtsc() - before);
+    printf("rdtsc: %llu\n", __rdtsc() - before);
 
     printf("processors: %ld\n", sysconf(_SC_NPROCESSORS_ONLN));
     printf("addresses: stack %p, heap %p, function %p\n", (void *)&name, malloc(10),
