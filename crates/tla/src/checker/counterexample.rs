@@ -62,7 +62,7 @@ impl StopReason {
 }
 
 impl StopEvent {
-    /// Whether the event is about the next successor, and not about the state itself.
+    /// Returns whether the event is about a successor, and not about the state itself.
     fn is_about_successor(&self) -> bool {
         let about_state = matches!(
             self.reason,
@@ -144,6 +144,8 @@ pub(super) fn check_result(
         (verdict, actions) = others.remove(0);
     }
 
+    // A collision makes a new state look like a duplicate. Each pair of a distinct state and a
+    // duplicate collides with a probability of 2^-64.
     let duplicates = log.generated.saturating_sub(log.distinct) as f64;
     let result = CheckResult {
         generated: log.generated,
@@ -194,7 +196,8 @@ pub(super) fn check_postconditions(spec: &Spec, evaluator: &mut Evaluator) -> Ve
     Verdict::Ok
 }
 
-/// Returns the verdict for a reason that is not an error.
+/// Returns the verdict for a reason. If the reason is an error, the caller has failed to repeat the
+/// error, and the verdict says so.
 pub(super) fn violation(spec: &Spec, reason: StopReason, path: Vec<State>) -> Verdict {
     let properties = spec.properties();
     let (conditions, index) = match reason {
@@ -252,6 +255,7 @@ impl Replay<'_> {
         let mut trace = self.trace_to(event);
         let last = trace.states.last().cloned();
 
+        // An error cannot be passed between threads, so the failed evaluation is repeated here.
         let mut error = None;
         if event.reason == StopReason::SuccessorError {
             error = self.successor_error(last.as_ref(), event.successor);
@@ -296,6 +300,7 @@ impl Replay<'_> {
             let key = keys[rank as usize];
             indices.push(key.index());
             if let Some(parent) = key.parent() {
+                // The number of a state counts through all levels, but its rank only within one.
                 rank = parent - first_states[at - 1];
             }
         }
@@ -334,6 +339,7 @@ impl Replay<'_> {
 
     /// Returns the error that occurs after this number of successors.
     fn successor_error(&mut self, state: Option<&State>, successors: u64) -> Option<EvalError> {
+        // The error occurs while the evaluator looks for one more successor.
         let mut left = successors.saturating_add(1);
         let result = visit_successors(&mut self.evaluator, self.spec, state, &mut |_, _| {
             left = left.saturating_sub(1);
@@ -351,6 +357,7 @@ impl Replay<'_> {
             state: state.clone(),
         };
 
+        // The order is that of the search, so the same error comes first.
         let error = invariants.satisfies_constraints(successor).err();
         let error = error.or_else(|| invariants.fingerprint(successor).err());
         let error = error.or_else(|| invariants.check_state(successor).err());

@@ -50,6 +50,7 @@ impl ActionNames {
             return at as u8;
         }
 
+        // If the list is full, the new action shares the number of the last action.
         if names.len() < MAX_ACTIONS - 1 {
             names.push(name.to_owned());
         }

@@ -46,6 +46,7 @@ pub(super) struct Images {
 impl Images {
     /// Makes all permutations candidates.
     fn start(&mut self, permutations: &[Permutation]) {
+        // An `Image` has an index in `all`, so the cache is only cleared between two states.
         if self.all.len() > MAX_CACHED {
             self.all.clear();
             self.known.clear();
@@ -153,6 +154,7 @@ impl Images {
         value: Word,
     ) -> u64 {
         let image = self.image(permutations, evaluator, value);
+        // All remaining candidates lead to the same state.
         image.after(self.candidates[0], &self.all)
     }
 }
@@ -168,6 +170,7 @@ fn smallest_image(
     let mut permuted: Vec<(Value, u64)> = Vec::new();
     for &candidate in candidates {
         let fingerprint = images[candidate];
+        // Many permutations give the same image, which is created only once.
         if permuted.iter().any(|(_, known)| *known == fingerprint) {
             continue;
         }
@@ -196,6 +199,7 @@ impl Finder<'_> {
     fn image(&mut self, value: Word) -> Image {
         let kind = self.evaluator.kind(value);
         let fingerprint = self.evaluator.fingerprint(value);
+        // `Kind::Other` also includes foreign values, which can contain model values.
         if kind == Kind::Other
             && matches!(
                 self.evaluator.value(value),
@@ -236,6 +240,7 @@ impl Finder<'_> {
             .permutations
             .iter()
             .map(|permutation| permutation.apply(&value).fingerprint());
+        // The identity comes last.
         let images: Vec<u64> = images.chain([value.fingerprint()]).collect();
         self.add(&images)
     }
@@ -244,12 +249,14 @@ impl Finder<'_> {
     /// position, the fingerprint of its key, and its own fingerprint.
     fn sum(&mut self, start: u64, value: Word, term: fn(u64, u64, u64) -> u64) -> Image {
         let has_keys = matches!(self.evaluator.kind(value), Kind::Record | Kind::Function);
+        // The last sum is for the identity.
         let mut sums = vec![start; self.permutations.len() + 1];
 
         for (at, part) in self.evaluator.parts(value).iter().enumerate() {
             let key = if has_keys {
                 self.image(self.evaluator.key(value, at))
             } else {
+                // The terms of sets and sequences ignore the key.
                 Image::Same(0)
             };
             let part = self.image(*part);
@@ -265,6 +272,7 @@ impl Finder<'_> {
         self.add(&sums)
     }
 
+    /// Stores the fingerprints of one value, unless all of them are equal.
     fn add(&mut self, images: &[u64]) -> Image {
         if images.iter().all(|image| *image == images[0]) {
             return Image::Same(images[0]);

@@ -82,6 +82,7 @@ impl<'s> InvariantChecker<'s> {
 
     /// Sets the value of `TLCGet("level")` for the next conditions.
     pub(super) fn set_level(&self, level: usize) {
+        // Repeatable conditions do not read the level.
         if !self.is_repeatable {
             self.level.set(level as u64);
             self.registers.set_level(level as u64);
@@ -204,6 +205,8 @@ impl<'s> InvariantChecker<'s> {
         Ok(violated.map(StopReason::InitialProperty))
     }
 
+    /// Returns the index of the first false predicate. A predicate that the step does not affect is
+    /// skipped, because it was true in the state before.
     fn first_violated(
         &mut self,
         predicates: &[(Rc<str>, ExprId)],

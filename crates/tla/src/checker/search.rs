@@ -58,7 +58,7 @@ pub(super) struct LevelReport {
     pub events: Vec<StopEvent>,
     /// The events that do not stop the search.
     pub violations: Vec<StopEvent>,
-    /// The number of states that the worker has postponed.
+    /// The number of states that the worker has skipped, because the search may end before them.
     pub postponed: usize,
     pub counts: ActionCounts,
     /// How often each `_POSSIBLE` condition was true.
@@ -304,10 +304,12 @@ impl<'w> Search<'w> {
 
     /// Returns the event at which the number of distinct states exceeds the limit.
     fn state_limit_event(&self, log: &SearchLog, level: &Level, keys: &[Key]) -> Option<StopEvent> {
+        // The keys are sorted, so the key at index `allowed` is the first one beyond the limit.
         let allowed = self.limits.states - log.distinct as usize;
         let key = keys.get(allowed)?;
 
         Some(StopEvent {
+            // Initial states are the successors of the only state of level 0.
             rank: key.parent().map_or(0, |parent| parent - level.first),
             successor: key.index(),
             new_state: None,
@@ -322,6 +324,7 @@ impl<'w> Search<'w> {
             return NextStep::Stop;
         }
 
+        // The log only has the keys of the next level if this level is complete.
         match log.levels.last() {
             Some(keys) if log.levels.len() > level.depth => NextStep::NextLevel(keys.clone()),
             _ => NextStep::ResumeLevel,
@@ -362,6 +365,8 @@ impl SearchLog {
         }
     }
 
+    /// Adds the counts of a complete level. `keys` belong to the new states, which form the next
+    /// level.
     fn complete_level(&mut self, level: &Level, reports: &[LevelReport], keys: Arc<Vec<Key>>) {
         self.generated += level.successors_before(level.size() as u64);
         self.distinct += keys.len() as u64;
@@ -401,6 +406,7 @@ impl SearchLog {
         };
         self.distinct += found as u64;
 
+        // The queue has the later states of this level, and the new states before the event.
         let rest = (level.size() as u64).saturating_sub(event.rank + 1);
         self.left_on_queue = rest * u64::from(level.depth > 0) + before as u64;
         self.depth = level.depth + usize::from(found > 0);
@@ -438,6 +444,7 @@ impl Level {
     fn root() -> Level {
         Level {
             depth: 0,
+            // The initial states follow the imaginary state and start at `FIRST_PARENT`.
             first: FIRST_PARENT - 1,
             successors: vec![AtomicU64::new(0)],
         }

@@ -28,6 +28,7 @@ pub(super) struct Key(pub(super) u64);
 impl Key {
     /// Returns the key of an initial state, or `None` if the index is too large.
     pub(super) fn initial(index: u64, action: u8) -> Option<Key> {
+        // The highest bit of a key must stay 0, because it marks the keys of successors.
         if index >= FIRST_PARENT << (INDEX_BITS - 1) {
             return None;
         }
@@ -37,6 +38,7 @@ impl Key {
 
     /// Returns the key of a successor, or `None` if a number is too large.
     pub(super) fn successor(parent: u64, index: u64, action: u8) -> Option<Key> {
+        // The parent has the 34 bits that the index and the action leave.
         if index >= 1 << INDEX_BITS || parent >= FIRST_PARENT << 1 {
             return None;
         }
@@ -134,6 +136,7 @@ impl SeenStates {
     }
 
     fn shard(&self, fingerprint: u64) -> MutexGuard<'_, Shard> {
+        // The highest 8 bits select one of the 256 shards.
         lock(&self.shards[(fingerprint >> 56) as usize].0)
     }
 
@@ -218,6 +221,7 @@ impl CheckedStates {
     #[inline]
     pub(super) fn contains(&self, fingerprint: u64, key: Key) -> bool {
         let (known, known_key) = self.entries[fingerprint as usize % CACHE_SIZE];
+        // At an earlier position, the state must still lower its key in `SeenStates`.
         known == fingerprint && known_key <= key
     }
 
@@ -231,6 +235,7 @@ impl CheckedStates {
 
     /// Adds a state that a constraint excludes and that violates nothing.
     pub(super) fn insert_excluded(&mut self, fingerprint: u64) {
+        // With the lowest key, the state counts as checked at every position.
         self.insert(fingerprint, Key(0));
     }
 }

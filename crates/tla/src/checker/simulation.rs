@@ -119,6 +119,7 @@ pub fn simulate(
         for _ in 1..workers.count {
             scope.spawn(|| {
                 let _guard = OnPanic(|| shared.halt(Limit::InternalError));
+                // If the spec cannot be loaded again, the other workers create all behaviours.
                 if let Some(spec) = (workers.load)() {
                     Walker::new(&spec, limits, workers, stats).run(&shared);
                 }
@@ -137,6 +138,7 @@ pub fn simulate(
         result.verdict = match walker.fault.take() {
             Some(Fault::Violation(reason)) => violation(spec, reason, path),
             Some(Fault::Error(error)) => Verdict::Error { error, path },
+            // The fault did not occur again, and `violation` reports this as an error.
             None => violation(spec, StopReason::SuccessorError, path),
         };
     } else if let Some(limit) = shared.halted.into_inner() {
@@ -144,6 +146,7 @@ pub fn simulate(
     }
 
     result.generated = shared.generated.into_inner();
+    // Behaviours after the first failed one do not count. Their numbers start at 0.
     let started = shared.next.into_inner().min(simulation.behaviours);
     result.behaviours = Some(started.min(end.saturating_add(1)));
     result
@@ -200,6 +203,7 @@ impl<'s> Walker<'s> {
         while shared.halted.get().is_none() {
             let number = shared.next.fetch_add(1, Ordering::Relaxed);
             if number >= shared.end.load(Ordering::Relaxed) {
+                // `next` also counts the started behaviours, and this one does not start.
                 shared.next.fetch_sub(1, Ordering::Relaxed);
                 return;
             }
@@ -306,7 +310,7 @@ impl<'s> Walker<'s> {
                 }
             }
 
-            // Each of the successors so far is chosen with the same probability.
+            // Reservoir sampling: each successor so far is chosen with the same probability.
             if random.random_range(0..allowed) == 0 {
                 chosen = Some((action.to_owned(), state.to_state()));
             }
@@ -320,6 +324,8 @@ impl<'s> Walker<'s> {
         if let Some(error) = error {
             return Err(Fault::Error(error));
         }
+
+        // A state whose successors are all excluded by constraints is not a deadlock.
         if generated == 0 && before.is_some() && self.checks_deadlock {
             return Err(Fault::Violation(StopReason::Deadlock));
         }

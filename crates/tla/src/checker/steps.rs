@@ -56,6 +56,8 @@ pub fn visit_steps(
     let mut conditions = conditions.with_registers(evaluator.registers());
 
     let mut known: Map<u64, usize> = Map::default();
+    // An entry has the number, the depth and the values of a state. The first entry has no state,
+    // and its successors are the initial states.
     let mut open = VecDeque::from([(None, 0, None::<State>)]);
     while let Some((from, depth, before)) = open.pop_front() {
         let mut handle = |action: &str, state: State| -> Result<(), EvalError> {

@@ -114,8 +114,8 @@ impl Successor<'_> {
     }
 }
 
-/// The number of failures that the fast evaluator may have more than successes. After that, the
-/// search no longer asks it.
+/// The number by which the failures of the fast evaluator may exceed its successes. After that,
+/// only the complete evaluator generates successors.
 const MAX_FAILURES: u64 = 10;
 
 /// Generates successors.
@@ -271,6 +271,8 @@ impl Generator {
             self.failures += 1;
             return false;
         }
+
+        // Each success cancels one failure, so rare failures do not disable the fast evaluator.
         self.failures = self.failures.saturating_sub(1);
 
         let fingerprint = self.fast.fingerprint_of_values(before);
@@ -439,6 +441,7 @@ impl<'s> SuccessorHandler<'s> {
             key,
             state: state.into_stored(),
         });
+        // A state with `Insertion::Earlier` was counted when it was first inserted.
         insertion != Insertion::New || self.is_within_limit()
     }
 
@@ -497,6 +500,8 @@ impl<'s> SuccessorHandler<'s> {
         !self.search.count_new_state() || self.distinct <= self.search.limits.states as u64
     }
 
+    /// Records an event at the current successor. If the event stops the search, all workers
+    /// postpone the states of higher rank.
     fn add_event(
         &mut self,
         origin: &Origin<'_>,
@@ -507,6 +512,7 @@ impl<'s> SuccessorHandler<'s> {
             reason,
             StopReason::ConditionError | StopReason::SuccessorError
         );
+        // The error of an interrupted evaluation is not a fault of the spec.
         if is_error && self.is_interrupted() {
             return;
         }
@@ -542,6 +548,7 @@ impl<'s> SuccessorHandler<'s> {
 
     /// Whether an evaluation may have failed because it was interrupted.
     fn is_interrupted(&self) -> bool {
+        // The empty report asks the caller's watch whether a limit was reached.
         self.search.report_progress(0, 0);
         self.search.is_halted()
     }
@@ -557,6 +564,7 @@ impl<'s> SuccessorHandler<'s> {
     pub(super) fn finish_state(&mut self, origin: &Origin<'_>, has_failed: bool) {
         origin.level.set_successors(origin.rank, self.generated);
 
+        // Level 0 has no real state, so a spec without initial states has no deadlock.
         let is_deadlock =
             self.generated == 0 && origin.level.depth > 0 && self.search.limits.deadlock;
         if has_failed {
@@ -565,6 +573,7 @@ impl<'s> SuccessorHandler<'s> {
             self.add_event(origin, None, StopReason::Deadlock);
         }
 
+        // `handle` has already reported each full group of successors.
         self.unreported_successors += self.generated % SUCCESSORS_PER_REPORT;
         self.unreported_states += u64::from(origin.level.depth > 0);
         if self.unreported_successors >= SUCCESSORS_PER_REPORT

@@ -20,7 +20,7 @@ const MAX_PERMUTATIONS: usize = 40_320;
 pub(super) struct Symmetry {
     permutations: Vec<Permutation>,
     images: RefCell<Images>,
-    /// Reads the states that another fast evaluator has not found.
+    /// The memory for states that the complete evaluator has found, because [`Images`] reads words.
     fast: RefCell<FastEvaluator>,
 }
 

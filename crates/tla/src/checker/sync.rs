@@ -62,6 +62,7 @@ impl Barrier {
             return !state.is_broken;
         }
 
+        // A thread can wake up without a reason. Only a new round shows that all have arrived.
         let round = state.round;
         while state.round == round && !state.is_broken {
             state = self
@@ -151,6 +152,7 @@ impl WorkQueue {
         self.wait(false, false, false);
     }
 
+    /// Counts the worker as idle until it takes a batch or the level ends.
     fn wait(&self, is_first: bool, has_worked: bool, takes_batches: bool) -> Work {
         let involved = usize::from(has_worked && !is_first);
         let mut state = self.lock();
@@ -170,6 +172,7 @@ impl WorkQueue {
             }
 
             if state.idle == self.workers && state.batches.is_empty() {
+                // The other workers have nothing to report, so they can keep waiting.
                 if state.involved == 0 && is_first {
                     state.idle -= 1;
                     self.update_wanted(&state);

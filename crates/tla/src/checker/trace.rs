@@ -167,6 +167,7 @@ impl<'s> Search<'s> {
         }
 
         self.visit(None)?;
+        // The nodes from index `at` on are the queue. The spec can end the search with `TLCSet`.
         let mut at = 0;
         while at < self.nodes.len() && !self.evaluator.registers().is_over() {
             self.set_progress(self.nodes[at].level, self.nodes.len() - at);
@@ -240,6 +241,7 @@ impl<'s> Search<'s> {
             state: state.clone(),
         };
         let is_allowed = self.conditions.satisfies_constraints(successor)?;
+        // As in TLC, a state that a constraint excludes must still satisfy the invariants.
         let is_new = !is_allowed || self.seen.insert(self.conditions.fingerprint(successor)?);
 
         if is_new && let Some(violated) = self.conditions.check_state(successor)? {

@@ -214,6 +214,7 @@ impl<'s> Worker<'s> {
         loop {
             while let Some(pending) = self.pending.pop() {
                 self.has_worked = true;
+                // The search may end before this state. If it does not, the level is resumed.
                 if self.search.is_halted()
                     || pending.rank > self.search.last_rank.load(Ordering::Relaxed)
                 {
@@ -312,6 +313,7 @@ impl<'s> Worker<'s> {
         let mut violations = std::mem::take(&mut successors.violations);
         violations.retain(is_valid);
 
+        // The worker keeps its counts, because a resumed level is reported again.
         let mut counts = successors.counts.clone();
         for key in &keys {
             counts.count_distinct(key.action());

@@ -84,6 +84,7 @@ impl FastEvaluator {
             // Different words can refer to equal values.
             let (old, new) = (self.fingerprint(*old), self.fingerprint(*new));
             if old != new {
+                // The fingerprint is a sum with one term for each variable. Positions count from 1.
                 let term = |value| fingerprint::at(at as u64 + 1, value);
                 changes.fingerprint = changes
                     .fingerprint

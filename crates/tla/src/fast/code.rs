@@ -120,7 +120,8 @@ pub enum Op {
         bounds: Reg,
         then: Label,
     },
-    /// Jumps if a value is not of a kind.
+    /// Jumps if a value does not have a form. `count` is the length of a tuple or the number of a
+    /// record's shape.
     Unless {
         kind: Form,
         value: Reg,
@@ -133,17 +134,20 @@ pub enum Op {
     },
 
     // Values.
+    /// `record.name`. `field` is an index in [`Code::fields`].
     Field {
         to: Reg,
         record: Reg,
         field: u32,
     },
+    /// `function[key]`. `domain` is an index in [`Code::domains`].
     Apply {
         to: Reg,
         function: Reg,
         key: Reg,
         domain: u32,
     },
+    /// Reads an item of a tuple or record whose form was checked before. `at` counts from 0.
     Item {
         to: Reg,
         seq: Reg,
@@ -303,6 +307,7 @@ pub enum Op {
     },
     /// Remembers the number of collected values.
     Mark(Reg),
+    /// Adds a value to the collected values.
     Push(Reg),
     /// Creates a collection from the values since the mark. `iter` has returned their keys or
     /// elements.
@@ -314,6 +319,7 @@ pub enum Op {
     },
 
     // Actions.
+    /// Assigns a primed variable. Backtracks if the variable already has another value.
     Assign {
         variable: Reg,
         value: Reg,
@@ -386,7 +392,7 @@ pub struct Field {
     pub at: usize,
 }
 
-/// The domain of the last function that a place applied.
+/// The domain of the last function that an [`Op::Apply`] has applied.
 #[derive(Clone, Copy, Default)]
 pub struct Domain {
     pub domain: Word,
@@ -418,6 +424,7 @@ pub struct Code {
 impl Default for Code {
     fn default() -> Code {
         Code {
+            // This operation is the target of `BACKTRACK`.
             ops: vec![Op::Backtrack],
             fields: Vec::new(),
             domains: Vec::new(),

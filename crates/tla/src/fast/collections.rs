@@ -47,6 +47,8 @@ impl Heap {
         if self.position(set, element).is_some() {
             return Some(true);
         }
+
+        // A value of another kind, as in `"a" \in {1}`, is an error.
         self.fits(set, element).then_some(false)
     }
 
@@ -306,6 +308,7 @@ impl Heap {
             return self.add_seq(&[]);
         }
 
+        // TLA+ counts from 1, and `to` belongs to the result.
         let first = usize::try_from(from).ok()?.checked_sub(1)?;
         let after = usize::try_from(to).ok()?;
         if first == 0 && after == seq.len() {
@@ -325,6 +328,7 @@ impl Heap {
     #[inline]
     fn consecutive_position(&self, domain: Word, key: Word) -> Option<usize> {
         let first = self.item(domain, 0)?;
+        // The shift removes the tag. The position is only a guess until the key is found there.
         let at = (key.0.wrapping_sub(first.0) >> 4) as usize;
         (self.item(domain, at) == Some(key)).then_some(at)
     }

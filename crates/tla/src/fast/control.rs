@@ -18,6 +18,7 @@ struct Choice {
     trail: u32,
     /// The number of saved values.
     saved: u32,
+    /// The value of [`Control::name`] at the choice.
     name: u32,
 }
 
@@ -30,7 +31,8 @@ struct Frame {
     unit: u16,
 }
 
-/// A label at which the machine continues after a failure.
+/// A label at which the machine continues after a failure, and the lengths to which the stacks
+/// return.
 struct Attempt {
     handler: Label,
     items: usize,
@@ -128,6 +130,7 @@ impl Control {
     pub fn recover(&mut self, registers: &mut Registers, units: &[Unit]) -> Option<(Label, usize)> {
         let attempt = self.attempts.pop()?;
 
+        // Leaving the unfinished operators restores the registers of their callers.
         while self.frames.len() > attempt.frames {
             self.leave(registers, units, Word::NONE);
         }
@@ -166,14 +169,14 @@ impl Control {
         });
     }
 
-    /// Forgets all choices after the first ones.
+    /// Forgets all choices after the first `height`.
     #[inline(never)]
     pub fn cut(&mut self, height: usize) {
         self.choices.truncate(height);
     }
 
-    /// Saves the registers of the current action, unless no choice was added since the registers
-    /// were saved last.
+    /// Saves the registers of the current action, so that the choices above `height` get them back.
+    /// Does nothing if no such choice was added since the registers were saved last.
     pub fn keep(&mut self, registers: &Registers, height: usize) {
         let is_saved = self.choices.last().is_some_and(|last| last.pc == BACKTRACK);
         if self.choices.len() <= height || is_saved {

@@ -168,6 +168,7 @@ impl Heap {
     #[inline]
     pub fn replaced(&mut self, value: Word, hash: u64, at: usize, item: Word) -> Option<Word> {
         let place = self.words.len();
+        // The depth never shrinks, because the exact depth would need a pass over all items.
         let depth = value.depth().max(item.depth() + 1);
         let word = Word::placed(value.tag(), depth, value.len(), place)?;
 
@@ -204,6 +205,7 @@ impl Heap {
     #[inline(always)]
     pub fn fingerprint(&self, value: Word) -> u64 {
         match value.tag() {
+            // The signed shift removes the tag and keeps the sign.
             tag::INT => fingerprint::of_int(value.0 as i64 >> 4),
             tag::BOOL => fingerprint::of_bool(value == Word::TRUE),
             tag::STRING => self.names[value.number()].string,
@@ -244,14 +246,17 @@ impl Heap {
         self.names[value.number()].model_type
     }
 
+    /// Returns the contribution of an element to the fingerprint of its set.
     pub fn set_term(&self, element: Word) -> u64 {
         fingerprint::element(self.fingerprint(element))
     }
 
+    /// Returns the contribution of an item to the fingerprint of its sequence. `at` counts from 0.
     pub fn seq_term(&self, at: usize, element: Word) -> u64 {
         fingerprint::at(at as u64 + 1, self.fingerprint(element))
     }
 
+    /// Returns the contribution of an entry to the fingerprint of its function or record.
     pub fn entry_term(&self, key: Word, value: Word) -> u64 {
         fingerprint::entry(self.fingerprint(key), self.fingerprint(value))
     }
@@ -290,8 +295,8 @@ impl Heap {
         self.add(tag::RECORD, hash, Word(u64::from(shape)), values)
     }
 
-    /// Adds a function. The result is a sequence if the domain is `1..n`, and a record if it
-    /// contains strings.
+    /// Adds a function. The result is a sequence if the domain is `1..n` or empty, and a record if
+    /// the domain contains only strings.
     pub fn add_function(&mut self, domain: Word, values: &[Word]) -> Option<Word> {
         let keys = self.items(domain);
         let (Some(first), Some(last)) = (keys.first(), keys.last()) else {
@@ -424,6 +429,8 @@ impl Heap {
         word
     }
 
+    /// Imports the domain of a function. If an equal constant set exists, the function shares that
+    /// set, because equal words are faster to compare.
     fn import_domain(&mut self, set: &Set, items: &mut Vec<Word>) -> Option<Word> {
         let len = self.words.len();
         let domain = self.import_set(set, items)?;

@@ -15,6 +15,7 @@ use super::word::{Word, tag};
 pub fn next_element(heap: &Heap, r: &mut Registers, iter: Reg) -> Option<Word> {
     let (source, next) = (r[iter], r[iter + 1]);
     let element = match source.tag() {
+        // Both words have the same tag, so they are ordered like their integers.
         tag::INT if next.0 as i64 <= source.0 as i64 => next,
         tag::INT => return None,
         _ => heap.item(source, next.number())?,
@@ -48,6 +49,7 @@ impl Scratch {
             Op::StartInterval { iter, low, high } => {
                 // The integer after the last one must exist, too.
                 Word::int(r[high].to_int()?.checked_add(1)?)?;
+                // Give up unless the lower bound is an integer.
                 r[low].to_int()?;
                 start_interval(r, iter, r[low], r[high]);
             }
@@ -86,8 +88,8 @@ impl Scratch {
         Some(())
     }
 
-    /// Creates a collection from the values after the first ones. `source` and `low` belong to the
-    /// iterator.
+    /// Creates a collection from the collected values from index `first` on. `source` and `low` are
+    /// the first and the third register of the iterator.
     fn collected(
         &mut self,
         kind: Collection,
@@ -115,12 +117,14 @@ impl Scratch {
                 let domain = heap.add_set(&keys)?;
                 heap.add_function(domain, &values)
             }
+            // The filter has kept all elements.
             Collection::Subset if source.tag() == tag::SET && items.len() == source.len() => {
                 Some(source)
             }
             Collection::Subset => heap.add_set(items),
             Collection::Seq => heap.add_seq(items),
             Collection::Function if source.tag() != tag::INT => heap.add_function(source, items),
+            // In the remaining cases, the domain is the interval `low..source`.
             Collection::Function if items.is_empty() || low.to_int() == Some(1) => {
                 heap.add_seq(items)
             }

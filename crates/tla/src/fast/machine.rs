@@ -50,6 +50,7 @@ impl Machine {
     /// Returns the primed variables. Those without a value are [`Word::NONE`].
     #[inline]
     pub fn next_state(&self) -> &[Word] {
+        // The registers of the primed variables follow those of the variables.
         let count = self.variables as u16;
         self.registers.block(count, count)
     }
@@ -218,6 +219,7 @@ impl Machine {
                     function,
                     key,
                 } => {
+                    // An `EXCEPT` outside of the domain is left to the complete evaluator.
                     let Position::At(at) = heap.position_of(r[function], r[key])? else {
                         return None;
                     };
@@ -261,12 +263,14 @@ impl Machine {
                         Some(element) => {
                             r[name] = element;
                             if has_more(r, iter) {
+                                // `pc` has advanced already, so `pc - 1` is this operation.
                                 control.choose(pc as Label - 1);
                             }
                         }
                         None => pc = BACKTRACK as usize,
                     }
                 }
+                // The trail lists each assigned variable once.
                 Op::Found if control.trail.len() == *variables => return Some(true),
                 // The complete evaluator explains which variable has no value.
                 Op::Found => return None,
@@ -288,6 +292,7 @@ impl Machine {
                     // The arguments can be in the registers of the same operator.
                     scratch.set_values(r.block(args, count));
                     control.enter(r, pc as Label, to, number, unit)?;
+                    // The arguments follow slot 0, which only the complete evaluator uses.
                     r.set_block(unit.first + 1, &scratch.values);
                     pc = unit.start as usize;
                 }
@@ -369,7 +374,8 @@ fn apply(heap: &Heap, function: Word, key: Word, last: &mut Domain) -> Option<Wo
         }
 
         let at = key.0.wrapping_sub(last.first.0);
-        // Keys of another kind differ in the last bits.
+        // The lowest four bits are the tag, so they are 0 if the key has the kind of the domain.
+        // The other bits are the distance from the first key.
         if at & 15 == 0 && at >> 4 < function.len() as u64 && !last.first.is_none() {
             return heap.item(function, (at >> 4) as usize);
         }
@@ -411,6 +417,7 @@ fn keep_values(
     count: u16,
     variables: u16,
 ) -> Option<bool> {
+    // The register of a variable is `variables` places before that of the primed variable.
     for variable in first..first + count {
         if r[variable].is_none() {
             r[variable] = r[variable - variables];
@@ -433,6 +440,7 @@ fn has_form(heap: &Heap, value: Word, form: Form, count: u16) -> Option<bool> {
         (Form::Record, tag) => Some(tag == tag::RECORD && heap.head(value).0 == u64::from(count)),
         (Form::Tuple, tag) => Some(tag == tag::SEQ && value.len() == usize::from(count)),
         (Form::Seq, tag) => Some(tag == tag::SEQ),
+        // `x \in SUBSET S` can be an error if `x` is not a set, so the machine gives up.
         (Form::Set, tag) => (tag == tag::SET).then_some(true),
     }
 }
@@ -442,6 +450,8 @@ fn has_form(heap: &Heap, value: Word, form: Form, count: u16) -> Option<bool> {
 fn change_choices(op: &Op, r: &mut Registers, control: &mut Control, variables: usize) {
     match *op {
         Op::Once { height, is_later } => {
+            // If all variables are assigned, a conjunct after the first one is only a condition.
+            // Like TLC, count the successor once even if the condition is true in several ways.
             let is_once = r[is_later] == Word::TRUE && control.trail.len() == variables;
             r[height] = if is_once {
                 Word::index(control.height())
@@ -450,12 +460,14 @@ fn change_choices(op: &Op, r: &mut Registers, control: &mut Control, variables: 
             };
         }
         Op::Cut(height) => {
+            // `Op::Once` has stored `FALSE` instead of a height if all choices must stay.
             if let Some(height) = r[height].to_int() {
                 control.cut(height as usize);
             }
         }
         Op::Height(to) => r[to] = Word::index(control.height()),
         Op::Keep(height) => control.keep(r, r[height].to_index()),
+        // 0 means that no named part is running.
         Op::Name(name) => control.name = name + 1,
         _ => unreachable!("{op:?} does not change choices"),
     }

@@ -152,6 +152,8 @@ impl FastEvaluator {
         for value in &self.constants.values {
             self.machine.heap.share_domain(*value);
         }
+
+        // The registers of the constants refer to the heap, so these values must survive a reset.
         self.machine.heap.keep();
     }
 
@@ -284,6 +286,7 @@ impl FastEvaluator {
         out: &mut Vec<StateRef>,
     ) -> Option<()> {
         let entry = self.actions.get(&action.0)?;
+        // The complete evaluator handles a wrong number of arguments.
         if args.len() != entry.params.len() {
             return None;
         }
@@ -324,6 +327,7 @@ impl FastEvaluator {
     pub fn holds(&mut self, spec: &Spec, expr: ExprId, state: StateRef) -> Result<bool, EvalError> {
         let len = self.machine.heap.len();
         let result = self.try_eval(expr, state).and_then(Word::to_bool);
+        // A boolean refers to nothing in the heap, so all new values can go.
         self.machine.heap.truncate(len);
 
         let Some(holds) = result else {

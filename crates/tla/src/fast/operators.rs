@@ -18,11 +18,13 @@ const MAX_LENGTH: i64 = 1_000_000;
 pub struct Scratch {
     /// Values that loops have collected.
     pub items: Vec<Word>,
+    /// The parts of the value that the current operation creates.
     pub values: Vec<Word>,
     pub memos: Memos,
 }
 
-/// Decides rare conditions. Returns the label to which the operation jumps.
+/// Decides a rare condition. Returns the label to which the operation jumps, or `Some(None)` if the
+/// machine continues with the next operation.
 #[inline(never)]
 pub fn jumps(op: &Op, r: &Registers, heap: &Heap) -> Option<Option<Label>> {
     let (holds, then) = match *op {
@@ -192,6 +194,7 @@ impl Scratch {
         }
     }
 
+    /// Creates the set `low..high`. Gives up if the set is too large.
     pub fn interval(&mut self, low: i64, high: i64, heap: &mut Heap) -> Option<Word> {
         if high.checked_sub(low)? > MAX_LENGTH {
             return None;

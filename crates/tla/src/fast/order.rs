@@ -45,7 +45,8 @@ impl Heap {
         }
     }
 
-    /// Returns whether two values are the same. Unlike `=`, this is defined for all values.
+    /// Returns whether two values are the same. Unlike `=`, this is defined for all values. Foreign
+    /// values are the same only if their words are.
     #[inline]
     pub fn same(&self, a: Word, b: Word) -> bool {
         a == b
@@ -74,6 +75,7 @@ impl Heap {
 
     /// Returns `Some(false)` for two values that differ, or `None` if they cannot be compared.
     fn differ(&self, mut a: Word, mut b: Word) -> Option<bool> {
+        // The first parts that differ decide whether the values can be compared.
         loop {
             match (a.class(), b.class()) {
                 (tag::MODEL, _) | (_, tag::MODEL) => {
@@ -88,7 +90,9 @@ impl Heap {
         }
     }
 
-    /// Returns whether two values can be compared of which at least one is a model value.
+    /// Returns whether two values can be compared. At least one of them is a model value. A typed
+    /// model value such as `S_1` can be compared only with model values of the same type or of no
+    /// type.
     fn are_comparable_models(&self, a: Word, b: Word) -> bool {
         match (self.model_type(a), self.model_type(b)) {
             (Some(first), Some(second)) => first == second,
@@ -124,6 +128,7 @@ impl Heap {
             tag::BOOL => a.0.cmp(&b.0),
             tag::STRING | tag::MODEL => self.compare_names(a, b),
             tag::SET => return self.first_difference(a, b),
+            // With the same domain, only the values can differ.
             _ if a.tag() == b.tag() && (a.tag() == tag::SEQ || self.head(a) == self.head(b)) => {
                 return self.first_difference(a, b);
             }
@@ -169,6 +174,7 @@ impl Heap {
         match function.tag() {
             tag::RECORD => self.field_names(self.head(function).0 as u32)[at],
             tag::FUNCTION => self.items(self.head(function))[at],
+            // The keys of a sequence are `1..n`.
             _ => Word::index(at + 1),
         }
     }

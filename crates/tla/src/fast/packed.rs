@@ -62,11 +62,13 @@ impl Heap {
 
         // Values of depth 1 have no parts in the heap.
         if word.depth() > 1 {
-            // The header contains no value, except for the domain of a function.
+            // The header has two words. The fingerprint is not a value, and the second word is a
+            // value only if it is the domain of a function.
             let skipped = if word.tag() == tag::FUNCTION { 1 } else { 2 };
             self.pack_parts(first + skipped, word.len() + 2 - skipped, packed)?;
         }
 
+        // `FastEvaluator::load` puts the packed words right after the kept words.
         word.moved(kept_words + first)
     }
 }

@@ -20,6 +20,7 @@ impl FastEvaluator {
         let len = self.machine.heap.len();
         let result = self.try_step_condition(condition, before, after);
 
+        // The primed variables are not on the trail, so nothing else clears them.
         self.machine.clear_next_state();
         self.machine.heap.truncate(len);
         if result.is_none() {

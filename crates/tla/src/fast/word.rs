@@ -45,6 +45,7 @@ impl Word {
     #[inline]
     pub fn int(value: i64) -> Option<Word> {
         let word = value << 4;
+        // The shift back restores the value only if no bit was lost.
         (word >> 4 == value).then_some(Word(word as u64 | tag::INT))
     }
 
@@ -100,7 +101,8 @@ impl Word {
         }
     }
 
-    /// Returns whether the value is in the heap.
+    /// Returns whether the value is in the heap. This is also true for a foreign value, which has a
+    /// number instead of a place.
     #[inline]
     pub(super) fn is_placed(self) -> bool {
         self.tag() >= tag::SET
@@ -127,7 +129,7 @@ impl Word {
         Word(self.0.wrapping_add(1 << 4))
     }
 
-    /// Returns the number of a string, a model value or a foreign value.
+    /// Returns the number of a string, a model value or a foreign value, or a small index.
     #[inline]
     pub(super) fn number(self) -> usize {
         (self.0 >> 4) as u32 as usize

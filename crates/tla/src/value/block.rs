@@ -169,6 +169,7 @@ fn release_all(mut rest: Vec<Value>) {
             Value::Seq(seq) => seq.into_block().dismantle(&mut rest),
             Value::Record(record) => record.into_block().dismantle(&mut rest),
             Value::Function(function) => function.into_block().dismantle(&mut rest),
+            // The depth of a lazy set is limited, so the normal drop is safe.
             Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) | Value::Lazy(_) => {}
         }
     }

@@ -42,6 +42,7 @@ impl Value {
         while let Some(mut level) = rest.pop() {
             while let Some(value) = level.next() {
                 if !write_atom(value, out) {
+                    // The parts of this value come before the rest of its level.
                     rest.push(level);
                     write_head(value, out, &mut rest);
                     break;
@@ -58,6 +59,7 @@ fn write_atom(value: &Value, out: &mut Vec<u8>) -> bool {
         Value::Bool(value) => out.push(if *value { TRUE } else { FALSE }),
         Value::Int(value) => {
             out.push(INT);
+            // Zigzag encoding maps 0, -1, 1, -2 to 0, 1, 2, 3, so small numbers stay short.
             write_count(((value << 1) ^ (value >> 63)) as u64, out);
         }
         Value::Str(text) => write_text(STRING, text, out),
@@ -130,6 +132,8 @@ pub(super) fn write_names(names: &[Symbol], out: &mut Vec<u8>) {
     }
 }
 
+/// Writes a number in LEB128: seven bits in each byte, the lowest bits first. The highest bit of a
+/// byte says that another byte follows.
 fn write_count(mut count: u64, out: &mut Vec<u8>) {
     while count >= 0x80 {
         out.push(count as u8 | 0x80);
@@ -224,6 +228,7 @@ impl Frame {
                 Some(Value::Record(Record::with_shape(&shape, parts)))
             }
             FUNCTION => {
+                // The first half of the parts is the domain.
                 let values = parts.split_off(parts.len() / 2);
                 if !parts.is_sorted_by(|a, b| a < b) {
                     return None;
@@ -277,17 +282,20 @@ impl Reader<'_> {
         }
     }
 
+    /// Reads a value without parts, or everything before the parts of a compound value.
     fn start(&mut self) -> Option<Start> {
         let tag = self.byte()?;
         Some(match tag {
             FALSE | TRUE => Start::Done(Value::Bool(tag == TRUE)),
             INT => {
                 let zigzag = self.count()?;
+                // The lowest bit is the sign. For a negative number, the other bits are inverted.
                 Start::Done(Value::Int((zigzag >> 1) as i64 ^ -((zigzag & 1) as i64)))
             }
             STRING => Start::Done(Value::Str(self.name()?)),
             MODEL => Start::Done(Value::Model(self.name()?)),
             SET | SEQ => Start::Parts(Frame::new(tag, self.size()?)),
+            // Each entry has two parts: an argument and a value.
             FUNCTION => Start::Parts(Frame::new(tag, self.size()?.saturating_mul(2))),
             RECORD => {
                 let shape = self.shape()?;
@@ -296,6 +304,7 @@ impl Reader<'_> {
                     ..Frame::new(tag, shape.len() as u64)
                 })
             }
+            // The other tags belong to lazy sets. `Frame::finish` rejects an unknown tag.
             _ => {
                 let size = self.size()?;
                 let names = self.names(size)?;
@@ -326,6 +335,7 @@ impl Reader<'_> {
         for shift in (0..64).step_by(7) {
             let byte = self.byte()?;
             let bits = u64::from(byte & 0x7f);
+            // Only one bit of the tenth byte fits into the count.
             if (bits << shift) >> shift != bits {
                 return None;
             }

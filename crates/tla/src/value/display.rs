@@ -102,6 +102,7 @@ fn compound<'a>(value: &'a Value, out: &mut Vec<Piece<'a>>) {
             out.push(Piece::Text("]"));
         }
         Value::Function(function) => {
+            // A `Function` is never empty, so the first entry can open the parenthesis.
             for (at, (key, value)) in function.entries().enumerate() {
                 let between = if at == 0 { "(" } else { " @@ " };
                 out.extend([

@@ -307,6 +307,7 @@ impl Value {
         }
 
         let domain = other.domain()?;
+        // `f @@ (key :> value)` can update the fingerprint instead of hashing all entries.
         if let (Value::Function(function), [key], [value]) = (self, domain.as_slice(), theirs) {
             return Some(function.with_entry(key, value));
         }
@@ -337,6 +338,8 @@ fn merge_all(left_keys: &Set, left: &[Value], right_keys: &Set, right: &[Value])
             values.push(right[next].clone());
             next += 1;
         }
+
+        // Both functions have this key, so the entry on the right is skipped.
         if right_keys.get(next) == Some(key) {
             next += 1;
         }

@@ -97,6 +97,7 @@ impl PartialEq for Set {
 
 impl Eq for Set {}
 
+/// Checks whether two blocks are equal. `heads` compares their domains or shapes.
 #[inline]
 fn equal<H: Head>(a: &Block<H>, b: &Block<H>, heads: impl Fn(&H, &H) -> bool) -> bool {
     a.same(b) || (a.hash() == b.hash() && equal_parts(a, b, heads))
@@ -108,6 +109,7 @@ fn equal_parts<H: Head>(a: &Block<H>, b: &Block<H>, heads: impl Fn(&H, &H) -> bo
         return false;
     }
 
+    // The recursion ends with the shallower value.
     if a.depth().min(b.depth()) <= MAX_RECURSION {
         a.items() == b.items()
     } else {
@@ -246,6 +248,7 @@ fn first_difference<'a>(a: &'a [Value], b: &'a [Value]) -> Difference<'a> {
     }
 }
 
+/// Finds the first difference between two sets, which may be lazy.
 fn set_difference<'a>(a: &'a Value, b: &'a Value) -> Difference<'a> {
     match (a.normal(), b.normal()) {
         (Normal::Elements(a), Normal::Elements(b)) => first_difference(a.as_slice(), b.as_slice()),

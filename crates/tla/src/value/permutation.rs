@@ -119,6 +119,8 @@ impl Permutation {
                 }
                 Task::Permute(value) => {
                     let (keys, items) = value.parts();
+                    // The stack reverses the order: the keys run first, then the items, then
+                    // `Build`.
                     tasks.push(Task::Build(value));
                     tasks.extend(keys.iter().chain(items).rev().map(Task::Permute));
                 }

@@ -7,7 +7,8 @@ use super::lazy::{NORMAL_LIMIT, Size};
 use super::order::Class;
 use super::{Incomparable, SetError, Value, fingerprint};
 
-/// Up to this many elements, a linear search by fingerprint is faster than a binary search.
+/// Up to this many elements, a linear search is faster than a binary search. Fingerprints decide
+/// most tests for equality, but not the order.
 const MAX_LINEAR_SEARCH: usize = 48;
 
 /// A set that stores its elements in ascending order, without duplicates.
@@ -183,6 +184,7 @@ impl Set {
                     items.push(first.clone());
                     a = a_rest;
                 }
+                // The common element stays in `a` and is copied from there.
                 Ordering::Equal => b = b_rest,
                 Ordering::Greater => {
                     hash = hash.wrapping_add(term(second));

@@ -46,6 +46,7 @@ struct Builder {
     formulas: Vec<Normal>,
     eventualities: Vec<Normal>,
     states: Map<Obligations, usize>,
+    /// The obligations of all states so far, in the order of their numbers.
     open: Vec<Obligations>,
 }
 
@@ -104,6 +105,7 @@ impl Builder {
         index_of(&mut self.formulas, formula)
     }
 
+    /// Returns the number of the state with these obligations, and adds the state if it is new.
     fn state(&mut self, obligations: Obligations) -> usize {
         let new = self.states.len();
         let state = *self.states.entry(obligations.clone()).or_insert(new);
@@ -141,10 +143,12 @@ impl Builder {
             };
 
             match formula {
+                // No step can take this transition, so the draft is dropped.
                 Normal::Test(Test::Bool(false)) => continue,
                 Normal::Test(test) => draft.tests.push(test),
                 Normal::And(parts) => draft.now.extend(parts.into_iter().rev()),
                 Normal::Or(parts) => {
+                    // Each disjunct continues in its own copy of the draft.
                     for part in parts.into_iter().rev() {
                         let mut other = draft.clone();
                         other.now.push(part);

@@ -86,6 +86,7 @@ impl Graph {
             Test::Bool(value) => *value,
             Test::Is(bit, value) => {
                 let row = if bit.is_step { edge } else { state as usize };
+                // An error only counts when a test needs the value of the condition.
                 if !self.errors.is_empty()
                     && self.met.get().is_none()
                     && self.errors.contains_key(&(row, *bit))
@@ -104,7 +105,8 @@ impl Graph {
         }
     }
 
-    /// Returns the value of a condition. Stores the error if there is none.
+    /// Returns the value of a condition. If the evaluation has failed, stores the error and returns
+    /// false.
     fn value(&mut self, holds: Result<bool, EvalError>, row: usize, bit: Bit) -> bool {
         holds.unwrap_or_else(|error| {
             self.errors.insert((row, bit), error);
@@ -344,7 +346,9 @@ impl<'s> Explorer<'s> {
         step
     }
 
-    /// Finds the successors of a state, or the initial states. Returns each of them once.
+    /// Finds the successors of a state, or the initial states, and adds the new ones to the queue.
+    /// Returns one step for each successor other than the state itself, and no step for an initial
+    /// state.
     fn successors(&mut self, origin: Option<(u32, &State)>) -> Result<Vec<Step>, EvalError> {
         let before = origin.map(|(_, state)| state);
         let from = origin.map(|(number, _)| number);

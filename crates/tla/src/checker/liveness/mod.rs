@@ -175,6 +175,7 @@ impl Replay<'_> {
         (verdict, actions)
     }
 
+    /// Returns the states with the numbers in `path`, and the action that leads to each state.
     fn path(&mut self, path: &[u32], fingerprints: &[u64]) -> (Vec<State>, Vec<String>) {
         let mut states = Vec::new();
         let mut actions = Vec::new();

@@ -115,8 +115,8 @@ impl Normal {
     }
 }
 
-/// `WF_v(A)` is `[]<>(~ENABLED <<A>>_v \/ <<A>>_v)`, and `SF_v(A)` is
-/// `<>[]~ENABLED <<A>>_v \/ []<><<A>>_v`.
+/// Converts a fairness condition, or its negation if `is_true` is false. `WF_v(A)` is
+/// `[]<>(~ENABLED <<A>>_v \/ <<A>>_v)`, and `SF_v(A)` is `<>[]~ENABLED <<A>>_v \/ []<><<A>>_v`.
 fn fair(fairness: &Fairness, is_true: bool, conditions: &mut Conditions) -> Normal {
     let Fairness {
         is_strong,
@@ -128,6 +128,7 @@ fn fair(fairness: &Fairness, is_true: bool, conditions: &mut Conditions) -> Norm
         conditions.proofs.push(proof);
     }
 
+    // For a negation, both parts are negated here, and the operators are swapped below.
     let disabled = Normal::new(enabled, !is_true, conditions);
     let occurs = Normal::new(occurs, is_true, conditions);
     match (*is_strong, is_true) {
@@ -156,6 +157,8 @@ fn tests(parts: &[Normal]) -> Option<Vec<Test>> {
     Some(tests)
 }
 
+/// Returns a flat conjunction. Parts without temporal operators become one test if there are no
+/// other parts.
 fn and(parts: Vec<Normal>) -> Normal {
     if let Some(tests) = tests(&parts) {
         return Normal::Test(Test::All(tests));
@@ -210,6 +213,8 @@ fn as_eventually(formula: &Normal) -> Option<&Normal> {
     }
 }
 
+/// Returns `[]inner`. The operator moves inwards if possible, so that more parts become
+/// recurrences, which need no automaton.
 fn always(inner: Normal) -> Normal {
     match inner {
         Normal::Always(_) => inner,
@@ -231,6 +236,7 @@ fn always(inner: Normal) -> Normal {
     }
 }
 
+/// Returns `<>inner`, simplified like the result of [`always`].
 fn eventually(inner: Normal) -> Normal {
     match inner {
         Normal::Eventually(_) => inner,
@@ -349,6 +355,7 @@ fn recurrence(formula: &Normal) -> Option<Recurrence> {
         }
     }
 
+    // `<>[]P` alone has an empty `then`, which is false. So `~P` must not recur.
     Some(Recurrence {
         given: given.unwrap_or(Test::Bool(true)),
         then: Test::Any(then),

@@ -87,7 +87,8 @@ struct Component {
     forbidden: Vec<usize>,
 }
 
-/// Returns a shortest path to a loop that satisfies a case, if there is one.
+/// Returns a path to a loop that satisfies a case, if there is one. Components near the initial
+/// states are tried first.
 pub(super) fn find(graph: &Graph, case: &Case, automaton: &Automaton) -> Option<Lasso> {
     let mut product = Product::new(graph, automaton, &case.recurrences);
     let all = Component {
@@ -250,7 +251,8 @@ impl<'g> Product<'g> {
         }
     }
 
-    /// Marks the nodes of a component.
+    /// Makes these nodes the current component. They get a new number, so older marks need no
+    /// reset.
     fn enter(&mut self, nodes: &[Node]) {
         self.last_component += 1;
         for node in nodes {
@@ -262,6 +264,7 @@ impl<'g> Product<'g> {
     fn missing(&mut self, component: &Component) -> Vec<usize> {
         self.enter(&component.nodes);
 
+        // Find the conditions that no edge satisfies.
         let mut missing: Vec<usize> = (0..self.conditions()).collect();
         missing.retain(|condition| !component.forbidden.contains(condition));
         self.visit_edges(component, &mut |product, node, edge| {
@@ -269,6 +272,7 @@ impl<'g> Product<'g> {
             !missing.is_empty()
         });
 
+        // These conditions only matter if an edge requires them.
         let mut given = vec![false; missing.len()];
         self.visit_edges(component, &mut |product, node, edge| {
             for (given, condition) in given.iter_mut().zip(&missing) {
@@ -387,12 +391,14 @@ impl Tarjan {
                 continue;
             }
 
+            // All edges of the node are done.
             calls.pop();
             let Index { order, lowest } = self.index(node);
             if let Some((caller, _)) = calls.last() {
                 self.lower(*caller, lowest);
             }
 
+            // The node reaches no earlier node on the stack, so it is the root of a component.
             if order == lowest {
                 found.push(self.pop_component(node));
             }
@@ -446,6 +452,7 @@ impl<'g> Product<'g> {
     /// conditions.
     fn lasso(&mut self, component: &Component) -> Lasso {
         self.enter(&component.nodes);
+        // The nodes are sorted, so the first node is nearest to the initial states.
         let start = component.nodes[0];
 
         let mut path = self.states(path_from_root(&self.parents, start));
@@ -522,6 +529,7 @@ impl<'g> Product<'g> {
             let mut position = Position::default();
             while let Some(edge) = self.next_inner_edge(node, &mut position, &component.forbidden) {
                 if is_goal(node, &edge) {
+                    // Follow the steps back to `from`, which no step has reached.
                     let before = |(node, _): &Step<'g>| reached[node];
                     let mut steps: Vec<Step<'g>> =
                         std::iter::successors(Some((node, edge)), before).collect();

@@ -27,6 +27,8 @@ impl<'a> Translator<'a> {
             Action::And(parts) => {
                 let is_later = self.truth(true);
                 for (at, part) in parts.iter().enumerate() {
+                    // Earlier conjuncts may have assigned all variables. Then this conjunct is only
+                    // a condition.
                     if at > 0 && has_choices(part) {
                         self.once(is_later, part)
                     } else {
@@ -88,12 +90,14 @@ impl<'a> Translator<'a> {
 
         // The first name changes fastest, as in TLC, so its choice comes last.
         for (at, (binder, &iter)) in binders.iter().zip(&iters).enumerate().rev() {
+            // An inner iterator starts again for each element of the outer iterators.
             if at + 1 < iters.len() {
                 self.rewind(iter);
             }
 
             let name = self.element(binder);
             self.emit(Op::Try { iter, name });
+            // The rest of the action runs once for each element.
             self.facts.enter_loop();
             if let Target::Tuple(_) = binder.target {
                 self.bind(&binder.target, name);
@@ -115,6 +119,7 @@ impl<'a> Translator<'a> {
     /// Translates a disjunction of actions.
     fn alternatives(&mut self, parts: &'a [Action]) {
         let [parts @ .., last] = parts else {
+            // An empty disjunction is false.
             return self.emit(Op::Backtrack);
         };
 
@@ -133,7 +138,10 @@ impl<'a> Translator<'a> {
             self.next = first;
         }
 
+        // The last alternative needs no choice, because nothing is left to try after it.
         self.step(last);
+
+        // The rest of the action can run once for each alternative.
         self.facts.enter_loop();
         self.next = self.next.max(highest);
         self.set_label(end);
@@ -142,6 +150,7 @@ impl<'a> Translator<'a> {
     /// Translates `\A x \in S : A` for an action. The machine may return to a choice for an earlier
     /// element, so it saves the registers after each element.
     fn for_all(&mut self, binders: &'a [Binder], body: &'a Action) {
+        // Each element is a conjunct. `is_later` becomes TRUE after the first element.
         let (height, is_later) = (self.temporary(1), self.temporary(1));
         self.emit(Op::Height(height));
         let from = self.truth(false);
@@ -154,6 +163,8 @@ impl<'a> Translator<'a> {
             let from = translator.truth(true);
             translator.emit(Op::Move { to: is_later, from });
         });
+
+        // The body can leave choices, so the rest of the action can run several times.
         self.facts.enter_loop();
     }
 

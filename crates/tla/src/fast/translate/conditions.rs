@@ -69,6 +69,7 @@ impl<'a> Translator<'a> {
                 translator.jump_if(&pair[1], true, decided);
             }),
             Kind::Equivalent(pair) => {
+                // Unlike `=`, `<=>` must fail for operands that are not booleans.
                 let [a, b] = [self.temporary(1), self.temporary(1)];
                 self.truth_to(&pair[0], a);
                 self.truth_to(&pair[1], b);
@@ -110,6 +111,8 @@ impl<'a> Translator<'a> {
                 self.jump_if(&pair[0], true, holds);
                 self.emit(Op::Fail);
                 self.set_label(holds);
+
+                // An assertion that holds has the value TRUE.
                 if is {
                     self.emit(Op::Jump(then));
                 }
@@ -120,8 +123,9 @@ impl<'a> Translator<'a> {
         }
     }
 
-    /// Translates a condition that is decided as soon as one of its parts is. `translate` adds code
-    /// that jumps to its label if the condition is `decided`, and goes on otherwise.
+    /// Translates a condition that a single part can decide. For example, `decided` is false for a
+    /// conjunction, because one false part makes the conjunction false. `translate` adds code that
+    /// jumps to its label if a part decides the condition, and goes on otherwise.
     fn decide(
         &mut self,
         decided: bool,
@@ -200,6 +204,7 @@ impl<'a> Translator<'a> {
                 });
             }
             Kind::InFilter(both) => {
+                // `e \in {x \in S : P(x)}` is `e \in S /\ P(e)`, so no set is created.
                 let (element, bind) = &**both;
                 let binder = &bind.binders[0];
                 let element = self.value(element);
@@ -283,6 +288,7 @@ impl<'a> Translator<'a> {
                 self.all_items(Form::Function, value, test, no);
             }
             Members::Records(shape, tests) => {
+                // `Op::Unless` has only 16 bits for the number of the shape.
                 let Ok(shape) = u16::try_from(self.heap.shape(shape)) else {
                     return self.emit(Op::Fail);
                 };
@@ -320,7 +326,7 @@ impl<'a> Translator<'a> {
         });
     }
 
-    /// Translates a condition for each item of a value.
+    /// Translates the conditions on a tuple or record, which has its own condition for each item.
     fn each_item(&mut self, value: Reg, tests: &'a [Test], no: Label) {
         for (at, (slot, test)) in tests.iter().enumerate() {
             self.emit(Op::Item {

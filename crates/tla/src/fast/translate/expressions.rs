@@ -30,6 +30,7 @@ impl<'a> Translator<'a> {
                 name
             }
             Kind::Outer(hops, inner) => {
+                // The slots of `inner` belong to an outer frame, so hide the frames inside of it.
                 let inside = self.frames.split_off(self.frames.len() - *hops as usize);
                 let register = self.value(inner);
                 self.frames.extend(inside);
@@ -82,6 +83,8 @@ impl<'a> Translator<'a> {
                 self.move_to(to, from);
             }
             Kind::Pick(compare, selects_first, pair) => {
+                // `IF a < b THEN a ELSE b` is the minimum. Reversing the comparison or swapping the
+                // branches gives the maximum.
                 let (a, b) = self.pair(pair);
                 let is_less = matches!(compare, Compare::Less | Compare::LessEqual);
                 self.emit(if is_less == *selects_first {
@@ -122,6 +125,7 @@ impl<'a> Translator<'a> {
                 self.clear(slots);
                 self.value_to(body, to);
             }
+            // The condition only lets a loop skip the set; see `Translator::start`.
             Kind::When(pair) => self.value_to(&pair[1], to),
             _ if self.is_condition(expr) => self.truth_to(expr, to),
             _ => self.collection(expr, to),
@@ -174,6 +178,7 @@ impl<'a> Translator<'a> {
                 };
 
                 for (at, update) in except.updates.iter().enumerate() {
+                    // `to` must not change before the whole value is known.
                     let result = if at == last { to } else { self.temporary(1) };
                     self.update(function, &update.path, update, result);
                     function = result;
@@ -359,7 +364,8 @@ impl<'a> Translator<'a> {
         value
     }
 
-    /// Translates one change of an `EXCEPT`.
+    /// Translates one change of an `EXCEPT`. For `![a][b] = e`, the code reads `f[a]`, replaces its
+    /// part `b`, and then replaces `f[a]` by the result.
     fn update(&mut self, function: Reg, path: &'a [Expr], update: &'a ir::Update, to: Reg) {
         self.scoped(|translator| {
             let (key, rest) = path.split_first().expect("an EXCEPT has a path");
@@ -367,6 +373,7 @@ impl<'a> Translator<'a> {
             let position = translator.temporary(1);
 
             let value = if rest.is_empty() {
+                // The new value can read the old one as `@`.
                 translator.emit(Op::Part {
                     to: translator.slot_register(update.at),
                     position,
@@ -405,6 +412,7 @@ impl<'a> Translator<'a> {
         }
 
         let name = self.first_shared + self.shared.len() as Reg;
+        // A recursive operator reserves no shared registers, so there `name` equals `next_kept`.
         if self.shared.len() >= SHARED_REGISTERS || usize::from(name) >= self.next_kept {
             return None;
         }
@@ -436,6 +444,7 @@ impl<'a> Translator<'a> {
         label
     }
 
+    /// Translates the use of a delayed expression whose value is not kept.
     fn call_delayed(&mut self, lazy: LazyId, to: Reg) {
         let expr = &self.program.lazies[lazy.0 as usize].expr;
         let code = self.delay(expr, DelayedKey::Volatile(lazy.0));
@@ -465,6 +474,7 @@ impl<'a> Translator<'a> {
             }
         }
 
+        // The body is translated later, so it is not known yet which bound names it reads.
         self.facts.reads_all = true;
         self.emit(Op::Enter {
             to,

@@ -86,6 +86,7 @@ impl Facts {
         self.is_counted = is_counted;
 
         if is_counted {
+            // Only the complete first pass shows whether a use is the only one.
             for usage in self.uses.values_mut() {
                 usage.is_direct &= usage.count == 1;
             }
@@ -108,6 +109,7 @@ impl Facts {
 
     pub fn add_label(&mut self) {
         self.open.push(self.before.len() as Label);
+        // No jump limits the facts of the label yet.
         self.before.push(usize::MAX);
     }
 
@@ -123,13 +125,15 @@ impl Facts {
         self.forget_after(self.before[label as usize]);
     }
 
-    /// Forgets all facts after the first ones. Other facts can get their places.
+    /// Forgets all facts after the first `count`.
     fn forget_after(&mut self, count: usize) {
         if count >= self.known.len() {
             return;
         }
 
         self.known.truncate(count);
+
+        // New facts will get these indices, but they were not known at the earlier jumps.
         for label in &self.open {
             let before = &mut self.before[*label as usize];
             *before = count.min(*before);
@@ -144,6 +148,7 @@ impl Facts {
             self.names.push((name, register));
         }
 
+        // The first pass does not know the readers yet.
         !self.is_counted
             || self.reads_all
             || self.uses.get(&name).is_some_and(|found| found.count > 0)
@@ -155,6 +160,7 @@ impl Facts {
             return *register;
         }
 
+        // Count the reads of the name's own register, so that `Facts::rename` knows about them.
         if !self.is_counted {
             self.uses.entry(name).or_default().count += 1;
         }
@@ -181,6 +187,7 @@ impl Facts {
     pub fn forget(&mut self, register: Reg) {
         for fact in &mut self.known {
             if fact.is_some_and(|(known, result)| result == register || known.reads(register)) {
+                // Labels count facts, so the other facts must keep their indices.
                 *fact = None;
             }
         }
@@ -208,6 +215,8 @@ impl Computation {
         self.operands().contains(&register)
     }
 
+    /// Returns the registers that the computation reads. A single operand is repeated, and
+    /// `Reg::MAX` stands for no operand.
     fn operands(self) -> [Reg; 2] {
         match self {
             Computation::Forced => [Reg::MAX; 2],
@@ -254,6 +263,7 @@ impl<'a> Translator<'a> {
 
         let facts = &mut self.facts;
         let usage = facts.uses.entry(name).or_default();
+        // No loop begins between the place that forgets the value and this use.
         let runs_once = usage.cleared == facts.current;
         let is_direct = facts.is_counted && usage.is_direct;
 

@@ -100,6 +100,7 @@ impl<'a> Translator<'a> {
         argument: &'a Expr,
         to: Reg,
     ) -> Option<()> {
+        // The known values are in the frame of the definition, which is `hops` frames further out.
         let frame = self.frames.len() - 1 - hops as usize;
         let memo = self.frames[frame] + slot as Reg;
         let unit = *self.functions.get(&memo)?;
@@ -112,6 +113,7 @@ impl<'a> Translator<'a> {
     /// Translates `f[key]` for a recursive function. The body runs only once for each key.
     fn apply_recursive(&mut self, memo: Reg, unit: u16, key: Reg, to: Reg) {
         let end = self.label();
+        // The body is translated separately and may read any bound name.
         self.facts.reads_all = true;
 
         self.emit(Op::Recall {

@@ -199,6 +199,7 @@ impl<'a> Translator<'a> {
         iters[0]
     }
 
+    /// Translates one loop for each binder. The last binder gets the outermost loop.
     fn nested(&mut self, binders: &'a [Binder], iters: &[Reg], body: Body<'_, 'a>) {
         let ([outer @ .., binder], [others @ .., iter]) = (binders, iters) else {
             unreachable!("a loop binds at least one name");
@@ -220,7 +221,7 @@ impl<'a> Translator<'a> {
         });
     }
 
-    /// Starts the iterator of an inner loop again.
+    /// Starts the iterator of an inner loop again: its first position becomes its next position.
     pub fn rewind(&mut self, iter: Reg) {
         self.emit(Op::Move {
             to: iter + 1,
@@ -236,8 +237,8 @@ impl<'a> Translator<'a> {
         }
     }
 
-    /// Translates a loop over the other elements of an iterator. `body` gets the label of the next
-    /// element.
+    /// Translates a loop over the remaining elements of an iterator. `body` gets the label of the
+    /// next element.
     pub fn repeat(&mut self, iter: Reg, name: Reg, body: impl FnOnce(&mut Self, Label)) {
         // The test is at the end of the loop, so each element needs only one jump.
         let (again, next) = (self.label(), self.label());
@@ -259,6 +260,8 @@ impl<'a> Translator<'a> {
         iter
     }
 
+    /// Translates the start of the iterator `iter`. Loops over `a..b` and over the domain of a
+    /// sequence create no set.
     fn start(&mut self, set: &'a Expr, iter: Reg) {
         match &set.kind {
             // An error in the condition counts as true, because the condition is evaluated too
@@ -270,6 +273,7 @@ impl<'a> Translator<'a> {
                 self.jump_if(condition, false, no);
                 self.emit(Op::EndAttempt);
 
+                // A failure ends the attempt, so the handler comes after `Op::EndAttempt`.
                 self.set_label(failed);
                 self.start(set, iter);
                 self.emit(Op::Jump(end));

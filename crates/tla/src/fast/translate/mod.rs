@@ -166,6 +166,7 @@ impl<'a> Translator<'a> {
             variables: variables as Reg,
             facts: Facts::new(),
             labels: vec![0],
+            // The first frame follows the variables and the primed variables.
             frames: vec![2 * variables as Reg],
             shared: Vec::new(),
             first_shared: 0,
@@ -224,6 +225,7 @@ impl<'a> Translator<'a> {
             self.recursive(unit);
         }
 
+        // Replace the number of each label by the index of its operation.
         for op in &mut self.code.ops[self.first..] {
             if let Some(label) = op.label() {
                 *label = self.labels[*label as usize];
@@ -256,6 +258,8 @@ impl<'a> Translator<'a> {
             self.highest = self.next;
             self.temporary(slots);
             self.first_shared = self.temporary(if kept > 0 { SHARED_REGISTERS } else { 0 });
+            // Shared values belong to one state, so the code begins by forgetting them. The first
+            // pass has found out how many there are.
             self.clear_names((self.first_shared..).take(self.shared.len()).collect());
             self.next_kept = self.next;
             self.temporary(kept);
@@ -276,6 +280,7 @@ impl<'a> Translator<'a> {
         Some(start as Label)
     }
 
+    /// Translates the code that the uses of a delayed expression call.
     fn delayed(&mut self, delayed: Delayed<'a>) {
         self.facts.start();
         self.set_label(delayed.label);
@@ -295,6 +300,7 @@ impl<'a> Translator<'a> {
         let first = self.most as Reg;
         let frames = std::mem::replace(&mut self.frames, unit.outside);
         self.frames.push(first);
+        // The frame includes slot 0, and a slot for the argument of a recursive function.
         let start = self.region(source.frame.max(source.params.len() + 2), 0, |translator| {
             if let Some(targets) = &source.targets {
                 translator.bind_argument(targets, first + 1);
@@ -352,7 +358,7 @@ impl<'a> Translator<'a> {
         first as Reg
     }
 
-    /// Returns a register that keeps its value.
+    /// Returns a register that keeps its value, or a temporary register if none is left.
     fn keep(&mut self) -> Reg {
         if self.next_kept == self.first_temporary {
             return self.temporary(1);
@@ -375,6 +381,8 @@ impl<'a> Translator<'a> {
         frame.wrapping_add(slot as Reg)
     }
 
+    /// Returns the register of a constant. Each import of a value with parts gives another word, so
+    /// these values are looked up by their fingerprints.
     fn constant(&mut self, value: &Value) -> Reg {
         let has_parts = matches!(
             value,
@@ -408,6 +416,7 @@ impl<'a> Translator<'a> {
     fn field(&mut self, name: Word) -> u32 {
         self.code.fields.push(super::code::Field {
             name,
+            // No shape has this number, so the first read searches for the field.
             shape: u64::MAX,
             at: 0,
         });

@@ -34,6 +34,7 @@ impl<'a> Translator<'a> {
             .collect::<Option<Vec<Constants>>>()?;
 
         let copies: usize = constants.iter().map(|set| set.elements.len()).product();
+        // Each copy gets an equal share of the size. A loop over an empty set is not unrolled.
         let mut left = MAX_SIZE.checked_div(copies)?;
         self.measure(&bind.body, &mut left);
         (left > 0).then_some(constants)
@@ -46,6 +47,7 @@ impl<'a> Translator<'a> {
             return false;
         };
         let Constants { elements, except } = &constants[0];
+        // With `S \ {e}`, the number of items is only known when the code runs.
         if except.is_some() {
             return false;
         }
@@ -118,6 +120,7 @@ impl<'a> Translator<'a> {
                 self.measure(&self.program.lazies[lazy.0 as usize].expr, left);
             }
             Kind::Outer(_, inner) => self.measure(inner, left),
+            // `Expr::operands` skips most parts of these, so their size is an estimate.
             Kind::Case(_) | Kind::Except(_) | Kind::Call(_) => *left = left.saturating_sub(20),
             Kind::All(bind)
             | Kind::Exists(bind)
@@ -127,6 +130,7 @@ impl<'a> Translator<'a> {
             | Kind::Function(bind) => {
                 let before = *left;
                 self.measure(&bind.body, left);
+                // The body counts two more times for each bound name.
                 *left = left.saturating_sub((before - *left) * 2 * bind.binders.len());
             }
             _ => {}

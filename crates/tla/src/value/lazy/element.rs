@@ -22,6 +22,7 @@ impl Value {
                 | Kind::Functions(_)
                 | Kind::Records { .. }
                 | Kind::Product(_) => {
+                    // `Value::element` builds an element from elements of the parts.
                     for part in lazy.children() {
                         part.element_count()?;
                     }

@@ -137,8 +137,10 @@ impl Kind {
                 domain.estimated_size().functions_to(range.estimated_size())
             }
             Kind::Sequences([base]) => match base.estimated_size() {
+                // `Seq({})` contains only `<<>>`.
                 Size::Exactly(0) => Size::Exactly(1),
                 Size::Exactly(_) | Size::Infinite => Size::Infinite,
+                // The base may be empty.
                 Size::AtMost(_) | Size::Unknown => Size::Unknown,
             },
             Kind::Records { sets, .. } | Kind::Product(sets) => sets
@@ -290,6 +292,7 @@ fn any_contains(sets: &[Value], value: &Value) -> Result<bool, SetError> {
 
 /// Checks whether `function`, which has `size` arguments, has this domain.
 fn has_domain(function: &Value, size: usize, domain: &Value) -> Result<bool, SetError> {
+    // The first three cases decide without enumerating a set.
     match (function, domain) {
         (Value::Function(function), Value::Set(domain)) if function.domain().same(domain) => {
             Ok(true)

@@ -119,6 +119,8 @@ impl Lazy {
         }
 
         let set = self.list(limit)?;
+        // The cache decides how the set is compared and hashed, so it must not hold a set that only
+        // a higher limit allows.
         if limit <= NORMAL_LIMIT {
             self.0.elements.get_or_init(|| Some(set.clone()));
         }
@@ -134,6 +136,7 @@ impl Lazy {
             Size::Exactly(size) if size > limit as u128 => {
                 Err(SetError::too_large(&this(), size, limit))
             }
+            // An upper bound above the limit proves nothing, so the enumeration decides.
             Size::Exactly(_) | Size::AtMost(_) => {
                 self.check_limit(self.0.kind.enumerate(limit)?, limit)
             }
@@ -190,6 +193,7 @@ impl Lazy {
     /// Builds the lazy set for which [`Lazy::tag`], [`Lazy::names`] and [`Lazy::children`] return
     /// these values. Returns `None` if there is no such set.
     pub(super) fn from_parts(tag: u8, names: Vec<Symbol>, children: Vec<Value>) -> Option<Value> {
+        // The numbers are those of `Kind::tag`.
         let set = match (tag, children.as_slice()) {
             (16, []) => Ok(Value::naturals()),
             (17, []) => Ok(Value::integers()),

@@ -21,6 +21,7 @@ impl Size {
             }
             (Size::Infinite, Size::Infinite | Size::Exactly(_))
             | (Size::Exactly(_), Size::Infinite) => Size::Infinite,
+            // One set may be infinite, but the product may still be empty or finite.
             _ => Size::Unknown,
         }
     }
@@ -41,6 +42,7 @@ impl Size {
             (Size::Exactly(0), _) => Size::Exactly(1),
             (Size::Exactly(_) | Size::Infinite, Size::Exactly(0)) => Size::Exactly(0),
             (Size::Exactly(domain), Size::Exactly(range)) => Size::Exactly(power(range, domain)),
+            // The domain may be empty. Then there is one function, even for an empty range.
             (
                 Size::Exactly(domain) | Size::AtMost(domain),
                 Size::Exactly(range) | Size::AtMost(range),
@@ -59,6 +61,7 @@ impl Size {
             (Size::Unknown, _) | (_, Size::Unknown) => Size::Unknown,
             (Size::Exactly(0), size) | (size, Size::Exactly(0)) => size,
             (Size::Exactly(a) | Size::AtMost(a), Size::Exactly(b) | Size::AtMost(b)) => {
+                // The sets may overlap.
                 Size::AtMost(a.saturating_add(b))
             }
         }
