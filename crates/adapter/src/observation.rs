@@ -194,7 +194,9 @@ pub(crate) fn exists(name: &str) -> bool {
     parse_observation(name, &Fields(&[])).is_some()
 }
 
+/// Creates the variant with this name, or returns `None` if there is no such variant.
 fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
+    // Missing fields have defaults, so the common fields can be read for every variant.
     let node: NodeId = fields.node("node");
     let index = fields.number("index");
     let entry = Entry {
@@ -251,6 +253,7 @@ fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
     })
 }
 
+/// Reads the operation of a call. A missing or unknown name counts as `get`.
 fn parse_operation(fields: &Fields<'_>) -> StoreOperation {
     let Some(Value::Str(name)) = fields.get("operation") else {
         return StoreOperation::Get;

@@ -132,6 +132,7 @@ fn assigned_sets(config: &str, constant: &str) -> Vec<Range<usize>> {
             && let Some(elements) = value.trim_start().strip_prefix('{')
             && let Some(length) = elements.find('}')
         {
+            // `elements` reaches to the end of the configuration, so its length gives its offset.
             let start = config.len() - elements.len();
             sets.push(start..start + length);
         }

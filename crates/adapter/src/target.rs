@@ -22,8 +22,8 @@ pub struct Options {
     pub model: bool,
     /// The oracles that check executions.
     pub oracles: Selection,
-    /// The maximum number of model states that may match a trace. An execution with more matching
-    /// states is abandoned.
+    /// The maximum number of model states that may match a trace. The model reports a failure if
+    /// more states match.
     pub frontier: usize,
     /// The operator of the root module to use as the view, instead of the view in the
     /// configuration.

@@ -230,9 +230,12 @@ impl ChildRunner {
 
             let reports = match parse_output(&child.out) {
                 Some(reports) => reports,
+                // The first child did not greet, so this program does not have the command.
                 None if outcomes.is_empty() => return Ok(None),
                 None => return Err(internal("it printed nothing")),
             };
+
+            // The child could not set up the system. That is no failure of a schedule.
             if reports.is_empty() || messages(&child.out).any(|message| message == NO_VERDICT) {
                 return Err(child.start_error());
             }
@@ -275,6 +278,7 @@ impl ChildRunner {
         // Writing fails if the process has ended, which its status reports.
         let mut input = child.stdin.take().expect("standard input is a pipe");
         let _ = input.write_all(&encode(schedules));
+        // The child starts when its input is closed.
         drop(input);
 
         let status = self.wait(&mut child, &out)?;
@@ -322,6 +326,7 @@ pub(crate) fn check_for_own_bug(stderr: &str) -> Result<(), CommandError> {
     Ok(())
 }
 
+/// Converts a report. An incomplete report means that the child died in this execution.
 fn outcome(report: Report, schedule: &Schedule, child: &EndedChild) -> ChildOutcome {
     let Report {
         mut done,
@@ -350,7 +355,7 @@ fn outcome(report: Report, schedule: &Schedule, child: &EndedChild) -> ChildOutc
 }
 
 impl EndedChild {
-    /// Returns the error of a process that ended before it ran a schedule.
+    /// Returns the error of a process that could not run a schedule.
     fn start_error(&self) -> CommandError {
         let message = self.err.trim_end().trim_start_matches("error: ");
         if message.is_empty() {

@@ -55,6 +55,7 @@ enum Line {
 pub struct Log {
     file: File,
     start: Instant,
+    /// The number of executions at which the next sample is due.
     next: u64,
     /// Whether the last line of the file is incomplete.
     is_torn: bool,
@@ -126,6 +127,7 @@ impl Log {
 
     /// Writes a line. Prints a warning at the first error, because a run is useful without its log.
     fn write_or_warn(&mut self, line: &Line) {
+        // A failed write sets this flag, so a series of errors gives one warning.
         let was_torn = self.is_torn;
         if let Err(error) = self.write(line)
             && !was_torn
@@ -139,6 +141,7 @@ impl Log {
     fn write(&mut self, line: &Line) -> io::Result<()> {
         let mut text = serde_json::to_string(line)? + "\n";
         if self.is_torn {
+            // End the incomplete line, so that it does not spoil this line.
             text.insert(0, '\n');
         }
 
@@ -219,6 +222,8 @@ impl Samples {
         self.before = self.all.last().copied().unwrap_or_default();
     }
 
+    /// Adds a sample of the current process. Executions and times add up. Coverage does not,
+    /// because processes reach the same states.
     fn add(&mut self, sample: Sample) {
         let before = self.before;
         let sample = Sample {

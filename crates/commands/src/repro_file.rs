@@ -173,6 +173,7 @@ impl ReproFile {
             if let Some(event) = line.strip_prefix("#> ") {
                 step.events.push(event.to_owned());
             } else if let Some(states) = line.strip_prefix("#= ") {
+                // This line ends a step.
                 states.trim().clone_into(&mut step.states);
                 file.steps.push(std::mem::take(&mut step));
             } else if is_head
@@ -232,6 +233,7 @@ impl ReproFile {
             }
         }
 
+        // A file with only a schedule does not claim that there is no failure.
         let has_no_result = self.steps.is_empty() && self.failure.is_none();
         if has_no_result || self.failure == now.failure {
             return None;
@@ -327,6 +329,7 @@ impl RecordedStep {
             }
         }
 
+        // An execution without the model has no states to compare.
         if self.states == now.states || self.states == NO_STATES || now.states == NO_STATES {
             return None;
         }
@@ -339,6 +342,7 @@ fn hash_files(files: &SpecFiles, select: impl Fn(&str) -> bool) -> String {
     let mut bytes = Vec::new();
     for (name, text) in files.files.iter().filter(|(name, _)| select(name)) {
         for part in [name, text] {
+            // The lengths keep the borders between names and texts in the hash.
             bytes.extend((part.len() as u64).to_le_bytes());
             bytes.extend(part.as_bytes());
         }

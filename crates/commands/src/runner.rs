@@ -126,6 +126,7 @@ impl<'a> Runner<'a> {
         }));
         CURRENT_EXECUTION.store(0, Ordering::Relaxed);
 
+        // The hook also records panics in other threads, and panics that the system caught.
         if let Some(panic) = take_panic() {
             // The panic may have left the system in an inconsistent state.
             self.execution = set_up(self.target, &self.options)?;
@@ -270,6 +271,7 @@ impl<'a> ChoiceCounter<'a> {
 
 impl Observer for ChoiceCounter<'_> {
     fn choice(&mut self, index: usize, choice: Choice, applied: &Applied) {
+        // The observer is called after a choice, so the system applies the following choice next.
         self.choice.store(index + 1, Ordering::Relaxed);
         self.observer.choice(index, choice, applied);
     }

@@ -173,7 +173,8 @@ fn target_of_text_beside(path: &str, bytes: &[u8]) -> Option<String> {
     let recorded = read_repro_file(&text_path(Path::new(path)))?;
     let choices = Schedule::from_bytes(bytes, usize::MAX).0;
 
-    // The text lacks the choices beyond the limit of `--choices`.
+    // The text lacks the choices beyond the limit of `--choices`. But an empty schedule is a prefix
+    // of every input, so it matches only an empty input.
     let prefix = &recorded.schedule.0;
     if choices.starts_with(prefix) && prefix.is_empty() == choices.is_empty() {
         recorded.target
@@ -189,6 +190,7 @@ fn read_repro_file(path: &Path) -> Option<ReproFile> {
     ReproFile::parse(std::str::from_utf8(&bytes).ok()?).ok()
 }
 
+/// Returns the first `choices` choices of a file, and prints notes about the unused parts.
 fn to_schedule(
     path: &str,
     bytes: &[u8],
@@ -229,10 +231,12 @@ fn to_schedule(
 
 fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {
     let failed = |error| CommandError::usage(format!("could not read {path}: {error}"));
+    // A descriptor is often a pipe, which the user passes on purpose.
     if !files::is_descriptor(path) {
         files::regular(Path::new(path))?;
     }
 
+    // One more byte than the limit shows that the file is too large.
     let mut bytes = Vec::new();
     File::open(path)
         .map_err(failed)?
@@ -372,6 +376,7 @@ pub(crate) fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), Com
 /// there.
 pub(crate) fn check_schedule_path(path: &Path) -> Result<(), CommandError> {
     match files::creatable(path) {
+        // The file may already have the same schedule, which `write_schedule` accepts.
         Err(error) if error.kind() == ErrorKind::AlreadyExists => files::regular(path),
         Err(error) => Err(not_written(path, &error)),
         Ok(()) => Ok(()),

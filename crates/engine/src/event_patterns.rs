@@ -118,6 +118,7 @@ impl Parts {
 
     fn add_word(&mut self, word: &[u8]) {
         self.words.extend_from_slice(word);
+        // The separator distinguishes `ab`, `c` from `a`, `bc`.
         self.words.push(0);
     }
 
@@ -130,6 +131,8 @@ impl Parts {
             Value::Node(node) => self.add_node(node.0),
             Value::Seq(items) => {
                 self.add_number(items.len() as i64);
+                // An empty sequence has no last item, so later numbers have other positions. A
+                // different word keeps their comparisons apart.
                 self.words.push(u8::from(items.is_empty()));
                 if let Some(last) = items.last() {
                     self.add(last);

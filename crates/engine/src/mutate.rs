@@ -92,6 +92,8 @@ impl Mutator {
         let size = size.min(bytes.len());
         let max_size = max_size.min(bytes.len());
         let limit = self.choices.min(max_size / CHOICE_BYTES);
+
+        // Not even one choice fits, so there is nothing to mutate.
         if limit == 0 {
             return size.min(max_size);
         }
@@ -105,6 +107,7 @@ impl Mutator {
 
         let edit = draw_edit(&mut rng);
         let mut draft = Draft::new(choices, limit, rng, &self.recent);
+
         if let Some(edit) = edit
             && !draft.choices.is_empty()
         {
@@ -113,6 +116,7 @@ impl Mutator {
                 regrow(&mut draft);
             }
         } else {
+            // A new schedule was drawn, or the input has no choices to edit.
             draft.draw_tail(0, limit);
         }
 
@@ -136,6 +140,7 @@ fn draw_edit(rng: &mut Rng) -> Option<Edit> {
 /// Deletes runs of choices, at least one, until at most `limit` choices are left.
 fn shortened(choices: Vec<Choice>, limit: usize, rng: Rng) -> Vec<Choice> {
     let none = Recent::default();
+    // With a limit, the draft would cut off the tail instead of deleting random runs.
     let mut draft = Draft::new(choices, usize::MAX, rng, &none);
     while delete(&mut draft) && draft.choices.len() > limit {}
 
@@ -275,7 +280,8 @@ struct Recent {
 }
 
 impl Recent {
-    /// Keeps the first `limit` choices of a random part of all schedules.
+    /// Keeps the first `limit` choices of a schedule, with a probability of [`KEEP_PERCENT`] per
+    /// cent.
     fn offer(&mut self, choices: &[Choice], limit: usize, rng: &mut Rng) {
         let choices = &choices[..choices.len().min(limit)];
         if !rng.percent(KEEP_PERCENT) || choices.is_empty() {

@@ -42,6 +42,8 @@ impl Artifacts {
 
     /// Returns the folder for artifacts.
     pub(crate) fn folder(&self) -> PathBuf {
+        // A prefix may end with `/` or with the start of a file name. `Path::parent` would remove
+        // the last folder in the first case.
         let path = self.exact.as_deref().unwrap_or(&self.prefix);
         match path.rsplit_once('/') {
             Some(("", _)) => PathBuf::from("/"),
@@ -111,6 +113,7 @@ pub(crate) fn missing_path(arguments: &[OsString], artifacts: &Artifacts) -> Opt
     required.into_iter().find(|path| !path.exists())
 }
 
+/// Returns the arguments that are not flags: corpora and files.
 fn inputs(arguments: &[OsString]) -> impl Iterator<Item = &Path> {
     arguments
         .iter()

@@ -271,6 +271,8 @@ pub(crate) extern "C" fn rust_fuzzer_test_input(bytes: &[u8]) -> i32 {
 /// Executes one input. After a failure, the process ends like after a crash, so that libFuzzer
 /// writes the input to a file.
 pub(crate) fn test(mut input: Input) {
+    // Both calls replace signal handlers of libFuzzer, which exist only after libFuzzer has
+    // started.
     shutdown::poll();
     timeout_watchdog::install();
 

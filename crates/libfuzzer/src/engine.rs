@@ -271,6 +271,7 @@ impl Chooser for InputChooser<'_> {
     }
 
     fn skipped(&mut self) {
+        // The next choice overwrites the choice without an effect.
         self.next -= 1;
         self.scheduler.skipped();
     }

@@ -46,6 +46,7 @@ fn report_hang() {
     while seconds < TIMEOUT_SECONDS {
         std::thread::sleep(Duration::from_secs(1));
         let current = CURRENT_EXECUTION.load(Ordering::Relaxed);
+        // The number is 0 between executions.
         if current != 0 && current == execution {
             seconds += 1;
         } else {
@@ -74,6 +75,7 @@ pub(crate) fn fail(message: &str) -> ! {
 
 /// Prints the number of the current execution of `random`.
 fn write_execution() {
+    // Other commands do not count their executions here.
     let number = STARTED_EXECUTIONS.load(Ordering::Relaxed);
     if number == 0 {
         return;

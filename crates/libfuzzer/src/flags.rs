@@ -61,6 +61,8 @@ impl CommandLine {
         arguments: &[OsString],
         inherited: &str,
     ) -> Result<Parsed, CommandError> {
+        // clap would read `-runs=5` as several short options, so the flags of libFuzzer bypass
+        // clap.
         let (mut flags, options): (Vec<OsString>, Vec<OsString>) = arguments
             .iter()
             .skip(1)
@@ -76,6 +78,7 @@ impl CommandLine {
             ));
         let matches = match with_own_options(target, command).try_get_matches_from(options) {
             Ok(matches) => matches,
+            // clap returns the help as an error.
             Err(help) if !help.use_stderr() => return Ok(Parsed::Help(help.to_string())),
             Err(error) => return Err(CommandError::usage(error.to_string())),
         };
@@ -90,6 +93,7 @@ impl CommandLine {
 
         let mut corpora = args.corpus;
         if let Some(root) = &args.project {
+            // The last value of a flag wins, so the user can still set another prefix.
             flags.insert(0, project_files(root, target.name(), &mut corpora)?);
         }
         flags.extend(corpora.into_iter().map(OsString::from));
@@ -178,6 +182,7 @@ fn project_files(
 ) -> Result<OsString, CommandError> {
     let artifacts = create_folder(root.join("fuzz/artifacts").join(target))?;
     let mut flag = OsString::from("-artifact_prefix=");
+    // Joining an empty name adds a final `/`. libFuzzer appends file names directly to the prefix.
     flag.push(artifacts.join(""));
 
     let runs_file = corpora.first().is_some_and(|path| path.is_file());

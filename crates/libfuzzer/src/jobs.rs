@@ -87,6 +87,7 @@ fn create_run_folder(prefix: &str) -> Result<PathBuf, CommandError> {
     }
 }
 
+/// Prints failures and progress until all jobs have ended.
 #[expect(
     clippy::disallowed_methods,
     reason = "progress is printed at intervals"
@@ -200,6 +201,7 @@ impl Job {
         };
 
         if let Some(notice) = output.find(BUG_NOTICE) {
+            // The message of the panic comes before the notice.
             let panic = output[..notice].rfind("panicked at").unwrap_or(notice);
             return Err(CommandError::Internal(format!(
                 "job {} {}",
@@ -242,6 +244,7 @@ fn with_own_seed(argument: &OsStr, number: u16) -> OsString {
     if let Some(seed) = argument.to_string_lossy().strip_prefix("-seed=")
         && let Ok(seed) = seed.parse::<u32>()
     {
+        // Jobs are numbered from 1, and the first job keeps the seed of the user.
         return format!("-seed={}", seed.wrapping_add(u32::from(number) - 1)).into();
     }
     argument.to_owned()

@@ -82,6 +82,7 @@ fn run_jobs(
         ));
     }
 
+    // Each job gets `--jobs=1` instead of `--jobs N` or `--jobs=N`.
     let mut job_arguments = Vec::new();
     let mut rest = arguments[1..].iter();
     while let Some(argument) = rest.next() {
@@ -191,6 +192,7 @@ fn prepare(
     // SAFETY: this is the only thread, so no other one reads the environment.
     unsafe { std::env::set_var(OPTIONS_VARIABLE, settings.to_args(target).join(" ")) };
 
+    // Only a run that fuzzes has folders. Other runs have their inputs in files already.
     if let Some(folders) = &line.folders {
         folders.check()?;
         for message in input_recorder::recover(line.artifacts.prefix())? {

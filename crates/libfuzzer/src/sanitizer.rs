@@ -17,7 +17,7 @@ use crate::{input_recorder, signals};
 /// The function of libFuzzer that stores the current input.
 static STORE_INPUT: OnceLock<extern "C" fn()> = OnceLock::new();
 
-/// The exit code after a failure.
+/// The exit code after a failure. libFuzzer's default is 77.
 static EXIT_CODE: AtomicI32 = AtomicI32::new(77);
 
 /// Whether libFuzzer prints statistics at its end. Its other messages repeat the report of
@@ -66,7 +66,7 @@ pub(crate) fn store_input_and_exit() {
     input_recorder::_Exit(EXIT_CODE.load(Ordering::Relaxed))
 }
 
-/// Returns whether the caller is the first to report a crash.
+/// Tells libFuzzer that it may report a crash. A sanitizer would allow only the first report.
 #[unsafe(no_mangle)]
 extern "C" fn __sanitizer_acquire_crash_state() -> libc::c_int {
     1

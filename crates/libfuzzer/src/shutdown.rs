@@ -65,6 +65,8 @@ fn set(signal: libc::c_int, handler: libc::sighandler_t) -> io::Result<()> {
     check(unsafe { libc::sigaction(signal, &raw const action, ptr::null_mut()) })
 }
 
+/// Handles one of [`SIGNALS`]. The first signal starts the timer, and the same signal again ends
+/// the process at once.
 extern "C" fn receive(signal: libc::c_int) {
     match RECEIVED.swap(signal, Ordering::Relaxed) {
         0 => {
@@ -111,6 +113,7 @@ pub(crate) fn follow_parent(parent: u32) -> bool {
     // SAFETY: these calls have no preconditions.
     unsafe {
         libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGTERM);
+        // The parent may have ended before the call above. Then no signal will come.
         u32::try_from(libc::getppid()).is_ok_and(|current| current == parent)
     }
 }

@@ -34,8 +34,8 @@ const CRASHES: [(libc::c_int, &str); 5] = [
 /// The signal that lets libFuzzer write the file. libFuzzer handles it like a crash.
 const DUMP: libc::c_int = libc::SIGTRAP;
 
-/// The other signals that libFuzzer handles. They keep their actions but use the alternate stack,
-/// because systems such as Go run on small stacks.
+/// The other signals that libFuzzer handles. They get the default action with the flag for the
+/// alternate stack, which libFuzzer keeps. Systems such as Go run on small stacks.
 const OTHERS: [libc::c_int; 6] = [
     DUMP,
     libc::SIGINT,

@@ -110,6 +110,7 @@ extern "C" fn handle_timeout(
 
     (watchdog.handler)(signal, info, context);
 
+    // The signal comes at intervals. The handler returns if the execution still has time.
     if is_first {
         set_timer(watchdog.timer, 0);
         IS_REPORTING.store(false, Ordering::Relaxed);

@@ -33,7 +33,7 @@ struct Frame {
     states: Vec<State>,
     /// The logs whose next line was not tried yet, the most promising one last.
     untried: Vec<usize>,
-    /// The log of the last line.
+    /// The log of the last line. The value has no meaning in the first frame.
     last: usize,
 }
 
@@ -173,6 +173,7 @@ impl Search {
             }
 
             let next = self.frame(done, states, log);
+            // A new frame has nothing to try only if all logs are at their end.
             if next.untried.is_empty() {
                 return Ok(true);
             }
@@ -234,6 +235,7 @@ impl Search {
         if let Some(furthest) = &mut self.furthest
             && lines <= furthest.lines
         {
+            // The report shows one reason for each log at the furthest point.
             let refusals = &mut furthest.refusals;
             let is_new_log = refusals.iter().all(|(other, _)| other.log != line.log);
             if lines == furthest.lines && is_new_log {
@@ -294,6 +296,7 @@ impl Search {
             refusal.notes.push(format!("\n    {log}:{line}: {class}"));
         }
 
+        // The search has left the furthest point, but the report describes this point.
         follower.recent = furthest.recent.into();
         follower
             .model

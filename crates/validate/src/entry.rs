@@ -109,6 +109,7 @@ impl Interpreter {
             return Err(self.unknown(name, action));
         };
 
+        // The node in the line wins over the node of the whole log.
         let logged = find(fields, &format.node);
         let node_name = logged
             .and_then(|node| self.values.node_name(node))

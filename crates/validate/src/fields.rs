@@ -76,6 +76,7 @@ fn find_literal(regex: &str) -> String {
             continue;
         }
 
+        // A special character ends the text.
         if !is_escaped && "*?{".contains(c) {
             text.pop(); // This character can be missing.
         }

@@ -244,6 +244,7 @@ fn matches(pattern: &str, text: &str) -> bool {
 }
 
 fn syntax(table: &Table) -> Result<Syntax, FormatError> {
+    // The first match wins. Named patterns come in the order of their names, then `pattern`.
     let mut patterns = Vec::new();
     for (name, text) in names(table, "patterns")? {
         patterns.push((Some(name), Pattern::new(pattern(&text)?)));

@@ -137,6 +137,7 @@ impl<'r> Lines<'r> {
         self.check().map_err(|error| self.error(error))?;
 
         let is_complete = self.buffer.ends_with(b"\n");
+        // Some programs start a file with a byte order mark.
         let bytes = self.buffer.strip_prefix(UTF8_MARK).unwrap_or(&self.buffer);
         match std::str::from_utf8(bytes) {
             Ok(text) => Ok(Some(Line {

@@ -41,7 +41,9 @@ fn parse_number(text: &str) -> Option<i128> {
     Some((number * PARTS as f64) as i128)
 }
 
+/// Parses a date with a time, as nanoseconds in UTC.
 fn parse_date(text: &str) -> Option<i128> {
+    // The numbers have the positions of `YYYY-MM-DD hh:mm:ss`. The separators do not matter.
     let number = |range: Range<usize>| text.get(range)?.parse::<i64>().ok();
     let (year, month, day) = (number(0..4)?, number(5..7)?, number(8..10)?);
     let (hour, minute, second) = (number(11..13)?, number(14..16)?, number(17..19)?);
@@ -96,6 +98,8 @@ fn days(year: i64, month: i64, day: i64) -> i64 {
     } else {
         (year - 1, month + 9)
     };
+
+    // From March on, the lengths 31, 30, 31, 30, 31 repeat: five months have 153 days.
     year * 365 + year / 4 - year / 100 + year / 400 + (month * 153 + 2) / 5 + day - 1
 }
 

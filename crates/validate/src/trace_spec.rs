@@ -176,6 +176,7 @@ impl Trace<'_> {
             self.spec.sources(),
         );
 
+        // If no condition of an action was false, an action constraint is the likely cause.
         let constraints = self.spec.action_constraints();
         if conditions.is_empty() && !constraints.is_empty() {
             let names: Vec<&str> = constraints.iter().map(|(name, _)| &**name).collect();
@@ -220,6 +221,7 @@ impl Trace<'_> {
             }
         };
 
+        // Each line lies between two states, so the context needs one more state than lines.
         let last = &path[path.len().saturating_sub(MAX_CONTEXT + 1)..];
         self.reject(last, path.len(), cause.clone(), cause)
     }
@@ -229,6 +231,7 @@ impl Trace<'_> {
     fn reject(&self, path: &[State], level: usize, cause: String, reason: String) -> Verdict {
         let variables = self.spec.variables();
         let last = path.last().expect("a path starts with an initial state");
+        // `path` is only the end of the whole path, and levels start at 1.
         let first_level = level + 1 - path.len();
 
         let mut accepted = Vec::new();
@@ -287,6 +290,7 @@ impl Trace<'_> {
         let mut lines = self.lines.iter().filter(|line| self.has_entry(line, entry));
         match lines.nth(copies.count()) {
             Some(line) => (line.number, line.text.to_owned()),
+            // No line equals the entry, so the report shows the entry itself.
             None => (index as u64 + 1, entry.brief(MAX_VALUE).to_string()),
         }
     }

@@ -89,6 +89,7 @@ impl Validator {
             ..Options::default()
         };
         let mut model = Model::from_spec(spec, &[], &options)?;
+        // A log may leave several states possible. One state that fulfils the invariants is enough.
         model.set_violations(Violations::Skip);
         if settings.unlogged > 0 {
             model.allow_unreported_steps(settings.unlogged);
@@ -295,6 +296,7 @@ impl Follower<'_> {
             return Err(refusal);
         }
 
+        // A log can be long, so the model must forget old states from time to time.
         self.model.trim().map_err(Refusal::new)
     }
 

@@ -390,6 +390,7 @@ fn entry<'v>(function: &'v Tla, text: &str) -> Option<(Tla, &'v Tla)> {
             let (key, value) = function.entries().find(|(key, _)| has_text(key, text))?;
             return Some((key.clone(), value));
         }
+        // Sequences and records are functions, too. Their keys are numbers and strings.
         Tla::Seq(_) => Tla::Int(text.parse().ok()?),
         Tla::Record(_) => Tla::string(text),
         _ => return None,

@@ -178,6 +178,7 @@ impl<M> Network<M> {
     /// link. If all nodes are on one side, it changes nothing.
     pub(super) fn partition(&mut self, sides: u8) -> bool {
         let nodes = usize::from(self.nodes);
+        // `sides` has only eight bits, so `n9` shares the bit of `n1`.
         let side = |node: usize| (sides >> (node % 8)) & 1;
         if (1..nodes).all(|node| side(node) == side(0)) {
             return false;
@@ -185,6 +186,7 @@ impl<M> Network<M> {
 
         let mut changed = false;
         for (index, link) in self.links.iter_mut().enumerate() {
+            // The quotient is the sender of the link, and the remainder is the receiver.
             let between = side(index / nodes) != side(index % nodes);
             changed |= between != link.cut;
             link.cut = between;

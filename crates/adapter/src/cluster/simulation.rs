@@ -114,6 +114,7 @@ impl<N: Node> Cluster<N> {
     fn start_all(&mut self, trace: &mut Trace) {
         let _scope = Owner::Modelfuzz.enter();
 
+        // Messages are types of the system, so dropping them can run its code.
         N::OWNER.run(|| self.network.reset());
         self.writes = 0;
         self.reads = 0;
@@ -352,6 +353,7 @@ impl<N: Node> Cluster<N> {
             Choice::Restart { node } => self.restart(node, trace),
             Choice::Partition { sides } => self.partition(sides),
             Choice::Heal => self.network.heal().then_some(Choice::Heal),
+            // Only unmodified servers support these choices.
             Choice::Disk { .. } | Choice::Late { .. } => None,
         }
     }
@@ -372,6 +374,7 @@ impl<N: Node> Cluster<N> {
         })
     }
 
+    /// Delivers the message at the head of a link. If the receiver is down, the message is lost.
     fn deliver_next(&mut self, route: Route, trace: &mut Trace) {
         if !self.is_up(route.to) {
             self.drop_next(route, trace);
@@ -435,6 +438,7 @@ impl<N: Node> Cluster<N> {
         let route = self.pick_link(link, |route| self.holds(route, 1))?;
 
         self.release_message(route, 0, trace);
+        // Cloning the message runs code of the system.
         let (original, message) = N::OWNER.run(|| self.network.duplicate(route));
         trace.push(message_event::<N>("DuplicateMessage", route, message));
         self.record(route, self.network.newest(), Moved::Copied { of: original });
@@ -468,6 +472,7 @@ impl<N: Node> Cluster<N> {
     fn write(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, N::accepts_write)?;
 
+        // A node may stop accepting writes after any write.
         let mut written = 0;
         while written < count && self.fulfils(id, N::accepts_write) {
             self.writes += 1;

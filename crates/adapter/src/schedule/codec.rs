@@ -98,6 +98,8 @@ impl Choice {
     pub fn encode(self) -> [u8; CHOICE_BYTES] {
         let (low, operand) = self.clamped().parts();
 
+        // An optional kind needs the lower three bits for its code, and code 0 means `heal`. So the
+        // small number moves to the upper half of the second byte.
         for (code, kind) in (1..).zip(Kind::OPTIONAL) {
             if kind == self.kind() {
                 return [

@@ -33,6 +33,7 @@ impl Observations {
         let [choice, event, state, failed, hash] = KINDS;
         let mut lines = Vec::new();
         for (number, step) in log.steps.iter().enumerate() {
+            // Step 0 is the start of the system, which has no choice.
             if let Some(applied) = step.choice {
                 lines.push((choice, applied.to_string()));
             } else if number > 0 {

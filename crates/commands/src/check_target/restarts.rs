@@ -24,6 +24,7 @@ pub(super) fn check_restarts(
     let mut restarted = 0;
 
     for (run, schedule) in schedules.iter().enumerate() {
+        // The nodes take turns.
         let node = NodeId((run % usize::from(settings.options.nodes)) as u8);
         let (schedule, first) = with_restarts(schedule, settings.options.choices, node);
         let (log, failure) = run_logged(&mut runner, &schedule, &mut ())?;
@@ -82,7 +83,7 @@ fn compare_restarts(
     ignored: &[&str],
 ) -> Option<Result<(), String>> {
     if let Some(failure) = failure {
-        // Failures of other choices have nothing to do with the restarts.
+        // Only a failure in the two crashes and the two restarts concerns this check.
         if !(first..first + 4).contains(&failure.choice?) {
             return None;
         }

@@ -172,6 +172,7 @@ impl Conditions {
             if !counts.actions.contains_key(&action) {
                 continue;
             }
+            // The sample may have no event of a rare action.
             let Some(was_false) = evaluated.get(&action) else {
                 continue;
             };

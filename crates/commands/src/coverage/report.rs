@@ -372,6 +372,7 @@ fn latest_growth(log: &[Sample]) -> Option<(u64, u64)> {
     Some((last.executions - before.executions, new_states))
 }
 
+/// Adds a figure. Each point has the numbers of executions, states and transitions.
 fn add_plot(caption: &str, points: &[[u64; 3]], document: &mut Document) {
     let curve = |name: &str, field: usize| Curve {
         name: name.to_owned(),

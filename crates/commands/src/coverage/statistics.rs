@@ -99,6 +99,7 @@ impl Observer for Counts {
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
+        // An initial state is no step of an action.
         if visit.before.is_some() {
             *self.actions.entry(visit.action.to_owned()).or_default() += 1;
         }
@@ -155,6 +156,7 @@ impl<T: PartialEq> Sample<T> {
         }
     }
 
+    /// Offers an item to the sample. The item is created only if it gets a place.
     fn add(&mut self, item: impl FnOnce() -> T) {
         self.count += 1;
 
@@ -164,6 +166,8 @@ impl<T: PartialEq> Sample<T> {
         } else {
             (stable64(&self.count.to_le_bytes()) % self.count) as usize
         };
+
+        // Once the sample is full, an item gets a place with the probability `capacity / count`.
         if place >= self.capacity {
             return;
         }
@@ -276,6 +280,7 @@ impl SpecCoverage {
 
 impl Observer for SpecCoverage {
     fn visit(&mut self, visit: Visit<'_>) {
+        // Only states with a new view count for the values of the variables.
         if self.states.add(visit.to) {
             let state = visit.after.to_state();
             for (variable, value) in self.variables.iter_mut().zip(state.values()) {
@@ -339,6 +344,8 @@ impl Seen {
                 .count() as u64
         };
 
+        // If an execution with a unique item had been the last one, it would have shown something
+        // new.
         let is_unique = |item: &u64| self.executions[item] == 1;
         let unique = self
             .new_items
@@ -388,6 +395,7 @@ impl Estimate {
         let total = executions as f64;
         let single = once as f64;
         let double = twice as f64;
+        // This is the formula of Chao2: many items that were seen once suggest many unseen items.
         let unseen =
             (total - 1.0) / total * single * (single - 1.0).max(0.0) / (2.0 * (double + 1.0));
 

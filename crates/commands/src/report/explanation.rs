@@ -115,7 +115,8 @@ impl Explanation {
         // The states are collected from the last one to the first one.
         let (mut states, mut actions) = self.violating_states();
         for recorded in self.steps.iter().flat_map(|step| &step.events).rev() {
-            // Internal steps come before the step of the event.
+            // Going backwards, the step of the event comes first, then the internal steps before
+            // it.
             let mut internal = false;
             loop {
                 let leads_here = |step: &&SpecStep| {
@@ -139,6 +140,7 @@ impl Explanation {
             }
         }
 
+        // No event led to a step, so the behaviour is only an initial state.
         if states.is_empty() {
             states.extend(self.initial.first().cloned());
         }
@@ -172,6 +174,7 @@ impl Explanation {
 /// the recording lacks it.
 fn failed_step(failure: &Failure, steps: &mut Vec<Step>, schedule: &Schedule) -> usize {
     let last = steps.len() - 1;
+    // Step 0 is the start, so the choice with index 0 is step 1.
     let number = failure.choice.map_or(0, |index| index + 1);
 
     // A lack of progress shows after the choices that the execution adds to the schedule.
@@ -198,6 +201,7 @@ fn causal_cone(steps: &[Step], messages: &Messages, violation: Option<usize>) ->
     };
 
     let mut past = Past {
+        // Every step depends on the start of the system, at position 0.
         needed: BTreeSet::from([0, violation]),
         ..Past::default()
     };
@@ -216,11 +220,14 @@ fn causal_cone(steps: &[Step], messages: &Messages, violation: Option<usize>) ->
 struct Past {
     /// Positions of steps that sent or copied a relevant message.
     needed: BTreeSet<usize>,
+    /// The nodes whose earlier steps are relevant.
     nodes: BTreeSet<NodeId>,
+    /// The links whose earlier losses and reorderings are relevant.
     links: BTreeSet<(NodeId, NodeId)>,
 }
 
 impl Past {
+    /// Returns whether a step can have influenced one of the later steps that were added.
     fn includes(&self, position: usize, step: &Step) -> bool {
         let on_link = match step.choice {
             Some(Choice::Drop { link, .. } | Choice::Reorder { link, .. }) if step.done => {
@@ -236,6 +243,7 @@ impl Past {
                 .any(|node| self.nodes.contains(node))
     }
 
+    /// Makes the causes of a step relevant: the past of its nodes, and the origins of its messages.
     fn add(&mut self, step: &Step, messages: &Messages) {
         self.nodes.extend(active_nodes(step));
 

@@ -72,6 +72,7 @@ fn draw(explanation: &Explanation, step: &Step, out: &mut String) {
                 push_line!(out, "    Note over {node}: {}", escape(&title));
             }
             None => {
+                // Only deliveries and drops remain.
                 for movement in &step.movements {
                     message(explanation, step, movement, out);
                 }

@@ -37,6 +37,7 @@ impl Plot {
         let [left, right, top, bottom] = MARGINS;
         let points = || self.curves.iter().flat_map(|curve| &curve.points);
         let x = Axis::new(true, points().map(|point| point.0), (left, WIDTH - right));
+        // In SVG, y grows downwards, so this axis starts at the larger position.
         let y = Axis::new(false, points().map(|point| point.1), (HEIGHT - bottom, top));
 
         let mut legend = String::new();
@@ -221,6 +222,7 @@ impl Axis {
             .find(|step| *step >= fifth)
             .unwrap_or(10.0 * magnitude);
 
+        // Twelve numbers are more than enough. `ticks` removes those beyond the axis.
         let first = (self.from / step).ceil();
         (0..12)
             .map(|index| (first + f64::from(index)) * step)

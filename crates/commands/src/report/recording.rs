@@ -103,6 +103,7 @@ impl Observer for Recording {
             Applied::Skipped if index < self.choices => {
                 self.steps.push(Step::new(index + 1, Some(choice), false))
             }
+            // The check for progress added this choice. It is not part of the schedule.
             Applied::Skipped => {}
         }
     }

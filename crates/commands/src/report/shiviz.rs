@@ -134,6 +134,7 @@ impl Log {
         let host = from.to_string();
         let has_entry = self.entries[first..].iter().any(|entry| entry.host == host);
 
+        // If the host has an entry in this step, the message leaves from its last entry.
         let clock = if has_entry {
             self.clocks[&host].clone()
         } else {

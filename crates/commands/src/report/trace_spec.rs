@@ -113,6 +113,7 @@ fn steps(explanation: &Explanation, spec: &Spec) -> Result<Vec<String>, TraceSpe
         } else if let Some(failure) = &explanation.failure
             && failure.class.detail == format!("{} has no action", event.name)
         {
+            // All other events without an action were ignored by the model.
             return Err(TraceSpecError::NoAction(event.name.to_string()));
         }
     }
@@ -185,6 +186,7 @@ fn module(
     );
 
     push_line!(text, "EXTENDS {root}");
+    // Events use model values such as `n1`, which the module must declare as constants.
     if !fresh.is_empty() {
         let names: Vec<&str> = fresh.iter().map(String::as_str).collect();
         push_line!(text, "CONSTANTS {}", names.join(", "));

@@ -72,6 +72,7 @@ impl DistinctCounter {
         true
     }
 
+    /// Counts a hash that is not in the cache. Counting a hash again changes nothing.
     fn add_slow(&mut self, hash: u64, feature: usize) {
         self.estimator.add(hash);
         self.sample.add(hash);

@@ -88,6 +88,8 @@ impl Partition {
     /// Returns the counter of a feature and the value for it.
     #[inline]
     pub const fn counter(self, feature: usize) -> (usize, u8) {
+        // If there are more features than counters, features share a counter and differ in its
+        // value.
         let index = self.start + feature % self.len;
         let value = BUCKETS[feature / self.len % BUCKETS.len()];
         (index, value)

@@ -179,6 +179,7 @@ impl<'a> CoverageObserver<'a> {
             states: Tracked::new(Domain::States, capacities.states),
             transitions: Tracked::new(Domain::Transitions, capacities.transitions),
             coverage_keys: Tracked::new(Domain::CoverageKeys, capacities.coverage_keys),
+            // The capacity is reduced to the limit of the domain.
             traces: Tracked::new(Domain::Traces, usize::MAX),
             event_hash: EventHash::default(),
             actions: Vec::new(),
@@ -335,6 +336,7 @@ impl EventHash {
             self.nodes.resize(index + 1, 0);
         }
 
+        // The text includes the previous hash, so the result depends on the order of the events.
         let hash = &mut self.nodes[index];
         self.text.clear();
         write!(self.text, "{hash:x} {event}").expect("writing to a string cannot fail");
@@ -358,6 +360,7 @@ fn node(event: &Event) -> Option<NodeId> {
         Value::Node(node) => Some(*node),
         Value::Record(fields) => fields
             .iter()
+            // Raft's spec calls the receiver of a message `mdest`.
             .find(|(name, _)| name == "mdest")
             .and_then(|(_, value)| value.to_node()),
         _ => None,

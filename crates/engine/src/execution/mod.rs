@@ -219,6 +219,7 @@ impl Execution {
         self.begin(&mut (&mut ChooserObserver(chooser), &mut *observer))?;
 
         for index in 0..count {
+            // The observer sees only the last attempt. Earlier attempts had no effect.
             let (choice, applied) = choose_effective(chooser, |chooser| {
                 let choice = chooser.next(&*self.system, rng);
                 (choice, self.apply_unchecked(choice))
@@ -348,6 +349,7 @@ impl Execution {
             return Err(Failure::from_setup_error(message));
         }
 
+        // `check_event` borrows all of `self`, so the events move out for the loop.
         let mut trace = std::mem::take(&mut self.trace);
         for event in trace.drain(..) {
             self.check_event(event, observer)?;

@@ -151,6 +151,7 @@ impl Repair<'_> {
                 node,
                 count: Choice::MAX_COUNT,
             };
+            // A tick is skipped only if no node accepts ticks, so more rounds would not help.
             if !self.apply(tick)? {
                 break;
             }
@@ -186,6 +187,7 @@ impl Repair<'_> {
         applied
     }
 
+    /// Delivers messages until no link has any, with at most [`MAX_DELIVERIES`] choices.
     fn deliver_all(&mut self) -> Result<(), Failure> {
         for turn in 0..MAX_DELIVERIES {
             // If the link has no message, the system uses another one. A different operand each

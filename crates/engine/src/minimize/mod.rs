@@ -80,6 +80,7 @@ pub fn minimize<R: Runner>(
         class: failed.class,
         best: schedule.0.clone(),
         tried: Set::default(),
+        // The run above counts, too.
         executions: 1,
         max_executions: executions,
     };
@@ -99,6 +100,7 @@ pub fn minimize<R: Runner>(
 
 /// The reason why the minimiser stops early.
 enum Stop<E> {
+    /// The limit for executions or time is reached.
     Bound,
     Error(E),
 }
@@ -212,6 +214,8 @@ impl<R: Runner> Minimizer<'_, R> {
             if length == 1 {
                 return Ok(());
             }
+
+            // The schedule may have become shorter than the next length.
             length = length.div_ceil(2).min(self.best.len().max(1));
         }
     }
@@ -237,10 +241,12 @@ impl<R: Runner> Minimizer<'_, R> {
             let mut second = first + 1;
             while second < self.best.len() {
                 let mut candidate = self.best.clone();
+                // The later choice goes first, so that the earlier index stays valid.
                 candidate.remove(second);
                 candidate.remove(first);
 
                 if self.attempt(candidate)? {
+                    // Another choice is now at `first`, so all of its pairs are new.
                     second = first + 1;
                 } else {
                     second += 1;
@@ -259,6 +265,7 @@ impl<R: Runner> Minimizer<'_, R> {
             let mut second = 0;
             while second < self.best.len() {
                 if self.merge(first, second)? {
+                    // The indices have shifted, so the search for a partner starts again.
                     second = 0;
                 } else {
                     second += 1;
@@ -281,6 +288,7 @@ impl<R: Runner> Minimizer<'_, R> {
             return Ok(false);
         };
 
+        // The sum keeps the total count, so it is tried before the maximum.
         let mut counts = Vec::new();
         let other = self.best[gone];
         if let Some(other_count) = count(other)
@@ -331,6 +339,8 @@ impl<R: Runner> Minimizer<'_, R> {
             self.simplify_at(index)?;
         }
 
+        // Schedules are ordered by their bytes last, so `attempt` runs only the swaps that lower
+        // the numbers. A cluster has at most 16 nodes.
         for low in 0..16 {
             for high in low + 1..16 {
                 if uses_node(&self.best, high) {

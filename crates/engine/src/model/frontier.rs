@@ -46,6 +46,7 @@ impl Frontier {
     /// Returns whether a state is not in the set. The caller must then add the state.
     fn is_new(&mut self, evaluator: &FastEvaluator, state: StateRef) -> bool {
         if self.states.len() >= MAX_LINEAR_SEARCH {
+            // The set is filled on its first use, and again after `retain`.
             if self.fingerprints.is_empty() {
                 for checked in &self.states {
                     self.fingerprints
@@ -170,6 +171,7 @@ impl Model {
         };
 
         let event = Event::new(INTERNAL_ACTION);
+        // Internal steps have no arguments, but the buffer still has those of the last event.
         self.args.clear();
 
         // The search is breadth first. Each round expands the states that the last round added.
@@ -188,6 +190,7 @@ impl Model {
             }
         }
 
+        // If the last round added states, another round might add more.
         self.internal.may_need_more = expanded < self.frontier.states().len();
         Ok(())
     }

@@ -47,7 +47,7 @@ type ViewHashes = (u64, Rc<[u64]>);
 struct Condition {
     name: Rc<str>,
     expr: ExprId,
-    /// The variables, as in [`FastEvaluator::changed_variables`].
+    /// The variables as a bit set, as in [`FastEvaluator::changed_variables`].
     reads: u64,
     /// The number of evaluations.
     evaluated: u64,
@@ -137,6 +137,7 @@ impl InvariantChecker {
         let faulty = |error| oracle::faulty(event, &error, spec.sources());
         let changes = match parent {
             Some(parent) => evaluator.changed_variables(parent.state, state),
+            // All variables count as changed.
             None => u64::MAX,
         };
 
@@ -216,6 +217,7 @@ impl InvariantChecker {
 impl StateCoverage {
     /// Returns the hashes of the parts of the view.
     fn parts(&self) -> Rc<[u64]> {
+        // Without named keys, the parts are the whole list, which needs no copy.
         if self.named().is_empty() {
             Rc::clone(&self.coverage_keys)
         } else {

@@ -67,6 +67,7 @@ impl Mapping {
                     });
                 }
                 Err(diagnostic) => {
+                    // The error matters only if an event has this name.
                     let hint = diagnostic.render(spec.sources());
                     mapping.unusable.insert(name, hint);
                 }
@@ -77,6 +78,7 @@ impl Mapping {
 
     /// Finds the action of an event.
     pub fn find(&self, event: &Event) -> Mapped {
+        // An action wins, even if the target lists its name among the ignored events.
         if let Some(action) = self.by_name.get(event.name.as_ref()) {
             return Mapped::Action(*action);
         }
@@ -194,9 +196,11 @@ impl Converter {
             Value::Str(text) => return Ok(self.string(text, spec, evaluator)),
             Value::Node(node) => return self.node(node.index(), spec, evaluator),
             Value::Constant(name) => return self.constant(name, spec, evaluator),
+            // In TLA+, the empty record is the empty sequence.
             Value::Record(fields) if fields.is_empty() => evaluator.add_seq(&[]),
             Value::Record(fields) => self.record(fields, spec, evaluator)?,
             Value::Seq(items) | Value::Set(items) => {
+                // The items below `first` belong to the values that contain this value.
                 let first = self.items.len();
                 for item in items {
                     let item = self.convert(item, spec, evaluator)?;
@@ -288,6 +292,7 @@ impl Converter {
         word
     }
 
+    /// Converts a string with the cache that compares texts instead of addresses.
     fn any_string(&mut self, text: &Text, spec: &Spec, evaluator: &mut FastEvaluator) -> Word {
         if let Some(word) = self.strings.get(text) {
             return *word;
@@ -311,7 +316,7 @@ impl Converter {
         let value = lookup(&format!("n{}", index + 1), spec)?;
         let word = evaluator.add(&value);
 
-        // Other values are only valid until the evaluator forgets them.
+        // A model value survives a reset of the evaluator. Values with parts do not.
         if matches!(value, Tla::Model(_)) {
             self.nodes.resize(self.nodes.len().max(index + 1), None);
             self.nodes[index] = Some(word);
@@ -332,7 +337,7 @@ impl Converter {
         let value = lookup(name, spec)?;
         let word = evaluator.add(&value);
 
-        // Other values are only valid until the evaluator forgets them.
+        // Model values and strings survive a reset of the evaluator. Values with parts do not.
         if matches!(value, Tla::Model(_) | Tla::Str(_)) {
             self.constants.insert(name.clone(), word);
         }

@@ -57,7 +57,7 @@ pub type Matches<'m> = dyn FnMut(&Spec, &mut Evaluator, &State) -> bool + 'm;
 /// The size of the memory at which [`Model::trim`] starts with new memory, in words of 8 bytes.
 const TRIM_THRESHOLD: usize = 1 << 20;
 
-/// The size of the memory at which every execution starts with new memory, in words of 8 bytes.
+/// The size of the memory at which a step calls [`Model::trim`] itself, in words of 8 bytes.
 const MAX_MEMORY: usize = 1 << 25;
 
 /// The number of strings at which the model starts with new memory.
@@ -244,6 +244,7 @@ impl Model {
         self.follow(&event, Some(matches), observer)
     }
 
+    /// Follows an event. After a failure, shows the rejected state to the observer.
     fn follow(
         &mut self,
         event: &Event,
@@ -271,6 +272,7 @@ impl Model {
         self.skipped = None;
         self.add_internal_steps(observer)?;
 
+        // Internal steps clear the arguments, so the arguments are read after them.
         self.read_arguments(event, action)
             .map_err(|error| oracle::unmapped(event, &error.to_string()))?;
 
@@ -401,6 +403,7 @@ impl Model {
         action: ActionId,
         event: &Event,
     ) -> Result<Vec<CheckedState>, Failure> {
+        // `check_state` borrows all of `self`, so the buffer moves out for the loop.
         let mut found = std::mem::take(&mut self.found);
         found.clear();
         self.evaluator

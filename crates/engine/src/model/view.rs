@@ -62,6 +62,7 @@ fn add_field(evaluator: &FastEvaluator, name: u64, value: Word, parts: &mut Vec<
     }
 }
 
+/// Returns whether all keys of a function are model values. Any model value counts as a node.
 fn is_function_of_nodes(evaluator: &FastEvaluator, value: Word) -> bool {
     if evaluator.kind(value) != Kind::Function {
         return false;

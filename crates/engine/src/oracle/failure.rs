@@ -86,6 +86,7 @@ pub const CRASH: &str = "crash";
 /// Converts a panic to a failure. The class contains the name of the file without its folder, so
 /// that it is the same on every machine.
 pub fn panicked(info: &PanicHookInfo<'_>) -> Failure {
+    // A formatted message is a `String`, and a literal message is a `&str`.
     let payload = info.payload();
     let message = payload
         .downcast_ref::<String>()

@@ -171,6 +171,7 @@ impl Quorum {
         last: u64,
         voters: &[NodeId],
     ) -> Result<(), Violation> {
+        // Earlier commits have checked the entries up to `decided`.
         for index in self.decided + 1..=last {
             let holders = self.logs.holders(node, index, voters);
             if holders.len() * 2 > voters.len() {
@@ -224,6 +225,7 @@ impl Oracle for Durability {
                 self.acknowledged.push(*value);
                 self.check_nodes()
             }
+            // Storing an entry can lose a write, too, because it may replace another entry.
             Observation::Ends { .. } | Observation::Stored { .. } => self.check_nodes(),
             // A leader of an older term may lack writes that the leader of a newer term
             // acknowledged.
@@ -237,6 +239,7 @@ impl Oracle for Durability {
 }
 
 impl Durability {
+    /// Checks that each acknowledged write is in the log of some node.
     fn check_nodes(&self) -> Result<(), Violation> {
         for &value in &self.acknowledged {
             let is_stored = (0..self.nodes).any(|node| self.logs.has_value(NodeId(node), value));
@@ -248,6 +251,7 @@ impl Durability {
         Ok(())
     }
 
+    /// Checks that a new leader has all acknowledged writes.
     fn check_leader(&self, node: NodeId, term: u64) -> Result<(), Violation> {
         for &value in &self.acknowledged {
             if !self.logs.has_value(node, value) {

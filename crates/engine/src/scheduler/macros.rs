@@ -72,6 +72,7 @@ impl Macro {
     pub fn build(&self, first: u8, peers: u8) -> Vec<Choice> {
         let peers = peers.clamp(1, MAX_PEERS);
         (self.build)(Group {
+            // A link can name only 16 nodes, and the last peer must be among them.
             first: first % (16 - MAX_PEERS),
             peers,
         })

@@ -121,6 +121,7 @@ impl SystemScheduler {
             let choice = chooser.next(&**system, rng);
             // The schedule needs the choice before the system runs it, because the system may
             // panic.
+            // The choice replaces the previous attempt, which had no effect.
             schedule.0.truncate(length);
             schedule.0.push(choice);
             trace.clear();

@@ -54,7 +54,7 @@ pub struct NoveltyScheduler {
 struct Situation {
     /// Whether all candidates have the same kind. The counts of the two modes are separate.
     same_kind: bool,
-    /// The kinds of the choices.
+    /// A hash of the kinds of the choices, in order.
     kinds: u64,
     /// The last event of the node that sent the message.
     sender: u64,
@@ -62,7 +62,7 @@ struct Situation {
     node: u64,
     /// The content of the message.
     content: u64,
-    /// The number of later messages, as a power of two.
+    /// The number of bits in the distance to the newest message, so that similar ages are equal.
     age: u32,
 }
 
@@ -117,6 +117,8 @@ impl NoveltyScheduler {
         best
     }
 
+    /// Draws another candidate. If all candidates have the same kind, only the operands and counts
+    /// of `drawn` change.
     fn next_candidate(&self, drawn: &[Choice], rng: &mut Rng) -> Vec<Choice> {
         if self.same_kind {
             return drawn.iter().map(|choice| another(*choice, rng)).collect();
@@ -139,6 +141,7 @@ impl NoveltyScheduler {
 
     /// Returns the situation of a candidate. For a macro, the first choice counts.
     fn situation(&self, drawn: &[Choice], nodes: u8, pending: &[Pending]) -> Situation {
+        // This is a polynomial hash. Without the added 1, leading deliveries would not change it.
         let mut kinds = 0u64;
         for choice in drawn {
             kinds = kinds

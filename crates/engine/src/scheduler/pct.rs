@@ -15,7 +15,7 @@ use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};
 #[derive(Clone, Debug)]
 pub struct Pct {
     depth: usize,
-    /// The number of choices so far.
+    /// The number of choices so far, including those without an effect.
     step: usize,
     /// The known links, highest priority first.
     order: Vec<(NodeId, NodeId)>,

@@ -63,6 +63,7 @@ impl Random {
 /// Draws a choice that every target supports. Kinds are as frequent as their [slots](Kind::slots).
 pub fn random_choice(rng: &mut Rng) -> Choice {
     match Choice::decode([rng.byte(), rng.byte()]) {
+        // These kinds share the slot of `heal`.
         Choice::Disk { .. } | Choice::Late { .. } => Choice::Heal,
         choice => choice,
     }

@@ -35,6 +35,7 @@ impl RecorderFile {
     /// Returns the bytes of a new file.
     pub(super) fn new_bytes(capacity: u32, description: &str) -> Vec<u8> {
         let mut bytes = MAGIC.to_vec();
+        // No execution is running, and the input is empty.
         bytes.extend([0; 8]);
         bytes.extend(capacity.to_ne_bytes());
         bytes.resize(HEAD + capacity as usize, 0);

@@ -229,6 +229,8 @@ impl Recorder {
         let length = self.write(0, input);
         self.word(RecorderFile::LENGTH)
             .store(length as u32, Ordering::Relaxed);
+
+        // The flag comes last, so that an incomplete input is never recovered.
         self.running().store(1, Ordering::Release);
     }
 

@@ -21,6 +21,7 @@ pub fn input_name(input: &[u8]) -> String {
 
 /// Returns whether libFuzzer has written an input to a file.
 pub(super) fn is_kept(prefix: &str, exact: Option<&str>, input: &[u8]) -> bool {
+    // The recorder cuts inputs at its capacity, so the file may be longer.
     let contains = |path: &str| fs::read(path).is_ok_and(|bytes| bytes.starts_with(input));
     if exact.is_some_and(contains) {
         return true;
@@ -40,6 +41,7 @@ pub(super) fn is_kept(prefix: &str, exact: Option<&str>, input: &[u8]) -> bool {
 /// Returns an error if an input cannot be written. The recorder's file then stays for the next run.
 pub(crate) fn recover(prefix: &str) -> Result<Vec<String>, CommandError> {
     let (folder, start) = location(prefix);
+    // The folder is usually missing, because it is removed with its last file.
     let Ok(entries) = fs::read_dir(folder) else {
         return Ok(Vec::new());
     };
@@ -59,6 +61,8 @@ pub(crate) fn recover(prefix: &str) -> Result<Vec<String>, CommandError> {
     Ok(messages)
 }
 
+/// Recovers the input in one file and removes the file. Returns a message if the input was in no
+/// other file.
 fn recover_file(prefix: &str, path: &Path) -> Result<Option<String>, CommandError> {
     // Another run may be recovering the same file. A living process holds the lock.
     let Ok(mut file) = File::open(path) else {
@@ -68,6 +72,7 @@ fn recover_file(prefix: &str, path: &Path) -> Result<Option<String>, CommandErro
         return Ok(None);
     }
 
+    // An empty file belongs to a process that has not written the head.
     let mut bytes = Vec::new();
     let is_ours =
         file.read_to_end(&mut bytes).is_ok() && (bytes.is_empty() || bytes.starts_with(MAGIC));

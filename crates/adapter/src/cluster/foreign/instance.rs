@@ -52,6 +52,7 @@ impl Instance {
             return;
         }
 
+        // If no new cluster can be created, the old cluster stays, so that `system` remains valid.
         match create(&self.plan) {
             Ok(system) => {
                 // SAFETY: `system` is a valid cluster of this library and is not used again.
@@ -65,6 +66,7 @@ impl Instance {
 
     /// Applies a step and calls `each` for every record that the library writes.
     pub(super) fn step(&mut self, step: &Step, each: impl FnMut(Record<'_>)) {
+        // A failed cluster takes no more steps. `check` reports its error.
         if self.error.is_some() {
             return;
         }
@@ -150,6 +152,8 @@ impl Instance {
     pub(super) fn digest(&self) -> Option<u64> {
         // SAFETY: `system` is valid.
         let digest = unsafe { (self.functions().mf_digest)(self.system) };
+
+        // A library without this feature returns 0.
         if digest == 0 || self.error.is_some() {
             return None;
         }

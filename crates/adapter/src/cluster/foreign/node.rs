@@ -166,6 +166,7 @@ impl Node for LibraryNode {
     }
 }
 
+/// Creates a step without a message.
 fn step(kind: StepKind, node: NodeId, value: u64) -> Step {
     Step {
         kind,

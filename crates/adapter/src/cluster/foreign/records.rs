@@ -115,6 +115,7 @@ pub(super) enum Record<'a> {
         to: NodeId,
         words: &'a [u64],
         length: u32,
+        /// Whether the message waits until the sender's disk is synced.
         synced: bool,
     },
     /// The node wrote to its disk.
@@ -138,6 +139,8 @@ impl<'a> Reader<'a> {
 
     /// Decodes the next record and the node that wrote it.
     pub(super) fn record(&mut self) -> Result<(NodeId, Record<'a>), String> {
+        // From its lowest bit on, the head has the number of words in the body (32 bits), the kind
+        // (16), the node (8) and the receiver of a message (8).
         let head = self.next()?;
         let [.., kind_low, kind_high, node, to] = head.to_le_bytes();
         let length = (head & 0xffff_ffff) as usize;
@@ -168,6 +171,7 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Decodes an event: its line in the schema, then one value for each field of this line.
     fn event(&mut self) -> Result<Event, String> {
         let number = self.next()?;
         let line = self.line(number)?;
@@ -191,6 +195,7 @@ impl<'a> Reader<'a> {
         Ok(event)
     }
 
+    /// Decodes a message: its length in bytes, then the bytes, padded to whole words.
     fn message(&mut self, to: NodeId, synced: bool) -> Result<Record<'a>, String> {
         let length = self.next()?;
         let words = std::mem::take(&mut self.words);

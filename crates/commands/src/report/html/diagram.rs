@@ -157,6 +157,7 @@ impl Diagram<'_> {
                     }
                 }
                 Some(Choice::Partition { sides }) => {
+                    // A new partition ends the band of the previous partition.
                     self.partition(partition.replace((y, sides)), y)
                 }
                 Some(Choice::Heal) => self.partition(partition.take(), y),
@@ -180,6 +181,7 @@ impl Diagram<'_> {
         );
     }
 
+    /// Draws a partition that ends at the height `to`. `partition` has its start and its sides.
     fn partition(&mut self, partition: Option<(usize, u8)>, to: usize) {
         let Some((from, sides)) = partition else {
             return;
@@ -272,6 +274,7 @@ impl Diagram<'_> {
 
     /// Draws a message that is still in the network: a short line with a ring at its end.
     fn pending_message(&mut self, from: usize, to: usize, sent: usize, title: &str) {
+        // A message that never arrived cannot have led to the failure.
         let class = if self.explanation.failure.is_none() {
             "in"
         } else {
@@ -351,6 +354,7 @@ impl Diagram<'_> {
                 );
             }
 
+            // A diamond marks the source of the choice.
             let (left, right, top, bottom) = (x - 6, x + 6, y - 6, y + 6);
             push_line!(
                 self.page,

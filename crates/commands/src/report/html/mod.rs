@@ -247,6 +247,7 @@ fn add_text(lines: &mut Vec<Line>, class: &'static str, text: &str) {
 
 /// Adds the first lines of a text that may be long.
 fn add_start(lines: &mut Vec<Line>, class: &'static str, text: &str) {
+    // Four columns stay free for ` ...`.
     let mut start = wrap(text, MAX_COLUMNS - 4);
     let mut tooltip = None;
     if start.len() > MAX_LINES {

@@ -58,6 +58,7 @@ impl KeyValueStore {
             .filter(|other| other.request.key == key)
             .collect();
 
+        // A search that reached its limit proves no violation.
         if search(&Key, &history, MAX_CONFIGURATIONS) != Verdict::NotLinearizable {
             return Ok(());
         }
@@ -101,6 +102,7 @@ impl Sequential for Key {
 
     fn step(&self, state: &u64, call: &Call) -> Option<u64> {
         let (after, result) = match call.operation {
+            // The result of `Set` does not matter, so it is not compared.
             StoreOperation::Set(value) => return Some(value),
             StoreOperation::Get => (*state, *state),
             StoreOperation::CompareAndSet { expected, new } if *state == expected => (new, 1),

@@ -48,6 +48,7 @@ impl Oracle for Linearizability {
                 let asked = self.finish(
                     |request| matches!(request, Request::Read(number, _) if number == read),
                 );
+                // An answer without an open read, such as a second answer, is ignored.
                 if let Some(Request::Read(_, result)) = asked {
                     *result = Some(seen.clone());
                     return self.check(*read, seen);
@@ -94,6 +95,8 @@ impl Linearizability {
             ReadResult::Register(_) => search(&Register, &history, MAX_CONFIGURATIONS),
             ReadResult::Log(_) => search(&Log::new(&history), &history, MAX_CONFIGURATIONS),
         };
+
+        // A search that reached its limit proves no violation.
         if verdict != Verdict::NotLinearizable {
             return Ok(());
         }

@@ -60,7 +60,8 @@ pub(super) enum Verdict {
 /// The operations that have taken effect, as a bit set.
 type Done = Vec<u64>;
 
-/// A configuration, and the operation to try next.
+/// A configuration of the search: a state with the operations that led to it. `next` is the index
+/// of the operation to try next.
 struct Frame<S> {
     state: S,
     done: Done,
@@ -90,6 +91,7 @@ pub(super) fn search<M: Sequential>(
             return Verdict::Linearizable;
         };
         let Some((index, state)) = advance(model, history, frame, deadline) else {
+            // No further operation fits here, so the search undoes the last operation.
             stack.pop();
             continue;
         };
