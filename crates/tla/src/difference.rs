@@ -57,6 +57,7 @@ impl Comparison {
         has_parts(value) && (*value == self.first.1 || *value == self.second.1)
     }
 
+    /// Adds a line for each innermost part that differs. `None` means that a value lacks this part.
     fn compare(
         &self,
         place: &str,
@@ -153,6 +154,7 @@ pub fn changes(name: &str, old: &Value, new: &Value) -> Vec<String> {
     shortened(lines, name, "changes")
 }
 
+/// Adds a line for each changed part. A sequence is shown as a whole.
 fn compare(place: &str, old: &Value, new: &Value, lines: &mut Vec<String>) {
     if old == new || lines.len() >= MAX_FOUND {
         return;

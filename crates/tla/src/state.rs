@@ -43,7 +43,8 @@ impl State {
     pub(crate) fn fingerprint_of(fingerprints: impl Iterator<Item = u64>) -> u64 {
         let mut hash = 0x9e37_79b9_7f4a_7c15_u64;
         for fingerprint in fingerprints {
-            // This is the finaliser of SplitMix64. The order of the variables matters.
+            // These are the first steps of the finaliser of SplitMix64. The order of the variables
+            // matters.
             hash = hash.rotate_left(5).wrapping_add(fingerprint);
             hash = (hash ^ (hash >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
             hash ^= hash >> 27;

@@ -77,6 +77,7 @@ impl<'t> Compiler<'t> {
     /// Prepares for the initial predicate or the next-state relation.
     fn start_relation(&mut self, init: bool) {
         self.init = init;
+        // Only primed variables can be assigned, so the initial predicate gets implicit primes.
         self.primed = init;
         self.exact = true;
     }
@@ -105,6 +106,7 @@ impl<'t> Compiler<'t> {
         Ok((Action::And(actions.into_boxed_slice()), info))
     }
 
+    /// Makes an action an entry point that can be run from outside.
     pub(super) fn finish_action(
         &mut self,
         name: &Rc<str>,
@@ -181,6 +183,8 @@ impl<'t> Compiler<'t> {
                 if !self.primed
                     && let Some(bound) = &mut bound
                 {
+                    // The action has yet to assign the primed variables, so early conditions must
+                    // not read them.
                     self.add_early_conditions(body, bound, false);
                 }
                 self.quantified(bound, body, with_names, Action::Exists, span)
@@ -252,6 +256,7 @@ impl<'t> Compiler<'t> {
         Ok((Action::Or(actions.into_boxed_slice()), info))
     }
 
+    /// Compiles `\E` or `\A` as an action. `bound` is `None` if a name has no set.
     fn quantified(
         &mut self,
         bound: Option<Bound<'t>>,
@@ -486,6 +491,7 @@ impl<'t> Compiler<'t> {
         self.def_action_code(def, env, args, false, span)
     }
 
+    /// Compiles a call of a definition as an action. Only a recursive operator becomes a unit.
     fn def_action_code(
         &mut self,
         id: DefId,
@@ -516,6 +522,7 @@ impl<'t> Compiler<'t> {
                     })
                 })
             }
+            // Native operators and recursive functions assign nothing.
             _ => {
                 let code = self.def(id, env, &args, span)?;
                 Ok((Action::Guard(code.expr), code.info))
@@ -523,6 +530,7 @@ impl<'t> Compiler<'t> {
         }
     }
 
+    /// Returns the unit of a recursive operator, and compiles its body as an action once.
     fn action_unit(
         &mut self,
         id: DefId,
@@ -556,6 +564,7 @@ impl<'t> Compiler<'t> {
 
         let call = Box::new(CallExpr {
             unit,
+            // A definition at the top level reads no outer frame.
             hops: 0,
             args,
         });
@@ -571,6 +580,8 @@ impl<'t> Compiler<'t> {
         env: &Env<'t>,
     ) -> Result<ActionCode> {
         match &**binding {
+            // The name may stand for an assignment, so inline the expression and do not read its
+            // value.
             Binding::Lazy(suspended) if Rc::ptr_eq(&suspended.frame, &self.frame) => {
                 let call = std::mem::replace(&mut self.call, suspended.call);
                 let action = self.action_code(suspended.expr, &suspended.env, false);

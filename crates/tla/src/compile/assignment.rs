@@ -33,6 +33,7 @@ impl<'t> Compiler<'t> {
             return self.guard(expr, env);
         }
 
+        // Only the compiled code shows whether a name stands for a primed variable.
         let target = self.expr(left, env)?;
         let Kind::Primed(var) = target.expr.kind else {
             return self.guard(expr, env);
@@ -71,6 +72,8 @@ impl<'t> Compiler<'t> {
         span: Span,
     ) -> Result<ActionCode> {
         let mut vars = Vec::new();
+        // In a refinement, `all_variables` would follow the substitutions, although each primed
+        // variable of the instance is a variable of its own.
         if self.is_in_refinement() || !self.all_variables(arg, env, &mut vars) {
             return self.nested(span, |compiler| compiler.unchanged_parts(arg, env, span));
         }
@@ -80,6 +83,7 @@ impl<'t> Compiler<'t> {
         for var in &vars {
             info.reads.insert(*var);
         }
+        // `UNCHANGED x` also reads `x` without a prime.
         if self.composition.is_some() {
             self.intermediate.extend(&info.reads);
         }
@@ -113,6 +117,7 @@ impl<'t> Compiler<'t> {
             release_bindings(&fresh);
             return Ok(self.reset_action(fresh, action?));
         }
+
         if !self.is_in_refinement()
             && let ExprKind::Decl(decl) = &*arg.kind
             && let Some((Arg::Value(inner), inner_env)) = self.substituted(*decl, env)
@@ -212,6 +217,7 @@ impl<'t> Compiler<'t> {
             ExprKind::Builtin(Builtin::Prime | Builtin::Unchanged, _)
             | ExprKind::Square(..)
             | ExprKind::Angle(..) => !self.init,
+            // The assignments inside of `ENABLED` have no effect outside.
             ExprKind::Builtin(Builtin::Enabled, _) => false,
             ExprKind::Decl(decl) => self.decl_assigns(*decl, env, seen),
             ExprKind::Local(local) => self.bound_assigns(env.get(*local).cloned(), seen),
@@ -289,15 +295,18 @@ impl<'t> Compiler<'t> {
 
         match self.settings.constants.get(&decl).cloned() {
             Some(Replacement::Definition(def)) => self.def_assigns(def, &Env::default(), seen),
+            // The initial predicate assigns variables without a prime.
             _ => self.init && self.settings.variables.contains_key(&decl),
         }
     }
 
     fn def_assigns(&mut self, id: DefId, env: &Env<'t>, seen: &mut Vec<DefId>) -> bool {
+        // In an instance, the answer depends on the substitutions, so it cannot be cached.
         let plain = env.is_empty();
         if plain && let Some(known) = self.known_assigns.get(&id) {
             return *known;
         }
+        // A recursive call adds nothing to the body that is being examined.
         if seen.contains(&id) {
             return false;
         }

@@ -87,6 +87,7 @@ impl<'t> Compiler<'t> {
         }
     }
 
+    /// Compiles the body for names that are already bound. `build` creates the whole expression.
     fn bound_body(
         &mut self,
         bound: Bound<'t>,
@@ -138,6 +139,7 @@ impl<'t> Compiler<'t> {
                 return Err(Diagnostic::new(set.span, message).note("bind a function instead"));
             }
 
+            // The set uses the outer environment, because it cannot refer to the earlier names.
             let set = self.expr(set, env)?;
             bound.info.add(&set.info);
             let target = self.target(&binder.pattern, &mut bound);
@@ -213,8 +215,8 @@ struct Defined<'t> {
 
 /// Recursive functions, and functions with an infinite domain.
 impl<'t> Compiler<'t> {
-    /// Compiles `f[x]` without creating `f`, if `f` is recursive or has an infinite domain. Returns
-    /// `None` for other functions.
+    /// Compiles `f[x]` without creating `f`, in the body of `f` itself or if `f` has an infinite
+    /// domain. Returns `None` in other cases.
     pub(super) fn apply_defined(
         &mut self,
         function: &'t tree::Expr,
@@ -356,8 +358,8 @@ impl<'t> Compiler<'t> {
         );
         let unit = self.function_unit(local, binders, body, &inner)?;
 
-        // The body always reads this frame for the known values. The function may still be
-        // constant.
+        // A recursive call reads the known values in this frame, which sets `outer`. With an empty
+        // environment, the body can read nothing else there, so the function may still be constant.
         let mut body_info = self.unit_info(unit).clone();
         body_info.outer &= !env.is_empty();
         info.add(&body_info);
@@ -372,6 +374,8 @@ impl<'t> Compiler<'t> {
         Ok(self.code(Kind::Recursive(Box::new(recursive)), info, span))
     }
 
+    /// Compiles the domain of a function. For several bound names, this is the product of their
+    /// sets.
     fn domain(&mut self, binders: &'t [tree::Binder], env: &Env<'t>, span: Span) -> Result<Code> {
         let sets = binders.iter().filter_map(|binder| binder.set.as_ref());
         let (codes, info) = self.exprs(sets, env)?;
@@ -391,6 +395,7 @@ impl<'t> Compiler<'t> {
         body: &'t tree::Expr,
         env: &Env<'t>,
     ) -> Result<super::ir::UnitId> {
+        // Slot 0 holds the link to the outer frame.
         let frame = Frame::new(self.frame.depth + 1, 1);
         let mut inner = env.clone();
         let mut targets = Vec::new();

@@ -51,6 +51,8 @@ impl<'t> Compiler<'t> {
             return Ok(code);
         }
 
+        // The definition has no value yet, for example because it prints or takes too long. If it
+        // is constant, one evaluation at run time is enough.
         let is_late =
             !code.info.varies && !matches!(code.expr.kind, Kind::Fail(_) | Kind::Late(..));
         if is_late && self.settings.constant_definitions.contains(&id) {
@@ -123,6 +125,7 @@ impl<'t> Compiler<'t> {
         }
     }
 
+    /// Compiles the body of a definition: as a native operator, as a call of a unit, or inline.
     #[inline(never)]
     fn body(
         &mut self,
@@ -140,6 +143,7 @@ impl<'t> Compiler<'t> {
             }
             Body::Expr(body) if def.recursive || self.stops_inlining() => {
                 let unit = self.unit_of(id, def, body, env)?;
+                // A definition at the top level reads no outer frame, so the call follows no links.
                 self.call_unit(unit, 0, args, span)
             }
             Body::Expr(body) => self.inline(&def.name, &def.params, body, env, args, span),
@@ -227,6 +231,7 @@ impl<'t> Compiler<'t> {
         span: Span,
     ) -> Result<Code> {
         let mut info = Info::leaf();
+        // An operator that is passed as an argument takes only values, which have arity 0.
         let args = self.arguments(args, &vec![0; args.len()], span, &mut info)?;
         let hops = self.hops_to_slot(slot, depth, &mut info);
         Ok(self.code(Kind::Apply(slot, hops, args), info, span))
@@ -247,6 +252,7 @@ impl<'t> Compiler<'t> {
         Ok(arguments.into_boxed_slice())
     }
 
+    /// Compiles one argument of a unit, and decides when it is evaluated.
     fn argument(
         &mut self,
         arg: &Rc<Binding<'t>>,
@@ -277,6 +283,7 @@ impl<'t> Compiler<'t> {
         })
     }
 
+    /// Compiles an operator that is passed to a unit.
     fn operator_argument(
         &mut self,
         arg: &Rc<Binding<'t>>,
@@ -297,6 +304,7 @@ impl<'t> Compiler<'t> {
             }
             _ => {
                 let unit = self.closure(arg, arity, span, info)?;
+                // The current frame surrounds the new unit, so there are no links to follow.
                 Ok(Argument::Operator(unit, 0))
             }
         }
@@ -311,6 +319,7 @@ impl<'t> Compiler<'t> {
     ) -> Result<Code> {
         let mut codes = Vec::with_capacity(args.len());
         for arg in args {
+            // If the operator is the prime itself, its only effect is to prime the argument.
             let primed = self.primed || builtin == Builtin::Prime;
             codes.push(self.with_primed(primed, |compiler| compiler.strict(arg, span))?);
         }
@@ -382,6 +391,7 @@ impl<'t> Compiler<'t> {
     }
 
     fn compile_unit(&mut self, pending: &Pending<'t>) -> Result<()> {
+        // Slot 0 is reserved for the link to the outer frame.
         let frame = Frame::new(0, 1);
         let inner = bind_slots(pending.params, &pending.env, &frame, pending.primed);
         self.fill_unit(pending.unit, frame, |compiler| {
@@ -415,6 +425,7 @@ impl<'t> Compiler<'t> {
         let env = operator.env.borrow().clone();
         let env = env.expect("the operator is only used inside of its LET");
 
+        // Slot 0 holds the link to the frame of the `LET`.
         let frame = Frame::new(operator.frame.depth + 1, 1);
         let inner = bind_slots(&operator.lambda.params, &env, &frame, self.primed);
         self.fill_unit(unit, frame, |compiler| {
@@ -432,6 +443,7 @@ impl<'t> Compiler<'t> {
         info: &mut Info,
     ) -> Result<UnitId> {
         let unit = self.empty_unit(Rc::from("LAMBDA"), vec![0; arity]);
+        // Slot 0 holds the link to the current frame.
         let frame = Frame::new(self.frame.depth + 1, 1);
         let args = (0..arity)
             .map(|_| param_binding(&frame, self.primed))
@@ -458,6 +470,8 @@ impl<'t> Compiler<'t> {
         body: &'t tree::Expr,
         env: &Env<'t>,
     ) -> Result<()> {
+        // The action shares the link and the parameters with the body as an expression. Its other
+        // slots follow those of the expression.
         let slots = self.program.units[unit.0 as usize].frame as u32;
         let frame = Frame::new(0, 1);
         let inner = bind_slots(&def.params, env, &frame, self.primed);
@@ -489,6 +503,7 @@ impl<'t> Compiler<'t> {
         )
     }
 
+    /// Adds a unit without a body. `params` has the arities of its parameters.
     pub(super) fn empty_unit(&mut self, name: Rc<str>, params: Vec<usize>) -> UnitId {
         let unit = Unit {
             name,
@@ -511,6 +526,7 @@ impl<'t> Compiler<'t> {
         make: impl FnOnce(&mut Self) -> Result<Code>,
     ) -> Result<()> {
         let outer = std::mem::replace(&mut self.frame, frame.clone());
+        // All callers share the unit, so its code belongs to no inlined call.
         let call = self.call.take();
         // Operators at the top level read nothing that was evaluated before a `\cdot`.
         let composition = if frame.depth == 0 {

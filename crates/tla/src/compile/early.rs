@@ -110,6 +110,7 @@ impl<'t> Compiler<'t> {
         }
 
         if !depends(expr, env, &search.names, &mut search.left) {
+            // A conjunct that may assign a variable must stay in its place.
             if search.reads_primed || !self.assigns(expr, env, &mut Vec::new()) {
                 self.add_early(expr, env, search);
             }
@@ -141,6 +142,7 @@ impl<'t> Compiler<'t> {
         }
     }
 
+    /// Adds a conjunct to the early conditions, if it is safe to evaluate the conjunct twice.
     fn add_early(&mut self, expr: &'t tree::Expr, env: &Env<'t>, search: &mut EarlySearch<'t>) {
         // An error is reported later, when the body of the quantifier is compiled.
         let Ok(code) = self.expr(expr, env) else {

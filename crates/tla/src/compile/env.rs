@@ -24,6 +24,7 @@ pub struct Env<'t> {
     pub named: bool,
 }
 
+/// One binding in a linked list, which starts with the innermost name.
 struct Node<'t> {
     local: LocalId,
     binding: Rc<Binding<'t>>,
@@ -317,19 +318,22 @@ impl<'t> Compiler<'t> {
         binding
     }
 
+    /// Binds an expression in the current frame, without compiling it yet.
     pub(super) fn suspend(&self, expr: &'t tree::Expr, env: &Env<'t>) -> Suspended<'t> {
         Suspended::new(expr, env.clone(), self.frame.clone(), self.call)
     }
 
     /// Returns the code that reads the value of a binding.
     pub(super) fn suspended(&mut self, suspended: &Suspended<'t>) -> Result<Code> {
-        // Inside of `ENABLED`, a primed expression can have another meaning than outside.
+        // The known code may be wrong here. The second action of `\cdot` reads another state, and a
+        // primed expression can have another meaning inside of `ENABLED`.
         if self.composition.is_some() || (self.primed && self.is_in_refinement()) {
             return self.recompile(suspended);
         }
 
         let index = usize::from(self.primed);
         let mut known = suspended.code.borrow()[index].as_ref().and_then(Code::leaf);
+        // Volatile code is evaluated for each use. A fixed step allows code that keeps the value.
         if self.has_fixed_step() && known.as_ref().is_none_or(|code| code.info.is_volatile()) {
             known = suspended.step_code.borrow()[index]
                 .as_ref()
@@ -388,6 +392,7 @@ impl<'t> Compiler<'t> {
 
     /// Returns code that evaluates `code` when it is first needed, and keeps the value if possible.
     fn store_when_needed(&mut self, code: Code, suspended: &Suspended<'t>) -> Code {
+        // A leaf is as quick to read as a stored value.
         if code.leaf().is_some() {
             return code;
         }
@@ -396,6 +401,7 @@ impl<'t> Compiler<'t> {
         let mut info = code.info;
         let volatile = info.is_volatile() && !self.has_fixed_step();
         let lazy = self.delay(code.expr, info.height, volatile);
+        // The evaluator adds the height of a delayed expression when it evaluates the expression.
         info.height = 1;
 
         let kind = if volatile {
@@ -413,6 +419,7 @@ impl<'t> Compiler<'t> {
         }
     }
 
+    /// Adds a delayed expression to the program.
     pub(super) fn delay(&mut self, expr: Expr, height: u32, volatile: bool) -> LazyId {
         self.program.lazies.push(Delayed {
             expr,
@@ -433,7 +440,8 @@ impl<'t> Compiler<'t> {
         slots
     }
 
-    /// Returns code that first empties the slots of bindings.
+    /// Returns code that first empties the slots of bindings. The slots may still hold the values
+    /// from the last time that the code ran.
     pub(super) fn reset(&mut self, bindings: Vec<Rc<Binding<'t>>>, code: Code, span: Span) -> Code {
         let slots = self.slots_of(&bindings);
         if slots.is_empty() {

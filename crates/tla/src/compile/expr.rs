@@ -237,6 +237,7 @@ impl<'t> Compiler<'t> {
             env = self.let_binding(def, env, &mut bound);
         }
 
+        // The body of a recursive operator needs the complete environment, which only exists now.
         for binding in &bound {
             if let Binding::Recursive(operator) = &**binding {
                 operator.env.replace(Some(env.clone()));
@@ -246,6 +247,8 @@ impl<'t> Compiler<'t> {
         (env, bound)
     }
 
+    /// Returns `env` with one more definition of a `LET`. New bindings that keep a value are added
+    /// to `bound`.
     fn let_binding(
         &mut self,
         def: &'t LetDef,
@@ -253,6 +256,7 @@ impl<'t> Compiler<'t> {
         bound: &mut Vec<Rc<Binding<'t>>>,
     ) -> Env<'t> {
         let (local, binding) = match def {
+            // `let_bindings` has bound these already.
             LetDef::Operator {
                 recursive: true, ..
             } => return env,
@@ -293,6 +297,7 @@ impl<'t> Compiler<'t> {
         self.tree.locals[local.0 as usize].name.clone()
     }
 
+    /// Compiles `[A]_v` as the condition `A \/ v' = v`.
     #[inline(never)]
     fn square(
         &mut self,
@@ -307,6 +312,7 @@ impl<'t> Compiler<'t> {
         Ok(self.code(Kind::Or(Box::new([action.expr, same.expr])), info, span))
     }
 
+    /// Compiles `<<A>>_v` as the condition `A /\ v' # v`.
     #[inline(never)]
     fn angle(
         &mut self,
@@ -496,6 +502,7 @@ impl<'t> Compiler<'t> {
         Ok(self.code(Kind::Except(Box::new(except)), info, span))
     }
 
+    /// Compiles one change of an `EXCEPT`, with a slot for `@`.
     fn update(
         &mut self,
         update: &'t tree::Update,
@@ -547,6 +554,7 @@ impl<'t> Compiler<'t> {
         Some(self.picked(compare, first, [a, b], span))
     }
 
+    /// Compiles a minimum or maximum. `first` says whether a true comparison selects `a`.
     fn picked(
         &mut self,
         compare: Compare,

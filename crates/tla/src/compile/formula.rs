@@ -122,6 +122,7 @@ impl<'t> Compiler<'t> {
                 let condition = self.formula(condition, env, around)?;
                 let then = self.formula(then, env, around)?;
                 let otherwise = self.formula(otherwise, env, around)?;
+                // `IF C THEN F ELSE G` is `(C => F) /\ (~C => G)`.
                 Ok(Formula::And(vec![
                     Formula::Or(vec![condition.clone().not(), then]),
                     Formula::Or(vec![condition, otherwise]),
@@ -146,6 +147,7 @@ impl<'t> Compiler<'t> {
             .collect()
     }
 
+    /// Compiles the body of a quantifier once for each combination of elements.
     fn quantified_formula(
         &mut self,
         binders: &'t [Binder],
@@ -228,6 +230,7 @@ fn combine(builtin: Builtin, args: Vec<Formula>) -> Option<Formula> {
         (Builtin::And, left, Some(right)) => Formula::And(vec![left, right]),
         (Builtin::Or, left, Some(right)) => Formula::Or(vec![left, right]),
         (Builtin::Implies, left, Some(right)) => Formula::Or(vec![left.not(), right]),
+        // `F ~> G` is `[](F => <>G)`.
         (Builtin::LeadsTo, left, Some(right)) => {
             Formula::Or(vec![left.not(), right.eventually()]).always()
         }

@@ -179,6 +179,7 @@ impl Code {
     }
 }
 
+/// Copies code that only reads a slot or a delayed expression.
 fn leaf_kind(kind: &Kind) -> Option<Kind> {
     Some(match kind {
         Kind::Slot(slot) => Kind::Slot(*slot),

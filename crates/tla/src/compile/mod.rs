@@ -86,7 +86,9 @@ pub struct Compiler<'t> {
     frame: Rc<Frame>,
     /// The inlined call that contains the current code.
     call: Option<u32>,
+    /// The number of expressions and calls that surround the current code.
     nesting: u32,
+    /// The current depth of [`Compiler::analyse`].
     analysis_depth: u32,
     /// Whether this is the initial predicate, which assigns variables without a prime.
     init: bool,
@@ -112,9 +114,11 @@ pub struct Compiler<'t> {
     action_units: Vec<UnitId>,
     /// Units that have not been compiled yet.
     pending: Vec<Pending<'t>>,
+    /// Whether the bodies of definitions may assign variables.
     known_assigns: Map<DefId, bool>,
     /// Whether the bodies of definitions contain temporal operators.
     known_temporal: Map<DefId, bool>,
+    /// The instances without arguments, each with the instance around it and its substitution.
     instances: Vec<(
         InstanceId,
         Option<Rc<Substitution<'t>>>,
@@ -199,6 +203,7 @@ impl<'t> Compiler<'t> {
         Ok(self.add_expression(name, code))
     }
 
+    /// Compiles a definition without parameters, and all units that it calls.
     fn entry(&mut self, def: DefId, path: &'t Path) -> Result<Code> {
         let span = self.definition(def).span;
         let env = self.enter_instances(path, &Env::default(), &mut Vec::new());
@@ -218,6 +223,7 @@ impl<'t> Compiler<'t> {
         Ok(self.add_expression(name, code))
     }
 
+    /// Makes code an entry point that can be evaluated from outside.
     fn add_expression(&mut self, name: &Rc<str>, code: Code) -> ExprId {
         // Random values depend on the whole state.
         let reads = if code.info.random {
@@ -265,6 +271,7 @@ impl<'t> Compiler<'t> {
         self.primed = false;
         self.call = None;
         self.first_site = self.program.sites.len();
+        // The answers differ between the initial predicate and an action.
         self.known_assigns.clear();
     }
 
@@ -292,6 +299,7 @@ impl<'t> Compiler<'t> {
         self.program.sites[site.0 as usize].span
     }
 
+    /// Records a place in the source, together with the inlined call that contains it.
     fn site(&mut self, span: Span) -> Site {
         self.program.sites.push(SiteInfo {
             span,
@@ -333,6 +341,7 @@ impl<'t> Compiler<'t> {
         self.code(Kind::Const(value), Info::leaf(), span)
     }
 
+    /// Creates code that fails with `message`, but only if it is ever evaluated.
     fn fail(&mut self, message: impl Into<Box<str>>, span: Span) -> Code {
         let info = Info {
             opaque: true,

@@ -24,7 +24,8 @@ impl<'t> Compiler<'t> {
     pub(super) fn local(&mut self, local: LocalId, env: &Env<'t>, span: Span) -> Result<Code> {
         let mut code = self.bound(env.binding(local), span)?;
         if let Kind::Lazy(..) = code.expr.kind {
-            // The value has the place of its definition.
+            // The shared code has the place of the definition. Give this copy the place of the
+            // name.
             code.expr.site = self.site(span);
         }
         Ok(code)
@@ -42,12 +43,15 @@ impl<'t> Compiler<'t> {
                 depth,
                 primed: already,
             } => {
+                // The caller has compiled the argument without a prime, and the unit cannot add
+                // one.
                 if self.primed && !already {
                     return Err(Diagnostic::new(
                         span,
                         "priming a parameter of a recursive operator is not supported yet",
                     ));
                 }
+                // An argument from outside of the `\cdot` may hold its value from the first state.
                 if self.composition.is_some_and(|outside| *depth <= outside) {
                     return Err(not_in_composition(
                         span,
@@ -78,6 +82,7 @@ impl<'t> Compiler<'t> {
     /// Converts code of an outer frame to code of the current frame.
     pub(super) fn read_in_outer_frame(&mut self, depth: u32, mut code: Code) -> Code {
         let hops = self.frame.depth.saturating_sub(depth);
+        // Constants and variables are the same in every frame.
         if hops == 0
             || matches!(
                 code.expr.kind,
@@ -88,6 +93,7 @@ impl<'t> Compiler<'t> {
         }
 
         let site = code.expr.site;
+        // `free` only lists slots of the current frame.
         code.info.free = Default::default();
         code.info.outer = true;
 
@@ -158,6 +164,7 @@ impl<'t> Compiler<'t> {
             scope.substituted.push((decl, instance));
         }
 
+        // These variables get the numbers after those of the real variables.
         let variable = (self.program.variables.len() + index) as u32;
         let mut info = Info::leaf();
         info.primed = true;
@@ -210,6 +217,8 @@ impl<'t> Compiler<'t> {
         inner
     }
 
+    /// Enters one instance of a path. `env` is the environment of the arguments, and `outer` is the
+    /// result of the previous step.
     fn enter_step(
         &mut self,
         step: &'t PathStep,
@@ -227,6 +236,7 @@ impl<'t> Compiler<'t> {
         }
 
         let mut surroundings = outer.outside();
+        // The substitutions of an instance in a `LET` can use the names that are bound there.
         if let Some(local) = instance.local {
             let Binding::Surroundings(env) = &**env.binding(local) else {
                 unreachable!("an instance of a LET has no environment");
@@ -378,6 +388,7 @@ impl<'t> Compiler<'t> {
         Ok(self.reset_action(fresh, action?))
     }
 
+    /// Follows the selectors of a part such as `Inv!2`, and binds the names on the way.
     fn select_part(&mut self, part: &'t Part, env: &Env<'t>, span: Span) -> Result<Selected<'t>> {
         let Callee::Def(id, path) = &part.callee else {
             unreachable!("a part of something that is not a definition");

@@ -91,6 +91,7 @@ impl<'t> Compiler<'t> {
 
         let (action, mut info) = action?;
         let substituted = scope.expect("the scope was set above").substituted.len();
+        // `ENABLED` assigns its own primed variables, so it is a condition on one state.
         info.primed = false;
         // The result also depends on the variables that the action does not assign, so it is not
         // constant.
@@ -109,6 +110,7 @@ impl<'t> Compiler<'t> {
         let info = Info::from_parts(args.iter().map(|arg| &arg.info));
         let mut args = args.into_iter().map(|code| code.expr);
         let kind = match (builtin, args.next(), args.next()) {
+            // The caller has compiled the operand with a prime, so nothing is left to do.
             (Builtin::Prime, Some(arg), None) => return Ok(Code { expr: arg, info }),
             (_, Some(arg), None) => unary(builtin, arg),
             (_, Some(left), Some(right)) => self.binary(builtin, left, right, span),
@@ -210,6 +212,7 @@ impl Compiler<'_> {
         sets.into_iter().map(|set| self.test(set, site)).collect()
     }
 
+    /// Compiles the test whether the value in a new slot is an element of `set`.
     fn test(&mut self, set: Expr, site: Site) -> Test {
         let slot = self.frame.slot();
         let element = Expr {
@@ -302,6 +305,7 @@ impl<'t> Compiler<'t> {
                 self.update_register(key, default, Some((slot, new)), span)
             }
             (Special::AssertEq, [left, right]) => self.with_effect(left, right, Kind::Equal, span),
+            // Any error counts. The expected message is not compared.
             (Special::AssertError, [_, failing]) => {
                 let failing = self.strict(failing, span)?;
                 Ok(self.opaque(Kind::Fails(Box::new(failing.expr)), failing.info, span))
@@ -327,6 +331,7 @@ impl<'t> Compiler<'t> {
 
         key.info.varies = true;
         let mut code = self.opaque(Kind::Register(Box::new(key.expr)), key.info, span);
+        // In the initial predicate, `primed` is set although the spec has no prime.
         if !is_level || !self.primed || self.init {
             return Ok(code);
         }
@@ -362,6 +367,7 @@ impl<'t> Compiler<'t> {
         Ok(self.opaque(Kind::UpdateRegister(Box::new(update)), info, span))
     }
 
+    /// Compiles an operator with two operands that must not be evaluated in advance.
     fn with_effect(
         &mut self,
         first: &Rc<Binding<'t>>,
@@ -420,6 +426,8 @@ impl<'t> Compiler<'t> {
     }
 }
 
+/// Returns the code of a native operator whose arguments are all evaluated. Returns `None` if the
+/// number of arguments does not fit.
 fn strict_kind(native: &'static Native, form: Form, args: Vec<Expr>) -> Option<Kind> {
     if let Form::Strict(function) = form {
         return Some(Kind::Strict(native.name, function, args.into_boxed_slice()));
@@ -456,6 +464,7 @@ impl<'t> Compiler<'t> {
         Ok(self.code(kind, info, span))
     }
 
+    /// Compiles a fold. The folded operator is inlined and reads its operands from two slots.
     #[inline(never)]
     pub(super) fn higher(
         &mut self,

@@ -166,6 +166,7 @@ impl<'t> Compiler<'t> {
         Ok(())
     }
 
+    /// Splits a property into its conjuncts, and finds the kind of each.
     fn collect_property_parts(
         &mut self,
         expr: &'t Expr,
@@ -183,6 +184,7 @@ impl<'t> Compiler<'t> {
             }
             ExprKind::Quantifier(Quantifier::All, binders, body) if self.is_temporal(body, env) => {
                 let Some(envs) = self.instances(binders, env, body.span)? else {
+                    // The set is not constant. `formula` creates the error for this part.
                     parts.found.push((Kind::Liveness, expr, env.clone()));
                     return Ok(());
                 };
@@ -244,6 +246,7 @@ impl<'t> Compiler<'t> {
                 return None;
             }
 
+            // The caller also compiles the whole formula, and keeps the error from there.
             let code = self.expr(part, env).ok()?;
             if code.info.primed {
                 return None;

@@ -119,6 +119,8 @@ impl<'t> Compiler<'t> {
         Ok(parts)
     }
 
+    /// Sorts the conjuncts of a specification into the initial predicate, the next-state relation
+    /// and the remaining temporal formulas.
     fn collect_specification_parts(
         &mut self,
         expr: &'t Expr,
@@ -132,6 +134,7 @@ impl<'t> Compiler<'t> {
                 }
             }
             ExprKind::Builtin(Builtin::Always, args) => {
+                // A formula such as `[]<>P` restricts the behaviours like a fairness condition.
                 if self.is_temporal(&args[0], env) {
                     parts.fairness.push((expr, env.clone()));
                 } else if let ExprKind::Square(action, _) = &*args[0].kind

@@ -130,6 +130,7 @@ impl<'t> Compiler<'t> {
         }
     }
 
+    /// Returns the body of a called operator, and an environment with its arguments.
     fn expand_call(
         &mut self,
         callee: &'t Callee,
@@ -203,6 +204,7 @@ impl<'t> Compiler<'t> {
     }
 }
 
+/// Binds a name, or a tuple of names, to a constant element.
 fn bind_element<'t>(
     pattern: &Pattern,
     element: &Value,

@@ -105,6 +105,7 @@ impl<'r> Machine<'r> {
         more
     }
 
+    /// Runs conjuncts like [`Machine::conjuncts_after`], but does not undo their assignments.
     fn conjuncts_from(
         &mut self,
         parts: &'r [Action],
@@ -129,6 +130,7 @@ impl<'r> Machine<'r> {
                 if is_explained {
                     self.explain_conjunct(part);
                 }
+                // This branch has no successor. `true` lets the caller try the other branches.
                 return Ok(true);
             }
 
@@ -242,6 +244,7 @@ impl<'r> Machine<'r> {
                 .contains(&known)
                 .map_err(|error| self.set_error(&error, set.site))?;
             if !found {
+                // Skip the continuation, but let the caller try the other branches.
                 return Ok(true);
             }
             return next(self);
@@ -303,6 +306,7 @@ impl<'r> Machine<'r> {
         self.add_depth(HEIGHT, Site::default())?;
 
         let variables = self.program.variables.len() + substituted;
+        // The continuation stops at the first solution, so a stopped action is enabled.
         let more = self.run_separately(action, variables, &mut |_| Ok(false));
         self.depth = depth;
         Ok(!more?)
@@ -318,6 +322,7 @@ impl<'r> Machine<'r> {
             ));
         }
 
+        // All variables are assigned, so the action only compares values. It stops if they match.
         Ok(!self.run(action, &mut |_| Ok(false))?)
     }
 
@@ -409,6 +414,7 @@ impl<'r> Machine<'r> {
 
     /// Binds the names to the combination of elements with this number.
     fn bind_at(&mut self, binders: &'r [Binder], sets: &[Elements<'r>], index: usize) -> Eval<()> {
+        // `index` has one digit for each name. The base of a digit is the size of its set.
         let mut rest = index;
         for (binder, set) in binders.iter().zip(sets) {
             self.bind(&binder.target, set.get(rest % set.len()), binder.set.site)?;
@@ -443,6 +449,7 @@ impl<'r> Machine<'r> {
                 let mark = self.trail.len();
                 let more = match self.assign_all(outcome, site) {
                     Ok(true) => next(self),
+                    // The outcome contradicts an earlier assignment, so try the next outcome.
                     Ok(false) => Ok(true),
                     Err(error) => Err(error),
                 };
@@ -484,6 +491,7 @@ impl<'r> Machine<'r> {
         Ok(state)
     }
 
+    /// Assigns the given values. Returns false if a variable already has another value.
     fn assign_all(&mut self, values: Vec<Option<Value>>, site: Site) -> Eval<bool> {
         for (var, value) in values.into_iter().enumerate() {
             if let Some(value) = value

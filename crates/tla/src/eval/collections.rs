@@ -25,6 +25,7 @@ impl<'r> Machine<'r> {
             Kind::When(pair) => {
                 let [condition, set] = &**pair;
                 return if self.is_false(condition) {
+                    // `1..0` is the empty set.
                     Ok(Elements::Interval(1, 0))
                 } else {
                     self.elements(set)
@@ -72,6 +73,7 @@ impl<'r> Machine<'r> {
             return false;
         }
 
+        // A failed evaluation may not restore the depth and the frame.
         let depth = self.depth;
         let base = self.base;
         let result = self.eval_bool(condition);
@@ -160,6 +162,7 @@ impl<'r> Machine<'r> {
         Ok(sets)
     }
 
+    /// Runs one nested loop for each name. The last name has the outermost loop.
     fn for_each_of_all(
         &mut self,
         binders: &'r [Binder],
@@ -207,6 +210,7 @@ impl<'r> Machine<'r> {
         if self.seeks_witness {
             return self.has_witness(bind);
         }
+        // `\E x : p` is `~ \A x : ~p`.
         Ok(!self.has_truth_for_all(bind, false)?)
     }
 
@@ -265,6 +269,7 @@ impl<'r> Machine<'r> {
             }
         }
 
+        // If all elements remain, the result can share the original set.
         if kept.len() == elements.len() {
             return Ok(Value::Set(elements.into_set()));
         }
@@ -415,6 +420,7 @@ impl<'r> Machine<'r> {
         let elements = self.elements(set)?;
         self.check_size("this function", elements.len(), site)?;
         let elements = elements.into_set();
+        // The function with an empty domain is `<<>>`. Its body must not be evaluated.
         if elements.is_empty() {
             return Ok(Value::seq(Vec::new()));
         }
@@ -447,6 +453,7 @@ impl<'r> Machine<'r> {
             Ok(true)
         })?;
 
+        // The first name changes fastest, which is not the order of the tuples in a set.
         entries.sort_by(|(left, _), (right, _)| left.cmp(right));
         let (keys, values): (Vec<Value>, Vec<Value>) = entries.into_iter().unzip();
         Ok(Value::function(Set::from_sorted(keys), values))

@@ -45,11 +45,14 @@ impl<'r> Machine<'r> {
             for disjunct in open {
                 match self.holds_soon(&disjunct, budget) {
                     Some(Ok(true)) => {
+                        // Move the disjunct to the end of the list, so that the next step tries it
+                        // first.
                         self.true_disjuncts.retain(|site| *site != disjunct.origin);
                         self.true_disjuncts.push(disjunct.origin);
                         return Ok(true);
                     }
                     Some(Ok(false)) => {}
+                    // The loop below reports the error, unless another disjunct is true.
                     Some(Err(_)) => undecided.push(disjunct),
                     None => self.add_elements(disjunct, &mut undecided),
                 }
@@ -68,6 +71,7 @@ impl<'r> Machine<'r> {
                 Ok(false) => {}
                 Err(found) => {
                     error.get_or_insert(found);
+                    // A failed evaluation may not restore the depth and the frame.
                     self.depth = depth;
                     self.base = base;
                 }
@@ -101,6 +105,7 @@ impl<'r> Machine<'r> {
         let result = self.holds(disjunct);
         let is_exhausted = self.steps == 0 && result.is_err();
 
+        // The steps of this attempt also count for the whole evaluation.
         self.steps = steps.saturating_sub(budget - self.steps);
         self.reserve = reserve;
         self.seeks_witness = false;
@@ -143,6 +148,7 @@ impl<'r> Machine<'r> {
                 self.clear_slots(slots);
                 self.add_disjuncts(body, origin, bound, out);
             }
+            // A disjunct that is known to be false is left out.
             _ if self.is_refuted(expr) => {}
             _ => out.push(Disjunct {
                 origin: origin.unwrap_or(expr.site),

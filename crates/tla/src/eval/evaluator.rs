@@ -167,6 +167,7 @@ impl Evaluator {
         args: &[Value],
         out: &mut Vec<State>,
     ) -> Result<(), EvalError> {
+        // `out` may already contain states. These do not count as duplicates.
         let first = out.len();
         let run = ActionRun {
             action,
@@ -426,6 +427,7 @@ impl Evaluator {
         self.with_machine(spec, expr, state, |machine, code| machine.eval(code))
     }
 
+    /// Prepares a machine for an expression, and passes the machine and the code to `eval`.
     fn with_machine<'s, T>(
         &'s mut self,
         spec: &'s Spec,
@@ -478,6 +480,7 @@ impl Machine<'_> {
             .position(|next| matches!(next, Next::Unknown));
         if let Some(variable) = unassigned {
             let name = self.variable_name(variable as u32);
+            // Only the initial predicate runs without a state.
             let message = if self.state.is_empty() {
                 format!("`{action}` does not assign a value to variable `{name}`")
             } else {

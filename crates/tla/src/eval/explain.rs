@@ -97,6 +97,7 @@ impl Explanation {
                     self.add_true(part);
                 }
             }
+            // Keep an existing entry, because the condition may have been false before.
             _ => _ = self.evaluated.entry(condition.site.0).or_default(),
         }
     }
@@ -171,6 +172,7 @@ impl<'r> Machine<'r> {
             return;
         };
 
+        // `more` counts the true conjuncts inside of a guard that come before the false one.
         let (site, expr, more) = match conjunct {
             Action::Guard(guard) => {
                 let (expr, more) = self.find_false_conjunct(guard, &mut explanation);
@@ -205,6 +207,7 @@ impl<'r> Machine<'r> {
         let Some(mut explanation) = self.explanation.take() else {
             return;
         };
+        // Show the set as the spec has it, without the early conditions that the compiler added.
         let set = if let Kind::When(pair) = &set.kind {
             &pair[1]
         } else {
@@ -348,6 +351,8 @@ impl<'r> Machine<'r> {
         }
     }
 
+    /// Records the values of operands. Direct operands come first, because the number of values is
+    /// limited.
     fn record_operands(&mut self, expr: &'r Expr, depth: usize, explanation: &mut Explanation) {
         let mut operands = Vec::new();
         expr.operands(&mut |operand| operands.push(operand));
@@ -399,6 +404,7 @@ fn depends_on_state(expr: &Expr) -> bool {
 /// Checks whether an expression depends on the arguments of the action, and on nothing else that
 /// changes. The arguments are in the first slots.
 fn is_from_arguments(expr: &Expr, arguments: usize) -> bool {
+    /// Checks whether all slots that are read hold arguments. Sets `found` if an argument is read.
     fn are_slots_arguments(expr: &Expr, arguments: usize, found: &mut bool) -> bool {
         let mut valid = match expr.kind {
             Kind::Slot(slot) => (slot as usize) < arguments,

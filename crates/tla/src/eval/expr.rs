@@ -83,6 +83,7 @@ impl<'r> Machine<'r> {
             Kind::Memo(slot, hops, arg) => self.memo(*slot, *hops, arg, site),
             Kind::Strict(name, function, args) => self.strict(name, *function, args, site),
             Kind::Late(value, code) => self.late(value, code),
+            // Only the fast evaluator keeps shared values.
             Kind::Shared(_, code) => self.eval(code),
             Kind::Input(name, function, args) => self.input(name, *function, args, site),
             Kind::Select(select) => self.select(select, site),
@@ -99,6 +100,7 @@ impl<'r> Machine<'r> {
             Kind::MemoDomain(slot, hops) => Ok(self.memo_at(*slot, *hops).domain.clone()),
             Kind::Assert(pair) => self.assert(pair, site),
             Kind::Fail(message) => Err(self.error(site, &**message)),
+            // All remaining kinds are predicates.
             _ => self.eval_bool(expr).map(Value::Bool),
         }
     }
@@ -324,6 +326,7 @@ impl<'r> Machine<'r> {
         let mut at = match &path.root.kind {
             Kind::Const(value) => ValueRef::Ref(value),
             Kind::Var(var) => ValueRef::Ref(self.variable(*var, path.root.site)?),
+            // `peek_path` avoids a clone of the root and of each value on the way.
             _ => match self.peek_path(path) {
                 Some(value) => return Ok(ValueRef::Own(value.clone())),
                 None => self.eval_ref(&path.root)?,
@@ -495,6 +498,7 @@ impl<'r> Machine<'r> {
         Ok(with_at(value, place, new))
     }
 
+    /// Returns the new value of a part. `rest` is the remaining path inside of this part.
     #[inline]
     fn replacement(&mut self, old: &Value, rest: &'r [Expr], update: &'r Update) -> Eval<Value> {
         if rest.is_empty() {
@@ -505,10 +509,12 @@ impl<'r> Machine<'r> {
     }
 }
 
+/// Returns a copy of a function in which the value at one position is replaced.
 fn with_at(value: &Value, place: usize, new: Value) -> Value {
     match value {
         Value::Function(function) => Value::Function(function.with_at(place, new)),
         Value::Record(record) => Value::Record(record.with_at(place, new)),
+        // Positions start at 0, but the indices of a sequence start at 1.
         Value::Seq(seq) => Value::Seq(seq.with(place as i64 + 1, new)),
         _ => unreachable!("only functions have parts to replace"),
     }

@@ -100,6 +100,7 @@ impl Elements<'_> {
             Elements::Ref(set) => set.len(),
             Elements::Own(set) => set.len(),
             Elements::Interval(low, high) => {
+                // The difference is negative for an empty interval such as `5..1`.
                 usize::try_from(high.saturating_sub(*low).saturating_add(1)).unwrap_or(0)
             }
         }
@@ -164,6 +165,7 @@ impl<'r> Machine<'r> {
         &self.slots[self.outer_frame(hops) + slot as usize]
     }
 
+    /// Evaluates a unit in a new frame. `link` is the frame that surrounds its definition.
     fn call_unit(
         &mut self,
         id: UnitId,
@@ -212,11 +214,13 @@ impl<'r> Machine<'r> {
     ) -> Eval<usize> {
         self.count_step(site)?;
 
+        // Slot 0 holds the link, and the arguments follow.
         let frame = self.slots.len();
         self.slots
             .resize(frame + unit.frame.max(args.len() + 1), Slot::Empty);
         self.slots[frame] = Slot::Link(link as u32);
 
+        // `base` has not changed yet, so the arguments are evaluated in the frame of the caller.
         for (index, arg) in args.iter().enumerate() {
             self.slots[frame + 1 + index] = self.argument(arg, site)?;
         }
@@ -292,6 +296,7 @@ impl<'r> Machine<'r> {
         }
     }
 
+    /// Returns the value of a recursive function for one argument, and computes it only once.
     fn value_at(&mut self, memo: &Memo, argument: Value, site: Site) -> Eval<Value> {
         if let Some(value) = memo.known.borrow().get(&argument) {
             return Ok(value.clone());
@@ -314,6 +319,7 @@ impl<'r> Machine<'r> {
         Ok(value)
     }
 
+    /// Evaluates the body of a recursive function for one argument, in a new frame.
     fn body_at(&mut self, memo: &Memo, argument: Value, site: Site) -> Eval<Value> {
         let unit = self.unit(memo.unit);
         let (body, height) = self.unit_body(unit, site)?;
@@ -333,6 +339,7 @@ impl<'r> Machine<'r> {
         value.map_err(|error| self.add_caller(error, &unit.name, site))
     }
 
+    /// Binds the names of a function to its argument. For several names, the argument is a tuple.
     fn bind_argument(&mut self, targets: &'r [Target], argument: Value, site: Site) -> Eval<()> {
         if let [target] = targets {
             return self.bind(target, argument, site);

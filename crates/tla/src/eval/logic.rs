@@ -157,6 +157,7 @@ impl<'r> Machine<'r> {
 
         let first = slice(first, from, to);
         let second = slice(second, from_other, to_other);
+        // For indices outside of a sequence, the caller evaluates `SubSeq` itself.
         Ok(first.is_some() && first == second)
     }
 
@@ -217,7 +218,9 @@ impl<'r> Machine<'r> {
 
         match &*element {
             Value::Int(value) => Ok(low <= *value && *value <= high),
+            // A model value can be compared with integers, and differs from all of them.
             Value::Model(_) => Ok(false),
+            // An empty interval has no element to compare with, so any type is allowed.
             _ if low > high => Ok(false),
             other => Err(self.error(
                 site,
@@ -294,6 +297,7 @@ impl<'r> Machine<'r> {
 
 /// Returns the elements of a sequence from one index to another, if all of them exist.
 fn slice(seq: &Seq, from: i64, to: i64) -> Option<&[Value]> {
+    // The indices start at 1 and include `to`.
     let start = usize::try_from(from).ok()?.checked_sub(1)?;
     let end = usize::try_from(to).ok()?;
     seq.as_slice().get(start..end)

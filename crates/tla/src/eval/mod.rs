@@ -81,7 +81,8 @@ pub(crate) struct Scratch {
     pub output: Vec<String>,
     pub registers: Registers,
     pub interrupt: Option<Interrupt>,
-    /// The disjuncts of next-state relations that were true for earlier steps, the last one last.
+    /// The disjuncts of next-state relations that were true for earlier steps. The most recent
+    /// disjunct is at the end.
     pub true_disjuncts: Vec<Site>,
 }
 
@@ -105,6 +106,7 @@ pub(crate) struct Machine<'r> {
     /// The number of steps that are left after that.
     pub reserve: u64,
     pub interrupt: Option<&'r Interrupt>,
+    /// The sum of the heights of the code that is being evaluated.
     pub depth: u32,
     pub limits: Limits,
     /// The innermost named part of the next-state relation that is running.
@@ -136,6 +138,7 @@ impl<'r> Machine<'r> {
             true_disjuncts,
         } = scratch;
 
+        // The interrupt is only called when `steps` runs out, so counting a step stays cheap.
         let steps = if interrupt.is_some() {
             limits.steps.min(INTERRUPT_INTERVAL)
         } else {
@@ -175,6 +178,8 @@ impl<'r> Machine<'r> {
 
     /// Creates the outermost frame.
     pub fn start(&mut self, frame: usize, height: u32, site: Site) -> Eval<()> {
+        // Values from earlier evaluations may stay, because code fills or empties a slot before
+        // use.
         if self.slots.len() < frame {
             self.slots.resize(frame, Slot::Empty);
         }
@@ -239,6 +244,7 @@ impl<'r> Machine<'r> {
             Some(left) if left > 0 => self.steps = left,
             _ => {
                 self.refill_steps(steps, site)?;
+                // A value that uses up the last step also exceeds the limit.
                 if self.steps == 0 {
                     return self.count_step(site);
                 }

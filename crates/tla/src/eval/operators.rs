@@ -105,6 +105,7 @@ impl<'r> Machine<'r> {
             let key = self.eval_ref(key)?;
             let value = self.eval_ref(value)?;
             let merged = left.merge_entry(&key, &value);
+            // `k :> v` is always a function, so only the left operand can be wrong.
             return merged.ok_or_else(|| self.no_merge(&left, &left, site));
         }
 
@@ -361,7 +362,9 @@ impl<'r> Machine<'r> {
         function.range().ok_or_else(|| self.error(site, message()))
     }
 
+    /// Returns the values of a function for the elements of a set.
     fn values_on(&self, function: &Value, set: &Value, site: Site) -> Eval<Vec<Value>> {
+        // Reject a value that is not a function, even if the set is empty.
         self.values_of(function, site)?;
         let set = set.as_set().map_err(|error| self.set_error(&error, site))?;
 
@@ -395,6 +398,7 @@ impl<'r> Machine<'r> {
             }
         }
 
+        // If all items remain, the result can share the original sequence.
         Ok(if kept.len() == items.len() {
             Value::Seq(items)
         } else {
@@ -493,6 +497,7 @@ impl<'r> Machine<'r> {
         site: Site,
     ) -> Eval<Value> {
         let values = self.values(args)?;
+        // The seed depends on the number of steps, so this step gives each draw another seed.
         self.count_step(site)?;
         draw(&values, self.seed()).map_err(|message| self.error(site, format!("{name}: {message}")))
     }

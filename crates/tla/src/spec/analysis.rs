@@ -212,6 +212,7 @@ impl Spec {
         names
     }
 
+    /// Adds a definition, and all definitions that it uses, to `used`.
     fn collect(&self, def: DefId, used: &mut BTreeSet<DefId>) {
         if !used.insert(def) {
             return;
@@ -251,6 +252,7 @@ impl Spec {
         match arg {
             Arg::Operator(Operator::Named(callee, _)) => self.collect_callee(callee, used),
             Arg::Operator(Operator::Lambda(lambda)) => self.collect_of(&lambda.body, used),
+            // `collect_of` visits values as children of the call.
             Arg::Value(_) => {}
         }
     }
@@ -302,6 +304,7 @@ impl Spec {
         finder.found
     }
 
+    /// Returns a definition and its body, if it is an operator that is written in TLA+.
     fn def(&self, id: DefId) -> Option<(&Def, &Expr)> {
         let def = &self.tree.defs[id.0 as usize];
         match &def.body {
@@ -413,6 +416,7 @@ impl<'s> ParameterFinder<'s> {
         }
     }
 
+    /// Passes the sets of the arguments on to the parameters of an action, and visits its body.
     fn visit_call(&mut self, id: DefId, args: &[Arg]) {
         let spec = self.spec;
         let id = spec.in_place_of(id);
@@ -430,6 +434,7 @@ impl<'s> ParameterFinder<'s> {
 
         for (param, set) in def.params.iter().zip(sets) {
             let Some(set) = set else {
+                // An earlier call of this action may have left a set for the parameter.
                 self.sets.remove(&param.local);
                 continue;
             };

@@ -77,6 +77,7 @@ impl Spec {
         if let Some(name) = &config.specification
             && !self.properties.liveness.is_empty()
         {
+            // An error is kept for later, because the user may skip liveness properties.
             self.fairness = Some(self.compile_fairness(name));
         }
 
@@ -311,7 +312,7 @@ fn nowhere(name: &str) -> Ident {
     }
 }
 
-/// Removes the place of an error that is about such an identifier.
+/// Removes the place of an error that is about an identifier from [`nowhere`].
 fn without_place(mut error: Diagnostic) -> Diagnostic {
     if error.span.is_some_and(|span| span.file == FileId(u32::MAX)) {
         error.span = None;

@@ -46,6 +46,7 @@ pub(super) fn configure(
     };
 
     configurator.number_variables();
+    // Values come first, because `A <- B` copies the value of a constant `B`.
     for assignment in &config.assignments {
         configurator.assign(assignment);
     }
@@ -130,6 +131,7 @@ impl Configurator<'_> {
         self.tree.decls[id.0 as usize].variable
     }
 
+    /// Looks up a name in the root module, and reports an error if it is unknown.
     fn entity(&mut self, name: &Ident) -> Option<Entity> {
         let found = self.tree.entity(&name.name).cloned();
         if found.is_none() {
@@ -204,6 +206,7 @@ impl Configurator<'_> {
         ));
     }
 
+    /// Converts a constant of the configuration to a value, and records its model values.
     fn value(&mut self, constant: &Constant) -> Value {
         match &constant.kind {
             ConstantKind::Number(value) => Value::Int(*value),
@@ -321,6 +324,7 @@ impl Configurator<'_> {
                 self.configured.settings.overrides.insert(id, replacement);
                 found = true;
             } else if self.mismatch(name, &arities(def), by).is_none() {
+                // Another module defines the name. Only the references in this file are replaced.
                 self.configured.settings.scoped.push((file, id, by.clone()));
                 found = true;
             }
@@ -355,6 +359,8 @@ impl Configurator<'_> {
             return None;
         };
 
+        // The tree only has the names of modules, so take the file from a definition that has a
+        // place.
         for def in &self.tree.defs {
             if def.module.0 as usize == index && def.span != Span::default() {
                 return Some((index, def.span.file));
@@ -404,6 +410,7 @@ impl Configurator<'_> {
         let overrides = &self.configured.settings.overrides;
         for (mut id, def) in (0..).map(DefId).zip(&self.tree.defs) {
             let mut visited = Set::default();
+            // `A <- A` changes nothing, so it does not count as a cycle.
             while let Some((_, Replacement::Definition(next))) = overrides.get(&id)
                 && *next != id
             {

@@ -181,6 +181,7 @@ impl Spec {
         }
     }
 
+    /// Applies the configuration, and returns a spec in which nothing is compiled yet.
     fn configured(loaded: Loaded, inputs: Inputs) -> Result<Spec, LoadError> {
         let Loaded {
             sources,
@@ -376,6 +377,7 @@ impl Spec {
         }
     }
 
+    /// Describes a definition or its replacement. Returns `None` for operators of standard modules.
     fn describe(&self, name: &str, id: DefId) -> Option<Definition> {
         let id = self.in_place_of(id);
         let def = &self.tree.defs[id.0 as usize];
@@ -441,6 +443,7 @@ impl Spec {
             return Ok(());
         }
 
+        // The configuration is the last file that was read.
         let start = self.sources.start_of_last();
         let error = Diagnostic::new(
             start,
@@ -506,6 +509,8 @@ fn read(loader: &dyn Loader, root_file: &str, config_file: &str) -> Result<Loade
             });
         }
     };
+
+    // Go on after an error in the configuration, to also report the errors in the modules.
     let mut diagnostics = Vec::new();
     let config = read_config(loader, config_file, &mut sources)
         .map_err(|error| diagnostics.push(error))
@@ -518,6 +523,7 @@ fn read(loader: &dyn Loader, root_file: &str, config_file: &str) -> Result<Loade
             .map_err(|errors| diagnostics.extend(errors))
             .ok()
     });
+
     match (config, tree, levels) {
         (Some(config), Some(tree), Some(levels)) => Ok(Loaded {
             sources,
@@ -532,6 +538,7 @@ fn read(loader: &dyn Loader, root_file: &str, config_file: &str) -> Result<Loade
     }
 }
 
+/// Reads a configuration file, or the configuration that is embedded in a `.tla` file.
 fn read_config(
     loader: &dyn Loader,
     file: &str,

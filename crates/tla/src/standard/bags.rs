@@ -28,6 +28,7 @@ pub(super) static BAGS: &[Native] = &[
 const MAX_SUB_BAGS: usize = 100_000;
 
 fn empty() -> Value {
+    // The empty sequence is the function with an empty domain.
     Value::seq(Vec::new())
 }
 
@@ -54,6 +55,7 @@ pub(crate) fn entries(bag: &Value) -> Result<Vec<(Value, i64)>, String> {
 ///
 /// Fails if a number does not fit into 64 bits.
 pub(crate) fn sum(mut entries: Vec<(Value, i64)>) -> Result<Value, String> {
+    // Sorting puts equal elements next to each other.
     entries.sort_unstable();
 
     let mut sum: Vec<(Value, i64)> = Vec::with_capacity(entries.len());
@@ -102,6 +104,7 @@ fn is_a_bag(args: &[Value]) -> Result<Value, String> {
 
 fn bag_to_set(args: &[Value]) -> Result<Value, String> {
     let bag = &args[0];
+    // Reject a value that is not a bag.
     entries(bag)?;
     Ok(Value::Set(bag.domain().expect("a bag is a function")))
 }
@@ -184,6 +187,7 @@ fn minus(args: &[Value]) -> Result<Value, String> {
     for (element, left, right) in aligned(args)? {
         difference.push((element, left - right));
     }
+    // `bag` leaves out the elements whose count is not positive.
     Ok(bag(difference))
 }
 
@@ -211,6 +215,7 @@ fn cardinality(args: &[Value]) -> Result<Value, String> {
 
 fn sub_bags(args: &[Value]) -> Result<Value, String> {
     let entries = entries(&args[0])?;
+    // A sub-bag has between 0 and `count` copies of each element.
     let size = entries.iter().try_fold(1_usize, |size, (_, count)| {
         size.checked_mul(usize::try_from(*count).ok()? + 1)
     });

@@ -42,6 +42,7 @@ pub(super) static FINITE_SETS_EXT: &[Native] = &[
 /// The largest number of subsets that `kSubset` returns.
 const MAX_SUBSETS: usize = 1_000_000;
 
+/// Returns the sum or the product of a set of integers. `start` is the result for the empty set.
 fn combined(args: &[Value], operation: Arith, start: i64) -> Result<Value, String> {
     let mut result = start;
     for element in elements(&args[0])? {
@@ -50,6 +51,7 @@ fn combined(args: &[Value], operation: Arith, start: i64) -> Result<Value, Strin
     Ok(Value::Int(result))
 }
 
+/// Returns the largest or smallest integer of a set. Sets are sorted, so `of` takes one end.
 fn extreme(args: &[Value], what: &str, of: fn(&Set) -> Option<&Value>) -> Result<Value, String> {
     let all = elements(&args[0])?;
     match of(all) {
@@ -64,6 +66,7 @@ fn subsets(args: &[Value]) -> Result<Value, String> {
     let all = elements(set)?.as_slice();
     let size = match usize::try_from(int(size)?) {
         Ok(size) if size <= all.len() => size,
+        // No subset has a negative size, or more elements than the set.
         _ => return Ok(Value::set(Vec::new())),
     };
 

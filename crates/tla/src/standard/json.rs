@@ -143,7 +143,7 @@ fn integer(number: &serde_json::Number) -> serde_json::Result<i64> {
     }
 
     match number.as_f64() {
-        // The conversion cuts off the fraction, as TLC does.
+        // The bound is just below `i64::MAX`. The conversion cuts off the fraction, as TLC does.
         Some(real) if real.abs() < 9e18 => Ok(real as i64),
         _ => Err(serde::de::Error::custom(format!(
             "the number {number} does not fit into 64 bits"
@@ -169,6 +169,7 @@ fn text(args: &[Value], write: Write) -> Result<Value, String> {
     Ok(Value::string(&out))
 }
 
+/// Writes any value as JSON.
 fn node(value: &Value, out: &mut String) -> Result<(), String> {
     // Parts that a value shares are written each time, so the text of a small value can be huge.
     if out.len() > MAX_TEXT {
@@ -207,6 +208,7 @@ fn array(value: &Value, out: &mut String) -> Result<(), String> {
     Ok(())
 }
 
+/// Writes a function as a JSON object. Keys that are not strings are written in TLA+ notation.
 fn object(value: &Value, out: &mut String) -> Result<(), String> {
     let (Some(domain), Some(values)) = (value.domain(), value.range()) else {
         return Err(format!(

@@ -61,6 +61,7 @@ impl Arith {
                 return Err(format!("{left} % {right}: the divisor must be positive"));
             }
             Arith::Modulo => left.checked_rem_euclid(right),
+            // The remaining arms are for `^`.
             _ if right < 0 => {
                 return Err(format!("{left}^{right}: the exponent must not be negative"));
             }
@@ -95,6 +96,7 @@ impl Arith {
 /// Divides and rounds down, as TLA+ does.
 fn floor_div(left: i64, right: i64) -> Option<i64> {
     let quotient = left.checked_div(right)?;
+    // Rust rounds towards zero, which rounds a negative quotient up.
     let rounded_up = left % right != 0 && (left < 0) != (right < 0);
     if rounded_up {
         quotient.checked_sub(1)
@@ -176,6 +178,7 @@ fn shift(args: &[Value]) -> Result<Value, String> {
 /// The built-in operators of `Combinatorics`.
 pub(super) static COMBINATORICS: &[Native] = &[strict("choose", &[0, 0], choose)];
 
+/// Returns the binomial coefficient: the number of subsets with `k` of `n` elements.
 fn choose(args: &[Value]) -> Result<Value, String> {
     let [n, k] = unpack(args);
     let n = int(n)?;
@@ -189,6 +192,9 @@ fn choose(args: &[Value]) -> Result<Value, String> {
 
     let overflow =
         || format!("the number of subsets of {k} elements of {n} does not fit into 64 bits");
+
+    // `k` and `n - k` give the same result. After round `i`, `count` is `choose(n, i + 1)`, so each
+    // division is exact.
     let mut count: i128 = 1;
     for i in 0..k.min(n - k) {
         count = count.checked_mul(i128::from(n - i)).ok_or_else(overflow)? / i128::from(i + 1);

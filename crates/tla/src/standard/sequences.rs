@@ -103,6 +103,7 @@ pub(super) fn orders(set: &Set, limit: usize) -> Option<Vec<Vec<Value>>> {
         return None;
     }
 
+    // Each round extends every order by each element that it does not contain yet.
     let mut orders: Vec<Vec<Value>> = vec![Vec::new()];
     for _ in 0..set.len() {
         for order in std::mem::take(&mut orders) {
@@ -167,6 +168,7 @@ fn flatten(args: &[Value]) -> Result<Value, String> {
 
 fn all_sub_seqs(args: &[Value]) -> Result<Value, String> {
     let items = seq(&args[0])?;
+    // Each element is either kept or left out, so there are up to 2^n subsequences.
     if items.len() > MAX_RESULTS.ilog2() as usize {
         return Err(format!(
             "a sequence of {} elements has too many subsequences: \
@@ -203,6 +205,7 @@ fn replace(args: &[Value], times: usize) -> Result<Value, String> {
 
 /// Replaces the first `times` occurrences of `old` in `whole` by `new`.
 fn replaced<T: Clone + PartialEq>(new: &[T], old: &[T], whole: &[T], mut times: usize) -> Vec<T> {
+    // The loop below would miss the match if both sequences are empty.
     if old == whole {
         return new.to_vec();
     }
