@@ -56,6 +56,7 @@ impl Levels {
         checker.levels.defs = vec![Level::Constant; tree.defs.len()];
 
         checker.definitions();
+        // Assumptions are only checked for errors. Their level is not needed.
         checker.highest(&tree.assumptions);
         checker.instances();
 
@@ -92,6 +93,7 @@ impl<'t> Checker<'t> {
         // loop ends because levels only rise.
         loop {
             let before = self.levels.clone();
+            // Only the errors of the last pass count.
             self.errors.clear();
 
             for (index, def) in self.tree.defs.iter().enumerate() {
@@ -179,6 +181,7 @@ impl<'t> Checker<'t> {
                 level.max(self.highest(args))
             }
             ExprKind::Quantifier(Quantifier::TemporalAll | Quantifier::TemporalExists, _, body) => {
+                // The level of the body does not matter, but the body can contain errors.
                 self.level(body);
                 Level::Temporal
             }
@@ -304,6 +307,7 @@ impl<'t> Checker<'t> {
                 let level = self.level(&lambda.body);
                 self.levels.locals.insert(*local, level);
             }
+            // `instances` checks the substitutions of all instances.
             LetDef::Instance(_) => {}
         }
     }
@@ -312,6 +316,8 @@ impl<'t> Checker<'t> {
         match (builtin, args) {
             (Builtin::Prime, [arg]) => {
                 match self.at_most(arg, Level::State, "the operand of a prime", span) {
+                    // A constant has the same value in the next state, so a prime does not raise
+                    // its level.
                     Level::Constant => Level::Constant,
                     _ => Level::Action,
                 }
@@ -322,6 +328,7 @@ impl<'t> Checker<'t> {
                     _ => Level::Action,
                 }
             }
+            // `ENABLED` turns an action into a condition on one state.
             (Builtin::Enabled, [arg]) => self
                 .at_most(arg, Level::Action, "the operand of ENABLED", span)
                 .min(Level::State),
@@ -365,6 +372,7 @@ impl<'t> Checker<'t> {
             self.errors
                 .push(Diagnostic::new(expr.span, message).label(span, "used here"));
         }
+        // Go on with the allowed level, so that the expressions around do not repeat the error.
         level.min(max)
     }
 }

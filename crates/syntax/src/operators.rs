@@ -35,6 +35,7 @@ pub(crate) struct Operator {
 
 impl PartialEq for &'static Operator {
     fn eq(&self, other: &Self) -> bool {
+        // Each operator exists once, in `OPERATORS`, so its address identifies it.
         std::ptr::eq(*self, *other)
     }
 }

@@ -99,6 +99,7 @@ impl SourceFile {
 
     /// Returns the line and the column of a byte, both counted from 1. Columns count characters.
     pub fn position(&self, byte: u32) -> (usize, usize) {
+        // The number of lines that start at or before the byte is the number of its line.
         let line = self.line_starts.partition_point(|start| *start <= byte);
         let end = floor_char_boundary(&self.text, byte as usize);
         let before = &self.text[self.line_start(line)..end];

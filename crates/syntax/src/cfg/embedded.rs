@@ -20,6 +20,8 @@ pub fn embedded_config(text: &str, name: &str) -> Option<String> {
     let mut config = String::with_capacity(text.len());
     let mut inside = false;
     for line in text.split_inclusive('\n') {
+        // `config` gets one byte for each byte of the text, so its length is the offset of this
+        // line.
         let is_header = config.len() == header;
         if line.starts_with("====") {
             inside = false;

@@ -240,6 +240,7 @@ impl<'t> Parser<'t> {
         Ok(())
     }
 
+    /// Returns the error for a token that cannot begin a statement.
     fn no_keyword(&self) -> Diagnostic {
         let word = self.word();
         if matches!(word, "_PERIODIC" | "_RL_REWARD") {
@@ -352,6 +353,7 @@ impl<'t> Parser<'t> {
 
     fn simple_name(&mut self, what: &str) -> Parse<Ident> {
         let name = match self.kind() {
+            // The lexer is that of TLA+, but its reserved words are ordinary names here.
             TokenKind::Name | TokenKind::Keyword(_) => self.word(),
             TokenKind::Operator(operator) => operator.name,
             _ => return Err(self.unexpected(what)),
@@ -372,6 +374,7 @@ impl<'t> Parser<'t> {
         Ok(())
     }
 
+    /// Parses one assignment or replacement after `CONSTANT`.
     fn constant(&mut self) -> Parse<()> {
         let name = self.name("the name of a constant, or a keyword")?;
         if self.eat(TokenKind::Substitute) {
@@ -450,6 +453,7 @@ impl<'t> Parser<'t> {
         }
     }
 
+    /// Parses a value. `depth` is the number of sets around it.
     fn value(&mut self, depth: usize) -> Parse<Constant> {
         let start = self.span();
         let word = self.word();
@@ -483,6 +487,7 @@ impl<'t> Parser<'t> {
         parse_number(self.word()).expect("the lexer rejects numbers that are too large")
     }
 
+    /// Parses a negative number. The minus sign is a token of its own.
     fn negative(&mut self, start: Span) -> Parse<Constant> {
         self.at += 1;
         if self.kind() != TokenKind::Number {
@@ -501,6 +506,7 @@ impl<'t> Parser<'t> {
     fn set(&mut self, start: Span, depth: usize) -> Parse<Constant> {
         self.at += 1;
         let elements = self.values(TokenKind::RightBrace, "`}`", depth + 1)?;
+        // `values` has already skipped the closing brace.
         let end = self.tokens[self.at - 1].end;
 
         Ok(Constant {
@@ -566,6 +572,7 @@ struct Binding<'c> {
     value: String,
 }
 
+/// Returns a value as text, so that values can be compared without their places.
 fn show(value: &Constant) -> String {
     match &value.kind {
         ConstantKind::Number(number) => number.to_string(),

@@ -257,6 +257,7 @@ impl Snippet {
 fn cells(text: &str, marked: &Range<usize>) -> (Vec<Cell>, usize) {
     let from = floor_char_boundary(text, marked.start.saturating_sub(CONTEXT_BYTES));
     let to = floor_char_boundary(text, marked.start.saturating_add(CONTEXT_BYTES));
+    // The skipped start of a very long line counts one column for each byte.
     let mut column = from;
     let mut cells = Vec::new();
 
@@ -348,7 +349,8 @@ pub fn nearest<'c>(name: &str, candidates: impl IntoIterator<Item = &'c str>) ->
         return None;
     }
 
-    // At least one character of the name must remain.
+    // Allow one edit, and another for every four characters. At least one character of the name
+    // must remain.
     let length = name.chars().count();
     let max_edits = (1 + length / 4).min(length.saturating_sub(1));
 

@@ -8,6 +8,7 @@ pub(crate) fn based_number(text: &str) -> Option<usize> {
         .bytes()
         .take_while(|byte| char::from(*byte).is_digit(radix))
         .count();
+    // The prefix, such as `\b`, has two bytes.
     (length > 0).then_some(length + 2)
 }
 
@@ -39,6 +40,7 @@ pub(crate) enum StringError {
 
 /// Returns the length of the string at the start of `text`, including its quotes.
 pub(crate) fn string_length(text: &str) -> Result<usize, StringError> {
+    // Skip the opening quote.
     let mut bytes = text.bytes().enumerate().skip(1);
     while let Some((at, byte)) = bytes.next() {
         match byte {

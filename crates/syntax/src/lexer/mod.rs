@@ -162,6 +162,7 @@ impl<'t> Lexer<'t> {
         false
     }
 
+    /// Returns true if a line of dashes comes before the token that was just added.
     fn previous_is_dashes(&self) -> bool {
         matches!(self.tokens[..], [.., previous, _] if previous.kind == TokenKind::Dashes)
     }
@@ -218,6 +219,7 @@ impl<'t> Lexer<'t> {
         match rest.as_bytes()[0] {
             b'"' => self.string(rest),
             b'0'..=b'9' | b'a'..=b'z' | b'A'..=b'Z' | b'_' => self.word(rest),
+            // A decimal number can start with its dot, as in `.5`.
             b'.' if digits(&rest[1..]) > 0 => self.number(rest),
             b'-' if rest.starts_with("----") => Ok((TokenKind::Dashes, run_length(rest, '-'))),
             b'=' if rest.starts_with("====") => Ok((TokenKind::EndModule, run_length(rest, '='))),
@@ -290,6 +292,7 @@ impl<'t> Lexer<'t> {
         Ok((TokenKind::Number, text.len()))
     }
 
+    /// Reads an operator, punctuation, the number of a proof step, or a number such as `\hFF`.
     fn symbol(&self, rest: &str) -> LexResult<(TokenKind, usize)> {
         if let Some(length) = step_length(rest) {
             return Ok((TokenKind::Step, length));
@@ -344,6 +347,7 @@ fn word_length(text: &str) -> usize {
 /// the start of `text`.
 fn step_length(text: &str) -> Option<usize> {
     let after = text.strip_prefix('<')?;
+    // `level`, `name` and `dots` are the lengths of the three parts.
     let level = if after.starts_with(['+', '*']) {
         1
     } else {

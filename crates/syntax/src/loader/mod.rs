@@ -129,6 +129,7 @@ pub fn load_modules(
         return Err((loading.sources, loading.errors));
     }
 
+    // A module is added after all modules that it refers to, so the root module is the last.
     let root = loading.modules.len() - 1;
     Ok(LoadedModules {
         sources: loading.sources,
@@ -215,6 +216,7 @@ impl<'l> Loading<'l> {
         }
     }
 
+    /// Opens the module that a reference names, unless the module is native or already known.
     fn follow(&mut self, reference: &Ident) {
         let name = &reference.name;
         if is_standard(name) {
@@ -309,6 +311,7 @@ impl<'l> Loading<'l> {
             }
             Ok((module, references)) => {
                 let module = Module { standard, ..module };
+                // The first module that is opened is the root module.
                 self.root.get_or_insert((file, module.span.end as usize));
                 self.progress.insert(name.clone(), Progress::Open);
                 self.open.push(OpenModule {

@@ -212,6 +212,7 @@ impl Parser<'_> {
             TokenKind::Name if several => self.is_in(self.names_length(0)),
             TokenKind::Name => self.is_in(1),
             TokenKind::LeftAngle => {
+                // The names start after `<<`, and `>>` must follow them.
                 let close = 1 + self.names_length(1);
                 self.ahead(close) == TokenKind::RightAngle && self.is_in(close + 1)
             }

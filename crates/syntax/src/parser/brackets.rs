@@ -26,6 +26,7 @@ impl Parser<'_> {
 
     /// Parses a function `[x \in S |-> e]`, or another form whose first expression is `x \in S`.
     fn bound_first(&mut self) -> Parse<ExprKind> {
+        // Several names, as in `[x, y \in S`, can only begin a function.
         if !self.at_bound(false) {
             return self.function();
         }
@@ -194,6 +195,7 @@ impl Parser<'_> {
     fn set(&mut self) -> Parse<ExprKind> {
         match self.first()? {
             First::Bound(bound) => {
+                // Skip the colon, which `first` has seen.
                 self.bump();
                 Ok(ExprKind::SetFilter {
                     bound,
@@ -244,6 +246,7 @@ impl Parser<'_> {
             _ => Err(parser.unexpected("a subscript: a name, or an expression in brackets")),
         })?;
 
+        // The subscript did not pass through `operand`, so its own node is not counted yet.
         self.count_height(inner.saturating_add(1));
         Ok(expr)
     }

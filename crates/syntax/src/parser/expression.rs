@@ -66,7 +66,8 @@ impl Parser<'_> {
         }
     }
 
-    /// Parses a primary expression with its suffixes: `'`, `[i]`, `.field` and `::`.
+    /// Parses a primary expression with its suffixes: `'`, `[i]`, `.field` and `::`. `before` has
+    /// the operands and operators on its left.
     fn operand(&mut self, before: &[Item]) -> Parse<Operand> {
         let (expr, inner) = self.nested(Self::primary)?;
         let mut operand = Operand::new(expr, inner)?;
@@ -93,6 +94,8 @@ impl Parser<'_> {
         before: &[Item],
     ) -> Parse<Operand> {
         let place = self.span(token);
+        // A postfix operator is applied before the other operators are grouped. So conflicts such
+        // as `UNCHANGED x'` must be found here.
         if let Some(Item::Prefix(left, name)) = before.last()
             && !left.yields_to(operator)
         {
@@ -312,6 +315,7 @@ impl Parser<'_> {
 
     /// Returns true if the next token is another bullet of the list that begins with `first`.
     fn continues(&self, first: Token) -> bool {
+        // `peek` would return `Outdented` for a token in the column of the bullets.
         let next = self.token(0);
         next.kind == first.kind && next.column == first.column && self.is_bullet(next)
     }
@@ -424,6 +428,7 @@ impl Parser<'_> {
     fn stands_alone(&self, fixity: Fixity) -> bool {
         match self.ahead(1) {
             TokenKind::Comma | TokenKind::RightParen => true,
+            // The operator is applied or qualified, as in `+(a, b)`.
             TokenKind::LeftParen | TokenKind::Bang => false,
             // A substitution may end the unit. A minus sign or a bullet begins an expression.
             next => {
@@ -462,6 +467,7 @@ impl Parser<'_> {
         self.expect(TokenKind::Colon, "`,` or `:`")?;
 
         let (body, inner) = self.nested(Self::expression)?;
+        // A `LAMBDA` does not pass through `operand`, so its own node is not counted yet.
         self.count_height(inner.saturating_add(1));
         Ok(self.expr_from(start, ExprKind::Lambda { params, body }))
     }

@@ -219,6 +219,7 @@ impl Parser<'_> {
         match self.ahead(first) {
             TokenKind::Name => self.defines(first),
             TokenKind::Operator(operator) => {
+                // The definition of a prefix operator has the form `-. a ==`.
                 operator.fixity == Fixity::Prefix
                     && self.ahead(first + 1) == TokenKind::Name
                     && self.ahead(first + 2) == TokenKind::Define
@@ -321,6 +322,7 @@ impl Parser<'_> {
         Ok(params)
     }
 
+    /// Parses the rest of a definition, starting at `==`.
     fn operator_or_instance(
         &mut self,
         head: Head,

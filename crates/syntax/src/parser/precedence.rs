@@ -97,6 +97,8 @@ pub(super) fn resolve(items: Vec<Item>) -> Parse<Operand> {
     })
 }
 
+/// Groups items with the shunting-yard algorithm. An operator waits on a stack until the end, or
+/// until an operator follows that does not bind more tightly.
 fn resolve_items(items: Vec<Item>) -> Parse<Operand> {
     let mut waiting: Vec<Waiting> = Vec::new();
     let mut current: Option<Operand> = None;
@@ -172,6 +174,8 @@ fn apply(waiting: Waiting, right: Operand) -> Parse<Operand> {
         let kind = ExprKind::apply(name, vec![right.expr]);
         return Operand::new(Expr::new(kind, span), right.height);
     };
+
+    // `a /\ b /\ c` becomes one node with three operands.
     if left.chain == Some(operator) {
         return extend_chain(left, right);
     }

@@ -173,8 +173,8 @@ impl Parser<'_> {
         }
     }
 
-    /// Skips `BY`, `OBVIOUS`, `OMITTED`, or the `PROOF` before a first step. Returns true if this
-    /// completes the proof of the theorem or of a `QED` step.
+    /// Skips `BY`, `OBVIOUS`, `OMITTED`, or the `PROOF` before a first step. Returns true after the
+    /// first three, which are a complete proof of the theorem or of the previous step.
     fn leaf_or_start(&mut self, open: &mut Vec<OpenProof>) -> Parse<bool> {
         let start = self.eat_keyword(Keyword::Proof);
         match self.peek() {
@@ -187,6 +187,8 @@ impl Parser<'_> {
                 self.bump();
             }
             _ => {
+                // Steps follow. Without `PROOF`, only the level of a step shows whether it starts
+                // an inner proof, so `enter` decides.
                 if start || open.is_empty() {
                     open.push(OpenProof::new(None));
                 }
@@ -202,6 +204,7 @@ impl Parser<'_> {
         while let Some(top) = open.last()
             && top.closed
         {
+            // A deeper step after `QED` starts the proof of this `QED`.
             let deeper = self.peek() == TokenKind::Step
                 && match self.level(self.token(0)) {
                     Level::Is(level) => top.level.is_some_and(|own| level > own),
@@ -261,6 +264,7 @@ impl Parser<'_> {
         Box::new(Diagnostic::new(self.span(step), message))
     }
 
+    /// Skips the part of a proof step after its number.
     fn step(&mut self) -> Parse<()> {
         let TokenKind::Keyword(keyword) = self.peek() else {
             return self.definitions_or_statement();

@@ -350,6 +350,7 @@ fn is_plain_subscript(expr: &Expr) -> bool {
     match &*expr.kind {
         ExprKind::Apply { op, args } => {
             let symbol = op.path.is_empty() && is_symbol(&op.name.name);
+            // `DOMAIN f` starts like a name, but it is an operator with an operand.
             let word = find(&op.name.name, Fixity::Prefix).is_some() && !args.is_empty();
             !symbol && !word
         }

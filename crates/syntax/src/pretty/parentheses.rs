@@ -114,6 +114,7 @@ fn as_right(operator: &'static Operator, operand: Text) -> Text {
     operand.wrapped(needed)
 }
 
+/// Prints an infix operator between two operands that already have their parentheses.
 fn joined(operator: &'static Operator, mut left: Text, right: Text) -> Text {
     // `1..n` has no blanks, but `1...5` would start with another operator.
     let tight = operator.name == ".." && !right.string.starts_with('.');
@@ -146,6 +147,7 @@ pub(super) fn chain(name: &str, parts: &[Expr]) -> Text {
     let mut whole = as_left(operator, first.wrapped(nested));
 
     for part in middle {
+        // An operand in the middle has the operator on both sides.
         let part = as_left(operator, as_right(operator, print(part)));
         whole = joined(operator, whole, part);
     }

@@ -175,6 +175,7 @@ impl Resolver {
             }
             Entity::Def(id, inner) => {
                 let params = arities(&self.out.def(id).params);
+                // No substitution can affect a closed definition, so its instances do not matter.
                 let path = if self.is_closed(id) {
                     Path::from([])
                 } else {
@@ -208,9 +209,11 @@ impl Resolver {
         module.as_ref().is_some_and(ModuleScope::is_closed)
     }
 
+    /// Returns the arities of the parameters of a bound name.
     fn local_params(&self, local: LocalId) -> Vec<usize> {
         match self.operator_locals.get(&local) {
             Some(arities) => arities.clone(),
+            // Only the operators of a `LET` can take other operators.
             None => vec![0; self.out.local(local).arity],
         }
     }
@@ -311,6 +314,7 @@ pub(super) fn join(outer: Path, inner: &Path) -> Path {
     outer.iter().chain(inner.iter()).cloned().collect()
 }
 
+/// Returns true for a `LAMBDA` and for a name without arguments.
 fn may_be_operator(arg: &ast::Expr) -> bool {
     match &*arg.kind {
         ast::ExprKind::Lambda { .. } => true,

@@ -18,6 +18,7 @@ impl Resolver {
         self.out.defs.push(Def {
             name: name.name.clone(),
             params,
+            // Only a `RECURSIVE` declaration adds a definition without a body.
             recursive: matches!(body, Body::Missing),
             body,
             span: name.span,
@@ -136,6 +137,7 @@ impl Resolver {
     /// Resolves `f[x \in S] == body`.
     pub(super) fn function(&mut self, def: &FunctionDef) {
         let (local, function) = self.function_body(def);
+        // The function is recursive if its body has used its name.
         let body = if self.used.contains(&local) {
             Body::Function(local, function)
         } else {
@@ -251,6 +253,7 @@ impl Resolver {
                 function,
             }
         } else {
+            // Without recursion, the function is just a definition without parameters.
             LetDef::Operator {
                 name,
                 local: inner,

@@ -257,6 +257,7 @@ impl Resolver {
             .collect()
     }
 
+    /// Adds the names of a bound to the scope, and appends their binders.
     fn binders(&mut self, bound: &Bound, sets: Vec<Option<Expr>>, binders: &mut Vec<Binder>) {
         match &bound.pattern {
             ast::Pattern::Names(names) => {

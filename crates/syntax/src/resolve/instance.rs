@@ -37,6 +37,8 @@ impl Resolver {
         Some(id)
     }
 
+    /// Resolves the substitutions of an instance. `local` is its bound name if it is in a `LET`.
+    /// Returns `None` if the module is unknown, which is reported.
     fn instance(&mut self, def: &InstanceDef, local: Option<LocalId>) -> Option<InstanceId> {
         let module = self.find_module(&def.module)?;
         let decls = self.module(module).decls.clone();
@@ -71,6 +73,7 @@ impl Resolver {
             return Some(self.arg(expr, decl.arity));
         }
 
+        // Without `WITH c <- ...`, TLA+ assumes `c <- c`.
         let (callee, arity) = match self.scopes.get(name).cloned() {
             Some(Entity::Decl(id)) => (Callee::Decl(id, Rc::from([])), self.out.decl(id).arity),
             Some(Entity::Def(id, path)) => (Callee::Def(id, path), self.out.def(id).params.len()),
@@ -136,6 +139,8 @@ impl Resolver {
                 Entity::Def(def, path) => Entity::Def(def, join(step.clone(), &path)),
                 Entity::Instance(inner, path) => Entity::Instance(inner, join(step.clone(), &path)),
                 Entity::Module(module) => Entity::Module(module),
+                // An instance replaces the constants and variables of the module, and does not
+                // import them.
                 Entity::Decl(_) | Entity::Local(_) => continue,
             };
 

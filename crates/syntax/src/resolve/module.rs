@@ -13,6 +13,7 @@ use crate::standard::{Signature, extended_by};
 impl Resolver {
     /// Resolves a module that has a file of its own.
     pub(super) fn top_level(&mut self, module: &ast::Module) {
+        // Unlike an inner module, this module sees no names from outside.
         let outer = std::mem::take(&mut self.scopes);
         let id = self.contents(module);
         self.scopes = outer;
@@ -205,7 +206,9 @@ impl Resolver {
 
     /// Adds a definition for a named theorem or assumption, because expressions may refer to it.
     fn theorem(&mut self, name: Option<&Ident>, expr: Option<&ast::Expr>) {
+        // The parser keeps no expression for `ASSUME ... PROVE ...`.
         let Some(expr) = expr else { return };
+        // A theorem without a name is also resolved, to report its errors.
         let body = self.expr(expr);
         if let Some(name) = name {
             self.add_def(name, Vec::new(), Body::Expr(body), false);

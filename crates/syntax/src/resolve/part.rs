@@ -107,6 +107,7 @@ impl<'e> Piece<'e> {
         };
         let found = match self {
             Piece::Whole(expr) => search.find(expr),
+            // An earlier selector led here, so the label of this expression itself does not count.
             piece => search.find_inside(piece.expr()),
         };
 
@@ -208,6 +209,7 @@ fn numbered(expr: &Expr, number: usize) -> Result<Found<'_>, String> {
                 let (guard, value) = &arms[number - 1];
                 return Ok(only(Piece::Case(expr, Some(guard), value)));
             }
+            // `OTHER` has the number after the last case.
             if number == arms.len() + 1
                 && let Some(value) = other
             {

@@ -189,6 +189,7 @@ impl Resolver {
     /// Defines a name in the innermost scope. Reports an error if the name has another meaning
     /// already.
     pub(super) fn declare(&mut self, name: &Ident, entity: Entity) {
+        // The same entity can arrive twice, for example through two extended modules.
         if let Some(known) = self.scopes.get(&name.name)
             && !same(known, &entity)
             && !self.is_weak(&name.name)
@@ -225,6 +226,7 @@ impl Resolver {
         self.current_module_mut().weak.insert(name.name.clone());
     }
 
+    /// Returns true if another definition may hide this name. See [`Resolver::define_weak`].
     pub(super) fn is_weak(&self, name: &str) -> bool {
         self.open.iter().any(|module| module.weak.contains(name))
     }

@@ -42,6 +42,7 @@ impl Resolver {
         let later_names = rest.iter().map(|(name, _)| name).chain([&op.name]);
 
         let mut entity = self.scopes.get(&first.name)?;
+        // `entity` is the meaning of the name at index `at`, and `next` is the name after it.
         for (at, next) in later_names.enumerate() {
             match entity {
                 Entity::Instance(instance, _) => {
@@ -238,6 +239,7 @@ impl Resolver {
         for written in steps {
             let span = written.name.span;
             let Some(kind) = selector_kind(written.name, after_name) else {
+                // `!:` selects the whole definition, so it needs no step.
                 continue;
             };
 

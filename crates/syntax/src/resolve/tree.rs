@@ -88,7 +88,7 @@ pub struct Def {
     pub body: Body,
     /// Where its name is defined.
     pub span: Span,
-    /// Whether its body refers to itself, directly or through other definitions.
+    /// Whether it is declared by `RECURSIVE`, so that it may refer to itself.
     pub recursive: bool,
     /// Whether it is the same in all instances of its module.
     pub closed: bool,
@@ -489,7 +489,7 @@ pub enum LetDef {
         local: LocalId,
         /// Its parameters and body.
         lambda: Rc<Lambda>,
-        /// Whether its body refers to itself, directly or through other definitions.
+        /// Whether it is declared by `RECURSIVE`, so that it may refer to itself.
         recursive: bool,
     },
     /// A function whose body refers to itself by `local`.
