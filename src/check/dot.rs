@@ -26,6 +26,7 @@ pub(super) fn step(spec: &Spec, step: &Step<'_>, out: &mut dyn Write) -> io::Res
             label += &format!("{name} = {value}\\l");
         }
 
+        // Initial states are filled.
         let style = if step.from.is_none() {
             ", style=filled"
         } else {

@@ -159,6 +159,7 @@ pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
         write_itf(file, &result, console)?;
     }
     if let Some(file) = &args.dot {
+        // A second search visits the steps. It must not go deeper than the first search did.
         let depth = found.depth;
         write_dot(file, &spec, CheckLimits { depth, ..limits }, &workers)?;
     }

@@ -103,6 +103,7 @@ impl Monitor {
 
         match self.state.try_lock() {
             Ok(mut state) => self.check_memory(&mut state, now).is_some(),
+            // Another worker holds the lock. A later call will check the memory.
             Err(_) => false,
         }
     }
@@ -113,12 +114,15 @@ impl Monitor {
             return Some(*limit);
         }
 
+        // Without a time limit, `?` returns `None`.
         if now.duration_since(self.start) >= self.time? {
             return Some(Limit::Time);
         }
         None
     }
 
+    /// Measures the memory of the process at intervals. Returns the limit if the process exceeds
+    /// it.
     fn check_memory(&self, state: &mut State, now: Instant) -> Option<Limit> {
         if now.duration_since(state.measured) < MEMORY_INTERVAL {
             return None;
@@ -166,6 +170,7 @@ pub(super) fn resident() -> Option<u64> {
 /// machine, or the limit of the control group if that is less.
 fn available() -> Option<u64> {
     let meminfo = std::fs::read_to_string("/proc/meminfo").ok()?;
+    // The free memory does not include the memory that this process already uses.
     let mut usable = field(&meminfo, "MemAvailable:")? + resident()?;
 
     // The file contains `max` if the control group has no limit.

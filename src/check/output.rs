@@ -36,6 +36,8 @@ pub(super) struct Shown {
 impl Shown {
     pub(super) fn new(spec: &Spec, verdict: &Verdict) -> Shown {
         let path = verdict.path();
+        // An ALIAS can use primed variables. In a loop, the last state leads to the first repeated
+        // state.
         let after_last = if let Verdict::Liveness { repeats_from, .. } = verdict {
             path.get(*repeats_from)
         } else {
@@ -59,6 +61,7 @@ impl Shown {
     }
 }
 
+/// Returns the variables of each state with their values.
 fn plain(spec: &Spec, path: &[State]) -> Vec<Fields> {
     let mut states = Vec::new();
     for state in path {
@@ -181,6 +184,7 @@ impl Report<'_> {
             path, repeats_from, ..
         } = &self.found.verdict
         {
+            // The action after those of the path leads back to the start of the loop.
             let action = self.found.actions.get(path.len());
             writeln!(out, "{}\n", repetition(path.len(), *repeats_from, action))?;
         }
@@ -337,6 +341,7 @@ pub(super) fn with_loop(mut trace: Json, verdict: &Verdict) -> Json {
 
 /// Describes the end of a behaviour: the states from index `from` on are repeated forever.
 fn repetition(states: usize, from: usize, action: Option<&String>) -> String {
+    // A loop that has only the last state is stuttering.
     if from + 1 >= states {
         return format!(
             "nothing changes after state {states}, and no fairness condition forbids this"
@@ -419,6 +424,7 @@ fn print_state(state: &[(String, Value)], out: &mut dyn Write) -> io::Result<()>
     Ok(())
 }
 
+/// Shortens a line to `MAX_VALUE` bytes, and says so at its end.
 fn cut(line: String) -> String {
     if line.len() <= MAX_VALUE {
         return line;

@@ -38,6 +38,7 @@ impl Watchdog {
 
         let (stop, stopped) = mpsc::channel();
         std::thread::spawn(move || {
+            // Nothing is ever sent. The loop ends when the sender is dropped.
             while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
                 if max_time.is_some_and(|max| start.elapsed() > max) {
                     end_process("--seconds");

@@ -7,8 +7,8 @@ use modelfuzz_tla::{Definitions, pretty};
 
 use super::names::{distinct_names, is_word_char, shorten_expression};
 
-/// The number of nested definitions to follow. A definition below is an action, even if it only
-/// lists other actions.
+/// The maximum number of nested definitions to follow. A deeper definition counts as an action,
+/// even if it only lists other actions.
 const MAX_DEPTH: usize = 8;
 
 /// The events that the simulated cluster reports. Their names cannot change.
@@ -147,6 +147,8 @@ impl<'a> ActionFinder<'a> {
         self.visit(next, &mut Vec::new(), 0);
     }
 
+    /// Collects the actions in a part of the relation. `depth` counts the definitions that led
+    /// here.
     fn visit(&mut self, expr: &'a Expr, scope: &mut Scope<'a>, depth: usize) {
         let outside = scope.len();
 
@@ -188,6 +190,7 @@ impl<'a> ActionFinder<'a> {
             _ => self.add_unnamed(expr),
         }
 
+        // The parts that this call has added do not surround the next expression.
         scope.truncate(outside);
     }
 
@@ -260,6 +263,7 @@ impl<'a> ActionFinder<'a> {
         }
     }
 
+    /// Adds the action that `expr` calls. If the operator only lists other actions, adds those.
     fn visit_operator(
         &mut self,
         expr: &'a Expr,
@@ -289,6 +293,7 @@ impl<'a> ActionFinder<'a> {
             definition: None,
         };
 
+        // A guarded action gets an event with another name, which the cluster would not report.
         let action = match self.guarded(definition, expr, scope) {
             Some(guarded) if !CLUSTER_EVENTS.contains(&name) => guarded,
             _ => plain.clone(),
@@ -296,7 +301,7 @@ impl<'a> ActionFinder<'a> {
 
         match self.actions.iter_mut().find(|action| action.name == name) {
             None => self.actions.push(action),
-            // The action occurs several times, under different conditions.
+            // The action occurs under different conditions, so none of them applies to every event.
             Some(known) if known.definition != action.definition => *known = plain,
             Some(_) => {}
         }
@@ -320,6 +325,7 @@ impl<'a> ActionFinder<'a> {
                         parameters.push(self.parameter(name, &reference(name), scope));
                     }
 
+                    // Only a set that depends on the state becomes a condition, as in `m \in msgs`.
                     if *depends {
                         conditions
                             .retain(|condition| !own.contains(&pretty::expression(condition)));
@@ -354,6 +360,7 @@ impl<'a> ActionFinder<'a> {
             event.push('_');
         }
 
+        // The loop has collected the parameters from the innermost to the outermost.
         parameters.reverse();
         Some(Action {
             name,
@@ -390,6 +397,8 @@ impl<'a> ActionFinder<'a> {
         if let Some(value) = in_terms_of_parameters(&text, &bounds, args) {
             parameter.range = value;
         } else {
+            // The other parameters do not determine the value, so it ranges over a set such as
+            // `{m.mdest : m \in msgs}`.
             let sets: Vec<String> = bounds.into_iter().map(bound_text).collect();
             parameter.range = format!("{{{text} : {}}}", sets.join(", "));
             parameter.is_determined = false;
@@ -423,6 +432,7 @@ impl<'a> ActionFinder<'a> {
 
     /// Returns the type of the elements of a set.
     fn domain(&self, range: &str) -> Domain {
+        // A difference such as `Node \ {i}` contains only nodes, too.
         let is_nodes = |set: &str| {
             self.nodes
                 .is_some_and(|nodes| set == nodes || set.starts_with(&format!("{nodes} \\ ")))
@@ -433,6 +443,7 @@ impl<'a> ActionFinder<'a> {
             "Nat" | "Int" => Domain::Integer,
             _ if is_nodes(range) => Domain::Node,
             _ if range.strip_prefix("SUBSET ").is_some_and(is_nodes) => Domain::Nodes,
+            // `1..N` is a set of integers, but `[1..N -> S]` is not.
             _ if range.contains("..") && !range.contains(['{', '[', ':']) => Domain::Integer,
             _ => Domain::Other,
         }
@@ -556,6 +567,7 @@ fn memberships<'a>(bound: &'a Bound, text: &str) -> (Vec<&'a str>, Vec<Expr>) {
     (names, conditions)
 }
 
+/// Creates an expression that consists of a name.
 fn reference(name: &str) -> Expr {
     apply(name, Vec::new())
 }

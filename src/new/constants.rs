@@ -280,6 +280,7 @@ fn numbered_nodes(config: &Config) -> Option<BTreeSet<String>> {
     Some(numbered)
 }
 
+/// Adds the model values in a constant to `values`, including those in nested sets.
 fn model_values(kind: &ConstantKind, values: &mut BTreeSet<String>) {
     match kind {
         ConstantKind::ModelValue(name) => {
@@ -362,6 +363,7 @@ impl Usage {
     fn find(name: &str, texts: &[&str]) -> Usage {
         let mut usage = Usage::Other;
         for (before, after) in texts.iter().flat_map(|text| neighbours(name, text)) {
+            // One use as a set decides, even if other uses look like numbers.
             if BEFORE_SETS.contains(&before) || AFTER_SETS.contains(&after) {
                 return Usage::Set;
             }

@@ -289,6 +289,7 @@ pub fn library(outline: &Outline, name: &str, place: &Place, code: &SystemCode<'
         LEFT_OUT_CHOICES
     };
     let defaults = match outline.node_count {
+        // Three nodes are the default of `Options`, so the target needs no method.
         3 => String::new(),
         nodes => fill(DEFAULTS, &[("nodes", nodes.to_string())]),
     };
@@ -303,6 +304,7 @@ pub fn library(outline: &Outline, name: &str, place: &Place, code: &SystemCode<'
         ("type", type_name(name)),
         ("module", outline.module.clone()),
         ("root", root),
+        // The mapping module is one more file.
         ("count", (outline.files.len() + 1).to_string()),
         ("files", files),
         ("defaults", defaults),

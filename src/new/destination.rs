@@ -93,6 +93,7 @@ impl Destination {
         let mut spec = Vec::new();
         for file in &outline.files {
             let path = canonical(&file.path)?;
+            // The crate refers to files in the project, and gets copies of all other files.
             if path.starts_with(&root) {
                 spec.push(include_path(&source, &path));
             } else {

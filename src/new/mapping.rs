@@ -127,6 +127,8 @@ fn node_numbers(outline: &Outline) -> String {
 
 /// Returns a comment with an operator for an action with parameters that the code may not know.
 fn suggestion(action: &Action) -> String {
+    // The suggested operator computes the determined parameters, quantifies those of unknown type,
+    // and takes the others from the event.
     let mut fields = Vec::new();
     let mut quantified = Vec::new();
     let mut arguments = Vec::new();

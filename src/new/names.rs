@@ -107,6 +107,7 @@ pub fn snake(name: &str) -> String {
         before = letter;
     }
 
+    // `_` alone is not a name in Rust.
     if KEYWORDS.contains(&snake.as_str()) || snake.chars().all(|c| c == '_') {
         snake.push('_');
     }
@@ -134,6 +135,7 @@ const MAX_EXPRESSION: usize = 100;
 
 /// Shortens an expression for a comment of one line in Rust, C or TLA+.
 pub fn shorten_expression(text: &str) -> String {
+    // These pairs would end a comment in C or TLA+.
     let text = text
         .replace("*/", "* /")
         .replace("*)", "* )")

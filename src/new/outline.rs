@@ -215,6 +215,7 @@ impl Behaviour {
 fn next_state_action(expr: &Expr) -> Option<&Expr> {
     match &*expr.kind {
         ExprKind::And(parts) => parts.iter().find_map(next_state_action),
+        // `[]` is an operator, so `[A]_v` is one of the arguments.
         ExprKind::Apply { args, .. } => args.iter().find_map(next_state_action),
         ExprKind::Square { action, .. } => Some(action),
         _ => None,

@@ -167,6 +167,7 @@ fn inline_table(entries: &str) -> Item {
 fn with_line_ends_of(old: &str, text: String) -> String {
     let returns = old.matches("\r\n").count();
     if returns > 0 && returns == old.matches('\n').count() {
+        // The text may have both kinds of line end, and no line must get a second CR.
         text.replace("\r\n", "\n").replace('\n', "\r\n")
     } else {
         text

@@ -123,6 +123,8 @@ impl<'a> ManifestUpdate<'a> {
     }
 }
 
+/// Writes the new text of a manifest to a temporary file. Returns the real path of the manifest and
+/// the temporary file.
 fn write_temporary(path: &Path, text: &str) -> io::Result<(PathBuf, NamedTempFile)> {
     // A file can only be renamed within its file system, so it is created next to the old file.
     let old = fs::canonicalize(path)?;

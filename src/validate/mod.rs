@@ -244,6 +244,8 @@ fn check_each<'c>(
             let builder = thread::Builder::new().stack_size(STACK_SIZE);
             workers.push(builder.spawn_scoped(scope, move || work(&sender))?);
         }
+
+        // The loop below ends when all senders are dropped, so only the workers may keep one.
         drop(sender);
 
         // A report waits until the reports of all earlier logs have arrived.
@@ -351,6 +353,7 @@ fn without_comments(text: &str) -> String {
                 depth -= 1;
             }
             _ if depth > 0 => {}
+            // The rest of the line is a comment.
             ('\\', Some('*')) => while chars.next_if(|c| *c != '\n').is_some() {},
             _ => result.push(c),
         }

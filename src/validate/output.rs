@@ -15,7 +15,7 @@ const SCHEMA: &str = "modelfuzz-validate/1";
 pub(super) struct Results<'a> {
     args: &'a ValidateArgs,
     reports: Vec<LogReport>,
-    /// The text that goes to a file.
+    /// The text that is not written yet. With `--out`, all text waits here until the end.
     text: String,
 }
 
@@ -83,7 +83,7 @@ impl<'a> Results<'a> {
         };
         write_result(self.args, &text, console)?;
 
-        // An error is no result, so it also goes to standard error.
+        // If the only log could not be checked, the command ends with this error.
         if let [report] = self.reports.as_slice()
             && let Verdict::Invalid(error) = &report.verdict
         {
@@ -225,6 +225,7 @@ fn rows(counts: BTreeMap<&str, u64>) -> Vec<Vec<String>> {
         .collect()
 }
 
+/// Adds up the counts of several logs for each name.
 fn sum<'r>(all: impl Iterator<Item = &'r BTreeMap<String, u64>>) -> BTreeMap<&'r str, u64> {
     let mut sum = BTreeMap::new();
     for (name, count) in all.flatten() {

@@ -85,6 +85,7 @@ fn check_options(args: &ValidateArgs, spec: &str) -> Result<(), CommandError> {
 
 /// Returns the environment variable from which the trace spec takes the path of the log.
 fn log_variable(text: &str, given: &[(String, String)]) -> Result<String, CommandError> {
+    // The candidates are the names after `IOEnv.` that `--env` does not set.
     let mut unset = Vec::new();
     for rest in text.split("IOEnv.").skip(1) {
         let name = words(rest).next().expect("a split has a part");
@@ -102,6 +103,7 @@ fn log_variable(text: &str, given: &[(String, String)]) -> Result<String, Comman
         return Ok(name.to_owned());
     }
 
+    // Among several candidates, a name such as `TRACE_PATH` decides.
     let mut likely = unset.clone();
     likely.retain(|name| {
         let name = name.to_uppercase();

@@ -33,6 +33,8 @@ fn main() {
     match build(&out) {
         Ok(release) => {
             println!("cargo:rustc-cfg=go");
+
+            // Only 3.6 has a module file of its own.
             if release.is_some() {
                 println!("cargo:rustc-cfg=contexts_name_reads");
             }
@@ -49,6 +51,7 @@ fn main() {
 fn selected_release() -> Result<Release, String> {
     let wanted = std::env::var_os(VARIABLE).unwrap_or_default();
     for (version, release) in RELEASES {
+        // Without the variable, the first release matches, which is the newest one.
         if wanted.is_empty() || wanted == version {
             return Ok(release);
         }

@@ -5,7 +5,7 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::Path;
 
-/// Another user could place a symbolic link or a pipe in the folder.
+/// The flags that protect against a symbolic link or a pipe of another user in the folder.
 const OPEN_FLAGS: i32 = libc::O_NOFOLLOW | libc::O_NONBLOCK;
 
 /// Waits until no other process uses an entry. The lock lasts until the result is dropped.

@@ -78,6 +78,7 @@ impl Descriptors {
         std::mem::take(&mut self.changes)
     }
 
+    /// Applies a change to the files that the program sees, and records it for the simulated disk.
     fn change(&mut self, change: Change) {
         self.files.apply(&change);
         self.changes.push(change);
@@ -119,6 +120,7 @@ impl Descriptors {
             return Ok(item);
         }
 
+        // POSIX has a separate error for a path that leads through a file.
         for (index, &byte) in path.iter().enumerate() {
             if byte == b'/' && matches!(self.files.find(&path[..index]), Some(Item::File(_))) {
                 return Err(Errno::NotFolder);
@@ -184,6 +186,7 @@ impl Descriptors {
             });
         }
 
+        // As in POSIX, the program gets the lowest free descriptor.
         let free = (FIRST..)
             .find(|descriptor| !self.open.contains_key(descriptor))
             .ok_or(Errno::Invalid)?;
@@ -265,11 +268,14 @@ impl Descriptors {
             return Err(Errno::BadDescriptor);
         }
 
+        // As in Linux, the flag for appending overrides the position of the call.
         let to = if flags.append {
             old.len()
         } else {
             at.unwrap_or(position)
         };
+
+        // An empty write must not extend the file to the position.
         if data.is_empty() {
             return Ok(());
         }
@@ -332,6 +338,7 @@ impl Descriptors {
 
     /// Makes the data of a file durable.
     pub(crate) fn sync(&mut self, descriptor: u32) -> Result<()> {
+        // A folder needs no sync, because names are durable at once.
         if let (Item::File(file), _) = self.item(descriptor)? {
             self.change(Change::Sync { file });
         }
@@ -382,6 +389,7 @@ impl Descriptors {
         self.check_parent(&to)?;
         let item = self.item_at(&from)?;
 
+        // A folder cannot move into itself.
         let inside = to
             .strip_prefix(&*from)
             .is_some_and(|rest| rest.first().is_none_or(|byte| *byte == b'/'));

@@ -89,7 +89,8 @@ fn call(
     }
 }
 
-/// Describes the only folder that is open at the start. Its name has the length 1.
+/// Describes the only folder that is open at the start. The result has two 32-bit fields: the kind
+/// 0 for a folder, and the length 1 of the name `/`.
 fn fd_prestat_get(caller: Caller<'_>, fd: u32, stat_to: u32) -> Result<i32> {
     call(caller, |memory, _| match fd {
         ROOT => Ok(put(memory, stat_to, &[0, 0, 0, 0, 1, 0, 0, 0])?),
@@ -129,6 +130,8 @@ fn fd_readdir(
             list.extend([file_type(item), 0, 0, 0]);
             list.extend(name);
         }
+
+        // WASI cuts the last entry. A full buffer tells the program to call again.
         list.truncate(capacity as usize);
 
         put(memory, list_to, &list)?;
@@ -207,6 +210,7 @@ fn path_rename(
 fn fd_fdstat_get(caller: Caller<'_>, fd: u32, stat_to: u32) -> Result<i32> {
     call(caller, |memory, world| {
         let (item, _) = world.disk.item(fd)?;
+        // The structure `fdstat` has the type and flags in 8 bytes, and then two sets of rights.
         put(memory, stat_to, &[file_type(item), 0, 0, 0, 0, 0, 0, 0])?;
 
         let all_rights = [0xff; 16];
@@ -318,6 +322,7 @@ struct Buffers {
 
 impl Buffers {
     fn get(self, memory: &mut [u8], index: u32) -> Result<&mut [u8]> {
+        // An entry consists of two 32-bit numbers.
         let entry = self.list + 8 * index;
         let address = word(memory, entry)?;
         let length = word(memory, entry + 4)?;

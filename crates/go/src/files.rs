@@ -179,6 +179,7 @@ impl Files {
             Change::CreateFolder { path, folder } => {
                 self.names.insert(path.clone(), *folder);
             }
+            // The contents stay, because the file may still be open.
             Change::Delete { path } => {
                 self.names.remove(path);
             }
@@ -197,6 +198,7 @@ impl Files {
             }
             Change::LosePower => {
                 for file in self.contents.values_mut() {
+                    // `make_mut` copies shared contents, so unchanged files are skipped.
                     if !file.replaced.is_empty() {
                         Rc::make_mut(file).lose_power();
                     }
@@ -220,6 +222,7 @@ impl Files {
         self.contents.retain(|number, _| named.contains(number));
     }
 
+    /// Renames a file, or a folder with everything below it.
     fn rename(&mut self, from: &[u8], to: &[u8]) {
         let inside = [from, b"/"].concat();
         let moved: Vec<_> = self
@@ -236,6 +239,7 @@ impl Files {
         }
     }
 
+    /// Writes data to a file, and keeps the old bytes so that a loss of power can undo the write.
     fn replace(&mut self, file: u64, time: u64, at: usize, data: &[u8]) {
         let Some(file) = self.contents.get_mut(&file).map(Rc::make_mut) else {
             return;
@@ -243,6 +247,7 @@ impl Files {
 
         let length = file.data.len();
         let end = at + data.len();
+        // The write can start or end after the end of the file. There are no old bytes there.
         let replaced = file.data[at.min(length)..end.min(length)].to_vec();
         file.replaced.push(Replaced {
             length,
@@ -257,6 +262,7 @@ impl Files {
         file.changed = time;
     }
 
+    /// Sets the length of a file, and keeps the removed bytes for a loss of power.
     fn resize(&mut self, file: u64, time: u64, length: usize) {
         let Some(file) = self.contents.get_mut(&file).map(Rc::make_mut) else {
             return;

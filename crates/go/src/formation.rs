@@ -55,7 +55,9 @@ struct Formation<'a> {
 }
 
 impl Formation<'_> {
+    /// Alternates between ticks of all nodes and deliveries until all nodes are ready.
     fn run(&mut self) -> Result<(), String> {
+        // The nodes have already sent messages and written data when they started.
         for index in 0..self.nodes.len() {
             self.apply_records(index);
         }
@@ -115,6 +117,7 @@ impl Formation<'_> {
 
         for record in node.records.drain(..) {
             match record {
+                // The trace of an execution starts after the formation.
                 Record::Event(_) => {}
                 Record::Send { to, body, content } => self.messages.push_back(Message {
                     from,

@@ -53,12 +53,14 @@ impl Table {
     /// Returns the depth for a direct jump to `block`, if the jump with `depth` leads to the table
     /// and the block comes later. `open` are the labels around the jump.
     fn direct_depth(&self, open: &[Label], block: usize, depth: usize) -> Option<usize> {
+        // A depth counts from the innermost label, and `around` counts from the outermost label.
         if open.len() != self.around? + 1 + depth {
             return None;
         }
 
-        // The label of an earlier block has already ended.
+        // A block that is not in the table uses the default label, which is the last one.
         let label = self.labels.get(block).or(self.labels.last())?;
+        // The label of an earlier block has already ended.
         if open.get(label.around) != Some(label) {
             return None;
         }
@@ -75,6 +77,7 @@ struct Label {
     begin: usize,
 }
 
+/// Returns the body of a function in which the forward jumps do not use the table.
 fn rewrite_function(body: &[u8]) -> Result<Vec<u8>> {
     const EQUALS_ZERO: u8 = 0x45;
     const BRANCH_IF: u8 = 0x0d;
@@ -84,12 +87,14 @@ fn rewrite_function(body: &[u8]) -> Result<Vec<u8>> {
     let mut out = Vec::with_capacity(body.len());
     // The bytes of `body` before this offset are already in `out`.
     let mut copied = 0;
+    // These labels surround the current instruction. The first label is the function itself.
     let mut open = vec![Label {
         around: 0,
         begin: 0,
     }];
     let mut innermost_loop = None;
     let mut table: Option<Table> = None;
+    // The patterns below need the two instructions before the current one.
     let mut last = [Operator::Nop, Operator::Nop];
 
     while !operators.eof() {
@@ -107,6 +112,7 @@ fn rewrite_function(body: &[u8]) -> Result<Vec<u8>> {
             (_, Operator::End) => {
                 open.pop();
             }
+            // The first `local.get 0  br_table` is the table of basic blocks.
             ([_, Operator::LocalGet { local_index: 0 }], Operator::BrTable { targets })
                 if table.is_none() =>
             {
@@ -119,7 +125,8 @@ fn rewrite_function(body: &[u8]) -> Result<Vec<u8>> {
                     .filter_map(|depth| open.iter().rev().nth(*depth as usize).copied())
                     .collect();
 
-                // Most calls begin with block 0, so a test for it comes before the table.
+                // Most calls begin with block 0, so a test for it comes before the table. The test
+                // consumes the value of local 0, so the table needs the value again.
                 out.extend(&body[copied..at]);
                 copied = at;
                 out.extend([EQUALS_ZERO, BRANCH_IF]);
@@ -131,6 +138,7 @@ fn rewrite_function(body: &[u8]) -> Result<Vec<u8>> {
                     labels,
                 });
             }
+            // `i32.const BLOCK  local.set 0  br DEPTH` is a jump to a basic block.
             (
                 [
                     Operator::I32Const { value },
@@ -142,6 +150,7 @@ fn rewrite_function(body: &[u8]) -> Result<Vec<u8>> {
                     && let Some(depth) =
                         table.direct_depth(&open, *value as usize, *relative_depth as usize)
                 {
+                    // The opcode of `br` is the byte at `at`. Only the depth after it changes.
                     out.extend(&body[copied..=at]);
                     write(&mut out, depth);
                     copied = operators.original_position();

@@ -103,6 +103,7 @@ impl Machine {
             )
         })?;
 
+        // `module::prepare` has exported the registers with these names.
         let mut registers = Vec::new();
         for index in 0..program.globals {
             registers.extend(instance.get_global(&mut store, &format!("global{index}")));

@@ -174,12 +174,15 @@ impl Machines {
                 machine
             }
             None => {
+                // All later restarts reuse this machine, so its seed must not depend on the
+                // execution.
                 let mut machine = Machine::new(&self.program, seed(id, 1))?;
                 machine.save()?;
                 machine
             }
         };
 
+        // The clock continues from the crash, and each restart gets other random numbers.
         machine.prepare_restart(slot.now, seed(id, slot.crashes), disk.files.clone());
 
         let mut pieces = vec![self.options.as_bytes()];

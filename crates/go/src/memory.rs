@@ -128,7 +128,7 @@ impl Region {
         Ok(())
     }
 
-    /// Returns the first bytes of the memory. There must be as many.
+    /// Returns the first `size` bytes of the memory, which must be at least this large.
     fn bytes(&self, size: usize) -> &[u8] {
         // SAFETY: the memory is accessible up to its size, and the program does not run.
         unsafe { std::slice::from_raw_parts(ptr::with_exposed_provenance(self.base), size) }
@@ -150,6 +150,7 @@ impl Region {
             }
         };
 
+        // This memory can be larger than the common contents. The pages after them count as empty.
         let common_pages = common
             .bytes()
             .chunks_exact(PAGE)
@@ -210,6 +211,7 @@ impl Region {
                 Some(None) if offset < common.size => {
                     ptr::with_exposed_provenance(common.at + offset)
                 }
+                // The page comes after the end of the image or of the common contents.
                 _ => EMPTY.as_ptr(),
             };
             // SAFETY: both pages are accessible and do not overlap, and the program does not run.
@@ -235,6 +237,7 @@ impl Region {
         /// The page belongs to a file.
         const OF_FILE: u64 = 1 << 61;
 
+        // The file has a 64-bit entry for each page of the address space.
         let mut entries = vec![0; size / PAGE * 8];
         let read = File::open("/proc/self/pagemap")
             .and_then(|file| file.read_exact_at(&mut entries, (self.base / PAGE * 8) as u64));
@@ -266,6 +269,7 @@ impl Contents {
         let size = memory.len();
         file.set_len(size as u64).map_err(write)?;
         for (number, page) in memory.chunks_exact(PAGE).enumerate() {
+            // The file already consists of zeros, which take no memory until they are written.
             if page != EMPTY {
                 file.write_all_at(page, (number * PAGE) as u64)
                     .map_err(write)?;

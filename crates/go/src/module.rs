@@ -25,6 +25,7 @@ const EXPORT_GLOBAL: u8 = 3;
 /// Returns a message if this is not a WebAssembly module.
 pub(crate) fn prepare(module: &[u8]) -> Result<Vec<u8>, String> {
     let invalid = || "the program is not a WebAssembly module".to_owned();
+    // The header has four magic bytes and a 32-bit version.
     let (head, mut left) = module.split_at_checked(8).ok_or_else(invalid)?;
     if !head.starts_with(b"\0asm") {
         return Err(invalid());
@@ -32,12 +33,14 @@ pub(crate) fn prepare(module: &[u8]) -> Result<Vec<u8>, String> {
 
     let mut out = head.to_vec();
     let mut globals = 0;
+    // A section consists of its number, its length and its contents.
     while let Some((id, rest)) = left.split_first() {
         let (length, rest) = read(rest).ok_or_else(invalid)?;
         let (section, rest) = rest.split_at_checked(length).ok_or_else(invalid)?;
         left = rest;
 
         let changed = match *id {
+            // This section starts with the number of globals. It always comes before the exports.
             GLOBALS => {
                 globals = read(section).ok_or_else(invalid)?.0;
                 None
@@ -55,6 +58,7 @@ pub(crate) fn prepare(module: &[u8]) -> Result<Vec<u8>, String> {
     Ok(out)
 }
 
+/// Returns the section of exports with one more export for each global variable.
 fn with_exports(section: &[u8], globals: usize) -> Option<Vec<u8>> {
     let (exports, rest) = read(section)?;
     let mut out = Vec::new();

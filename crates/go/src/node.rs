@@ -67,8 +67,10 @@ pub(crate) struct GoNode {
     ended: Option<String>,
 }
 
-/// The bits in the result of a call.
+/// The bit in the result of a call for a node that accepts writes.
 const REQUESTS: u32 = 1;
+
+/// The bit for a node that accepts reads.
 const READS: u32 = 2;
 
 /// The bit for a node that still forms the cluster.
@@ -83,6 +85,7 @@ impl GoNode {
         match boot {
             Boot::First => {
                 let started = self.machines.first(self.id)?;
+                // The simulated disk starts empty, but the saved machine has already written data.
                 cx.disk.write(Write::Formed(started.disk.clone()));
                 cx.disk.sync();
 
@@ -140,6 +143,8 @@ impl GoNode {
             .iter()
             .filter(|record| matches!(record, Record::Write(_) | Record::Change(_)))
             .count();
+
+        // The remainder is less than `writes`, so the last write is never synced here.
         let mut to_sync = if writes == 0 { 0 } else { self.calls % writes };
         let mut write = |write, cx: &mut Context<'_, GoNode>| {
             cx.disk.write(write);
@@ -248,6 +253,7 @@ impl Node for GoNode {
         match unsynced {
             Unsynced::Kept => self.synced(cx),
             Unsynced::Lost => {
+                // The cluster discards unsynced writes after a crash, so this change needs a sync.
                 cx.disk.write(Write::Change(Change::LosePower));
                 cx.disk.sync();
             }

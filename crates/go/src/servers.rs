@@ -60,6 +60,7 @@ impl System for Servers {
         }
         self.deliver_all(trace);
 
+        // The tick applies to all running nodes, so the choice can name any of them.
         Applied::Done(Choice::Tick {
             node: NodeRef::to(first),
             count,

@@ -71,6 +71,7 @@ impl Input<'_> {
         Some(*byte)
     }
 
+    /// Reads a number in LEB128: seven bits in each byte, the lowest bits first.
     fn number(&mut self) -> Option<u64> {
         let mut value = 0;
         let mut shift = 0;
@@ -91,6 +92,7 @@ impl Input<'_> {
             .filter(|length| *length <= self.0.len())
     }
 
+    /// Reads a text. Equal texts share one string in `NAMES`, if possible.
     fn text(&mut self) -> Option<Text> {
         let length = self.length()?;
         let (bytes, rest) = self.0.split_at_checked(length)?;
@@ -104,6 +106,7 @@ impl Input<'_> {
             }
 
             let name = String::from_utf8_lossy(bytes).into_owned();
+            // Another text has the same hash, or the map is full.
             if known.is_some() || names.len() >= MAX_NAMES {
                 return Text::Owned(name);
             }

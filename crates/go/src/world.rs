@@ -77,7 +77,7 @@ pub(crate) const WASI: &str = "wasi_snapshot_preview1";
 /// The program that calls a function.
 pub(crate) type Caller<'a> = wasmtime::Caller<'a, World>;
 
-/// Returns the memory of the program and the world.
+/// Returns the memory of the program and the world, so that a call can change both.
 pub(crate) fn parts<'a>(caller: &'a mut Caller<'_>) -> Result<(&'a mut [u8], &'a mut World)> {
     let memory = caller
         .data()
@@ -86,6 +86,7 @@ pub(crate) fn parts<'a>(caller: &'a mut Caller<'_>) -> Result<(&'a mut [u8], &'a
     Ok(memory.data_and_store_mut(caller))
 }
 
+/// Returns `length` bytes at an address of the program. Fails if they are outside of its memory.
 pub(crate) fn slice(memory: &mut [u8], at: u32, length: u32) -> Result<&mut [u8]> {
     let bytes = memory
         .get_mut(at as usize..)
@@ -97,11 +98,13 @@ pub(crate) fn slice(memory: &mut [u8], at: u32, length: u32) -> Result<&mut [u8]
     })
 }
 
+/// Reads a 32-bit number at an address of the program.
 pub(crate) fn word(memory: &mut [u8], at: u32) -> Result<u32> {
     let bytes = slice(memory, at, 4)?;
     Ok(u32::from_le_bytes(bytes.try_into()?))
 }
 
+/// Writes bytes to an address of the program.
 pub(crate) fn put(memory: &mut [u8], at: u32, bytes: &[u8]) -> Result<()> {
     slice(memory, at, u32::try_from(bytes.len())?)?.copy_from_slice(bytes);
     Ok(())
@@ -211,6 +214,7 @@ fn environ_sizes_get(mut caller: Caller<'_>, count_to: u32, size_to: u32) -> Res
     Ok(0)
 }
 
+/// Stops the program with an error that contains its exit code and its last line of output.
 fn proc_exit(caller: Caller<'_>, code: u32) -> Result<()> {
     let output = caller.data().output();
     let last = output.lines().last().unwrap_or("no output");
@@ -232,6 +236,8 @@ fn clock_time_get(
 
     let (memory, world) = parts(&mut caller)?;
     world.clock_reads = world.clock_reads.saturating_add(1);
+
+    // The program seems to read the clock in a loop until the time changes.
     if world.clock_reads > MAX_CLOCK_READS {
         world.now += TIMER_SLACK;
     }
@@ -279,6 +285,7 @@ fn poll_oneoff(
     world.now = (world.now + timeout).next_multiple_of(TIMER_SLACK);
     world.clock_reads = 0;
 
+    // Zeros in the other fields mean that a timer has fired without an error.
     let mut event = [0; 32];
     event[USER_DATA].copy_from_slice(&timer[USER_DATA]);
     put(memory, events_to, &event)?;
@@ -317,7 +324,7 @@ impl World {
     /// Keeps the output of the program, which is part of errors: the end of its log, and the
     /// beginning of a panic.
     pub(crate) fn print(&mut self, text: &[u8]) {
-        // Go writes these words separately.
+        // Go starts a new write with these words. All output after them belongs to the panic.
         if !self.panic.is_empty()
             || text.starts_with(b"panic: ")
             || text.starts_with(b"fatal error: ")
@@ -328,6 +335,8 @@ impl World {
         }
 
         self.output.extend(text);
+
+        // The buffer may grow to twice the limit, so that most writes move no bytes.
         if self.output.len() > 2 * MAX_OUTPUT {
             self.output.drain(..self.output.len() - MAX_OUTPUT);
         }

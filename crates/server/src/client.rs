@@ -40,7 +40,8 @@ impl Reply {
         }
     }
 
-    /// Returns the result of an operation, or `None` if it failed.
+    /// Returns the result of an operation: a number, 1 for a confirmation, or 0 for a missing
+    /// value. Returns `None` for an error and for any other text.
     pub(crate) fn result(&self) -> Option<u64> {
         match self {
             Reply::Error(_) => None,
@@ -80,6 +81,8 @@ impl Workload {
     /// Returns the next write, or `None` if clients cannot write.
     pub(crate) fn write(&mut self, requests: &Requests) -> Option<Call> {
         let key = self.calls as usize % KEYS;
+        // Each value is unique, so a read shows which write it saw. 0 means that a key has no
+        // value.
         let value = self.calls + 1;
         let compare_and_set = StoreOperation::CompareAndSet {
             expected: self.last[key],
@@ -102,6 +105,8 @@ impl Workload {
 
         let (template, operation) = possible[self.writes % possible.len()];
         self.writes += 1;
+
+        // The next compare-and-set expects this value. An addition does not write the value.
         if !matches!(operation, StoreOperation::Add(_)) {
             self.last[key] = value;
         }
@@ -114,7 +119,9 @@ impl Workload {
         Some(self.call(template, StoreOperation::Get))
     }
 
+    /// Gives an operation the next number, and fills in the placeholders of its request.
     fn call(&mut self, text: &str, operation: StoreOperation) -> Call {
+        // Keys start at 1. The key 0 stands for servers that store a single value.
         let key = if text.contains("{key}") {
             self.calls % KEYS as u64 + 1
         } else {
@@ -209,7 +216,8 @@ fn frame(bytes: &[u8]) -> Option<(Reply, usize)> {
     Some((Reply::Text(text), length + 4))
 }
 
-/// Parses a reply or request in the protocol of Redis. Returns it with its length.
+/// Parses a reply or request in the protocol of Redis. Returns it with its length, or `None` if it
+/// is incomplete.
 fn redis_reply(bytes: &[u8]) -> Option<(Reply, usize)> {
     let (head, start) = line(bytes)?;
     // The first character is the type. Redis sends empty lines to keep a connection open.
@@ -219,6 +227,7 @@ fn redis_reply(bytes: &[u8]) -> Option<(Reply, usize)> {
 
     match bytes.first()? {
         b'-' => Some((Reply::Error(rest.to_owned()), start)),
+        // A string of `length` bytes follows.
         b'$' => {
             let Some(length) = length else {
                 return Some((Reply::Nothing, start));
@@ -235,6 +244,7 @@ fn redis_reply(bytes: &[u8]) -> Option<(Reply, usize)> {
             };
             Some((Reply::Text(String::from_utf8_lossy(text).into_owned()), end))
         }
+        // An array of `length` elements follows.
         b'*' => {
             let mut texts = Vec::new();
             let mut at = start;
@@ -247,6 +257,7 @@ fn redis_reply(bytes: &[u8]) -> Option<(Reply, usize)> {
             }
             Some((Reply::Text(texts.join(" ")), at))
         }
+        // An inline command, such as `PING`, has no character for the type.
         first if first.is_ascii_alphabetic() => Some((Reply::Text(head), start)),
         _ => Some((Reply::Text(rest.to_owned()), start)),
     }

@@ -53,7 +53,9 @@ pub(crate) enum Request {
 #[derive(Clone, Debug, Default)]
 struct Client {
     connection: Option<u32>,
+    /// The start of a reply that is not complete yet.
     received: Vec<u8>,
+    /// The requests without a reply, oldest first. A server answers them in this order.
     waiting: VecDeque<Request>,
 }
 
@@ -84,7 +86,7 @@ pub(crate) struct Cluster {
     protocol: Protocol,
     /// The last reply to a request that forms the cluster.
     pub form_reply: Option<Reply>,
-    /// The last reply to a client that is no result.
+    /// The last reply to a client that was an error or had no usable result.
     pub ignored_reply: Option<String>,
     /// The first process that ended by itself, and how.
     pub ended: Option<(NodeId, Ending)>,
@@ -195,6 +197,7 @@ impl Cluster {
                 return;
             };
             let result = process.run(&commands);
+            // The output of a process that has ended can contain events, too.
             if let Some(output) = &mut self.output {
                 output.read(id, trace);
             }
@@ -214,6 +217,7 @@ impl Cluster {
         }
     }
 
+    /// Stops a node whose process has ended. This is a failure, unless a disk fault explains it.
     fn handle_ending(&mut self, id: NodeId, ending: Ending, trace: &mut Trace) {
         if self.nodes[id.index()].faults.explain(ending) {
             trace.push(crash_event(id, true));
@@ -243,6 +247,7 @@ impl Cluster {
                     self.network.remove(end);
                     Command::Closed(peer.id).append_to(commands);
                 }
+                // The connection is already closed, or it was refused.
                 (_, None) => {}
             }
         }
@@ -286,6 +291,7 @@ impl Cluster {
                     output.observe(id, &text, trace);
                 }
             }
+            // The preloaded library has already copied the file to the synced folder.
             Report::Syncs => {}
             Report::Hello { .. }
             | Report::Waits { .. }
@@ -294,6 +300,7 @@ impl Cluster {
         }
     }
 
+    /// Passes the bytes that a node sent to the clients, or puts them into the network.
     fn handle_bytes(&mut self, id: NodeId, connection: u32, bytes: Vec<u8>, trace: &mut Trace) {
         self.add_to_hash(id, &bytes);
 
@@ -311,6 +318,7 @@ impl Cluster {
         self.send(from, Packet::Data(bytes));
     }
 
+    /// Adds sent bytes to the hash that shows whether two executions were equal.
     fn add_to_hash(&mut self, id: NodeId, bytes: &[u8]) {
         let mut hasher = DefaultHasher::new();
         (self.hash, id.0).hash(&mut hasher);
@@ -462,6 +470,7 @@ impl Cluster {
                 break;
             }
 
+            // The node may run alone until shortly after the next timer of another node.
             let until = match timers.get(1) {
                 Some((next, _)) => duration.min(next + MAX_LATENCY),
                 None => duration,
@@ -470,6 +479,7 @@ impl Cluster {
             self.pass_time(id, start + time, start + until, trace);
         }
 
+        // The rest of the time passes without timers, also for nodes that are down.
         for (node, start) in self.nodes.iter_mut().zip(starts) {
             node.clock = node.clock.max(start + duration);
         }
@@ -516,7 +526,8 @@ impl Cluster {
             output.restart(id);
         }
 
-        // Each restart needs another seed, and the counter of connections provides one.
+        // Each restart needs another seed, and the counter of connections provides one. The seed
+        // must be small, because the process numbers its connections from `seed << 12`.
         let seed = self.network.new_connection() & 0xffff;
         let mut commands = Command::Time(node.clock).encode();
         Command::Seed(seed).append_to(&mut commands);
@@ -537,6 +548,7 @@ impl Cluster {
 impl Cluster {
     /// Sends a request to a node that [accepts clients](Cluster::accepts_clients).
     pub(crate) fn request(&mut self, id: NodeId, text: &str, request: Request, trace: &mut Trace) {
+        // The request is lost if the server closes the new connection or ends.
         let Some(connection) = self.client_connection(id, trace) else {
             return;
         };
@@ -567,6 +579,7 @@ impl Cluster {
         self.nodes[id.index()].client.connection
     }
 
+    /// Closes the connection of the clients to a node. The waiting requests never get a reply.
     fn lose_client(&mut self, id: NodeId) {
         let client = std::mem::take(&mut self.nodes[id.index()].client);
         if let Some(connection) = client.connection {
@@ -583,6 +596,8 @@ impl Cluster {
             match client.waiting.pop_front() {
                 Some(Request::Form) => self.form_reply = Some(reply),
                 Some(Request::Call(call)) => {
+                    // An operation can take effect in spite of an error. So the call stays open, as
+                    // if its reply were lost.
                     let Some(result) = reply.result() else {
                         self.ignored_reply = Some(reply.text().to_owned());
                         continue;
@@ -590,6 +605,7 @@ impl Cluster {
                     let event = Event::new("observe Returned").with("call", Value::uint(call));
                     trace.push(event.with("result", Value::uint(result)));
                 }
+                // No request waits, so this text of the server is not the result of a call.
                 None => {}
             }
         }

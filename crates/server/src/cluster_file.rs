@@ -258,6 +258,8 @@ impl ClusterFile {
             .fill_names(text, node)
             .replace("{folder}", &folder.to_string_lossy());
 
+        // The number of nodes is not known here, so the loop runs until no such placeholder is
+        // left.
         for other in (0..u8::MAX).map(NodeId) {
             if !text.contains("{port.") {
                 break;
@@ -269,6 +271,7 @@ impl ClusterFile {
 
     /// Replaces the placeholders that do not depend on the place where the servers run.
     pub(crate) fn fill_names(&self, text: &str, node: NodeId) -> String {
+        // `{port}` becomes `{port.n1}`, for example, because a script selects its own ports.
         text.replace("{port}", &format!("{{port.{node}}}"))
             .replace("{node}", &node.to_string())
             .replace("{number}", &(node.index() + 1).to_string())

@@ -33,7 +33,7 @@ impl Faults {
         }
     }
 
-    /// Returns whether the disk can fail in this way now.
+    /// Returns whether a fault has an effect now. A full disk cannot become full again.
     pub(crate) fn can_break_disk(&self, fault: DiskFault) -> bool {
         fault == DiskFault::Fails || !self.disk_is_full
     }

@@ -61,6 +61,7 @@ pub(crate) fn describe(packet: &Packet) -> Value {
 fn words(bytes: &[u8]) -> String {
     let mut text = String::new();
     for word in bytes.split(|byte| !byte.is_ascii_alphabetic() && !b"_-.".contains(byte)) {
+        // Single letters are left out, too. Binary data contains them by chance.
         if word.len() < 2 || !word.iter().any(u8::is_ascii_alphabetic) {
             continue;
         }

@@ -85,6 +85,8 @@ impl Network {
         let Some(sides) = self.sides else {
             return false;
         };
+
+        // There are only eight bits, so the ninth node is on the side of the first node.
         let side = |id: NodeId| (sides >> (id.0 % 8)) & 1;
         side(one) != side(other)
     }
@@ -102,7 +104,8 @@ impl Network {
     /// Returns a number for the end of a connection at the accepting side.
     pub(crate) fn new_connection(&mut self) -> u32 {
         self.connections += 1;
-        // The servers number the connections that they open from 1.
+        // The servers number the connections that they open. The highest bit keeps both kinds of
+        // number apart.
         1 << 31 | self.connections
     }
 
@@ -131,6 +134,7 @@ impl Network {
     /// Puts a packet into the network. Returns its number, or `None` if it cannot arrive anywhere.
     pub(crate) fn send(&mut self, from: End, packet: Packet) -> Option<u64> {
         let to = match (&packet, self.streams.get(&from)) {
+            // The packet follows earlier ones, even if the connection is not established yet.
             (_, Some(stream)) => stream.to,
             (Packet::Connect(port), None) => Host::Node(self.owner(*port)?),
             (_, None) => self.peer(from)?.host,
@@ -150,7 +154,7 @@ impl Network {
         self.streams.get(&from).map(|stream| stream.to)
     }
 
-    /// Returns the numbers of the packets from one host to another, in the order of delivery.
+    /// Returns the numbers of the packets from one host to another, oldest first.
     pub(crate) fn numbers(&self, from: Host, to: Host) -> Vec<u64> {
         let streams = self.streams_between(from, to);
         let mut numbers: Vec<u64> = streams
@@ -169,6 +173,7 @@ impl Network {
     }
 
     fn streams_between(&self, from: Host, to: Host) -> impl Iterator<Item = (&End, &Stream)> {
+        // The map is sorted by host first, so this range contains all streams of the sender.
         let first = End { host: from, id: 0 };
         let last = End {
             host: from,
@@ -205,7 +210,8 @@ impl Network {
         self.ready(from, to).first().copied()
     }
 
-    /// Takes the next packet from one host to another out of the network.
+    /// Takes the next packet from one host to another out of the network. Returns the sending end,
+    /// the number of the packet, and the packet.
     pub(crate) fn take(&mut self, from: Host, to: Host) -> Option<(End, u64, Packet)> {
         let end = self.next_end(from, to)?;
         self.preferred = None;

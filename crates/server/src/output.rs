@@ -45,7 +45,7 @@ pub(crate) struct Output {
     splitter: Option<Splitter>,
     /// The last text of the probes in each node.
     observed: BTreeMap<NodeId, String>,
-    /// The first line that is not an event of the spec although it should be one.
+    /// The error for the first line that should be an event of the spec, but is not valid.
     pub error: Option<String>,
 }
 
@@ -91,6 +91,7 @@ impl Output {
 
             let end = match buffer[..length].iter().rposition(|&byte| byte == b'\n') {
                 Some(newline) => newline + 1,
+                // The line is longer than the buffer, so it is split.
                 None if length == buffer.len() => length,
                 // The server has not finished the line yet.
                 None => return,
@@ -199,6 +200,7 @@ fn find_cause(lines: &[&str]) -> Option<(usize, String)> {
         }
     }
 
+    // No line has a known mark. The best guess is the last error, or else the last line.
     let last_line = lines.len().checked_sub(1)?;
     let last_error = lines.iter().rposition(|line| {
         let line = line.to_lowercase();

@@ -136,12 +136,14 @@ impl Process {
         let sent = frame::send(self.stream.get_mut(), commands);
         match sent.and_then(|()| self.receive()) {
             Ok(reports) => Ok(reports),
+            // A read fails with this error after `HANG_TIMEOUT`.
             Err(error) if error.kind() == ErrorKind::WouldBlock => {
                 // SAFETY: the call takes no pointers. The process is stuck, so it still has this
                 // id.
                 unsafe { libc::kill(self.pid, libc::SIGKILL) };
                 Err(Ending::Hang)
             }
+            // This is an error of the setup, so it must not count as a bug of the server.
             Err(error) if error.kind() == ErrorKind::InvalidData => {
                 let call = "invalid data on the connection to modelfuzz".to_owned();
                 self.uncontrolled.borrow_mut().calls.insert(call);
@@ -212,6 +214,8 @@ impl Process {
 
 /// Returns the exit status in the text of `/proc/PID/stat`, if the process has ended.
 fn zombie_status(stat: &str) -> Option<i32> {
+    // The name of the program can contain anything. The next field is the state, which is `Z` or
+    // `X` after the end. The last field is the exit status.
     let (_name, fields) = stat.rsplit_once(") ")?;
     if !fields.starts_with(['Z', 'X']) {
         return None;

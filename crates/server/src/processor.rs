@@ -27,6 +27,7 @@ impl Affinity {
 
     /// Moves this thread and some processes to one processor, which the operating system selects.
     pub(crate) fn share_processor(&self, processes: impl Iterator<Item = pid_t>) {
+        // The thread may still be bound to the processor of the last call.
         restrict(THIS_THREAD, &self.0);
         // SAFETY: the call has no requirements.
         let current = unsafe { libc::sched_getcpu() };

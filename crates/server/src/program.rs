@@ -78,6 +78,8 @@ fn interpreter(head: &[u8]) -> Option<&OsStr> {
     words.find(|word| !word.is_empty()).map(OsStr::from_bytes)
 }
 
+/// Returns the reason why a program would not load the preloaded library, if there is one. `head`
+/// is the start of the file.
 fn reason_to_refuse(file: &File, head: &[u8]) -> io::Result<Option<&'static str>> {
     if !head.starts_with(b"\x7fELF") || head.len() < size_of::<Elf64_Ehdr>() {
         return Ok(Some("is neither an ELF program nor a script with `#!`"));
@@ -139,6 +141,7 @@ fn field<const N: usize>(header: &[u8], offset: usize) -> [u8; N] {
 /// Checks that a library can be preloaded. The dynamic linker would only warn, and run the server
 /// without the library.
 pub(crate) fn check_library(path: &Path) -> io::Result<()> {
+    // In `LD_PRELOAD`, spaces and `:` separate paths, and `$` starts a name such as `$ORIGIN`.
     if path
         .to_str()
         .is_none_or(|path| path.contains([' ', ':', '$']))

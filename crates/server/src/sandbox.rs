@@ -180,6 +180,7 @@ fn try_landlock() -> io::Result<u64> {
     Ok(access)
 }
 
+/// Creates a Landlock ruleset that allows the kinds of access in `access` only for `writable`.
 fn create_ruleset(access: u64, writable: &[PathBuf]) -> io::Result<OwnedFd> {
     // SAFETY: the kernel reads the given number of bytes from the pointer.
     let fd = check(unsafe {
@@ -199,6 +200,8 @@ fn create_ruleset(access: u64, writable: &[PathBuf]) -> io::Result<OwnedFd> {
             access,
             fd: file.as_raw_fd(),
         };
+
+        // The kernel refuses a rule for a file if the rule has rights that only folders can have.
         if !path.is_dir() {
             rule.access &= WRITE_FILE | TRUNCATE;
         }
@@ -227,9 +230,11 @@ fn apply_ruleset(ruleset: &OwnedFd) -> io::Result<()> {
 /// Builds the filter that refuses [`GUARDED_CALLS`] unless they are marked with [`CHECKED`].
 fn filter() -> Vec<sock_filter> {
     let mut program = vec![
+        // Other architectures have other numbers for the calls, so all their calls fail.
         load(offset_of!(seccomp_data, arch)),
         jump(libc::BPF_JEQ, AUDIT_ARCH_X86_64, 1, 0),
         fail_with(libc::ENOSYS),
+        // A call with the mark in its sixth argument is allowed.
         load(offset_of!(seccomp_data, args) + 5 * size_of::<u64>()),
         jump(libc::BPF_JEQ, CHECKED, 0, 1),
         statement(libc::BPF_RET, libc::SECCOMP_RET_ALLOW),
@@ -300,6 +305,7 @@ fn forbid_new_privileges() -> io::Result<()> {
     Ok(())
 }
 
+/// Converts the negative result of a failed system call to the error in `errno`.
 fn check(result: c_long) -> io::Result<c_long> {
     if result < 0 {
         return Err(io::Error::last_os_error());

@@ -137,6 +137,9 @@ impl Launcher {
         for (name, value) in &file.environment {
             environment.insert(name.as_str(), file.fill(value, id, &home));
         }
+
+        // The preloaded library writes its own log to this file. Landlock can only allow a file
+        // that exists.
         if let Some(log) = environment.get("MF_TRACE") {
             open_to_append(&home.join(log))?;
             writable.push(home.join(log));
@@ -178,6 +181,8 @@ impl Launcher {
     /// Creates the folders for all copies of a node, and writes its first files. Returns the
     /// folders.
     fn create_folders(&self, file: &ClusterFile, id: NodeId) -> io::Result<Vec<PathBuf>> {
+        // Copies inherit the sandbox of the first process, so their folders must exist before it
+        // starts.
         let mut folders = Vec::new();
         for name in [FRESH, FORMED, RUN] {
             let cluster = self.root().join(name);
@@ -193,6 +198,8 @@ impl Launcher {
             let text = file.read_text(template).map_err(io::Error::other)?;
             fs::write(home.join(name), file.fill(&text, id, &home))?;
         }
+
+        // The first files survive a loss of power.
         folder::copy_contents(&home, &folder::synced(&fresh, id))?;
 
         Ok(folders)
@@ -208,7 +215,9 @@ impl Launcher {
 
             if self.control.poll(Duration::from_millis(1))? {
                 match self.control.accept() {
+                    // The process is ending. The loop continues until its status is known.
                     Err(error) if error.kind() == ErrorKind::UnexpectedEof => {}
+                    // The process has connected, but it did not wait within the timeout.
                     Err(error) if error.kind() == ErrorKind::WouldBlock => break,
                     result => return result,
                 }
@@ -246,6 +255,7 @@ pub(crate) fn form(
     root: &Path,
 ) -> Result<Trace, String> {
     let mut trace = Trace::new();
+    // The processes have stopped before they read their data. Now they continue.
     for id in cluster.ids() {
         cluster.run(id, &[], &mut trace);
     }

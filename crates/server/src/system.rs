@@ -140,6 +140,7 @@ impl Servers {
         })
     }
 
+    /// Returns whether a link can deliver: it has packets, and no partition cuts it.
     fn has_packets(&self, from: NodeId, to: NodeId) -> bool {
         let network = &self.cluster.network;
         network.has_packets(Host::Node(from), Host::Node(to)) && !network.is_cut(from, to)
@@ -155,6 +156,7 @@ impl System for Servers {
         if let Some(affinity) = &self.affinity
             && self.executions.is_multiple_of(EXECUTIONS_PER_PROCESSOR)
         {
+            // The processes of executions are copies of these, so they inherit the processor.
             affinity.share_processor(self.start.fresh.pids().chain(self.start.formed.pids()));
         }
         self.executions += 1;
@@ -169,6 +171,8 @@ impl System for Servers {
         }
         self.watch_messages(watches_messages);
         self.workload = Workload::default();
+
+        // The spec starts in its initial state, so it needs the events that formed the cluster.
         trace.extend(self.start.events.iter().cloned());
 
         for request in &self.file.start {
@@ -236,6 +240,7 @@ impl Servers {
             Choice::Deliver { link, count } => self.deliver(link, count, trace),
             Choice::Reorder { link, depth } => self.reorder(link, depth),
             Choice::Drop { link, .. } => self.break_connection(link),
+            // TCP delivers no data twice.
             Choice::Duplicate { .. } => None,
             Choice::Timeout { node } => self.time_out(node, trace),
             Choice::Tick { node, count } => self.tick(node, count, trace),
@@ -250,6 +255,7 @@ impl Servers {
         }
     }
 
+    /// Selects a link that can deliver and for which `possible` returns true.
     fn pick_link(
         &self,
         link: LinkRef,
@@ -298,6 +304,8 @@ impl Servers {
         })
     }
 
+    /// Breaks the connection that would deliver next. TCP loses data only with the whole
+    /// connection.
     fn break_connection(&mut self, link: LinkRef) -> Option<Choice> {
         let (from, to) = self.pick_link(link, |_, _| true)?;
 
@@ -313,9 +321,11 @@ impl Servers {
         })
     }
 
+    /// Advances the clock of one node, while the clocks of the other nodes stand still.
     fn time_out(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
 
+        // Without a spec of the user, this event measures coverage.
         if self.cluster.output.is_none() {
             trace.push(Event::new("Timeout").with("i", Value::Node(id)));
         }
@@ -330,6 +340,7 @@ impl Servers {
 
     /// Lets the whole cluster work without further failures for a while.
     fn tick(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
+        // The node does not matter, but a tick is skipped if all nodes are down.
         let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
         let duration = i64::from(count) * i64::from(self.file.tick) * MILLISECOND;
         self.cluster.operate(duration, trace);
@@ -379,6 +390,7 @@ impl Servers {
     fn crash(&mut self, node: NodeRef, unsynced: Unsynced, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
 
+        // A loss of power takes both the unsynced writes and the packets that the node has sent.
         let is_lost = unsynced == Unsynced::Lost;
         self.cluster.stop(id, is_lost);
         if is_lost && let Err(error) = self.cluster.lose_unsynced(id) {
@@ -395,6 +407,7 @@ impl Servers {
     fn restart(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |id| !self.cluster.is_up(id))?;
 
+        // In the trace, the restart must come before the events of the new process.
         trace.push(Event::new("Restart").with("i", Value::Node(id)));
         let control = &self.launcher.control;
         let restarted = self
@@ -432,6 +445,7 @@ impl Servers {
     }
 
     fn partition(&mut self, sides: u8) -> Option<Choice> {
+        // `sides` has one bit for each node. The bits of nodes that do not exist are cleared.
         let all_nodes = u8::MAX >> (8 - self.nodes().min(8));
         let sides = sides & all_nodes;
         let has_one_side = sides == 0 || sides == all_nodes;

@@ -92,6 +92,7 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
     }
 }
 
+/// Observes that a leader has decided and committed the entries up to an index.
 fn advanced_commit(fields: &Fields<'_>, node: NodeId, seen: &mut Vec<Observation>) {
     let index = fields.number("c");
     let decided_by = |half| Observation::Decided {

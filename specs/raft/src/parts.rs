@@ -110,6 +110,7 @@ impl Parts {
         for part in &self.0 {
             config += match part {
                 Part::RetryReads => retried_reads,
+                // A timeout then no longer starts an election at once.
                 Part::PreVote => "CONSTANTS\n  StandsFrom <- StandsFromNowhere\n",
                 Part::Transfer | Part::Snapshots => "",
                 Part::Membership => include_str!("../Membership.cfg"),
@@ -153,6 +154,7 @@ fn valid_values(option: &str) -> Vec<&'static str> {
 /// Assigns numbers to reads of clients that repeat each read after one other read. Returns the
 /// number that both attempts share, and whether this is the second attempt.
 pub fn retried(read: u64) -> (u64, bool) {
+    // The reads 1, 2, 3, 4, 5, 6, 7 get the numbers 1, 2, 1, 3, 2, 4, 3.
     match read {
         0 | 1 => (read, false),
         _ if read.is_multiple_of(2) => (read / 2 + 1, false),
@@ -229,6 +231,7 @@ pub fn transferee(value: u64, leader: NodeId, nodes: u8) -> Option<NodeId> {
     }
 
     let turn = value / TRANSFER_EVERY;
+    // The distance is between 1 and `nodes - 1`, so the result is never the leader.
     let distance = 1 + (turn % u64::from(nodes - 1)) as u8;
     Some(NodeId((leader.0 + distance) % nodes))
 }

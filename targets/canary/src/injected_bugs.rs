@@ -116,6 +116,7 @@ fn stack_overflow() {
 
 #[expect(unconditional_recursion, reason = "the bug is to recurse for ever")]
 fn deeper(depth: u64) -> u64 {
+    // Each call keeps a large frame. The addition after the call prevents a tail call.
     let frame = hint::black_box([depth; 64]);
     deeper(hint::black_box(frame[0] + 1)) + frame[1]
 }
@@ -157,6 +158,7 @@ pub fn by_map(registers: u8, _: u64) -> u8 {
     map.into_keys().next().expect("there are registers")
 }
 
+/// Derives a register from the time of day.
 pub fn by_clock(registers: u8, _: u64) -> u8 {
     let now = SystemTime::now()
         .duration_since(SystemTime::UNIX_EPOCH)

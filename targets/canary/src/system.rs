@@ -50,6 +50,7 @@ impl Registers {
 
     fn copy(&mut self, from: NodeId, to: NodeId) -> Option<Event> {
         let (i, j) = (from.index(), to.index());
+        // The bug needs a certain value, so the fuzzer has to search for it.
         let ignores_crash = matches!(self.bug, Some(Bug::Forbidden)) && self.value[j] == 5;
         let can_read = self.up[i] || ignores_crash;
         if !can_read || !self.up[j] {
@@ -113,6 +114,7 @@ impl System for Registers {
         let event = match choice {
             Choice::Write { node, .. } => self.add(named(node)),
             Choice::Deliver { link, .. } => {
+                // The high four bits of a link name the sender, and the low four bits the receiver.
                 self.copy(named(NodeRef(link.0 >> 4)), named(NodeRef(link.0 & 15)))
             }
             Choice::Crash { node, .. } => self.crash(named(node)),

@@ -218,6 +218,7 @@ fn observe(event: &Event, seen: &mut Vec<Observation>) {
         }
         "DeleteEntries" => seen.push(Observation::Ends {
             node,
+            // `from` is the first deleted entry.
             last: fields.number("from").saturating_sub(1),
         }),
         _ => {

@@ -47,6 +47,7 @@ impl MicroRaft {
         }
 
         let granted = message.term == self.term && self.may_vote(message);
+        // A repeated request gets the same vote, which is already on the disk.
         if granted && self.vote != Some(message.from) {
             self.vote = Some(message.from);
             self.save_state(cx);
@@ -56,6 +57,8 @@ impl MicroRaft {
         cx.emit(report::answered("HandleVoteRequest", message, &reply));
     }
 
+    /// Returns whether the node's vote is free for the candidate, and the candidate's log is at
+    /// least as up to date as its own (section 5.4.1 of the Raft paper).
     fn may_vote(&self, message: &Message) -> bool {
         let Body::VoteRequest { last, last_term } = message.body else {
             unreachable!("the message is a vote request");
@@ -69,6 +72,7 @@ impl MicroRaft {
     }
 
     pub(crate) fn handle_vote_response(&mut self, message: &Message, cx: &mut Cx<'_>) {
+        // Only a candidate counts votes, but a later term concerns a node in any role.
         let stale = message.term < self.term && !self.has(Bug::StaleVoteReply);
         if stale || (message.term <= self.term && self.role != Role::Candidate) {
             return cx.emit(report::ignored(message));
@@ -97,6 +101,7 @@ impl MicroRaft {
         self.leader = Some(self.id);
         self.votes = Nodes::default();
 
+        // The leader assumes that all logs equal its own, until a node rejects entries.
         let next = self.log.last() + 1;
         self.next.fill(next);
         if !self.has(Bug::MatchesKept) {

@@ -32,6 +32,7 @@ impl MicroRaft {
                 read,
             }
         } else if accepted {
+            // The leader should go back by one entry, or to the end of this log if that is earlier.
             let hint = prev.saturating_sub(1).min(self.log.last());
             Body::AppendResponse {
                 success: false,
@@ -80,6 +81,8 @@ impl MicroRaft {
         if self.has(Bug::MatchingTruncated) && !entries.is_empty() {
             self.log.truncate_after(prev);
         }
+
+        // The loop skips the entries up to this index, because the snapshot contains them.
         let compacted = if self.has(Bug::CompactedMerged) {
             0
         } else {
@@ -96,6 +99,8 @@ impl MicroRaft {
                 changed |= self.place(*entry, index);
             }
         }
+
+        // The second condition notices a truncation by the injected bug above.
         if !changed && old_end == (self.log.last(), self.log.last_term()) {
             return;
         }
@@ -110,6 +115,7 @@ impl MicroRaft {
     /// Stores an entry at an index. Returns whether this changed the log.
     fn place(&mut self, entry: Entry, index: u64) -> bool {
         match self.log.term_at(index) {
+            // Entries with the same index and term are equal.
             Some(term) if term == entry.term => return false,
             Some(_) if self.has(Bug::LogNotTruncated) => self.log.replace(index, entry),
             Some(_) => {
@@ -132,11 +138,14 @@ impl MicroRaft {
 
     /// Updates the commit index from the leader's. Both logs match up to `end`.
     fn learn_commit(&mut self, commit: u64, end: u64) {
+        // The entries after `end` may differ from those of the leader.
         let known = if self.has(Bug::CommitPastLog) {
             commit
         } else {
             commit.min(end)
         };
+
+        // A delayed message can have an older commit index.
         self.commit = if self.has(Bug::CommitGoesBack) {
             known
         } else {
@@ -210,6 +219,7 @@ impl MicroRaft {
         };
 
         let accepted = self.accept_leader(message, cx);
+        // A snapshot that ends at or before the commit index contains nothing new.
         if accepted && (snapshot.last > self.commit || self.has(Bug::OldSnapshotInstalled)) {
             self.install(snapshot, cx);
         }

@@ -63,6 +63,7 @@ impl MicroRaft {
         self.append(entry, cx);
     }
 
+    /// Appends an entry to the leader's log and starts to replicate it.
     fn append(&mut self, entry: Entry, cx: &mut Cx<'_>) {
         self.log.push(entry);
         self.save_log(cx);
@@ -76,6 +77,8 @@ impl MicroRaft {
         }
 
         self.replicate_to_all(cx);
+
+        // A single member commits without any reply.
         self.advance(cx);
     }
 
@@ -98,6 +101,8 @@ impl MicroRaft {
         }
     }
 
+    /// Returns the message with the next entries for a node, or with the snapshot if these entries
+    /// are compacted.
     fn next_message(&self, to: NodeId) -> Message {
         let read = self.reads.back().map_or(0, |read| read.id);
         let prev = self.next[to.index()] - 1;
@@ -141,6 +146,8 @@ impl MicroRaft {
             unreachable!("the message is an append response");
         };
         self.learn(message.from, success, index, hint);
+
+        // A rejection also shows that the node follows this leader.
         self.confirm_reads(message.from, read);
         cx.emit(report::handled("HandleAppendResponse", message));
 
@@ -182,6 +189,7 @@ impl MicroRaft {
     /// Commits and applies the entries that a quorum stores. If this removes the node from the
     /// cluster, it stops being the leader.
     pub(crate) fn advance(&mut self, cx: &mut Cx<'_>) {
+        // Committing an entry commits all earlier entries, so the search starts at the end.
         let found = (self.commit + 1..=self.log.last())
             .rev()
             .find(|index| self.may_commit(*index));

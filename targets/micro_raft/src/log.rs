@@ -54,6 +54,7 @@ impl Log {
 
     /// Returns an entry. The result is `None` if the entry is compacted or does not exist.
     pub fn entry(&self, index: u64) -> Option<&Entry> {
+        // The first element of `entries` has the index `snapshot.last + 1`.
         let place = index.checked_sub(self.snapshot.last + 1)?;
         self.entries.get(place as usize)
     }

@@ -147,6 +147,7 @@ impl Node for MicroRaft {
             Body::AppendRequest { .. } => self.handle_append_request(&message, cx),
             Body::AppendResponse { .. } => self.handle_append_response(&message, cx),
             Body::SnapshotRequest { .. } => self.handle_snapshot_request(&message, cx),
+            // A request is forwarded only once. It is lost if the receiver is no longer the leader.
             Body::Forward { request } if self.role == Role::Leader => self.propose(*request, cx),
             Body::Forward { .. } => cx.emit(report::ignored(&message)),
         }
@@ -167,6 +168,7 @@ impl Node for MicroRaft {
 
     /// Handles a request of a client. A follower forwards it to the leader.
     fn write(&mut self, request: u64, cx: &mut Cx<'_>) {
+        // The oracles only follow writes, and a change of members is not a write.
         if !is_change(request) {
             cx.emit(report::asked(self.id, request));
         }

@@ -114,6 +114,7 @@ fn received_snapshot(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
     let node = message.node("mdest");
     let index = message.number("mlastIndex");
 
+    // A node that installs a snapshot sets its commit index to the end of the snapshot.
     if fields.number("commit") == index {
         seen.push(Observation::Installed { node, index });
     }

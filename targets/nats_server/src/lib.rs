@@ -87,6 +87,7 @@ impl Target for NatsServer {
         // Every server must have one of the three replicas of the stream.
         check_nodes(options.nodes, 3..=3)?;
 
+        // The call only rejects an invalid value. The node program reads the option itself.
         options.is_on("log")?;
         let sync = options.extra_or("sync", "always");
         if !matches!(sync, "always" | "interval") {

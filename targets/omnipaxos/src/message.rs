@@ -174,6 +174,8 @@ fn describe_paxos(message: &PaxosMessage<Value>) -> Term {
                 promise.decided_idx,
                 promise.accepted_idx,
             );
+
+            // The optional entries become a sequence with one element or none.
             let missing = Term::Seq(promise.log_sync.iter().map(sync).collect());
             message_record(
                 "Promise",

@@ -101,6 +101,7 @@ impl Node for Server {
         self.storage
             .contents()
             .promise
+            // Servers start at 1, so a ballot with the server 0 names no leader.
             .is_some_and(|promise| promise.pid != 0)
     }
 
@@ -120,8 +121,8 @@ impl Node for Server {
 }
 
 impl Server {
-    /// Syncs the server's writes, reports the event, sends the server's messages and applies
-    /// decided entries.
+    /// Syncs the server's writes, reports the event, sends `first` and the server's messages, and
+    /// applies decided entries.
     fn settle(&mut self, event: Event, first: &[Wire], cx: &mut Context<'_, Server>) {
         self.persist(cx);
 
@@ -137,6 +138,7 @@ impl Server {
         self.apply(cx);
     }
 
+    /// Reports the server's writes to its log, and makes all its writes durable.
     fn persist(&self, cx: &mut Context<'_, Server>) {
         for write in self.storage.take_writes() {
             if let Write::Log(from, entries) = &write {
@@ -149,12 +151,14 @@ impl Server {
         cx.disk.sync();
     }
 
+    /// Applies the newly decided entries, and confirms those that clients of this node wait for.
     fn apply(&mut self, cx: &mut Context<'_, Server>) {
         let Some(decided) = self.server.read_decided_suffix(self.applied) else {
             return;
         };
 
         let values = report::decided(&decided);
+        // Indices in events start at 1.
         cx.emit(report::applied(self.id, self.applied + 1, &values));
         self.applied += values.len();
 

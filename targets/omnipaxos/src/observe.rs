@@ -101,6 +101,8 @@ fn decides(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
     let message = fields.record("m");
     let index = fields.number("decided");
 
+    // The message counts only if it belongs to the current ballot and accepts exactly the decided
+    // entries.
     if index > 0
         && index == message.number("mlength")
         && fields.number("promise") == message.number("mballot")

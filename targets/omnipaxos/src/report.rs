@@ -29,6 +29,7 @@ pub fn handled(wire: &Wire, nodes: u8) -> Event {
     event.with("voters", Term::Set(voters))
 }
 
+/// Returns the name of the action that handles a type of message.
 fn handler(name: &'static str) -> &'static str {
     match name {
         "PrepareReq" => "HandlePrepareReq",

@@ -27,6 +27,7 @@ pub fn surviving(write: Write, bug: Option<Bug>) -> Option<Write> {
             records.pop();
             Some(Write::Log(after, records))
         }
+        // A write without records only truncates the log.
         (Write::Log(_, records), Some(Bug::Conflict)) if records.is_empty() => None,
         (write, _) => Some(write),
     }

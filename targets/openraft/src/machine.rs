@@ -74,6 +74,7 @@ impl Machine {
         let mut work = pin!(work);
         let mut done = None;
         let mut rounds = 0;
+        // A notification from the previous call must not count.
         self.idle.take();
 
         self.runtime.block_on(poll_fn(|cx| {

@@ -121,6 +121,7 @@ fn append_request(request: &AppendRequest, wire: &Wire) -> Value {
 }
 
 fn append_response(asked: Asked, answer: Appended, wire: &Wire) -> Value {
+    // The crate's answers contain no index, so the index for the spec comes from the request.
     let (success, index, later) = match answer {
         Appended::Success => (true, asked.last, None),
         Appended::Conflict => (false, asked.previous, None),

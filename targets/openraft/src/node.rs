@@ -122,6 +122,8 @@ impl Node for Server {
                 self.settle(Cause::Message(message), before, reply, cx);
             }
             Content::Response(_, answer) => {
+                // Nobody waits for a duplicate, or for the answer to a call that has timed out or
+                // was made before a crash.
                 let heard = match self.waiting.remove(&message.call) {
                     Some(waiting) => waiting.send(answer).is_ok(),
                     None => false,
@@ -157,6 +159,8 @@ impl Node for Server {
         self.settle(Cause::Time, before, None, cx);
     }
 
+    /// Lets all calls and the lease of the leader expire. This starts no election, because the
+    /// timers of the crate are disabled.
     fn tick(&mut self, cx: &mut Context<'_, Server>) {
         let before = self.status();
         if let Some(process) = &self.process {
@@ -262,6 +266,8 @@ impl Server {
         reply: Option<Wire>,
         cx: &mut Context<'_, Server>,
     ) {
+        // If the action wrote a vote or entries, its messages and its last events wait for the
+        // sync.
         let held = self.persist(cx) && self.bug != Some(Bug::AckBeforeSync);
 
         let next = match (&cause, &self.process) {
@@ -346,6 +352,7 @@ impl Server {
         let mut done = Vec::new();
         self.writes
             .retain_mut(|(value, receiver)| match receiver.try_recv() {
+                // The write has no result yet, so it stays in the list.
                 Err(oneshot::error::TryRecvError::Empty) => true,
                 Ok(Ok(_)) => {
                     done.push(*value);

@@ -134,6 +134,7 @@ impl Report<'_> {
         events
     }
 
+    /// Returns the event for the applied entries, if there are any.
     fn applied(&self) -> Option<Event> {
         // The spec does not have entry 0, which contains the initial members.
         let mut entries: Vec<&Entry> = self.outcome.applied.iter().collect();
@@ -149,10 +150,12 @@ impl Report<'_> {
         )
     }
 
+    /// Returns the event for the cause of the action, or `None` if the spec has no step for it.
     fn cause(&self, cause: &Cause) -> Option<Event> {
         match cause {
             Cause::Restart(contents) => Some(self.restarted(contents)),
             Cause::Time => self.timeout(),
+            // The log has not grown, so the server has refused the write.
             Cause::Write(_) if self.now.last <= self.before.last => None,
             Cause::Write(value) => Some(
                 self.event("ClientRequest")
@@ -176,6 +179,7 @@ impl Report<'_> {
             .with("log", message::entries(contents.log.iter().copied()))
     }
 
+    /// Returns the event of a new election. Only a higher term shows that an election has started.
     fn timeout(&self) -> Option<Event> {
         if self.now.term() <= self.before.term() {
             return None;

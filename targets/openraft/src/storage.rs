@@ -61,6 +61,8 @@ impl Contents {
         self.log[index as usize - 1].term
     }
 
+    /// Returns the crate's id of an entry. The disk stores only the term, so the leader is always
+    /// 0.
     fn id(&self, index: u64) -> LogId<u64> {
         LogId::new(CommittedLeaderId::new(self.term(index), 0), index)
     }
@@ -127,6 +129,7 @@ impl Storage {
         shared.writes.push(write);
     }
 
+    /// Converts an entry of the disk to the crate's type.
     fn entry(&self, contents: &Contents, index: u64) -> Entry {
         let payload = if index == 0 {
             EntryPayload::Membership(membership(self.nodes))
@@ -226,6 +229,7 @@ impl RaftLogStorage<Types> for Storage {
             .collect();
         if let Some(first) = entries.first() {
             self.write(Write::Log(
+                // The write names the last entry that stays.
                 first.log_id.index - 1,
                 entries.iter().map(record).collect(),
             ));
@@ -236,6 +240,7 @@ impl RaftLogStorage<Types> for Storage {
     }
 
     async fn truncate(&mut self, since: LogId<u64>) -> Result<(), StorageError> {
+        // The entry `since` is removed, too.
         match since.index.checked_sub(1) {
             Some(last) => self.write(Write::Log(last, Vec::new())),
             None => return Err(unused("a log without its first membership")),

@@ -25,6 +25,7 @@ fn record_panic(payload: &(dyn Any + Send)) {
     let text = payload
         .downcast_ref::<String>()
         .map(String::as_str)
+        // A panic has a `String` if its message is formatted, and otherwise a `&str`.
         .or(payload.downcast_ref::<&str>().copied());
     let message = text.unwrap_or("without a message").to_owned();
 

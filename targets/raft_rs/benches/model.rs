@@ -141,6 +141,7 @@ fn fuzz(duration: Duration) {
         count += 1;
         let base = &corpus[count as usize % corpus.len()];
         let mut bytes = base.clone();
+        // A mutation may grow the schedule to its maximum length, with two bytes for each choice.
         bytes.resize(2 * options.choices, 0);
         let max = bytes.len();
         let size = mutator.mutate(&mut bytes, base.len(), max, count);

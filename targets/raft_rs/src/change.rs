@@ -191,7 +191,8 @@ impl Change {
         [value.to_le_bytes().as_slice(), &change].concat()
     }
 
-    /// Decodes the change from the bytes of [`Change::context`].
+    /// Decodes the bytes of [`Change::context`] that follow the client's value. Their number shows
+    /// the kind of change. `None` stands for the leader's own change.
     pub fn of_context(bytes: Option<&[u8]>) -> Change {
         match bytes {
             Some(&[node, adds]) => Change::Single {

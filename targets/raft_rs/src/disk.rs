@@ -23,6 +23,7 @@ impl Record {
     /// Converts an entry from the crate's type.
     pub fn of(entry: &Entry) -> Record {
         let is_change = entry.entry_type != EntryType::EntryNormal;
+        // The crate uses the data of a change itself, so the adapter's bytes are in the context.
         let bytes = if is_change {
             &entry.context
         } else {
@@ -34,6 +35,8 @@ impl Record {
             Some(value) => u64::from_le_bytes(*value),
             None => NO_OP,
         };
+
+        // The change follows the eight bytes of the value.
         let change = is_change.then(|| Change::of_context(bytes.get(8..)));
         Record {
             term: entry.term,
@@ -185,6 +188,7 @@ impl Durable for Contents {
                 self.commit = *commit;
             }
             Write::Compact { last, members } => {
+                // With an index one higher, the position is the number of entries up to `last`.
                 let count = self.base.position(last + 1).min(self.log.len());
                 self.base.take(self.log.drain(..count), members);
             }

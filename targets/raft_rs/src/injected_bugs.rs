@@ -50,6 +50,7 @@ pub fn forge_vote<S: Storage>(node: &mut RawNode<S>) {
 
     let voted = node.raft.prs().votes();
     let voters = node.raft.prs().conf().voters().ids();
+    // The order of the set is not defined, so the smallest number is used.
     let silent = voters.iter().filter(|id| !voted.contains_key(id)).min();
     let Some(silent) = silent else { return };
 
@@ -68,6 +69,7 @@ pub fn forge_vote<S: Storage>(node: &mut RawNode<S>) {
 pub fn shorten_snapshot(message: &mut Message) {
     if message.msg_type == MessageType::MsgSnapshot {
         let snapshot = message.mut_snapshot();
+        // Each write takes eight bytes.
         snapshot.data = snapshot.data.slice(..snapshot.data.len().saturating_sub(8));
     }
 }

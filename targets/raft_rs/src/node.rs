@@ -104,6 +104,8 @@ impl Node for RaftNode {
             bug: options.bug,
         };
         if boot == Boot::Again {
+            // The crate needs no input. `act` reports the restart and applies the committed
+            // entries.
             node.act(cx, Cause::Restart, |_| {});
         }
         node

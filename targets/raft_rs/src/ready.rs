@@ -86,6 +86,8 @@ impl RaftNode {
         }
     }
 
+    /// Takes one `Ready` from the crate, writes its data, and collects its messages, reads and
+    /// committed entries.
     fn handle_ready(&mut self, disk: &mut Disk<Contents>, outcome: &mut Outcome) {
         let raft = self.raft.as_mut().expect("the crate has started");
         let mut ready = raft.ready();
@@ -105,6 +107,8 @@ impl RaftNode {
                 injected_bugs::shorten_snapshot(message);
             }
         }
+
+        // The crate separates messages that may leave at once from those that promise durable data.
         outcome.send(messages, false);
         outcome.send(ready.take_persisted_messages(), held);
 
@@ -125,6 +129,8 @@ impl RaftNode {
         let mut last = None;
         while let Some(entry) = self.committed.pop_front() {
             outcome.applied.push(entry.clone());
+
+            // `apply_change` tells the crate that this entry and the earlier ones are applied.
             if entry.entry_type != EntryType::EntryNormal {
                 return Some(entry);
             }

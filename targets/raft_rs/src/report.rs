@@ -126,6 +126,7 @@ impl Report<'_> {
     /// Reports the events in the order of the steps in the spec.
     pub fn emit(&self, cause: Cause, mut emit: impl FnMut(Event)) {
         let caused = self.cause(cause, &mut emit);
+        // Messages of this type are already part of an event, so `Send` must leave them out.
         let explained = self.role(&mut emit).or(caused);
         if self.leader_committed() {
             emit(self.advanced());
@@ -179,6 +180,7 @@ impl Report<'_> {
             Cause::Sync => emit(self.observed("Synced")),
             Cause::Time => return self.timeout(emit),
             Cause::Write(value) => {
+                // If the crate has dropped the proposal, there is no step to report.
                 if self.raft.raft_log.last_index() > self.before.last {
                     let request = self.event("ClientRequest").with("v", Value::uint(value));
                     emit(self.with_last_entry(request));
@@ -194,6 +196,7 @@ impl Report<'_> {
         None
     }
 
+    /// Reports a new election or pre-vote, if one has started. Returns the type of its requests.
     fn timeout(&self, emit: &mut impl FnMut(Event)) -> Option<MessageType> {
         if self.sends(MessageType::MsgRequestPreVote) {
             return Some(self.asks_for("PreTimeout", MessageType::MsgRequestPreVote, emit));
@@ -233,11 +236,14 @@ impl Report<'_> {
         let arrived = ("m", arrival.described);
         let earlier = arrival.term < self.before.term;
 
+        // The order of the arms matters. The crate ignores messages of earlier terms, except for
+        // those in the first two arms.
         let (name, reply) = match arrival.kind {
             MessageType::MsgRequestPreVote => (
                 "HandlePreVoteRequest",
                 MessageType::MsgRequestPreVoteResponse,
             ),
+            // With pre-votes, the crate answers an old leader, so that it learns the new term.
             MessageType::MsgAppend | MessageType::MsgHeartbeat
                 if earlier && self.sends(MessageType::MsgAppendResponse) =>
             {
@@ -294,6 +300,7 @@ impl Report<'_> {
     /// Returns the event for a message that needs no reply.
     fn response(&self, kind: MessageType, from: u64, arrived: (&'static str, Value)) -> Event {
         match kind {
+            // The sender is not a member.
             _ if self.raft.prs().get(from).is_none() => event("HandleResponseOfOther", [arrived]),
             MessageType::MsgRequestVoteResponse => event("HandleVoteResponse", [arrived]),
             MessageType::MsgRequestPreVoteResponse => event("HandlePreVoteResponse", [arrived]),
@@ -307,7 +314,7 @@ impl Report<'_> {
     }
 
     /// Returns the index from which a leader continues to send entries to a node that answered. If
-    /// the leader has already sent entries in this action, this is the index before them.
+    /// the leader has already sent entries in this action, this is the index of the first of them.
     fn next_index(&self, peer: u64) -> u64 {
         let next = match self.raft.prs().get(peer) {
             Some(progress) if self.raft.state == StateRole::Leader => progress.next_idx,
@@ -316,6 +323,7 @@ impl Report<'_> {
 
         for (message, _) in self.sent_of(MessageType::MsgAppend) {
             if message.to == peer {
+                // `message.index` is the index of the entry before the sent entries.
                 return next.min(message.index + 1);
             }
         }
@@ -368,6 +376,7 @@ impl Report<'_> {
         }
     }
 
+    /// Returns the set of the sent messages whose type is chosen.
     fn messages(&self, chosen: impl Fn(MessageType) -> bool) -> Value {
         let mut described = Vec::new();
         for (message, _) in &self.outcome.messages {
@@ -424,7 +433,8 @@ impl Report<'_> {
             .with("term", Value::uint(self.raft.term))
     }
 
-    /// Creates an event with the node's term, vote, end of the log and commit index.
+    /// Creates an event with the node's term, vote, end of the log and commit index. The indices
+    /// are those before the action, because later events report their changes.
     fn observed(&self, name: &'static str) -> Event {
         let fields = [
             ("i", Value::Node(self.id)),

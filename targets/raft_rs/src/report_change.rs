@@ -11,6 +11,7 @@ use crate::report::Report;
 impl Report<'_> {
     /// Reports that a leader appended a change of members, or an empty entry instead.
     pub(crate) fn change(&self, value: u64, change: Change, emit: &mut impl FnMut(Event)) {
+        // The crate has dropped the proposal.
         if self.raft.raft_log.last_index() == self.before.last {
             return;
         }
@@ -37,6 +38,8 @@ impl Report<'_> {
     pub(crate) fn left_by_itself(&self, emit: &mut impl FnMut(Event)) {
         let grew = self.raft.state == StateRole::Leader
             && self.raft.raft_log.last_index() > self.before.last;
+
+        // The value 0 shows that no client has asked for the change.
         if grew && self.last_change() == Some((0, Change::END)) {
             emit(self.with_last_entry(self.event("LeaveByItself")));
         }

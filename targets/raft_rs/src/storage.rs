@@ -126,7 +126,8 @@ impl Storage for Log {
         Ok(self.last())
     }
 
-    /// Nobody needs a snapshot as long as nothing is compacted.
+    /// Returns the snapshot at the beginning of the log, if there is one that reaches
+    /// `request_index`.
     fn snapshot(&self, request_index: u64, _to: u64) -> Result<Snapshot> {
         if self.base.last == 0 || self.base.last < request_index {
             return Err(Error::Store(StorageError::SnapshotTemporarilyUnavailable));

@@ -36,6 +36,7 @@ pub struct Manager {
 impl Manager {
     /// Starts the manager from its disk.
     pub fn start(nodes: u8, settings: Settings, boot: Boot, cx: &mut Cx<'_>) -> Manager {
+        // Node 0 is the manager itself.
         let resources = (1..nodes).map(NodeId).collect();
         let decisions = cx.disk.contents().decisions.clone();
         let manager = Manager {
@@ -92,6 +93,7 @@ impl Manager {
             Body::Vote { yes } => self.handle_vote(message, yes, cx),
             Body::Inquiry => self.handle_inquiry(message, cx),
             Body::Ack => self.handle_ack(message, cx),
+            // Only resource managers receive these messages.
             Body::Prepare | Body::Commit | Body::Abort => {}
         }
     }
@@ -186,6 +188,7 @@ impl Manager {
         message.reply(if known { Body::Commit } else { Body::Abort })
     }
 
+    /// Answers with the outcome of a transaction. There is no answer while the vote is still open.
     fn handle_inquiry(&self, message: &Message, cx: &mut Cx<'_>) {
         let open = self
             .ballot
@@ -205,6 +208,7 @@ impl Manager {
 
     fn handle_ack(&mut self, message: &Message, cx: &mut Cx<'_>) {
         let txn = message.txn;
+        // A late acknowledgement of a forgotten transaction is not stored.
         if self.decisions.commits.contains(&txn) {
             self.acks.push((txn, message.from));
         }
@@ -252,6 +256,7 @@ impl Manager {
         }
     }
 
+    /// Asks for missing votes once more, and repeats the commits that are not acknowledged.
     fn resend(&self, cx: &mut Cx<'_>) {
         let mut sent = Vec::new();
         if let Some(ballot) = &self.ballot

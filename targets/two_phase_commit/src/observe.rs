@@ -19,6 +19,7 @@ pub fn observe(event: &Event, seen: &mut Vec<Observation>) {
         "HandlePrepare" | "HandleAbort" => waits(fields.record("m").node("mdest"), &fields, seen),
         "HandleCommit" => {
             let node = fields.record("m").node("mdest");
+            // The count already includes a transaction that this event commits.
             let last = fields.number("commits");
             if let Some(txn) = fields.items("applied").first() {
                 let entry = entry(txn.to_uint());
@@ -81,11 +82,13 @@ fn decided(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
     seen.push(Observation::WriteDone { value: txn });
 }
 
-/// The resource manager waits for the outcome of the last entry of its log.
+/// Observes the end of a resource manager's log: the transaction in doubt, if there is one, follows
+/// the committed transactions.
 fn waits(node: NodeId, fields: &Fields<'_>, seen: &mut Vec<Observation>) {
     let doubt = fields.number("doubt");
     let last = fields.number("commits");
 
+    // Transactions start at 1, so 0 means that none is in doubt.
     if doubt == 0 {
         seen.push(Observation::Ends { node, last });
     } else {

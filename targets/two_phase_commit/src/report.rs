@@ -70,8 +70,8 @@ pub fn prepared(resource: &Resource, message: &Message, sent: &[Message]) -> Eve
     with_state(answered("HandlePrepare", message, sent), resource)
 }
 
-/// A resource manager received the decision to commit. `applied` are the transactions that it
-/// committed.
+/// A resource manager received the decision to commit. `applied` is the transaction that it
+/// committed, if there is one.
 pub fn learnt_commit(
     resource: &Resource,
     message: &Message,

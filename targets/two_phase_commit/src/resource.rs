@@ -48,6 +48,7 @@ impl Resource {
             Body::Prepare => self.handle_prepare(message, cx),
             Body::Commit => self.handle_commit(message, cx),
             Body::Abort => self.handle_abort(message, cx),
+            // Only the manager receives these messages.
             Body::Vote { .. } | Body::Inquiry | Body::Ack => {}
         }
     }
@@ -146,10 +147,11 @@ impl Resource {
                 self.write(Record::Committed(txn), cx)
             }
             Some(txn) => self.force(Record::Committed(txn), cx),
-            // The transaction cannot be committed without the vote, unless it is already committed.
+            // The transaction is not in doubt: it is already committed, or it was never prepared.
             None => {}
         }
 
+        // A repeated decision is acknowledged again, because the first acknowledgement may be lost.
         let mut sent = Vec::new();
         if self.ledger.committed.contains(&message.txn) {
             sent.push(message.reply(Body::Ack));
@@ -167,6 +169,8 @@ impl Resource {
             self.ledger.committed.retain(|known| *known != txn);
         }
 
+        // The manager answers a late inquiry with an abort if it has forgotten the commit. So a
+        // committed transaction must stay committed.
         if !self.ledger.committed.contains(&txn) && !self.ledger.aborted.contains(&txn) {
             self.write(Record::Aborted(txn), cx);
         }
