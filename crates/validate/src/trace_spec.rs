@@ -456,4 +456,12 @@ Explained == <>(l > Len(Log))
             assert!(!rejection.text.is_empty());
         }
     }
+
+    #[test]
+    fn a_false_assumption_is_quoted() {
+        let module = MODULE.replace("====", "ASSUME Len(Log) > 1\n====");
+
+        let report = check_with(&module, "PROPERTY Explained", steps(&[1]).as_bytes());
+        assert!(invalid(report).message.ends_with("Len(Log) > 1"));
+    }
 }

@@ -225,6 +225,7 @@ mod tests {
 
         let (here, there) = (view(1, 2), view(2, 1));
         assert_eq!((here[0], here[1]), (there[1], there[0]));
+        assert_ne!(here[0], here[1]);
 
         assert_eq!(
             view_parts_of(&sequence(&[1, 2])),

@@ -228,3 +228,14 @@ fn errors_of_the_setup_and_limits_differ_from_other_failures() {
     assert!(Failure::from_setup_error("no sandbox".to_owned()).is_setup_error());
     assert!(!unmatched(&event).is_setup_error());
 }
+
+#[test]
+fn a_snapshot_has_the_entries_that_were_applied_first() {
+    let history = [
+        applied(N1, 1, 7),
+        applied(N2, 1, 8),
+        installed(N3, 1),
+        Observation::WriteDone { value: 7 },
+    ];
+    assert_eq!(check("durability", &history), Ok(()));
+}

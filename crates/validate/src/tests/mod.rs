@@ -220,7 +220,7 @@ fn malformed_logs_are_reported_with_their_line_and_advice() {
         ),
         (
             b"{\"event\":\"Wait\" 3}\n",
-            "a.log:1: invalid JSON at column 17",
+            "a.log:1: invalid JSON at column 17: expected `,` or `}`\n",
             "ignore_lines",
         ),
         (

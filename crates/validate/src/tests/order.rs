@@ -43,3 +43,20 @@ fn the_order_with_the_most_lines_is_reported() {
     assert_eq!((rejection.log.as_str(), rejection.line), ("c2.log", 3));
     assert_eq!(rejection.accepted.len(), 3);
 }
+
+#[test]
+fn the_search_reports_its_progress() {
+    let line = br#"{"event": "Wait"}"#;
+    let logs = vec![log("c1.log", line), log("c2.log", line)];
+
+    let mut counts = Vec::new();
+    validator(LOCK, LOCK_CONFIG).check(logs, Some(Order::Causal), &mut |lines| counts.push(lines));
+    assert_eq!(counts, [1, 2]);
+}
+
+#[test]
+fn a_single_log_may_have_any_times() {
+    let line = br#"{"event": "Wait", "client": "c1", "time": "noon"}"#;
+    let report = lock(line, "", Settings::default());
+    assert_eq!(report.verdict, Verdict::Accepted);
+}

@@ -67,3 +67,20 @@ fn an_ignored_event_needs_no_arguments() {
         Ok(None)
     );
 }
+
+#[test]
+fn the_format_can_ignore_all_lines_without_an_action() {
+    let reader = reader(LogFormat::parse("ignore_unknown = true").unwrap());
+
+    for line in ["{}", r#"{"event": 1}"#, r#"{"event": "Other"}"#] {
+        assert_eq!(reader.event(line, "n1"), Ok(None), "{line}");
+    }
+}
+
+#[test]
+fn a_node_can_be_a_number() {
+    let line = r#"{"event": "Store", "node": 1, "v": 2}"#;
+
+    let event = reader(LogFormat::default()).event(line, "n1").unwrap();
+    assert_eq!(event.unwrap().to_string(), "Store(i = 1, v = 2)");
+}
