@@ -132,6 +132,8 @@ pub struct Expr {
     pub kind: Box<ExprKind>,
     /// Its place.
     pub span: Span,
+    /// Whether it is a junction list, and not a chain such as `a /\ b`.
+    pub(crate) has_bullets: bool,
 }
 
 impl Expr {
@@ -139,6 +141,7 @@ impl Expr {
         Expr {
             kind: Box::new(kind),
             span,
+            has_bullets: false,
         }
     }
 }

@@ -310,7 +310,9 @@ impl Parser<'_> {
         } else {
             ExprKind::Or(items)
         };
-        Ok(self.expr_from(self.span(first), kind))
+        let mut list = self.expr_from(self.span(first), kind);
+        list.has_bullets = true;
+        Ok(list)
     }
 
     /// Returns true if the next token is another bullet of the list that begins with `first`.

@@ -14,7 +14,9 @@ impl Resolver {
         if let ast::ExprKind::Label { name, params, body } = &*expr.kind {
             return self.labelled(name, params, body);
         }
-        Expr::new(self.kind(expr), expr.span)
+        let mut resolved = Expr::new(self.kind(expr), expr.span);
+        resolved.has_bullets = expr.has_bullets;
+        resolved
     }
 
     pub(super) fn exprs(&mut self, exprs: &[ast::Expr]) -> Vec<Expr> {

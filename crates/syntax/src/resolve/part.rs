@@ -190,8 +190,7 @@ fn chained<'e>(whole: &'e Expr, parts: &'e [Expr], number: usize) -> Result<Piec
 /// others, they select the operands.
 fn numbered(expr: &Expr, number: usize) -> Result<Found<'_>, String> {
     let parts: Vec<&Expr> = match &*expr.kind {
-        // A chain without bullets starts where its first operand starts.
-        ExprKind::And(parts) | ExprKind::Or(parts) if parts[0].span.start == expr.span.start => {
+        ExprKind::And(parts) | ExprKind::Or(parts) if !expr.has_bullets => {
             return Ok(only(chained(expr, parts, number)?));
         }
         ExprKind::Let(defs, body) => {

@@ -199,6 +199,8 @@ pub struct Expr {
     pub span: Span,
     /// Its label, if it has one.
     pub label: Option<Rc<Label>>,
+    /// Whether it is a junction list, and not a chain such as `a /\ b`.
+    pub(crate) has_bullets: bool,
 }
 
 /// `name(x) ::` in front of an expression.
@@ -546,6 +548,7 @@ impl Expr {
             kind: Box::new(kind),
             span,
             label: None,
+            has_bullets: false,
         }
     }
 

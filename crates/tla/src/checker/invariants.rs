@@ -44,6 +44,8 @@ pub(super) struct InvariantChecker<'s> {
     symmetry: Option<&'s Symmetry>,
     /// Whether no condition prints a line or uses registers.
     is_repeatable: bool,
+    /// Whether the state before a step may violate a condition.
+    pub follows_violations: bool,
     /// The level of the current state.
     level: Cell<u64>,
     /// The number of states or steps that satisfy each `_POSSIBLE` condition.
@@ -62,6 +64,7 @@ impl<'s> InvariantChecker<'s> {
             evaluator,
             symmetry,
             is_repeatable: conditions(spec).all(|id| spec.is_repeatable(id)),
+            follows_violations: false,
             level: Cell::new(0),
             possible: vec![0; spec.possible().len()],
         }
@@ -184,7 +187,8 @@ impl<'s> InvariantChecker<'s> {
         Ok(self.evaluator.eval(self.spec, view, &least)?.fingerprint())
     }
 
-    /// Returns the first condition that a state violates. The state before it must violate nothing.
+    /// Returns the first condition that a state violates. The state before it must violate nothing,
+    /// unless `follows_violations` is set.
     pub(super) fn check_state(
         &mut self,
         state: &mut Successor<'_>,
@@ -213,7 +217,8 @@ impl<'s> InvariantChecker<'s> {
         state: &mut Successor<'_>,
     ) -> Result<Option<usize>, EvalError> {
         for (index, (_, predicate)) in predicates.iter().enumerate() {
-            if !self.is_unaffected(*predicate, state) && !self.holds(*predicate, state)? {
+            let is_known = !self.follows_violations && self.is_unaffected(*predicate, state);
+            if !is_known && !self.holds(*predicate, state)? {
                 return Ok(Some(index));
             }
         }

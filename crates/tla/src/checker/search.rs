@@ -12,6 +12,33 @@ use super::seen::{FIRST_PARENT, Key, SeenStates};
 use super::sync::{Barrier, WorkQueue, lock};
 use super::{CheckLimits, Limit, Progress, Stage, Watch, Workers};
 
+/// Registers with their values in canonical bytes, so that other threads can read them.
+#[derive(Default)]
+pub(super) struct StoredRegisters(Vec<(i64, Vec<u8>)>);
+
+impl StoredRegisters {
+    pub(super) fn new(registers: &Registers) -> StoredRegisters {
+        let mut stored = Vec::new();
+        for (register, value) in registers.values() {
+            let mut bytes = Vec::new();
+            value.write_canonical(&mut bytes);
+            stored.push((register, bytes));
+        }
+        StoredRegisters(stored)
+    }
+
+    /// Copies the values to the registers of a worker. Returns false if a value cannot be read.
+    pub(super) fn fill(&self, registers: &Registers, interner: &mut Interner) -> bool {
+        for (register, bytes) in &self.0 {
+            let Some((value, _)) = read_canonical(bytes, interner) else {
+                return false;
+            };
+            registers.set(*register, value);
+        }
+        true
+    }
+}
+
 /// The state that all workers share.
 pub(super) struct Search<'w> {
     pub limits: CheckLimits,
@@ -31,8 +58,8 @@ pub(super) struct Search<'w> {
     level: Mutex<Arc<Level>>,
     reports: Mutex<Vec<LevelReport>>,
     log: Mutex<SearchLog>,
-    /// The registers that the assumptions have set, with their values in canonical bytes.
-    registers: Vec<(i64, Vec<u8>)>,
+    /// The registers that the assumptions have set.
+    registers: StoredRegisters,
 }
 
 /// The counters that all workers update. They have their own cache lines, so that reading other
@@ -128,27 +155,20 @@ impl<'w> Search<'w> {
             level: Mutex::new(Arc::new(Level::root())),
             reports: Mutex::default(),
             log: Mutex::default(),
-            registers: Vec::new(),
+            registers: StoredRegisters::default(),
         }
     }
 
     /// Stores the registers with which each worker starts.
     pub(super) fn with_registers(mut self, registers: &Registers) -> Search<'w> {
-        for (register, value) in registers.values().iter() {
-            let mut bytes = Vec::new();
-            value.write_canonical(&mut bytes);
-            self.registers.push((*register, bytes));
-        }
+        self.registers = StoredRegisters::new(registers);
         self
     }
 
     /// Copies the stored registers to those of a worker.
     pub(super) fn fill_registers(&self, registers: &Registers, interner: &mut Interner) {
-        for (register, bytes) in &self.registers {
-            match read_canonical(bytes, interner) {
-                Some((value, _)) => registers.set(*register, value),
-                None => self.halt(Limit::InternalError),
-            }
+        if !self.registers.fill(registers, interner) {
+            self.halt(Limit::InternalError);
         }
     }
 

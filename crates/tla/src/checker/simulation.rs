@@ -17,6 +17,7 @@ use crate::state::State;
 
 use super::counterexample::{StopReason, violation};
 use super::invariants::InvariantChecker;
+use super::search::StoredRegisters;
 use super::successors::{Generator, Successor};
 use super::sync::OnPanic;
 use super::{
@@ -38,6 +39,8 @@ pub struct Simulation {
 struct Shared<'w> {
     simulation: Simulation,
     watch: Watch<'w>,
+    /// The registers that the assumptions have set.
+    registers: StoredRegisters,
     /// The number of the next behaviour.
     next: AtomicU64,
     /// The lowest number of a behaviour with an error, or the number of all behaviours.
@@ -108,6 +111,7 @@ pub fn simulate(
     let shared = Shared {
         simulation,
         watch,
+        registers: StoredRegisters::new(&evaluator.registers()),
         next: AtomicU64::new(0),
         end: AtomicU64::new(simulation.behaviours),
         generated: AtomicU64::new(0),
@@ -200,6 +204,11 @@ impl<'s> Walker<'s> {
 
     /// Creates behaviours until there are enough.
     fn run(&mut self, shared: &Shared<'_>) {
+        let registers = self.generator.evaluator.registers();
+        if !shared.registers.fill(&registers, &mut self.spec.interner()) {
+            shared.halt(Limit::InternalError);
+        }
+
         while shared.halted.get().is_none() {
             let number = shared.next.fetch_add(1, Ordering::Relaxed);
             if number >= shared.end.load(Ordering::Relaxed) {

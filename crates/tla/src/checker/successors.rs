@@ -340,8 +340,9 @@ pub(super) struct SuccessorHandler<'s> {
 impl<'s> SuccessorHandler<'s> {
     pub(super) fn new(
         search: &'s Search<'s>,
-        invariants: InvariantChecker<'s>,
+        mut invariants: InvariantChecker<'s>,
     ) -> SuccessorHandler<'s> {
+        invariants.follows_violations = search.limits.all_violations;
         SuccessorHandler {
             search,
             caches_results: invariants.can_cache_results(),

@@ -15,24 +15,28 @@ use crate::value::Value;
 
 use super::Compiler;
 use super::binders::Bound;
-use super::env::{Binding, Env};
+use super::env::{Binding, Env, Substitution};
 use super::expr::release_bindings;
 use super::info::{Code, Info};
 use super::ir::{Expr, Kind, SlotId};
+use super::names::same_instance;
 
 /// The maximum number of expressions that are examined for one quantifier.
 const MAX_EXAMINED: usize = 2_000;
 
 /// The slots of the names that a quantifier binds, and the depth of their frame.
-struct BoundSlots {
+struct BoundSlots<'t> {
     slots: Vec<SlotId>,
     depth: u32,
+    /// The instance that contains the quantifier. Its substitutions cannot read the names.
+    instance: Option<Rc<Substitution<'t>>>,
+    tree: &'t tree::Resolved,
 }
 
 /// A search for the conditions of one quantifier.
 struct EarlySearch<'t> {
     /// The names that the quantifier binds.
-    names: BoundSlots,
+    names: BoundSlots<'t>,
     /// Whether the conditions may read primed variables.
     reads_primed: bool,
     /// The conditions that were found.
@@ -59,6 +63,8 @@ impl<'t> Compiler<'t> {
         let names = BoundSlots {
             slots: bound.slots.clone(),
             depth: self.frame.depth,
+            instance: bound.env.instance.clone(),
+            tree: self.tree,
         };
         let mut search = EarlySearch {
             names,
@@ -171,7 +177,7 @@ fn has_parts(body: &tree::Expr) -> bool {
 
 /// Checks whether the value of an expression may depend on one of these names. `left` is the number
 /// of expressions that may still be examined; after that, the answer is yes.
-fn depends(expr: &tree::Expr, env: &Env<'_>, names: &BoundSlots, left: &mut usize) -> bool {
+fn depends<'t>(expr: &tree::Expr, env: &Env<'t>, names: &BoundSlots<'t>, left: &mut usize) -> bool {
     if *left == 0 {
         return true;
     }
@@ -179,6 +185,7 @@ fn depends(expr: &tree::Expr, env: &Env<'_>, names: &BoundSlots, left: &mut usiz
 
     match &*expr.kind {
         ExprKind::Local(local) => return binding_depends(*local, env, names, left),
+        ExprKind::Decl(_) => return instance_depends(env, names),
         // The definitions of a LET have no bindings yet.
         ExprKind::Let(..) | ExprKind::Part(_) => return true,
         ExprKind::Call(callee, _) if callee_depends(callee, env, names, left) => return true,
@@ -197,17 +204,45 @@ fn depends(expr: &tree::Expr, env: &Env<'_>, names: &BoundSlots, left: &mut usiz
     found
 }
 
-fn callee_depends(callee: &Callee, env: &Env<'_>, names: &BoundSlots, left: &mut usize) -> bool {
+fn callee_depends<'t>(
+    callee: &Callee,
+    env: &Env<'t>,
+    names: &BoundSlots<'t>,
+    left: &mut usize,
+) -> bool {
     match callee {
         Callee::Local(local) => binding_depends(*local, env, names, left),
         Callee::Def(_, path) | Callee::Decl(_, path) => {
-            path.iter().any(|step| !step.args.is_empty())
+            // An instance can read bound names through its arguments, or if it is in a `LET`.
+            let reads_names = path.iter().any(|step| {
+                !step.args.is_empty() || names.tree.instance(step.instance).local.is_some()
+            });
+            reads_names || instance_depends(env, names)
         }
         Callee::Builtin(_) => false,
     }
 }
 
-fn operator_depends(arg: &Arg, env: &Env<'_>, names: &BoundSlots, left: &mut usize) -> bool {
+/// Checks whether the substitutions of `env` may read the names, as in `\E n \in S : I(n)!Next`.
+fn instance_depends<'t>(env: &Env<'t>, names: &BoundSlots<'t>) -> bool {
+    let mut instance = env.instance.as_ref();
+    while let Some(here) = instance
+        && !same_instance(instance, names.instance.as_ref())
+    {
+        if here.env.has_locals() {
+            return true;
+        }
+        instance = here.env.instance.as_ref();
+    }
+    false
+}
+
+fn operator_depends<'t>(
+    arg: &Arg,
+    env: &Env<'t>,
+    names: &BoundSlots<'t>,
+    left: &mut usize,
+) -> bool {
     match arg {
         // `depends` visits values as children of the call.
         Arg::Value(_) => false,
@@ -216,7 +251,12 @@ fn operator_depends(arg: &Arg, env: &Env<'_>, names: &BoundSlots, left: &mut usi
     }
 }
 
-fn binding_depends(local: LocalId, env: &Env<'_>, names: &BoundSlots, left: &mut usize) -> bool {
+fn binding_depends<'t>(
+    local: LocalId,
+    env: &Env<'t>,
+    names: &BoundSlots<'t>,
+    left: &mut usize,
+) -> bool {
     match env.get(local).map(|binding| &**binding) {
         Some(Binding::Slot { slot, depth }) => *depth == names.depth && names.slots.contains(slot),
         // The expression itself binds names that are not in the environment.

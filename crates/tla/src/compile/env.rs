@@ -111,6 +111,11 @@ impl<'t> Env<'t> {
         }
     }
 
+    /// Checks whether any name is bound.
+    pub fn has_locals(&self) -> bool {
+        self.locals.is_some()
+    }
+
     /// Checks whether there are neither bound names nor instances.
     pub fn is_empty(&self) -> bool {
         self.locals.is_none() && self.instance.is_none()

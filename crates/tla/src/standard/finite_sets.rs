@@ -70,8 +70,10 @@ fn subsets(args: &[Value]) -> Result<Value, String> {
         _ => return Ok(Value::set(Vec::new())),
     };
 
-    // This is the binomial coefficient. Each division is exact.
-    let count = (0..size).try_fold(1_usize, |count, n| {
+    // This is the binomial coefficient. Each division is exact. There are as many subsets as
+    // complements, and with the smaller size no intermediate count exceeds the result.
+    let smaller = size.min(all.len() - size);
+    let count = (0..smaller).try_fold(1_usize, |count, n| {
         Some(count.checked_mul(all.len() - n)? / (n + 1))
     });
     if count.is_none_or(|count| count > MAX_SUBSETS) {

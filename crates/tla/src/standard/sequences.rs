@@ -124,10 +124,10 @@ fn contains(args: &[Value]) -> Result<Value, String> {
 
 fn front(args: &[Value]) -> Result<Value, String> {
     let items = seq(&args[0])?;
-    match items.sub_seq(1, items.len() as i64 - 1) {
-        Some(front) if !items.is_empty() => Ok(Value::Seq(front)),
-        _ => Err("the empty sequence has no elements".to_owned()),
-    }
+    let front = items.sub_seq(1, items.len() as i64 - 1);
+    Ok(Value::Seq(
+        front.expect("the range is empty or within the sequence"),
+    ))
 }
 
 fn last(args: &[Value]) -> Result<Value, String> {

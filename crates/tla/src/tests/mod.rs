@@ -13,6 +13,7 @@ mod mutations;
 mod operators;
 mod replacements;
 mod traces;
+mod verdicts;
 mod workers;
 
 use super::loader::Memory;

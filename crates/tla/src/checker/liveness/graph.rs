@@ -181,7 +181,10 @@ pub(super) struct Explorer<'s> {
     invariants: InvariantChecker<'s>,
     evaluator: Evaluator,
     known: Map<u64, u32>,
-    queue: VecDeque<(u32, State)>,
+    /// The states without edges so far, with their numbers and levels.
+    queue: VecDeque<(u32, usize, State)>,
+    /// The level of the state whose successors are being generated.
+    level: usize,
     graph: Graph,
     generated: u64,
 }
@@ -221,6 +224,7 @@ impl<'s> Explorer<'s> {
             evaluator,
             known: Map::default(),
             queue: VecDeque::new(),
+            level: 0,
             graph,
             generated: 0,
         }
@@ -233,7 +237,9 @@ impl<'s> Explorer<'s> {
         self.graph.initial = self.graph.fingerprints.len();
 
         let mut finished = 0;
-        while let Some((number, state)) = self.queue.pop_front() {
+        while let Some((number, level, state)) = self.queue.pop_front() {
+            self.level = level;
+            self.evaluator.registers().set_level(level as u64);
             let added = self.add_state(number, &state);
             finished += 1;
 
@@ -296,6 +302,7 @@ impl<'s> Explorer<'s> {
         // Like TLC, evaluate conditions on a state after its successors have been added to the
         // queue. Trace specs rely on this.
         let stats = SearchStats {
+            level: self.level as u64,
             generated: self.generated,
             distinct: self.graph.fingerprints.len() as u64,
             queue: self.queue.len() as u64,
@@ -358,7 +365,12 @@ impl<'s> Explorer<'s> {
 
         let mut visit = |_: &str, mut state: Successor<'_>| {
             self.generated += 1;
-            let fingerprint = match fingerprint(&mut self.invariants, &mut state) {
+
+            // Constraints read the level of the new state, and actions that of the state before.
+            self.invariants.set_level(self.level + 1);
+            let fingerprint = fingerprint(&mut self.invariants, &mut state);
+            self.invariants.set_level(self.level);
+            let fingerprint = match fingerprint {
                 Ok(Some(fingerprint)) => fingerprint,
                 Ok(None) => return true,
                 Err(failed) => {
@@ -373,15 +385,18 @@ impl<'s> Explorer<'s> {
                 self.graph.fingerprints.push(fingerprint);
                 // An initial state is its own parent.
                 self.graph.parents.push(from.unwrap_or(number));
-                self.queue.push_back((number, state.to_state()));
+                self.queue
+                    .push_back((number, self.level + 1, state.to_state()));
             }
 
             // The caller adds the step from the state to itself.
             if seen.insert(number) && from.is_some_and(|from| from != number) {
                 let mut step = Step::to(number);
+                self.invariants.set_level(self.level + 1);
                 for condition in &self.conditions.steps {
                     step.add(self.invariants.holds_for_step(condition.code, &mut state));
                 }
+                self.invariants.set_level(self.level);
                 found.push(step);
             }
             true

@@ -59,7 +59,8 @@ pub(super) fn check(
     let mut replay = Replay {
         spec,
         evaluator: workers.evaluator(spec, limits.evaluation),
-        invariants: InvariantChecker::new(spec, None, workers.evaluator(spec, limits.evaluation)),
+        invariants: InvariantChecker::new(spec, None, workers.evaluator(spec, limits.evaluation))
+            .with_registers(evaluator.registers()),
     };
     replay.evaluator.share_registers(evaluator.registers());
 
@@ -162,7 +163,7 @@ impl Replay<'_> {
         let fingerprint = graph.fingerprints[first as usize];
         if path.last() != Some(&first)
             && let Some(last) = states.last()
-            && let Some((action, _)) = self.successor(Some(last), fingerprint)
+            && let Some((action, _)) = self.successor(Some(last), states.len(), fingerprint)
         {
             actions.push(action);
         }
@@ -182,7 +183,8 @@ impl Replay<'_> {
 
         for number in path {
             let fingerprint = fingerprints[*number as usize];
-            let Some((action, state)) = self.successor(states.last(), fingerprint) else {
+            let Some((action, state)) = self.successor(states.last(), states.len(), fingerprint)
+            else {
                 // A limit has interrupted the evaluation, or the successors depend on `TLCGet`.
                 break;
             };
@@ -193,9 +195,16 @@ impl Replay<'_> {
         (states, actions)
     }
 
-    /// Returns the successor of a state, or the initial state, that has a fingerprint.
-    fn successor(&mut self, before: Option<&State>, fingerprint: u64) -> Option<(String, State)> {
+    /// Returns the successor of a state, or the initial state, that has a fingerprint. `level` is
+    /// the level of `before`.
+    fn successor(
+        &mut self,
+        before: Option<&State>,
+        level: usize,
+        fingerprint: u64,
+    ) -> Option<(String, State)> {
         let mut found = None;
+        self.evaluator.registers().set_level(level as u64);
 
         // After an error, the successor is missing. The path is shorter, but the verdict stays.
         let _ = visit_successors(
@@ -207,9 +216,11 @@ impl Replay<'_> {
                     before,
                     state: state.clone(),
                 };
+                self.invariants.set_level(level + 1);
                 if self.invariants.fingerprint(successor) == Ok(fingerprint) {
                     found = Some((action.to_owned(), state));
                 }
+                self.invariants.set_level(level);
                 found.is_none()
             },
         );

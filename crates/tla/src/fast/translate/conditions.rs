@@ -237,18 +237,19 @@ impl<'a> Translator<'a> {
     /// Binds names to an element.
     pub fn bind(&mut self, target: &'a Target, element: Reg) {
         match target {
-            Target::Slot(slot) => self.emit(Op::Move {
-                to: self.slot_register(*slot),
-                from: element,
-            }),
+            Target::Slot(slot) => {
+                let to = self.overwrite(*slot);
+                self.emit(Op::Move { to, from: element });
+            }
             Target::Tuple(slots) => {
                 self.emit(Op::CheckTuple {
                     value: element,
                     count: slots.len() as u16,
                 });
                 for (at, slot) in slots.iter().enumerate() {
+                    let to = self.overwrite(*slot);
                     self.emit(Op::Item {
-                        to: self.slot_register(*slot),
+                        to,
                         seq: element,
                         at: at as u16,
                     });
@@ -320,7 +321,7 @@ impl<'a> Translator<'a> {
             of: value,
         });
 
-        let name = self.slot_register(*slot);
+        let name = self.overwrite(*slot);
         self.repeat(iter, name, |translator, _| {
             translator.jump_if(test, false, no)
         });
@@ -329,8 +330,9 @@ impl<'a> Translator<'a> {
     /// Translates the conditions on a tuple or record, which has its own condition for each item.
     fn each_item(&mut self, value: Reg, tests: &'a [Test], no: Label) {
         for (at, (slot, test)) in tests.iter().enumerate() {
+            let to = self.overwrite(*slot);
             self.emit(Op::Item {
-                to: self.slot_register(*slot),
+                to,
                 seq: value,
                 at: at as u16,
             });

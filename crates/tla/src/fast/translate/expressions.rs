@@ -374,8 +374,9 @@ impl<'a> Translator<'a> {
 
             let value = if rest.is_empty() {
                 // The new value can read the old one as `@`.
+                let old = translator.overwrite(update.at);
                 translator.emit(Op::Part {
-                    to: translator.slot_register(update.at),
+                    to: old,
                     position,
                     function,
                     key,
@@ -505,6 +506,7 @@ impl<'a> Translator<'a> {
             number,
             id,
             outside: self.frames[..outside].to_vec(),
+            functions: self.functions.clone(),
         });
         Some(number)
     }

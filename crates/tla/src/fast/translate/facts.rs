@@ -86,9 +86,10 @@ impl Facts {
         self.is_counted = is_counted;
 
         if is_counted {
-            // Only the complete first pass shows whether a use is the only one.
+            // Only the complete first pass shows whether a use is the only one. The uses in
+            // recursive operators are not counted, so any name may have more uses there.
             for usage in self.uses.values_mut() {
-                usage.is_direct &= usage.count == 1;
+                usage.is_direct &= usage.count == 1 && !self.reads_all;
             }
         } else {
             self.uses.clear();
@@ -241,6 +242,9 @@ impl<'a> Translator<'a> {
             return known;
         }
 
+        // In an unrolled loop, `to` can belong to a `LET`. The next copy may overwrite this register
+        // while an operation still waits to read the known result from it.
+        let is_overwritten = to.is_some() && !self.facts.names.is_empty();
         let to = to.unwrap_or_else(|| self.keep());
         self.emit(op(to));
 
@@ -249,7 +253,7 @@ impl<'a> Translator<'a> {
         let is_kept = |register: Reg| {
             !(first..MAX_REGISTERS).contains(&usize::from(register)) && register != RESULT
         };
-        if is_kept(to) && computation.operands().into_iter().all(is_kept) {
+        if !is_overwritten && is_kept(to) && computation.operands().into_iter().all(is_kept) {
             self.facts.known.push(Some((computation, to)));
         }
         to

@@ -59,8 +59,11 @@ impl<'a> Translator<'a> {
     /// Translates a recursive function. Returns `None` if its body is not supported.
     pub fn recursive_function(&mut self, function: &'a RecursiveExpr, to: Reg) -> Option<()> {
         let unit = self.unit(function.unit, self.frames.len())?;
-        let memo = self.slot_register(function.memo);
-        self.functions.insert(memo, unit);
+        let memo = self.overwrite(function.memo);
+        // Only the body applies the function through `memo`, and the body is translated later.
+        if let Some(body) = self.recursive.iter_mut().find(|body| body.number == unit) {
+            body.functions.insert(memo, unit);
+        }
 
         let domain = self.elements(&function.domain);
         self.emit(Op::NewMemo { to: memo, domain });

@@ -42,7 +42,8 @@ impl<'a> Translator<'a> {
             Kind::Restrict(pair) => self.restrict(&pair[0], &pair[1], to),
             Kind::Select(select) => {
                 let (seq, element, test) = &**select;
-                self.select_seq(seq, self.slot_register(*element), test, to);
+                let name = self.overwrite(*element);
+                self.select_seq(seq, name, test, to);
             }
             Kind::Higher(fold) => self.fold(fold, expr, to),
             _ => self.give_up(expr.site),
@@ -133,7 +134,7 @@ impl<'a> Translator<'a> {
     /// Translates an operator that folds a set, a sequence or a function. The order of the elements
     /// is that of TLC.
     fn fold(&mut self, fold: &'a HigherExpr, expr: &'a Expr, to: Reg) {
-        let [first, second] = fold.slots.map(|slot| self.slot_register(slot));
+        let [first, second] = fold.slots.map(|slot| self.overwrite(slot));
         let (args, _) = self.operands(&fold.args);
 
         let kind = match fold.operator {
@@ -232,7 +233,7 @@ impl<'a> Translator<'a> {
     /// Returns the register to which an iterator writes its elements.
     pub fn element(&mut self, binder: &'a Binder) -> Reg {
         match &binder.target {
-            Target::Slot(slot) => self.slot_register(*slot),
+            Target::Slot(slot) => self.overwrite(*slot),
             Target::Tuple(_) => self.temporary(1),
         }
     }

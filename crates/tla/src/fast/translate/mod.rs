@@ -60,6 +60,9 @@ struct Recursive {
     id: UnitId,
     /// The first registers of the frames that surround it.
     outside: Vec<Reg>,
+    /// The recursive functions that its body can apply. Other expressions use the same registers
+    /// for other functions.
+    functions: Map<Reg, u16>,
 }
 
 /// A translated expression or action.
@@ -300,6 +303,7 @@ impl<'a> Translator<'a> {
         let first = self.most as Reg;
         let frames = std::mem::replace(&mut self.frames, unit.outside);
         self.frames.push(first);
+        self.functions = unit.functions;
         // The frame includes slot 0, and a slot for the argument of a recursive function.
         let start = self.region(source.frame.max(source.params.len() + 2), 0, |translator| {
             if let Some(targets) = &source.targets {
@@ -379,6 +383,14 @@ impl<'a> Translator<'a> {
         let frame = self.frames.last().expect("code runs in a frame");
         // Only rejected code has more slots than there are registers.
         frame.wrapping_add(slot as Reg)
+    }
+
+    /// Returns the register of a slot that gets a new value, and forgets the facts about its old
+    /// value. All copies of an unrolled loop use the same slots.
+    fn overwrite(&mut self, slot: u32) -> Reg {
+        let register = self.slot_register(slot);
+        self.facts.forget(register);
+        register
     }
 
     /// Returns the register of a constant. Each import of a value with parts gives another word, so

@@ -149,7 +149,7 @@ impl<'a> Translator<'a> {
             unreachable!("loops over tuples of names are not unrolled");
         };
 
-        let name = self.slot_register(slot);
+        let name = self.overwrite(slot);
         for element in &constants.elements {
             let next = self.label();
             if let Some(except) = constants.except {
