@@ -75,7 +75,15 @@ impl Machine {
     /// Returns a message for the user if the program does not use the Go package `modelfuzz` or if
     /// it fails.
     pub(crate) fn new(program: &Program, seed: u64) -> Result<Machine, String> {
-        let describe = |error: wasmtime::Error| format!("{}", error.root_cause());
+        let (store, instance) = Machine::allocate(program, seed)?;
+        Machine::initialize(program, store, instance)
+    }
+
+    /// Carries out the first half of [`Machine::new`], which runs no code of the program.
+    pub(crate) fn allocate(
+        program: &Program,
+        seed: u64,
+    ) -> Result<(Store<World>, Instance), String> {
         let disk = Descriptors::new(Files::of_new_node());
         let mut store = Store::new(
             &program.engine,
@@ -88,6 +96,15 @@ impl Machine {
         );
 
         let instance = program.prepared.instantiate(&mut store).map_err(describe)?;
+        Ok((store, instance))
+    }
+
+    /// Carries out the second half of [`Machine::new`]: runs the `init` functions.
+    pub(crate) fn initialize(
+        program: &Program,
+        mut store: Store<World>,
+        instance: Instance,
+    ) -> Result<Machine, String> {
         let region = program.memories.take().ok_or("the program has no memory")?;
         store.data_mut().memory = instance.get_memory(&mut store, "memory");
 
@@ -253,6 +270,10 @@ impl Machine {
     pub(crate) fn digest(&self) -> u64 {
         self.region.digest()
     }
+}
+
+fn describe(error: wasmtime::Error) -> String {
+    error.root_cause().to_string()
 }
 
 impl Calls {

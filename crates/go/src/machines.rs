@@ -144,9 +144,11 @@ fn check(machine: &mut Machine) -> Result<(), String> {
     Err(message.to_owned())
 }
 
+// An error in managing a machine says nothing about the program. So these methods panic instead of
+// ending the node, and the command ends with an internal error: see `GoNode::OWNER`.
 impl Machines {
     /// Returns a node to the state in which executions start.
-    pub(crate) fn first(&self, id: NodeId) -> Result<Started, String> {
+    pub(crate) fn first(&self, id: NodeId) -> Started {
         let slot = &mut self.slots.borrow_mut()[id.index()];
         slot.now = 0;
         slot.crashes = 0;
@@ -154,9 +156,12 @@ impl Machines {
         let mut started = slot
             .first
             .take()
-            .ok_or_else(|| format!("{id} has no machine"))?;
-        started.machine.restore()?;
-        Ok(started)
+            .expect("the previous node has returned its machine");
+        started
+            .machine
+            .restore()
+            .expect("the kernel restores the memory");
+        started
     }
 
     /// Starts a node from its disk. Also returns the result of the start. A machine whose program
@@ -170,12 +175,14 @@ impl Machines {
         let slot = &mut self.slots.borrow_mut()[id.index()];
         let mut machine = match slot.restarted.take() {
             Some(mut machine) => {
-                machine.restore()?;
+                machine.restore().expect("the kernel restores the memory");
                 machine
             }
             None => {
-                let mut machine = Machine::new(&self.program, seed(id, 1))?;
-                machine.save()?;
+                let (store, instance) = Machine::allocate(&self.program, seed(id, 1))
+                    .expect("the kernel has memory for another machine");
+                let mut machine = Machine::initialize(&self.program, store, instance)?;
+                machine.save().expect("the kernel saves the memory");
                 machine
             }
         };

@@ -82,7 +82,7 @@ impl GoNode {
     fn boot(&mut self, boot: Boot, nodes: u8, cx: &mut Context<'_, GoNode>) -> Result<(), String> {
         match boot {
             Boot::First => {
-                let started = self.machines.first(self.id)?;
+                let started = self.machines.first(self.id);
                 cx.disk.write(Write::Formed(started.disk.clone()));
                 cx.disk.sync();
 
