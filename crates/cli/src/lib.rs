@@ -39,4 +39,4 @@ pub use target_command::{
     CheckTargetArgs, CoverageArgs, FuzzArgs, MinimizeArgs, RandomArgs, ReplayArgs, ReplayFormat,
     ReportFormat, ScheduleSource, SearchLimits, TargetCommand, TriageArgs, VerdictArgs,
 };
-pub use text::{printable, quoted, shell_command};
+pub use text::{printable, quoted, quoted_or, shell_command};

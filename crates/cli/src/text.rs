@@ -21,6 +21,20 @@ pub fn quoted(argument: &str) -> String {
         .into_owned()
 }
 
+/// Quotes an argument for a command in an error. Returns `placeholder` for a long argument.
+///
+/// An error cuts the middle out of long words. If this removed a quote, a shell would run the rest
+/// of the argument as code.
+pub fn quoted_or(argument: &str, placeholder: &str) -> String {
+    const MAX_BYTES: usize = 300;
+
+    let word = quoted(argument);
+    if word.len() > MAX_BYTES {
+        return placeholder.to_owned();
+    }
+    word
+}
+
 /// Returns a command of `modelfuzz` that the user can paste into a shell.
 pub fn shell_command(arguments: &[&str], options: &[String]) -> String {
     let mut words = vec!["modelfuzz".to_owned()];

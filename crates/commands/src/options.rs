@@ -2,7 +2,7 @@
 
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 use modelfuzz_adapter::Target;
-use modelfuzz_cli::{CommandError, ExecutionArgs, quoted};
+use modelfuzz_cli::{CommandError, ExecutionArgs, quoted_or};
 
 /// Adds the options that only this target knows to a command, and lists its injected bugs in the
 /// help.
@@ -94,7 +94,10 @@ pub(crate) fn add_recorded_options(
     let mut refused = Vec::new();
     for (name, value) in &recorded.extra {
         if !target.schedule_may_set(name) && !command_line.extra.contains_key(name) {
-            refused.push(quoted(&format!("--{name}={value}")));
+            refused.push(quoted_or(
+                &format!("--{name}={value}"),
+                &format!("--{name}=VALUE"),
+            ));
         }
     }
     if !refused.is_empty() {

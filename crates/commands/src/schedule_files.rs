@@ -10,7 +10,7 @@ use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::schedule::text::TextError;
 use modelfuzz_adapter::schedule::{Kind, Schedule};
 use modelfuzz_cli as files;
-use modelfuzz_cli::{CommandError, Console, ExecutionArgs, shell_command};
+use modelfuzz_cli::{CommandError, Console, ExecutionArgs, quoted_or};
 use modelfuzz_engine::scheduler::corpus::file_name;
 
 use super::Runner;
@@ -141,9 +141,10 @@ fn parse_text(
         && name != target.name()
     {
         return Err(CommandError::usage(format!(
-            "{path} was recorded for the target {name}, not for {}; run `{}`",
+            "{path} was recorded for the target {name}, not for {}; run `modelfuzz replay {} {}`",
             target.name(),
-            shell_command(&["replay", &name, path], &[])
+            quoted_or(&name, "TARGET"),
+            quoted_or(path, "FILE")
         )));
     }
 

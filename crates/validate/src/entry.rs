@@ -13,6 +13,9 @@ use crate::format::LogFormat;
 use crate::lines::LineError;
 use crate::values::Values;
 
+/// The longest name in a proposed option. Errors cut long words, and could remove a quote.
+const MAX_QUOTED_BYTES: usize = 300;
+
 /// The meaning of a line.
 #[derive(Clone, Debug)]
 pub(crate) struct Entry {
@@ -181,7 +184,11 @@ impl Interpreter {
         }
 
         // The name comes from the log, and the user may paste this option into a shell.
-        let quoted = name.replace('\'', r"'\''");
+        let mut quoted = name.replace('\'', r"'\''");
+        if quoted.len() > MAX_QUOTED_BYTES {
+            quoted = "EVENT".to_owned();
+        }
+
         let help = format!(
             "skip this event with --ignore='{quoted}', or give it the name of an action in a \
              description (--log-format=FILE): events.{name:?} = \"ACTION\""
