@@ -277,6 +277,16 @@ impl<'a> ActionFinder<'a> {
         }
 
         let names = definition.params.iter().map(|param| &*param.name.name);
+        // The names become code, so they must not be symbols such as `//`.
+        if !names
+            .clone()
+            .chain([name])
+            .flat_map(str::chars)
+            .all(is_word_char)
+        {
+            return self.add_unnamed(expr);
+        }
+
         let named_args: Vec<(&str, &Expr)> = names.zip(args).collect();
         let parameters = named_args
             .iter()
@@ -388,10 +398,10 @@ impl<'a> ActionFinder<'a> {
         }
 
         if let Some(value) = in_terms_of_parameters(&text, &bounds, args) {
-            parameter.range = value;
+            parameter.range = shorten_expression(&value);
         } else {
             let sets: Vec<String> = bounds.into_iter().map(bound_text).collect();
-            parameter.range = format!("{{{text} : {}}}", sets.join(", "));
+            parameter.range = shorten_expression(&format!("{{{text} : {}}}", sets.join(", ")));
             parameter.is_determined = false;
         }
         parameter
