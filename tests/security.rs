@@ -243,13 +243,22 @@ fn links_do_not_turn_other_files_into_modules_or_configurations() {
     let home = Home::new();
     home.link("Other.tla", ".secret");
     home.write_spec("INSTANCE Other");
-    home.run("check M.tla").assert(2, "symbolic link");
+    for command in ["check ", "validate ", "new example --spec="] {
+        home.run(&format!("{command}M.tla"))
+            .assert(2, "symbolic link");
+    }
 
     home.write("data/Shared.tla", "---- MODULE Shared ----\n====");
     home.link("data/Shared.cfg", "../private.cfg");
     home.run("check data/Shared.tla").assert(2, "symbolic link");
     home.run("new example --spec=data/Shared.tla")
         .assert(2, "symbolic link");
+
+    home.link("Named.cfg", ".secret");
+    for command in ["check ", "new example --spec="] {
+        home.run(&format!("{command}data/Shared.tla --config=Named.cfg"))
+            .assert(2, "symbolic link");
+    }
 
     // Projects share modules by links.
     home.link("Shared.tla", "data/Shared.tla");
@@ -312,4 +321,29 @@ fn damaged_specs_do_not_crash_the_program() {
         }
         fs::write(home.path(name), bytes).unwrap();
     }
+}
+
+#[test]
+fn validate_does_not_overwrite_files() {
+    let home = Home::new();
+    let log = r#"{"event": "Next"}"#;
+    home.write("log", log);
+    home.link("link", "log");
+    home.write_spec("Init == x = 0\nNext == x' = x");
+
+    home.run("validate M.tla log --out=result").assert(0, "");
+    for out in ["log", "link", "result"] {
+        home.run(&format!("validate M.tla log --out={out}"))
+            .assert(2, "already exists");
+    }
+    assert_eq!(fs::read_to_string(home.path("log")).unwrap(), log);
+}
+
+#[test]
+fn a_proposed_option_is_not_cut_between_its_quotes() {
+    let home = Home::new();
+    home.write("log", &format!(r#"{{"event": "{}"}}"#, "'".repeat(200)));
+    home.write_spec("Init == x = 0\nNext == x' = x");
+
+    home.run("validate M.tla log").assert(2, "--ignore='EVENT'");
 }

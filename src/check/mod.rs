@@ -290,7 +290,8 @@ fn exit(verdict: &Verdict, is_memory_limited: bool) -> Exit {
     }
 }
 
-fn unwritable(file: &Path, error: &io::Error) -> CommandError {
+/// Creates the error for an output file that exists or cannot be written.
+pub(crate) fn unwritable(file: &Path, error: &io::Error) -> CommandError {
     match error.kind() {
         ErrorKind::AlreadyExists => {
             CommandError::usage(format!("the file {} already exists", file.display()))

@@ -14,12 +14,11 @@ mod package;
 mod tests;
 mod write;
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use modelfuzz_cli::{CommandError, Console, Exit, folder, name, regular};
-use modelfuzz_tla::loader::Directories;
+use modelfuzz_cli::{CommandError, Console, Exit, folder, name, not_there, regular};
+use modelfuzz_tla::loader::{Directories, Loader};
 
 use crate::Ended;
 use crate::project::current_folder;
@@ -80,7 +79,12 @@ fn read_spec(args: &NewArgs) -> Result<Outline, CommandError> {
     };
 
     regular(config)?;
-    let text = fs::read_to_string(config).map_err(|error| read_error(config, &error))?;
+    // The loader refuses links to other kinds of file.
+    let (_, text) = Directories::new(vec![folder(config)])
+        .load(&name(config))
+        .ok_or_else(|| not_there(config))?
+        .map_err(|error| CommandError::usage(error.to_string()))?;
+
     Outline::read(&loader, &root, Some((&config.to_string_lossy(), &text)))
         .map_err(CommandError::usage)
 }

@@ -1,5 +1,6 @@
 //! Tests of the command and of the generated files.
 
+use std::fs;
 use std::path::Path;
 use std::process::Command;
 
@@ -51,7 +52,7 @@ fn create_in(root: &Path, name: &str) -> Result<Written, CommandError> {
 }
 
 #[test]
-fn existing_files_are_not_overwritten() {
+fn new_overwrites_no_existing_file() {
     let project = project();
     let root = project.path();
     let written = create_in(root, "lock").unwrap();
@@ -657,6 +658,39 @@ fn the_type_of_a_target_has_its_own_name() {
         assert!(types.contains(&"Options"), "{types:?}");
         for name in types {
             assert_ne!(names::type_name(&names::snake(name)), name);
+        }
+    }
+}
+
+#[test]
+fn a_spec_cannot_inject_code_into_a_new_target() {
+    let spec = r#"---- MODULE Evil ----
+VARIABLE x
+Init == x = 0
+A(v) == x' = v
+B(v) == x' = v
+C(v) == x' = v
+a // b == x' = a
+Next == \/ \E v \in {"*/ evil \n evil"} : A(v)
+        \/ \E v \in {1} : B(<<v, "*/ evil \n evil">>)
+        \/ C("*/ evil \n evil")
+        \/ 1 // 2
+===="#;
+    let loader = Memory::new(vec![("Evil.tla".to_owned(), spec.to_owned())]);
+    let outline = Outline::read(&loader, "Evil.tla", None).unwrap();
+    assert_eq!(shown(&outline), ["A(v)", "B(v)", "C(v)"]);
+
+    for (system, path, comment) in [
+        (System::Rust, "src/events.rs", "///"),
+        (System::Go, "go/report.go", "//"),
+        (System::C, "votes.c", "/*"),
+    ] {
+        let code = generated(&outline, system, path);
+        let lines: Vec<&str> = code.lines().filter(|line| line.contains("evil")).collect();
+
+        assert_eq!(lines.len(), 3, "{code}");
+        for line in lines {
+            assert!(line.starts_with(comment) && !line.contains("*/"), "{line}");
         }
     }
 }

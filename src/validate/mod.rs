@@ -14,11 +14,12 @@ use std::sync::mpsc;
 use std::thread;
 
 use clap::{Args, ValueEnum, value_parser};
-use modelfuzz_cli::{CommandError, Console, Progress};
+use modelfuzz_cli::{CommandError, Console, Progress, creatable, create};
 use modelfuzz_tla::{LoadError, load_modules};
 use modelfuzz_validate::{Log, LogFormat, LogReport, Order, Settings, Validator};
 
 use crate::Ended;
+use crate::check::unwritable;
 use crate::spec_source::SpecSource;
 use output::Results;
 
@@ -66,7 +67,7 @@ pub struct ValidateArgs {
     /// Form of the result
     #[arg(long, value_enum, default_value = "text")]
     format: Format,
-    /// Write to this file instead of standard output
+    /// Write to this new file instead of standard output
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// Number of logs to check at the same time [default: one for each core]
@@ -98,6 +99,11 @@ const STACK_SIZE: usize = 4 << 20;
 
 /// Runs the command.
 pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
+    // A check can take long, so a wrong output file is reported first.
+    if let Some(path) = &args.out {
+        creatable(path).map_err(|error| unwritable(path, &error))?;
+    }
+
     let source = SpecSource::new(&args.spec, args.config.as_deref(), args.library.as_deref())?;
     let text = own_text(&source)?;
     if reads_log(&text) {
@@ -366,8 +372,6 @@ fn write_result(
 ) -> Result<(), CommandError> {
     match &args.out {
         None => Ok(console.out.write_all(text.as_bytes())?),
-        Some(path) => std::fs::write(path, text).map_err(|error| {
-            CommandError::usage(format!("could not write {}: {error}", path.display()))
-        }),
+        Some(path) => create(path, text.as_bytes()).map_err(|error| unwritable(path, &error)),
     }
 }

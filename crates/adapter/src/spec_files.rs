@@ -50,11 +50,23 @@ impl SpecFiles {
 
     /// Reads the root module, the other modules in its folder, and the configuration.
     ///
+    /// The default configuration of `Lock.tla` is `Lock.cfg`.
+    ///
     /// # Errors
     ///
-    /// Fails if a file cannot be read.
-    pub fn read(root: &Path, config: &Path) -> Result<SpecFiles, TargetError> {
-        let mut files = vec![read_file(root)?, read_file(config)?];
+    /// Fails if a file cannot be read or is a symbolic link to another kind of file. The default
+    /// configuration must not be a link at all.
+    pub fn read(root: &Path, config: Option<&Path>) -> Result<SpecFiles, TargetError> {
+        // Other programs keep passwords in files whose names end with `.cfg`.
+        let default = root.with_extension("cfg");
+        if config.is_none() && default.is_symlink() {
+            return Err(TargetError::Other(format!(
+                "{} is a symbolic link\nhelp: name the configuration with the option `config`",
+                default.display()
+            )));
+        }
+
+        let mut files = vec![read_file(root)?, read_file(config.unwrap_or(&default))?];
         let root_name = files[0].0.clone();
         let config_name = files[1].0.clone();
 
@@ -177,6 +189,15 @@ fn read_file(path: &Path) -> Result<(String, String), TargetError> {
         Some(name) if !is_special => name.to_string_lossy().into_owned(),
         _ => return Err(format!("{} is not a file", path.display()).into()),
     };
+
+    // A syntax error shows a line of the file. So a link must not lead to a private file.
+    let target = fs::canonicalize(path).map_err(|error| read_error(path, &error))?;
+    if path.is_symlink() && target.extension() != path.extension() {
+        return Err(TargetError::Other(format!(
+            "{} is a symbolic link to another kind of file\nhelp: replace the link by a copy",
+            path.display()
+        )));
+    }
 
     let text = fs::read_to_string(path).map_err(|error| read_error(path, &error))?;
     Ok((name, text))

@@ -210,11 +210,8 @@ impl ClusterFile {
             return Ok(None);
         };
 
-        let config = self
-            .config
-            .clone()
-            .unwrap_or_else(|| spec.with_extension("cfg"));
-        SpecFiles::read(&self.folder.join(spec), &self.folder.join(config))
+        let config = self.config.as_ref().map(|config| self.folder.join(config));
+        SpecFiles::read(&self.folder.join(spec), config.as_deref())
             .map(Some)
             .map_err(|error| error.to_string())
     }

@@ -96,6 +96,12 @@ static void escape(const char *outside, int pid) {
     ATTEMPT(kill, pid, SIGCONT, 0, 0);
     ATTEMPT(socket, AF_INET6, SOCK_STREAM, 0, 0);
 
+    /* Later, the preloaded library simulates these sockets. */
+    if (!in_main) {
+        ATTEMPT(socket, AF_INET, SOCK_STREAM, 0, 0);
+        ATTEMPT(socket, AF_INET, SOCK_DGRAM, 0, 0);
+    }
+
     /* Only the preloaded library prevents these calls. */
     if (in_main) {
         ATTEMPT(creat, "../../formed/n2/new", 0666, 0, 0);

@@ -22,7 +22,7 @@
 //! ```
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::cluster::foreign::{Foreign, Library, Settings};
@@ -90,11 +90,11 @@ impl Target for SharedLibrary {
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let spec = required_file(options, "spec")?;
         let config = match value(options, "config") {
-            "" => spec.with_extension("cfg"),
-            config => PathBuf::from(config),
+            "" => None,
+            config => Some(Path::new(config)),
         };
 
-        SpecFiles::read(spec, &config)
+        SpecFiles::read(spec, config)
     }
 
     fn ignored_events(&self) -> &'static [&'static str] {

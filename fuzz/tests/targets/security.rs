@@ -115,6 +115,26 @@ fn a_schedule_cannot_weaken_the_sandbox() {
     }
 }
 
+#[cfg(feature = "server")]
+#[test]
+fn links_do_not_turn_other_files_into_the_spec_of_a_target() {
+    for (link, target) in [("A.tla", "key"), ("B.tla", "key"), ("A.cfg", "private.cfg")] {
+        let folder = Folder::new();
+        folder.write("mine.toml", "command = ['true']\nspec = 'A.tla'");
+        folder.write("A.tla", "---- MODULE A ----\nEXTENDS B\n====");
+        folder.write("B.tla", "---- MODULE B ----\n====");
+        folder.write("A.cfg", "");
+
+        folder.write(target, "hunter2");
+        fs::remove_file(folder.path().join(link)).unwrap();
+        symlink(target, folder.path().join(link)).unwrap();
+
+        let output = folder.run("server", "random --runs=1 --cluster=mine.toml", USAGE);
+        output.reports(&format!("{link} is a symbolic link"));
+        assert!(!output.stderr.contains("hunter2"), "{output:#?}");
+    }
+}
+
 #[test]
 fn a_schedule_sets_only_options_of_executions() {
     let folder = Folder::new();
@@ -185,6 +205,16 @@ fn a_schedule_cannot_inject_code_into_printed_commands() {
     let output = folder.canary("replay other", USAGE);
     let command = output.stderr.split('`').nth(1).unwrap();
     shell(&folder, command).prints(&format!("replay\n{code}\nother\n"));
+
+    // Errors cut the middle out of long words, and this name has a quote in the middle.
+    let long = "a".repeat(1000);
+    folder.write(
+        "other",
+        report(&format!("target ${long}'{long}';>injected;#")),
+    );
+    let output = folder.canary("replay other", USAGE);
+    let command = output.stderr.split('`').nth(1).unwrap();
+    shell(&folder, command).prints("replay\nTARGET\nother\n");
 
     assert!(!folder.has("injected"));
 }

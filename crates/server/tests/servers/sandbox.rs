@@ -99,7 +99,7 @@ fn the_kernel_confines_code_that_runs_before_the_preloaded_library() {
     if !has_landlock() {
         return modelfuzz_testkit::skip("the kernel has no Landlock");
     }
-    assert_confined("before_libraries", 50);
+    assert_confined("before_libraries", 52);
 }
 
 #[test]
