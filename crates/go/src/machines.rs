@@ -179,6 +179,8 @@ impl Machines {
                 machine
             }
             None => {
+                // All later restarts reuse this machine, so its seed must not depend on the
+                // execution.
                 let (store, instance) = Machine::allocate(&self.program, seed(id, 1))
                     .expect("the kernel has memory for another machine");
                 let mut machine = Machine::initialize(&self.program, store, instance)?;
@@ -187,6 +189,7 @@ impl Machines {
             }
         };
 
+        // The clock continues from the crash, and each restart gets other random numbers.
         machine.prepare_restart(slot.now, seed(id, slot.crashes), disk.files.clone());
 
         let mut pieces = vec![self.options.as_bytes()];
