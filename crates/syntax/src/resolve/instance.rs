@@ -145,10 +145,25 @@ impl Resolver {
             };
             if in_let {
                 self.declare(&ident, entity);
-            } else {
+            } else if !self.is_hidden(&ident.name, &entity) {
                 self.define(&ident, entity, def.local);
             }
         }
+    }
+
+    /// Checks whether the current module has its own definition for an imported operator.
+    ///
+    /// TLC then keeps the first definition. Specs for Apalache use this to add type annotations.
+    fn is_hidden(&self, name: &str, imported: &Entity) -> bool {
+        let (Some(Entity::Def(own, _)), Entity::Def(imported, _)) =
+            (self.scopes.get(name), imported)
+        else {
+            return false;
+        };
+
+        let own = self.out.def(*own);
+        own.module == self.current_module().id
+            && own.params.len() == self.out.def(*imported).params.len()
     }
 }
 

@@ -120,7 +120,7 @@ fn a_primed_argument_is_evaluated_again_for_each_step_and_element() {
 fn a_primed_definition_has_another_value_in_a_nested_action() {
     let nested_actions = [
         r"ENABLED (x' \in 8..9 /\ next = 10)",
-        r"CanJump(0, next = 10)",
+        r"CanJump(2, next = 10)",
         r"(x' \in 8..9 /\ next = 10) \cdot (x' \in 0..3)",
         r"LET RECURSIVE F(_) F(n) == IF n = 0 THEN next ELSE F(n - 1)
           IN F(1) < 5 /\ ENABLED (x' = 9 /\ F(1) = 10)",
@@ -137,6 +137,86 @@ fn a_primed_definition_has_another_value_in_a_nested_action() {
             "{nested}"
         );
     }
+}
+
+#[test]
+fn a_recursive_operator_evaluates_its_argument_again_in_a_nested_action() {
+    let bodies = [
+        r"ENABLED (x' = 9 /\ v = 9)",
+        r"v < 4 /\ (ENABLED (x' \in 8..9 /\ v = 9)) /\ v < 4",
+        r"LET w == v + 1 IN v < 4 /\ w < 5 /\ (ENABLED (x' = 9 /\ w = 10)) /\ w < 5",
+        r"v < 4 /\ ((x' \in 8..9 /\ v = 9) \cdot (x' \in 0..3))",
+        r"LET f[i \in 0..1] == IF i = 0 THEN v ELSE f[0] < 4 /\ ENABLED (x' = 9 /\ f[0] = 9)
+          IN f[1]",
+    ];
+
+    for body in bodies {
+        // Only the first argument is evaluated before the call.
+        for argument in ["v", "CHOOSE k \\in 0..9 : k = v"] {
+            let action = format!(
+                "LET RECURSIVE F(_, _)
+                     F(n, v) == IF n > 0 THEN F(n - 1, {argument}) ELSE {body}
+                 IN F(2, x')"
+            );
+            let negated = counter_with(&format!("~({action})"));
+
+            assert_eq!(violation_length(&counter_with(&action)), None, "{action}");
+            assert_eq!(violation_length(&negated), Some(2), "{action}");
+        }
+    }
+}
+
+#[test]
+fn a_recursive_action_evaluates_its_argument_again_for_each_assignment() {
+    let module = r"
+VARIABLE x
+RECURSIVE Pick(_, _)
+Pick(n, condition) == IF n = 0 THEN x' \in 0..3 /\ condition ELSE Pick(n - 1, condition)
+Init == x = 0
+Next == Pick(2, x' = 2) \/ UNCHANGED x
+P == [][x' # 2]_x";
+
+    assert_eq!(violation_length(&load(module, "PROPERTY P")), Some(2));
+}
+
+#[test]
+fn a_primed_parameter_of_a_recursive_operator_is_refused() {
+    for body in ["v' = 1", "UNCHANGED v", "op(0)' = 1"] {
+        let module = format!(
+            "---- MODULE M ----
+             VARIABLE x
+             RECURSIVE F(_, _)
+             F(v, op(_)) == {body}
+             Init == x = 0
+             Next == x' = 1 /\\ F(x, LAMBDA i : x)
+             ===="
+        );
+        let files = Memory::new(vec![
+            ("M.tla".to_owned(), module),
+            ("M.cfg".to_owned(), "INIT Init NEXT Next".to_owned()),
+        ]);
+
+        let error = Spec::load(&files, "M.tla", "M.cfg")
+            .err()
+            .expect(body)
+            .render();
+        assert!(error.contains("priming a parameter"), "{error}");
+    }
+}
+
+#[test]
+fn an_earlier_definition_hides_that_of_an_instance() {
+    let module = r"
+VARIABLE queue
+Take == FALSE
+INSTANCE Queue
+Init == queue = <<>>
+Next == queue' = IF queue = <<>> THEN <<1>> ELSE <<>>
+Own == [][Put \/ Take]_queue";
+
+    assert_eq!(violation_length(&load(module, "PROPERTY Own")), Some(3));
+    // The module `Queue` still uses its own `Take`.
+    assert_eq!(violation_length(&load(module, "PROPERTY Spec")), None);
 }
 
 /// A spec with infinitely many states, so that only a panic or a limit ends its check.

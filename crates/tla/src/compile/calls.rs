@@ -211,7 +211,14 @@ impl<'t> Compiler<'t> {
                 let hops = self.frame.depth.saturating_sub(operator.frame.depth);
                 self.call_unit(unit, hops, &args, span)
             }
-            Binding::Param { slot, depth, .. } => self.apply_param(*slot, *depth, &args, span),
+            Binding::Param {
+                slot,
+                depth,
+                primed,
+            } => {
+                self.check_param(*depth, *primed, span)?;
+                self.apply_param(*slot, *depth, &args, span)
+            }
             _ if args.is_empty() => self.bound(binding, span),
             _ => unreachable!("a value is called like an operator"),
         }
@@ -269,7 +276,7 @@ impl<'t> Compiler<'t> {
         }
 
         let eager = is_cheap(&code.expr);
-        let lazy = self.delay(code.expr, code.info.height, code.info.is_volatile());
+        let lazy = self.delay(code.expr, code.info.height);
         Ok(if eager {
             Argument::Eager(lazy)
         } else {
@@ -285,13 +292,19 @@ impl<'t> Compiler<'t> {
         info: &mut Info,
     ) -> Result<Argument> {
         match &**arg {
-            Binding::Param { slot, depth, .. } => {
+            Binding::Param {
+                slot,
+                depth,
+                primed,
+            } => {
+                self.check_param(*depth, *primed, span)?;
                 let hops = self.hops_to_slot(*slot, *depth, info);
                 Ok(Argument::Received(*slot, hops))
             }
             Binding::Recursive(operator) => {
                 let unit = self.recursive_unit(operator)?;
                 let hops = self.frame.depth.saturating_sub(operator.frame.depth);
+                self.unit_call_info(unit, info);
                 info.outer = true;
                 Ok(Argument::Operator(unit, hops))
             }

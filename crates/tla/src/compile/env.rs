@@ -395,7 +395,7 @@ impl<'t> Compiler<'t> {
         let site = code.expr.site;
         let mut info = code.info;
         let volatile = info.is_volatile() && !self.has_fixed_step();
-        let lazy = self.delay(code.expr, info.height, volatile);
+        let lazy = self.delay(code.expr, info.height);
         info.height = 1;
 
         let kind = if volatile {
@@ -413,12 +413,8 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    pub(super) fn delay(&mut self, expr: Expr, height: u32, volatile: bool) -> LazyId {
-        self.program.lazies.push(Delayed {
-            expr,
-            height,
-            volatile,
-        });
+    pub(super) fn delay(&mut self, expr: Expr, height: u32) -> LazyId {
+        self.program.lazies.push(Delayed { expr, height });
         LazyId(self.program.lazies.len() as u32 - 1)
     }
 

@@ -111,8 +111,6 @@ pub struct Delayed {
     pub expr: Expr,
     /// The maximum depth of the expression.
     pub height: u32,
-    /// Whether the value must not be kept, because it depends on variables that an action assigns.
-    pub volatile: bool,
 }
 
 /// An operator with its own frame. Slot 0 links to the frame that surrounds the definition.

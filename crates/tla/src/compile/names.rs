@@ -40,21 +40,9 @@ impl<'t> Compiler<'t> {
             Binding::Param {
                 slot,
                 depth,
-                primed: already,
+                primed,
             } => {
-                if self.primed && !already {
-                    return Err(Diagnostic::new(
-                        span,
-                        "priming a parameter of a recursive operator is not supported yet",
-                    ));
-                }
-                if self.composition.is_some_and(|outside| *depth <= outside) {
-                    return Err(not_in_composition(
-                        span,
-                        "a parameter of a recursive operator",
-                    ));
-                }
-
+                self.check_param(*depth, *primed, span)?;
                 let code = self.code(Kind::Param(*slot), Info::slot(*slot), span);
                 Ok(self.read_in_outer_frame(*depth, code))
             }
@@ -73,6 +61,24 @@ impl<'t> Compiler<'t> {
             .note("other uses in the definition are not supported yet")),
             Binding::Surroundings(_) => unreachable!("an instance is used as a value"),
         }
+    }
+
+    /// Fails if a parameter of a unit is read in another state than the state of the call.
+    pub(super) fn check_param(&self, depth: u32, is_call_primed: bool, span: Span) -> Result<()> {
+        if self.primed && !is_call_primed {
+            return Err(Diagnostic::new(
+                span,
+                "priming a parameter of a recursive operator is not supported yet",
+            ));
+        }
+        if self.composition.is_some_and(|outside| depth <= outside) {
+            return Err(not_in_composition(
+                span,
+                "a parameter of a recursive operator",
+            ));
+        }
+
+        Ok(())
     }
 
     /// Converts code of an outer frame to code of the current frame.

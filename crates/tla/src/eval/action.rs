@@ -183,6 +183,7 @@ impl<'r> Machine<'r> {
             && let Some(var) = self.trail.pop()
         {
             self.next[var as usize] = Next::Unknown;
+            self.next_version += 1;
         }
     }
 
@@ -332,9 +333,14 @@ impl<'r> Machine<'r> {
         let assigned = std::mem::replace(self.next, unassigned);
         let trail = std::mem::take(self.trail);
         let explanation = self.explanation.take();
+        let has_read_next = self.has_read_next.get();
+        self.next_version += 1;
 
         let more = self.run(action, next);
 
+        // The action has only read its own primed variables.
+        self.has_read_next.set(has_read_next);
+        self.next_version += 1;
         *self.next = assigned;
         *self.trail = trail;
         self.explanation = explanation;
@@ -528,6 +534,8 @@ impl<'r> Machine<'r> {
             output: &mut *self.output,
             registers: &mut *self.registers,
             true_disjuncts: &mut *self.true_disjuncts,
+            next_version: self.next_version,
+            has_read_next: false.into(),
             base: self.base,
             steps: self.steps,
             reserve: self.reserve,
@@ -541,6 +549,7 @@ impl<'r> Machine<'r> {
         };
 
         let found = machine.outcomes(action, site);
+        self.next_version = machine.next_version;
         self.steps = machine.steps;
         self.reserve = machine.reserve;
         found

@@ -173,6 +173,7 @@ impl<'r> Machine<'r> {
     /// Returns the value of a primed variable if it has been assigned.
     #[inline]
     pub fn assigned(&self, var: u32) -> Option<&Value> {
+        self.has_read_next.set(true);
         match self.next.get(var as usize) {
             Some(Next::Value(value)) => Some(value),
             Some(Next::Same) => self.state.get(var as usize),
@@ -213,9 +214,7 @@ impl<'r> Machine<'r> {
             return Ok(value.clone());
         }
 
-        let value = self.eval_delayed(lazy, self.base as u32, site)?;
-        self.set_slot(slot, Slot::Value(value.clone()));
-        Ok(value)
+        self.force(slot, lazy, self.base as u32, site)
     }
 
     /// Evaluates a delayed expression in its frame.
@@ -238,15 +237,8 @@ impl<'r> Machine<'r> {
     fn eval_param(&mut self, slot: SlotId, site: Site) -> Eval<Value> {
         match self.slot(slot) {
             Slot::Value(value) => Ok(value.clone()),
-            Slot::Delayed(lazy, base) => {
-                let lazy = *lazy;
-                let base = *base;
-                let value = self.eval_delayed(lazy, base, site)?;
-                if !self.program.lazies[lazy.0 as usize].volatile {
-                    self.set_slot(slot, Slot::Value(value.clone()));
-                }
-                Ok(value)
-            }
+            Slot::Delayed(lazy, base) => self.force(slot, *lazy, *base, site),
+            Slot::Expiring(known) => self.force(slot, known.lazy, known.base, site),
             _ => unreachable!("a parameter has no argument"),
         }
     }

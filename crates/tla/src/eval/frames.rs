@@ -11,6 +11,7 @@ use crate::hash::Map;
 use crate::standard::describe;
 use crate::value::{Set, Value};
 
+use super::cached::{Cached, Expiring};
 use super::{Eval, Machine};
 
 /// A slot of a frame.
@@ -22,6 +23,8 @@ pub(crate) enum Slot {
     Value(Value),
     /// An expression that is evaluated when it is needed, and the frame in which it is evaluated.
     Delayed(LazyId, u32),
+    /// A value that depends on primed variables.
+    Expiring(Rc<Expiring>),
     /// A unit that was passed as an operator, and the frame that surrounds its definition.
     Operator(UnitId, u32),
     /// The frame that surrounds the definition of the current unit.
@@ -49,7 +52,7 @@ pub(crate) struct Memo {
     /// The frame that surrounds the definition.
     pub link: u32,
     /// The known values by argument.
-    pub known: RefCell<Map<Value, Value>>,
+    pub known: RefCell<Map<Value, Cached>>,
 }
 
 /// A value that is borrowed if it outlives the evaluation, and owned otherwise.
@@ -230,11 +233,14 @@ impl<'r> Machine<'r> {
             Argument::Lazy(lazy) => Ok(Slot::Delayed(*lazy, base)),
             Argument::Eager(lazy) => {
                 let depth = self.depth;
-                let value = self.eval_delayed(*lazy, base, site);
+                let cached = self.track(|machine| machine.eval_delayed(*lazy, base, site));
                 self.depth = depth;
                 // An argument that fails is evaluated again when it is needed. Only then does the
                 // error count.
-                Ok(value.map_or(Slot::Delayed(*lazy, base), Slot::Value))
+                Ok(match cached {
+                    Ok(cached) => cached.into_slot(*lazy, base),
+                    Err(_) => Slot::Delayed(*lazy, base),
+                })
             }
             Argument::Operator(unit, hops) => {
                 Ok(Slot::Operator(*unit, self.outer_frame(*hops) as u32))
@@ -293,8 +299,10 @@ impl<'r> Machine<'r> {
     }
 
     fn value_at(&mut self, memo: &Memo, argument: Value, site: Site) -> Eval<Value> {
-        if let Some(value) = memo.known.borrow().get(&argument) {
-            return Ok(value.clone());
+        if let Some(cached) = memo.known.borrow().get(&argument)
+            && let Some(value) = self.reuse(cached)
+        {
+            return Ok(value);
         }
 
         if !memo
@@ -309,8 +317,9 @@ impl<'r> Machine<'r> {
             return Err(self.error(site, message));
         }
 
-        let value = self.body_at(memo, argument.clone(), site)?;
-        memo.known.borrow_mut().insert(argument, value.clone());
+        let cached = self.track(|machine| machine.body_at(memo, argument.clone(), site))?;
+        let value = cached.value.clone();
+        memo.known.borrow_mut().insert(argument, cached);
         Ok(value)
     }
 

@@ -6,6 +6,7 @@
 //! their own that are never inlined, so that one level of recursion needs little stack.
 
 mod action;
+mod cached;
 mod collections;
 mod disjunction;
 mod evaluator;
@@ -16,6 +17,7 @@ mod logic;
 mod operators;
 mod registers;
 
+use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -95,6 +97,10 @@ pub(crate) struct Machine<'r> {
     pub next: &'r mut Vec<Next>,
     /// The variables that have been assigned, in the order of their assignment.
     pub trail: &'r mut Vec<u32>,
+    /// A number that grows whenever a primed variable loses its value.
+    pub next_version: u64,
+    /// Whether a primed variable was read for the value that is being computed.
+    pub has_read_next: Cell<bool>,
     pub output: &'r mut Vec<String>,
     pub registers: &'r mut Registers,
     pub true_disjuncts: &'r mut Vec<Site>,
@@ -151,6 +157,8 @@ impl<'r> Machine<'r> {
             output,
             registers,
             true_disjuncts,
+            next_version: 0,
+            has_read_next: Cell::new(false),
             base: 0,
             steps,
             reserve: limits.steps - steps,
