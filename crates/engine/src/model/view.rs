@@ -62,6 +62,7 @@ fn add_field(evaluator: &FastEvaluator, name: u64, value: Word, parts: &mut Vec<
     }
 }
 
+/// Returns whether all keys of a function are model values. Any model value counts as a node.
 fn is_function_of_nodes(evaluator: &FastEvaluator, value: Word) -> bool {
     if evaluator.kind(value) != Kind::Function {
         return false;
@@ -225,6 +226,7 @@ mod tests {
 
         let (here, there) = (view(1, 2), view(2, 1));
         assert_eq!((here[0], here[1]), (there[1], there[0]));
+        assert_ne!(here[0], here[1]);
 
         assert_eq!(
             view_parts_of(&sequence(&[1, 2])),
