@@ -400,7 +400,7 @@ impl<'t> Compiler<'t> {
         let site = code.expr.site;
         let mut info = code.info;
         let volatile = info.is_volatile() && !self.has_fixed_step();
-        let lazy = self.delay(code.expr, info.height, volatile);
+        let lazy = self.delay(code.expr, info.height);
         // The evaluator adds the height of a delayed expression when it evaluates the expression.
         info.height = 1;
 
@@ -420,12 +420,8 @@ impl<'t> Compiler<'t> {
     }
 
     /// Adds a delayed expression to the program.
-    pub(super) fn delay(&mut self, expr: Expr, height: u32, volatile: bool) -> LazyId {
-        self.program.lazies.push(Delayed {
-            expr,
-            height,
-            volatile,
-        });
+    pub(super) fn delay(&mut self, expr: Expr, height: u32) -> LazyId {
+        self.program.lazies.push(Delayed { expr, height });
         LazyId(self.program.lazies.len() as u32 - 1)
     }
 
