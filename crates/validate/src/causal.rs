@@ -53,7 +53,8 @@ struct Search {
     /// The lines that send each message.
     sent: Map<String, Vec<Position>>,
     furthest: Option<Furthest>,
-    /// An error for a line that matched too many states. The search left out the orders after it.
+    /// An error for a line that matched too many states, or for which the spec could not be
+    /// evaluated. The search left out the orders after it.
     incomplete: Option<InputError>,
 }
 
@@ -225,7 +226,7 @@ impl Search {
 
     /// Remembers why a line is not possible, if no other order got further.
     fn refuse(&mut self, stack: &[Frame], line: Position, refusal: Refusal) {
-        if oracle::is_ambiguous(&refusal.failure) {
+        if refusal.failure.class.oracle == oracle::SPEC || oracle::is_ambiguous(&refusal.failure) {
             let record = self.record(line);
             self.incomplete = Some(spec_error(&record.log, Some(record.line), &refusal.failure));
         }

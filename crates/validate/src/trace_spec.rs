@@ -221,6 +221,14 @@ impl Trace<'_> {
             }
         };
 
+        if path.len() == 1 {
+            let reason = format!("{cause} in the initial state");
+            return self.reject(path, 1, cause, reason);
+        }
+
+        // The last step caused the violation, so the line of this step is not accepted.
+        let path = &path[..path.len() - 1];
+
         // Each line lies between two states, so the context needs one more state than lines.
         let last = &path[path.len().saturating_sub(MAX_CONTEXT + 1)..];
         self.reject(last, path.len(), cause.clone(), cause)
@@ -394,17 +402,21 @@ Explained == <>(l > Len(Log))
     fn false_invariants_and_properties_reject_the_log() {
         let module = MODULE.replace(
             "====",
-            "Small == count < 2\nGrows == [][count' > count]_count\n====",
+            "Small == count < 2\nPositive == count > 0\n\
+             Grows == [][count' > count]_count\n====",
         );
-        let log = steps(&[1, 2, 0]);
+        let log = steps(&[1, 2, 0, 1]);
 
-        for (config, cause) in [
-            ("INVARIANT Small", "the invariant Small is false"),
-            ("PROPERTY Grows", "the property Grows is false"),
+        for (config, cause, line) in [
+            ("INVARIANT Small", "the invariant Small is false", 2),
+            ("INVARIANT Positive", "the invariant Positive is false", 1),
+            ("PROPERTY Grows", "the property Grows is false", 3),
         ] {
             let config = format!("PROPERTY Explained {config}");
             let report = check_with(&module, &config, log.as_bytes());
-            assert_eq!(rejection(report).cause, cause);
+            let rejection = rejection(report);
+            assert_eq!((rejection.cause.as_str(), rejection.line), (cause, line));
+            assert_eq!(rejection.accepted.len() as u64, line - 1);
         }
     }
 

@@ -60,3 +60,25 @@ fn a_single_log_may_have_any_times() {
     let report = lock(line, "", Settings::default());
     assert_eq!(report.verdict, Verdict::Accepted);
 }
+
+#[test]
+fn an_error_of_the_spec_in_one_order_does_not_blame_the_logs() {
+    // Step cannot be evaluated before Stop. The other order gets further.
+    let check = |after_stop| {
+        let body = format!(
+            "VARIABLE x
+            Init == x = 0
+            Step == IF x = 0 THEN x' = <<1>>[x] ELSE {after_stop}
+            Stop == x' = 4"
+        );
+        let logs = vec![log("a.log", STEP), log("b.log", br#"{"event": "Stop"}"#)];
+        validator(&body, "INIT Init NEXT Step").check(logs, Some(Order::Causal), &mut |_| ())
+    };
+
+    assert_eq!(check("x' = x").verdict, Verdict::Accepted);
+    assert!(
+        invalid(check("FALSE"))
+            .message
+            .contains("cannot be evaluated")
+    );
+}
