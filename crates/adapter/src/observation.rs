@@ -194,6 +194,19 @@ pub(crate) fn exists(name: &str) -> bool {
     parse_observation(name, &Fields(&[])).is_some()
 }
 
+/// Fails if the event is a call without a known operation. The call would count as `get`, so the
+/// oracle could blame a correct system.
+pub(crate) fn check_operation(event: &Event) -> Result<(), String> {
+    let is_call = event.name.strip_prefix(OBSERVATION) == Some("Called");
+    if is_call && parse_operation(&Fields(&event.fields)).is_none() {
+        return Err(format!(
+            "unknown operation in {event}: expected the string \"get\", \"set\", \"add\" or \
+             \"compare_and_set\""
+        ));
+    }
+    Ok(())
+}
+
 /// Creates the variant with this name, or returns `None` if there is no such variant.
 fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
     // Missing fields have defaults, so the common fields can be read for every variant.
@@ -243,7 +256,8 @@ fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
         "Called" => Observation::Called {
             call: fields.number("call"),
             key: fields.number("key"),
-            operation: parse_operation(fields),
+            // `check_operation` has refused the unknown operations of libraries.
+            operation: parse_operation(fields).unwrap_or(StoreOperation::Get),
         },
         "Returned" => Observation::Returned {
             call: fields.number("call"),
@@ -253,22 +267,23 @@ fn parse_observation(name: &str, fields: &Fields<'_>) -> Option<Observation> {
     })
 }
 
-/// Reads the operation of a call. A missing or unknown name counts as `get`.
-fn parse_operation(fields: &Fields<'_>) -> StoreOperation {
+/// Reads the operation of a call. Returns `None` if the name is missing or unknown.
+fn parse_operation(fields: &Fields<'_>) -> Option<StoreOperation> {
     let Some(Value::Str(name)) = fields.get("operation") else {
-        return StoreOperation::Get;
+        return None;
     };
 
     let value = fields.number("value");
-    match name.as_ref() {
+    Some(match name.as_ref() {
+        "get" => StoreOperation::Get,
         "set" => StoreOperation::Set(value),
         "add" => StoreOperation::Add(value),
         "compare_and_set" => StoreOperation::CompareAndSet {
             expected: fields.number("expected"),
             new: value,
         },
-        _ => StoreOperation::Get,
-    }
+        _ => return None,
+    })
 }
 
 fn parse_read_result(fields: &Fields<'_>) -> ReadResult {

@@ -72,7 +72,7 @@ fn restarted(fields: &Fields<'_>, seen: &mut Vec<Observation>) {
 fn sent<'a>(fields: &Fields<'a>) -> impl Iterator<Item = Fields<'a>> {
     let items = |value: &'a Value| match value {
         Value::Set(items) => items.iter(),
-        _ => unreachable!("the field `sent` contains sets fields messages"),
+        _ => unreachable!("the field `sent` contains sets of messages"),
     };
     fields
         .items("sent")

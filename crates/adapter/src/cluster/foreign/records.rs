@@ -192,6 +192,10 @@ impl<'a> Reader<'a> {
                 .map_err(|message| format!("{message}, in field {field} of {}", line.name))?;
             event.fields.push(((*field).into(), value));
         }
+
+        if line.declares == Declares::Observation {
+            observation::check_operation(&event)?;
+        }
         Ok(event)
     }
 
@@ -449,6 +453,19 @@ mod tests {
         assert_eq!(
             decode(&deep).unwrap_err(),
             "a value is nested more than 64 levels deep, in field i of Timeout"
+        );
+    }
+
+    #[test]
+    fn a_misspelled_operation_is_an_error() {
+        let names = parse_schema("observe Called operation\nname get\nname sett").unwrap();
+        let call = |name: u64| Reader::new(&[0, name << 8 | 4], &names).event();
+
+        assert!(call(1).is_ok());
+        let message = call(2).unwrap_err();
+        assert!(
+            message.starts_with("unknown operation") && message.contains("sett"),
+            "{message}"
         );
     }
 }
