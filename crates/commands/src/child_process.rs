@@ -6,6 +6,8 @@
 
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
@@ -40,6 +42,9 @@ const FAILURE: &str = "found ";
 
 /// The time between two checks of the child process.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
+
+/// The number of new bytes that [`has_message`] reads at once.
+const BLOCK_SIZE: usize = 1 << 16;
 
 /// Encodes schedules for the child process. Each one begins with its number of bytes (32 bits,
 /// little-endian).
@@ -289,31 +294,50 @@ impl ChildRunner {
         })
     }
 
-    /// Waits until the process ends. Kills it if it prints nothing for too long, and returns
+    /// Waits until the process ends. Kills it if it sends no message for too long, and returns
     /// `None`.
     #[expect(clippy::disallowed_methods, reason = "only a clock can detect a hang")]
     fn wait(&self, child: &mut Child, out: &File) -> io::Result<Option<ExitStatus>> {
         let mut last_size = 0;
-        let mut last_growth = Instant::now();
+        let mut last_message = Instant::now();
 
         loop {
             if let Some(status) = child.try_wait()? {
                 return Ok(Some(status));
             }
 
+            // Only messages count as progress, because a system can print while it hangs.
+            let is_late = last_message.elapsed() > self.timeout;
             let size = out.metadata()?.len();
-            if size != last_size {
-                last_size = size;
-                last_growth = Instant::now();
-            } else if last_growth.elapsed() > self.timeout {
+            if has_message(out, last_size..size)? {
+                last_message = Instant::now();
+            } else if is_late {
                 child.kill()?;
                 child.wait()?;
                 return Ok(None);
             }
+            last_size = size;
 
             std::thread::sleep(POLL_INTERVAL);
         }
     }
+}
+
+/// Returns whether the prefix of a message ends in this range of the output.
+fn has_message(out: &File, range: Range<u64>) -> io::Result<bool> {
+    for block in range.clone().step_by(BLOCK_SIZE) {
+        // The prefix may start before the block.
+        let start = block.saturating_sub(PREFIX.len() as u64 - 1);
+        let end = range.end.min(block + BLOCK_SIZE as u64);
+
+        // The child shares the position in the file, so reading must not move the position.
+        let mut bytes = vec![0; (end - start) as usize];
+        out.read_exact_at(&mut bytes, start)?;
+        if String::from_utf8_lossy(&bytes).contains(PREFIX) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Returns an error if the messages of a child process show that modelfuzz itself has panicked.
@@ -488,5 +512,34 @@ mod tests {
             ..child
         };
         assert_eq!(child.start_error().to_string(), "toy has 3 or 4 nodes");
+    }
+
+    #[test]
+    fn a_process_that_prints_but_sends_no_message_is_killed() {
+        let out = tempfile::tempfile().unwrap();
+        let mut child = Command::new("sh")
+            .args(["-c", "for i in $(seq 200); do echo noise; sleep 0.05; done"])
+            .stdout(out.try_clone().unwrap())
+            .spawn()
+            .unwrap();
+
+        let runner = ChildRunner {
+            options: Vec::new(),
+            timeout: Duration::from_millis(500),
+        };
+        assert_eq!(runner.wait(&mut child, &out).unwrap(), None);
+    }
+
+    #[test]
+    fn a_message_across_two_blocks_counts_once() {
+        let mut out = tempfile::tempfile().unwrap();
+        write!(out, "{}{PREFIX}", "x".repeat(BLOCK_SIZE - 3)).unwrap();
+        let end = out.stream_position().unwrap();
+        writeln!(out, "{BEGIN}").unwrap();
+
+        assert!(has_message(&out, 0..end).unwrap());
+        assert!(!has_message(&out, 0..end - 1).unwrap());
+        assert!(has_message(&out, end - 1..end).unwrap());
+        assert!(!has_message(&out, end..end + 1).unwrap());
     }
 }

@@ -19,6 +19,7 @@ use modelfuzz_tla::hash::stable64;
 use super::{Runner, next_commands, schedule_files as files};
 use crate::Settings;
 use crate::log::Log;
+use crate::runner::with_watchdog;
 
 /// The number of executions that `random` has started. It is printed if the system ends the
 /// process.
@@ -115,7 +116,20 @@ fn create_scheduler(
     let system = target
         .system(options)
         .map_err(|error| CommandError::usage(error.to_string()))?;
-    Ok(Box::new(SystemScheduler::new(system, chooser)))
+    Ok(Box::new(Watched(SystemScheduler::new(system, chooser))))
+}
+
+/// A scheduler that runs the system while it draws, so the watchdog must detect hangs.
+struct Watched<S>(S);
+
+impl<S: Scheduler> Scheduler for Watched<S> {
+    fn schedule(&mut self, rng: &mut Rng, choices: usize) -> Schedule {
+        with_watchdog(|| self.0.schedule(rng, choices))
+    }
+
+    fn learns(&self) -> bool {
+        self.0.learns()
+    }
 }
 
 /// Parses the name of a scheduler such as `pct:3`.
@@ -156,8 +170,9 @@ pub(super) fn run(target: &dyn Target, args: &RandomArgs, console: &mut Console<
     let mut done = 0;
     while done < args.runs && !failures.are_enough(args) && !is_time_up(args, start, done) {
         let number = args.first.wrapping_add(done);
-        let schedule = schedules.draw(number);
+        // The system may already end the process while the scheduler draws.
         STARTED.store(done + 1, Ordering::Relaxed);
+        let schedule = schedules.draw(number);
 
         let is_checked = match &mut filter {
             Some(filter) => runner.is_novel(&schedule, filter)?,
@@ -314,5 +329,28 @@ mod tests {
                 "{message}"
             );
         }
+    }
+
+    #[test]
+    fn the_watchdog_is_on_while_a_scheduler_draws() {
+        struct Probe {
+            was_watched: bool,
+        }
+
+        impl Scheduler for Probe {
+            fn schedule(&mut self, _: &mut Rng, _: usize) -> Schedule {
+                self.was_watched |= crate::CURRENT_EXECUTION.load(Ordering::Relaxed) != 0;
+                Schedule::default()
+            }
+        }
+
+        // The runner blocks the executions of other tests. Their schedulers can still reset the
+        // number, so the test draws several times.
+        let _runner = Runner::new(&Toy, &Toy.defaults()).unwrap();
+        let mut scheduler = Watched(Probe { was_watched: false });
+        for _ in 0..10 {
+            scheduler.schedule(&mut Rng::new(0), 0);
+        }
+        assert!(scheduler.0.was_watched);
     }
 }

@@ -41,7 +41,6 @@ pub struct Runner<'a> {
     target: &'a dyn Target,
     options: Options,
     execution: Execution,
-    executions: u64,
     previous_hook: Hook,
     _hook_lock: MutexGuard<'static, ()>,
 }
@@ -74,7 +73,6 @@ impl<'a> Runner<'a> {
             target,
             options: options.clone(),
             execution,
-            executions: 0,
             previous_hook,
             _hook_lock: hook_lock,
         })
@@ -119,12 +117,11 @@ impl<'a> Runner<'a> {
         take_panic();
 
         let mut observer = ChoiceCounter::new(observer, &CHOICE);
-        self.executions += 1;
-        CURRENT_EXECUTION.store(self.executions, Ordering::Relaxed);
-        let outcome = catch_unwind(AssertUnwindSafe(|| {
-            run(&mut self.execution, schedule, &mut observer)
-        }));
-        CURRENT_EXECUTION.store(0, Ordering::Relaxed);
+        let outcome = with_watchdog(|| {
+            catch_unwind(AssertUnwindSafe(|| {
+                run(&mut self.execution, schedule, &mut observer)
+            }))
+        });
 
         // The hook also records panics in other threads, and panics that the system caught.
         if let Some(panic) = take_panic() {
@@ -217,6 +214,17 @@ impl Drop for Runner<'_> {
             set_hook(Box::new(move |info| hook(info)));
         }
     }
+}
+
+/// Calls a function that runs the system. The watchdog counts the call as one execution.
+pub(crate) fn with_watchdog<T>(run: impl FnOnce() -> T) -> T {
+    static NEXT_EXECUTION: AtomicU64 = AtomicU64::new(1);
+
+    let number = NEXT_EXECUTION.fetch_add(1, Ordering::Relaxed);
+    CURRENT_EXECUTION.store(number, Ordering::Relaxed);
+    let result = run();
+    CURRENT_EXECUTION.store(0, Ordering::Relaxed);
+    result
 }
 
 fn set_up(target: &dyn Target, options: &Options) -> Result<Execution, CommandError> {
