@@ -20,6 +20,7 @@ import time
 
 NODES = json.loads(r"""@NODES@""")
 FORM = json.loads(r"""@FORM@""")
+USES_FRAMES = json.loads("@USES_FRAMES@")
 SETTLE = float("@SETTLE@")
 STEPS = json.loads(r"""@STEPS@""")
 
@@ -60,7 +61,14 @@ def ask(name, text):
     """Sends a request and returns the beginning of the reply."""
     try:
         with socket.create_connection(("127.0.0.1", ports[name]), timeout=2) as client:
-            client.sendall(fill(text, root).encode() + b"\r\n")
+            request = fill(text, root).encode()
+            if USES_FRAMES:
+                client.sendall(len(request).to_bytes(4, "big") + request)
+                with client.makefile("rb") as reply:
+                    length = int.from_bytes(reply.read(4), "big")
+                    return reply.read(min(length, 1000)).decode(errors="replace")
+
+            client.sendall(request + b"\r\n")
             return client.recv(1000).decode(errors="replace").strip()
     except OSError as error:
         return f"no reply: {error}"

@@ -6,7 +6,7 @@ use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
 use serde_json::{Value as Json, json};
 
-use crate::client::{Call, Workload};
+use crate::client::{Call, Protocol, Workload};
 use crate::cluster_file::{ClusterFile, split_request};
 
 /// The script, with places for the cluster and the schedule.
@@ -36,7 +36,9 @@ pub(crate) fn write(file: &ClusterFile, nodes: u8, schedule: &Schedule) -> Resul
         lines.push(json!([choice.to_string(), steps]).to_string());
     }
 
+    let uses_frames = file.protocol == Protocol::Frames;
     Ok(TEMPLATE
+        .replace("@USES_FRAMES@", &uses_frames.to_string())
         .replace("@NODES@", &format!("{:#}", json!(descriptions)))
         .replace("@FORM@", &json!(form).to_string())
         .replace("@SETTLE@", &seconds(file.settle).to_string())

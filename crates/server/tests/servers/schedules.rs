@@ -290,6 +290,36 @@ fn errors_of_a_cluster_file_name_the_file_or_the_program() {
 }
 
 #[test]
+fn a_script_sends_and_receives_frames() {
+    let setup = Setup::new();
+    let server = r#"
+import socket, sys
+client, _ = socket.create_server(("127.0.0.1", int(sys.argv[1]))).accept()
+if client.recv(100) == b"\0\0\0\4ping":
+    client.sendall(b"\0\0\0\4pong")
+"#;
+    let cluster = format!(
+        "command = ['python3', '-c', '''{server}''', '{{port}}']
+        protocol = 'frames'
+        settle = 2000
+        requests.get = 'ping'"
+    );
+    setup.write("cluster.toml", cluster);
+    let script = Server.script(&setup.options, &"read n1".parse().unwrap());
+    setup.write("script.py", script.unwrap());
+
+    let output = Command::new("python3")
+        .args([setup.path("script.py"), setup.path("servers")])
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+    assert_contains(
+        &String::from_utf8(output.stdout).unwrap(),
+        "read n1\n    pong\n",
+    );
+}
+
+#[test]
 fn a_script_repeats_a_schedule_with_real_processes() {
     let setup = register("settle = 0");
     let schedule: Schedule = "write n1 1\nread n2\ncrash n3 keep\nheal".parse().unwrap();
