@@ -15,6 +15,7 @@ fn is_built() -> bool {
 }
 
 #[test]
+#[cfg_attr(not(redis_raft), ignore = "needs REDIS_RAFT_DIR")]
 fn the_system_is_deterministic() {
     if is_built() {
         check_determinism(&RedisRaft, &RedisRaft.defaults());
@@ -39,6 +40,7 @@ fn check(file: &str, expected: &str) {
 }
 
 #[test]
+#[cfg_attr(not(redis_raft), ignore = "needs REDIS_RAFT_DIR")]
 fn commit_past_request() {
     check(
         "commit_past_request",
@@ -47,6 +49,7 @@ fn commit_past_request() {
 }
 
 #[test]
+#[cfg_attr(not(redis_raft), ignore = "needs REDIS_RAFT_DIR")]
 fn next_index_not_above_match() {
     check(
         "next_index_not_above_match",
@@ -55,6 +58,7 @@ fn next_index_not_above_match() {
 }
 
 #[test]
+#[cfg_attr(not(redis_raft), ignore = "needs REDIS_RAFT_DIR")]
 fn small_and_large_clusters_work() {
     if is_built() {
         check_sizes(
