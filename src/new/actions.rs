@@ -601,8 +601,5 @@ fn conjunction(parts: Vec<Expr>) -> Expr {
 }
 
 fn expression(kind: ExprKind) -> Expr {
-    Expr {
-        kind: Box::new(kind),
-        span: Span::default(),
-    }
+    Expr::new(kind, Span::default())
 }

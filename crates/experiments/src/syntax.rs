@@ -17,10 +17,7 @@ fn ident(name: &str) -> Ident {
 
 /// Creates an expression without a position in a file.
 pub(crate) fn expr(kind: ExprKind) -> Expr {
-    Expr {
-        kind: Box::new(kind),
-        span: Span::default(),
-    }
+    Expr::new(kind, Span::default())
 }
 
 /// Creates the application of an operator, or a name if there are no arguments.
@@ -204,10 +201,7 @@ fn map_children(whole: &Expr, change: &mut dyn FnMut(&Expr) -> Expr) -> Expr {
         other => other.clone(),
     };
 
-    Expr {
-        kind: Box::new(kind),
-        span: whole.span,
-    }
+    Expr::new(kind, whole.span)
 }
 
 fn map_list(parts: &[Expr], change: &mut dyn FnMut(&Expr) -> Expr) -> Vec<Expr> {

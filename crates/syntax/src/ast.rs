@@ -137,7 +137,8 @@ pub struct Expr {
 }
 
 impl Expr {
-    pub(crate) fn new(kind: ExprKind, span: Span) -> Expr {
+    /// Creates an expression that is not written as a list with bullets.
+    pub fn new(kind: ExprKind, span: Span) -> Expr {
         Expr {
             kind: Box::new(kind),
             span,
