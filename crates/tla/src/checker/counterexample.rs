@@ -254,6 +254,8 @@ impl Replay<'_> {
     fn verdict(&mut self, event: &StopEvent) -> (Verdict, Vec<String>) {
         let mut trace = self.trace_to(event);
         let last = trace.states.last().cloned();
+        let level = trace.states.len();
+        self.evaluator.registers().set_level(level as u64);
 
         // An error cannot be passed between threads, so the failed evaluation is repeated here.
         let mut error = None;
@@ -263,6 +265,7 @@ impl Replay<'_> {
             && let Some((action, state)) = self.successor(last.as_ref(), event.successor)
         {
             if event.reason == StopReason::ConditionError {
+                self.invariants.set_level(level + 1);
                 error = self.condition_error(last.as_ref(), &state);
             }
             trace.push((action, state));
@@ -307,6 +310,8 @@ impl Replay<'_> {
 
         let mut trace = Trace::default();
         for index in indices.into_iter().rev() {
+            let level = trace.states.len();
+            self.evaluator.registers().set_level(level as u64);
             let Some(step) = self.successor(trace.states.last(), index) else {
                 // A spec that reads `TLCGet` can have other successors than during the search.
                 break;

@@ -10,7 +10,7 @@ use crate::state::State;
 use super::invariants::InvariantChecker;
 use super::successors::{Successor, visit_successors};
 use super::symmetry::Symmetry;
-use super::{CheckLimits, Workers};
+use super::{CheckLimits, Workers, check_assumptions};
 
 /// A step between two states. States have numbers in the order in which they are found, beginning
 /// with 0.
@@ -47,6 +47,9 @@ pub fn visit_steps(
         ..SearchStats::default()
     });
 
+    // The assumptions may set registers. Only a check reports their verdict.
+    check_assumptions(spec, &mut evaluator);
+
     let symmetry = Symmetry::from_spec(spec, &mut evaluator)?;
     let conditions = InvariantChecker::new(
         spec,
@@ -60,19 +63,25 @@ pub fn visit_steps(
     // and its successors are the initial states.
     let mut open = VecDeque::from([(None, 0, None::<State>)]);
     while let Some((from, depth, before)) = open.pop_front() {
+        evaluator.registers().set_level(depth as u64);
+
         let mut handle = |action: &str, state: State| -> Result<(), EvalError> {
             let successor = &mut Successor::Complete {
                 before: before.as_ref(),
                 state: state.clone(),
             };
+
+            // For the conditions, `TLCGet("level")` is the level of the new state.
+            conditions.set_level(depth + 1);
             if !conditions.satisfies_constraints(successor)? {
+                conditions.set_level(depth);
                 return Ok(());
             }
+            let fingerprint = conditions.fingerprint(successor)?;
+            conditions.set_level(depth);
 
             let next = known.len();
-            let to = *known
-                .entry(conditions.fingerprint(successor)?)
-                .or_insert(next);
+            let to = *known.entry(fingerprint).or_insert(next);
             visit(&Step {
                 from,
                 to,

@@ -2,7 +2,7 @@
 
 use super::spec_of;
 use crate::Spec;
-use crate::checker::{CheckLimits, Simulation, Verdict, Workers, check, simulate};
+use crate::checker::{CheckLimits, Simulation, Verdict, Workers, check, simulate, visit_steps};
 
 const GUARDED: &str = r"---- MODULE Guarded ----
 CONSTANT c
@@ -118,6 +118,29 @@ fn a_simulation_starts_with_the_registers_of_the_assumptions() {
         None
     });
     assert!(matches!(found.verdict, Verdict::Ok), "{:?}", found.verdict);
+}
+
+#[test]
+fn counterexamples_and_drawings_know_the_level_and_the_registers() {
+    let body = r#"ASSUME TLCSet(1, 10)
+        Init == x = 0 Next == x' = TLCGet("level") + TLCGet(1)
+        Short == TLCGet("level") < 5 Inv == x < 13"#;
+    let spec = load(body, "CONSTRAINT Short INVARIANT Inv");
+    let verdict = check(&spec, CheckLimits::default()).verdict;
+    assert_eq!(format!("{:?}", verdict.path()), "[[0], [11], [12], [13]]");
+
+    let workers = Workers {
+        count: 1,
+        load: &|| None,
+        print: &|_| {},
+        interrupt: None,
+    };
+    let mut states = Vec::new();
+    visit_steps(&spec, CheckLimits::default(), &workers, &mut |step| {
+        states.push(step.state.clone());
+    })
+    .unwrap();
+    assert_eq!(states, verdict.path());
 }
 
 #[test]
