@@ -1,4 +1,5 @@
-# Fuzzes each target every night. The corpus is pruned and cached. The coverage report and the failures are artifacts.
+# Fuzzes the targets of .ci/fuzz-targets every night. The corpus is pruned and cached. The coverage
+# report and the failures are artifacts.
 name: Nightly fuzzing
 on:
   schedule:
