@@ -111,6 +111,24 @@ pub trait System {
         None
     }
 
+    /// Saves the current state as a snapshot, which replaces the previous snapshot. Returns whether
+    /// the system saved the state.
+    ///
+    /// The search tries several tails after one prefix. Without a snapshot, the system repeats the
+    /// prefix for each tail. So return `false` if repeating the choices since the last reset is
+    /// cheaper. The result must depend only on these choices.
+    fn save_snapshot(&mut self) -> bool {
+        false
+    }
+
+    /// Returns to the snapshot. Later choices have the same events and movements as they would have
+    /// directly after [`System::save_snapshot`].
+    ///
+    /// A snapshot can be restored several times, until the next [`System::reset`].
+    fn restore_snapshot(&mut self) {
+        panic!("a system that saves snapshots must implement `restore_snapshot`");
+    }
+
     /// Lists the links that can deliver messages now, ordered by sender and then by receiver.
     ///
     /// Schedulers use it to avoid choices without effect.
