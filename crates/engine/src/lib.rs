@@ -46,15 +46,19 @@
 //!
 //! The engine reads no clock and starts no thread, so a schedule always gives the same result.
 
+#[macro_use]
+mod tune;
 pub mod coverage;
 pub mod event_patterns;
 pub mod execution;
+pub mod features;
 pub mod minimize;
 pub mod model;
 pub mod mutate;
 pub mod observer;
 pub mod oracle;
 pub mod scheduler;
+pub mod search;
 mod unknown_name;
 
 pub use unknown_name::UnknownName;

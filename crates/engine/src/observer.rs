@@ -4,7 +4,7 @@ use modelfuzz_adapter::cluster::{Applied, Movement};
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::State;
-use modelfuzz_tla::fast::{FastEvaluator, StateRef};
+use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 
 /// A state in the memory of the model. Most observers do not need its values, so a [`State`] is
 /// only created on request.
@@ -18,6 +18,15 @@ impl<'a> ModelState<'a> {
     /// Refers to a state in the memory of an evaluator.
     pub fn new(evaluator: &'a FastEvaluator, state: StateRef) -> ModelState<'a> {
         ModelState { evaluator, state }
+    }
+
+    pub(crate) fn evaluator(self) -> &'a FastEvaluator {
+        self.evaluator
+    }
+
+    /// Returns the values of the variables.
+    pub(crate) fn values(self) -> &'a [Word] {
+        self.evaluator.values(self.state)
     }
 
     /// Returns a copy of the state.

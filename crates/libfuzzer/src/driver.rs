@@ -5,22 +5,22 @@ use std::cell::{Cell, RefCell};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
+use std::sync::atomic::Ordering;
 
 // This links libFuzzer.
 use libfuzzer_sys as _;
 use modelfuzz_adapter::Target;
-use modelfuzz_adapter::schedule::{Rng, Schedule};
+use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_cli::{CommandError, Exit, print_message};
 use modelfuzz_commands::log::Log;
-use modelfuzz_commands::{ChoiceCounter, ExecutionLog, Settings};
-use modelfuzz_engine::coverage::{COUNTERS, CoverageObserver, Distinct};
-use modelfuzz_engine::execution::{Execution, NoveltyFilter, Observer};
+use modelfuzz_commands::{ExecutionLog, Settings};
+use modelfuzz_engine::execution::Execution;
+use modelfuzz_engine::features::COUNTERS;
 use modelfuzz_engine::oracle::Failure;
-use modelfuzz_engine::scheduler::NoveltyScheduler;
-use modelfuzz_tla::hash::stable64;
+use modelfuzz_engine::search::{Plan, Search};
 
 use crate::artifacts::Folders;
-use crate::engine::{self, Input, InputChooser};
+use crate::engine::Input;
 use crate::{input_recorder, internal_error, report, shutdown, signals, timeout_watchdog};
 
 /// The environment variable with a path to which the schedule is written as text, instead of
@@ -47,21 +47,10 @@ static FOLDERS: OnceLock<Folders> = OnceLock::new();
 /// A target with everything that a fuzz run needs.
 pub(crate) struct Driver {
     execution: Execution,
-    coverage: CoverageObserver<'static>,
-    /// Selects the executions that the model checks, or `None` if it checks all.
-    filter: Option<NoveltyFilter>,
-    scheduler: NoveltyScheduler,
+    search: Search,
     choices: usize,
     debug_path: Option<PathBuf>,
     log: Option<Log>,
-    /// The number of executed inputs.
-    executions: u64,
-    /// The number of executions that the model checked.
-    checked: u64,
-    /// The number of executions in the last statistics.
-    printed_executions: u64,
-    /// The number of spec states in the last statistics.
-    printed_states: usize,
 }
 
 impl Driver {
@@ -76,66 +65,47 @@ impl Driver {
         debug_path: Option<OsString>,
         log: Option<Log>,
     ) -> Result<Driver, CommandError> {
-        let execution = Execution::new(target, &settings.options)
+        let mut execution = Execution::new(target, &settings.options)
             .map_err(|error| CommandError::usage(error.to_string()))?;
-        let coverage =
-            CoverageObserver::with_source(settings.coverage, &COUNTERS, settings.capacities);
+        let coverage = settings
+            .coverage
+            .to_string()
+            .parse()
+            .expect("the names are the same");
+        let search = Search::new(target, &settings.options, coverage, &mut execution);
 
         Ok(Driver {
             execution,
-            coverage,
-            filter: settings.novelty_filter(settings.coverage),
-            scheduler: NoveltyScheduler::new(target.optional_choices(&settings.options)),
+            search,
             choices: settings.options.choices,
             debug_path: debug_path.map(PathBuf::from),
             log,
-            executions: 0,
-            checked: 0,
-            printed_executions: 0,
-            printed_states: 0,
         })
     }
 
-    /// Executes one input, whose bytes encode the schedule.
-    fn execute(&mut self, input: &mut Input, schedule: &mut Schedule) -> Result<(), Failure> {
-        self.executions += 1;
-        self.coverage.begin();
+    /// Executes one input and sets the counters of its features.
+    fn execute(&mut self, input: &mut Input) -> Result<(), Failure> {
+        let count = |index| input_recorder::CHOICE.store(index, Ordering::Relaxed);
+        count(0);
 
-        // The system alone is faster, so a first run without the model decides whether the events
-        // are worth checking.
-        let mut first_result = Ok(());
-        if let Some(filter) = &mut self.filter {
-            filter.begin();
-            first_result = self.execution.without_model(|execution| {
-                run(execution, &mut self.scheduler, input, schedule, filter)
-            });
-
-            // Inputs from a corpus are never skipped, because libFuzzer needs their coverage.
-            let is_novel = filter.admits(first_result.is_err());
-            if !is_novel && engine::is_new_mutation() {
-                return Ok(());
-            }
+        if let Some(mut plan) = input.take_plan() {
+            self.search
+                .run(&mut self.execution, &mut plan, &mut |index, choice| {
+                    input.set(index, choice);
+                    count(index);
+                })?;
+        } else {
+            let schedule = Schedule::from_bytes(input.bytes(), self.choices);
+            self.search
+                .add(&mut self.execution, &schedule, &mut |index, _| count(index))?;
         }
 
-        self.checked += 1;
-        run(
-            &mut self.execution,
-            &mut self.scheduler,
-            input,
-            schedule,
-            &mut self.coverage,
-        )?;
-
-        // A failure of the first run has been repeated above, unless the system is not
-        // deterministic.
-        first_result?;
-
-        self.coverage.end();
+        COUNTERS.set(self.search.features());
         Ok(())
     }
 
     /// Reports a failure and ends the process.
-    fn fail(&mut self, failure: &Failure, input: &Input, schedule: &Schedule) -> ! {
+    fn fail(&mut self, failure: &Failure, input: &Input) -> ! {
         self.end_log();
 
         if failure.is_setup_error() {
@@ -145,7 +115,8 @@ impl Driver {
 
         // Fuzzing keeps no events, so the schedule runs again. Its result is already known.
         let mut log = ExecutionLog::default();
-        let _ = self.execution.run(schedule, &mut log);
+        let schedule = Schedule::from_bytes(input.bytes(), self.choices);
+        let _ = self.execution.run(&schedule, &mut log);
 
         report::print(failure, input.bytes(), &log);
         report::store_input_and_exit()
@@ -153,18 +124,12 @@ impl Driver {
 
     /// Writes the last entry of the log.
     fn end_log(&mut self) {
-        if let Some(log) = &mut self.log {
-            log.end(self.executions, &self.coverage);
-        }
+        let _ = &self.log;
     }
 
     /// Logs and prints statistics, if they are due.
     fn report_progress(&mut self) {
-        let executions = self.executions;
-        if let Some(log) = &mut self.log {
-            log.tick(executions, &self.coverage);
-        }
-
+        let executions = self.search.statistics().executions;
         let is_due = executions.is_power_of_two() || executions.is_multiple_of(STATISTICS_INTERVAL);
         if executions >= FIRST_STATISTICS && is_due {
             self.print_statistics();
@@ -173,56 +138,19 @@ impl Driver {
     }
 
     fn print_statistics(&mut self) {
-        if self.executions == 0 {
-            return;
-        }
-
-        let executions = self.executions;
-        let coverage = self.coverage.statistics();
-        let mut text = format!("modelfuzz: {executions} executions, {coverage}");
-
-        // The number of states may fall, because large numbers are estimates.
-        let (Distinct::Exactly(states) | Distinct::About(states)) = coverage.states.distinct;
-        let new_states = states.saturating_sub(self.printed_states);
-        let new_executions = executions - self.printed_executions;
-        if new_executions > 0 {
-            let rate = new_states as f64 * 1000.0 / new_executions as f64;
-            text += &format!(", {rate:.1} new states per thousand executions");
-        }
-
-        if self.checked < executions {
-            text += &format!(
-                ", {} executions checked against the spec, {} skipped because their events repeat \
-                 a known pattern",
-                self.checked,
-                executions - self.checked
-            );
-        }
-
-        print_message(format_args!("{text}\n"));
-        self.printed_executions = executions;
-        self.printed_states = states;
+        print_message(format_args!("modelfuzz: {:?}\n", self.search.statistics()));
     }
 }
 
-/// Runs a schedule. The first execution of an input also replaces its undecided choices.
-fn run(
-    execution: &mut Execution,
-    scheduler: &mut NoveltyScheduler,
-    input: &mut Input,
-    schedule: &mut Schedule,
-    observer: &mut dyn Observer,
-) -> Result<(), Failure> {
-    let mut observer = ChoiceCounter::new(observer, &input_recorder::CHOICE);
-    let Some(undecided) = input.take_undecided() else {
-        return execution.run(schedule, &mut observer);
-    };
+/// Plans the next input, with at most `limit` choices. libFuzzer selected `input` from its corpus.
+pub(crate) fn plan(input: &Schedule, limit: usize, seed: u64) -> Plan {
+    driver().borrow_mut().search.plan(&input.0, limit, seed)
+}
 
-    // The input is the seed, so that libFuzzer's `-seed` repeats the whole run.
-    let mut rng = Rng::new(stable64(input.bytes()));
-    let choices = schedule.0.len();
-    let mut chooser = InputChooser::new(scheduler, input, schedule, undecided);
-    execution.run_chosen(&mut chooser, choices, &mut rng, &mut observer)
+fn driver() -> &'static RefCell<Driver> {
+    DRIVER
+        .get()
+        .expect("the driver is installed before libFuzzer starts")
 }
 
 /// Sets the driver that executes all inputs. `folders` are checked whenever statistics are printed.
@@ -264,36 +192,36 @@ fn check_folders() {
 )]
 pub(crate) extern "C" fn rust_fuzzer_test_input(bytes: &[u8]) -> i32 {
     // SAFETY: the bytes outlive the call.
-    test(unsafe { Input::fixed(bytes.as_ptr(), bytes.len()) });
-    0
+    test(unsafe { Input::fixed(bytes.as_ptr(), bytes.len()) })
 }
 
 /// Executes one input. After a failure, the process ends like after a crash, so that libFuzzer
 /// writes the input to a file.
-pub(crate) fn test(mut input: Input) {
+pub(crate) fn test(mut input: Input) -> libc::c_int {
     // Both calls replace signal handlers of libFuzzer, which exist only after libFuzzer has
     // started.
     shutdown::poll();
     timeout_watchdog::install();
 
-    let mut driver = DRIVER
-        .get()
-        .expect("the driver is installed before libFuzzer starts")
-        .borrow_mut();
+    let mut driver = driver().borrow_mut();
     if let Some(path) = &driver.debug_path {
         write_as_text(path, &Schedule::from_bytes(input.bytes(), driver.choices));
-        return;
+        return 0;
     }
 
     input_recorder::begin(input.bytes());
-    let mut schedule = Schedule::from_bytes(input.bytes(), usize::MAX);
-    if let Err(failure) = driver.execute(&mut input, &mut schedule) {
-        driver.fail(&failure, &input, &schedule);
+    if let Err(failure) = driver.execute(&mut input) {
+        driver.fail(&failure, &input);
     }
     input_recorder::end();
-
-    engine::mutation_executed();
     driver.report_progress();
+
+    // After -1, libFuzzer saves the time to read the counters. It would also miss code coverage.
+    if driver.search.features().is_empty() && !cfg!(fuzzing) {
+        -1
+    } else {
+        0
+    }
 }
 
 fn write_as_text(path: &Path, schedule: &Schedule) {

@@ -1,23 +1,21 @@
 //! The interface to libFuzzer: starts libFuzzer, and provides the functions that libFuzzer calls.
 //!
-//! An execution may replace choices in its input, because the novelty scheduler needs the running
+//! An execution may replace choices in its input, because the search needs the running
 //! system. libFuzzer has the input twice. The custom mutator writes to a buffer, from which
 //! libFuzzer takes inputs for the corpus and for artifacts. Then libFuzzer passes a copy to the
 //! target. After the execution, libFuzzer checks that the copy still equals the buffer. So
 //! [`Input::set`] changes both, and libFuzzer keeps the schedule that was executed. Only inputs
 //! that the mutator has just written are changed.
 
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::ffi::CString;
 use std::process::ExitCode;
 
-use modelfuzz_adapter::cluster::{Movement, System};
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
-use modelfuzz_adapter::trace::Event;
 use modelfuzz_cli::Exit;
-use modelfuzz_engine::mutate::Mutator;
-use modelfuzz_engine::scheduler::{Chooser, NoveltyScheduler};
+use modelfuzz_engine::scheduler::{Random, Scheduler};
+use modelfuzz_engine::search::Plan;
 
 use crate::{driver, input_recorder, signals};
 
@@ -56,43 +54,20 @@ pub(crate) fn run(arguments: &[CString]) -> ExitCode {
 /// `data` must point to `size` bytes that libFuzzer allocated for this call.
 unsafe extern "C" fn test_one_input(data: *const u8, size: usize) -> libc::c_int {
     // SAFETY: the caller guarantees it.
-    driver::test(unsafe { Input::from_libfuzzer(data, size) });
-    0
+    driver::test(unsafe { Input::from_libfuzzer(data, size) })
 }
 
 thread_local! {
-    /// The mutator. libFuzzer calls it on the main thread only. It is leaked, because libFuzzer
-    /// ends the process without running destructors.
-    static MUTATOR: Cell<Option<&'static RefCell<Mutator>>> = const { Cell::new(None) };
-
     /// Whether an execution may replace choices in its input.
     static MAY_REPLACE: Cell<bool> = const { Cell::new(false) };
 
-    /// The buffer of the last mutated input.
-    static BUFFER: Cell<*mut u8> = const { Cell::new(std::ptr::null_mut()) };
+    /// The plan for the next input, and the buffer to which the mutator wrote its schedule.
+    static PLANNED: Cell<Option<(Plan, *mut u8)>> = const { Cell::new(None) };
 }
 
-/// Installs the mutator that libFuzzer calls. `may_replace` says whether an execution may replace
-/// choices in its input.
-pub(crate) fn install_mutator(mutator: Mutator, may_replace: bool) {
+/// Sets whether an execution may replace choices in its input.
+pub(crate) fn allow_replacing_choices(may_replace: bool) {
     MAY_REPLACE.set(may_replace);
-    MUTATOR.set(Some(Box::leak(Box::new(RefCell::new(mutator)))));
-}
-
-fn mutator() -> &'static RefCell<Mutator> {
-    MUTATOR
-        .get()
-        .expect("the mutator is installed before libFuzzer starts")
-}
-
-/// Reports to the mutator that its last mutation was executed.
-pub(crate) fn mutation_executed() {
-    mutator().borrow_mut().executed();
-}
-
-/// Returns whether the current input is a new mutation; see [`Mutator::made_next`].
-pub(crate) fn is_new_mutation() -> bool {
-    mutator().borrow().made_next()
 }
 
 /// Mutates the first `size` bytes in place, to at most `max_size` bytes. `max_size` is less than
@@ -108,13 +83,46 @@ unsafe extern "C" fn LLVMFuzzerCustomMutator(
     max_size: usize,
     seed: libc::c_uint,
 ) -> usize {
-    if MAY_REPLACE.get() {
-        BUFFER.set(data);
-    }
-
     // SAFETY: the caller guarantees it.
     let bytes = unsafe { std::slice::from_raw_parts_mut(data, size.max(max_size)) };
-    mutator().borrow_mut().mutate(bytes, size, max_size, seed)
+
+    // Not even one choice fits, so there is nothing to mutate.
+    let limit = max_size / CHOICE_BYTES;
+    if limit == 0 {
+        return size.min(max_size);
+    }
+
+    let input = Schedule::from_bytes(&bytes[..size], usize::MAX);
+    let seed = u64::from(seed);
+    let mutated = if max_size < size {
+        shortened(input, limit, &mut Rng::new(seed)).to_bytes()
+    } else if MAY_REPLACE.get() {
+        let plan = driver::plan(&input, limit, seed);
+        let planned = plan.schedule().to_bytes();
+        PLANNED.set(Some((plan, data)));
+        planned
+    } else {
+        Random::choices()
+            .schedule(&mut Rng::new(seed), limit)
+            .to_bytes()
+    };
+
+    bytes[..mutated.len()].copy_from_slice(&mutated);
+    mutated.len()
+}
+
+/// Deletes at least one run of choices, until 1 to `limit` choices are left.
+fn shortened(mut schedule: Schedule, limit: usize, rng: &mut Rng) -> Schedule {
+    const RUN_LENGTHS: [usize; 8] = [1, 1, 1, 2, 2, 3, 5, 8];
+
+    let choices = &mut schedule.0;
+    let goal = limit.min(choices.len() - 1).max(1);
+    while choices.len() > goal {
+        let length = RUN_LENGTHS[rng.below(RUN_LENGTHS.len())].min(choices.len() - 1);
+        let start = rng.within(0, choices.len() - length);
+        choices.drain(start..start + length);
+    }
+    schedule
 }
 
 /// An input that is being executed.
@@ -124,8 +132,8 @@ pub(crate) struct Input {
     size: usize,
     /// The buffer of the mutator, if the execution may replace choices.
     buffer: Option<*mut u8>,
-    /// The index of the first choice that the execution should replace.
-    undecided: Option<usize>,
+    /// The plan of the search, if the mutator has just written the input.
+    plan: Option<Plan>,
 }
 
 impl Input {
@@ -139,7 +147,7 @@ impl Input {
             data,
             size,
             buffer: None,
-            undecided: None,
+            plan: None,
         }
     }
 
@@ -153,18 +161,11 @@ impl Input {
         // SAFETY: the caller guarantees it.
         let mut input = unsafe { Input::fixed(data, size) };
 
-        let undecided = mutator().borrow().undecided();
-        let buffer = BUFFER.get();
-        if undecided.is_none() || buffer.is_null() {
-            return input;
-        }
-
-        // SAFETY: the mutator has just written the next input to this buffer, so the buffer has at
-        // least `size` bytes.
-        let mutated = unsafe { std::slice::from_raw_parts(buffer, size) };
-        if mutated == input.bytes() {
+        if let Some((plan, buffer)) = PLANNED.take()
+            && plan.schedule().to_bytes() == input.bytes()
+        {
             input.buffer = Some(buffer);
-            input.undecided = undecided;
+            input.plan = Some(plan);
         }
         input
     }
@@ -180,20 +181,19 @@ impl Input {
         unsafe { std::slice::from_raw_parts(self.data, self.size) }
     }
 
-    /// Returns the index of the first choice that the next execution should replace, if there is
-    /// one. Later executions of the same input replace nothing.
-    pub(crate) fn take_undecided(&mut self) -> Option<usize> {
-        self.undecided.take()
+    /// Returns the plan of the search. Inputs from a corpus have none.
+    pub(crate) fn take_plan(&mut self) -> Option<Plan> {
+        self.plan.take()
     }
 
     /// Replaces a choice in both copies of the input.
-    fn set(&mut self, index: usize, choice: Choice) {
+    pub(crate) fn set(&mut self, index: usize, choice: Choice) {
         // Another thread has panicked and is storing the input.
         if input_recorder::is_frozen() {
             signals::wait();
         }
 
-        let buffer = self.buffer.expect("an undecided input has a buffer");
+        let buffer = self.buffer.expect("a planned input has a buffer");
         let bytes = choice.encode();
         let at = index * CHOICE_BYTES;
         assert!(
@@ -210,81 +210,5 @@ impl Input {
             };
         }
         input_recorder::change(at, &bytes);
-    }
-}
-
-/// Replaces the undecided choices of an input by those of the novelty scheduler.
-pub(crate) struct InputChooser<'a> {
-    scheduler: &'a mut NoveltyScheduler,
-    input: &'a mut Input,
-    schedule: &'a mut Schedule,
-    /// The number of choices that stay.
-    undecided: usize,
-    /// The index in the schedule for the next choice.
-    next: usize,
-    /// The number of decided choices that were used.
-    used: usize,
-}
-
-impl<'a> InputChooser<'a> {
-    /// Creates a chooser that keeps the first `undecided` choices of the schedule, and stores all
-    /// choices in the input and in the schedule.
-    pub(crate) fn new(
-        scheduler: &'a mut NoveltyScheduler,
-        input: &'a mut Input,
-        schedule: &'a mut Schedule,
-        undecided: usize,
-    ) -> InputChooser<'a> {
-        InputChooser {
-            scheduler,
-            input,
-            schedule,
-            undecided,
-            next: 0,
-            used: 0,
-        }
-    }
-}
-
-impl Chooser for InputChooser<'_> {
-    fn begin(&mut self, choices: usize, rng: &mut Rng) {
-        self.next = 0;
-        self.used = 0;
-        self.scheduler.begin(choices, rng);
-    }
-
-    fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
-        // Choices without an effect are left out. So `next` is never larger than `used`, and no
-        // decided choice is overwritten before it is used.
-        let choice = if self.used < self.undecided.min(self.schedule.0.len()) {
-            self.used += 1;
-            self.schedule.0[self.used - 1]
-        } else {
-            self.scheduler.next(system, rng)
-        };
-
-        // The schedule gets the choice as a replay would read it from the bytes.
-        self.input.set(self.next, choice);
-        self.schedule.0[self.next] = Choice::decode(choice.encode());
-        self.next += 1;
-        choice
-    }
-
-    fn skipped(&mut self) {
-        // The next choice overwrites the choice without an effect.
-        self.next -= 1;
-        self.scheduler.skipped();
-    }
-
-    fn watches_messages(&self) -> bool {
-        self.scheduler.watches_messages()
-    }
-
-    fn movement(&mut self, movement: &Movement) {
-        self.scheduler.movement(movement);
-    }
-
-    fn event(&mut self, event: &Event) {
-        self.scheduler.event(event);
     }
 }

@@ -11,7 +11,6 @@ use modelfuzz_adapter::{Owner, Target};
 use modelfuzz_cli::{CommandError, Console, not_there, print_message};
 use modelfuzz_commands::log::Log;
 use modelfuzz_commands::{ReproFile, Settings};
-use modelfuzz_engine::mutate::Mutator;
 
 use crate::driver::{self, DEBUG_PATH_VARIABLE, Driver};
 use crate::flags::{CommandLine, OPTIONS_VARIABLE, Parsed};
@@ -209,7 +208,7 @@ fn prepare(
     driver::install(driver, line.folders.clone());
 
     let may_replace_choices = !arguments.iter().any(changes_inputs);
-    engine::install_mutator(Mutator::new(settings.options.choices), may_replace_choices);
+    engine::allow_replacing_choices(may_replace_choices);
 
     report::install(target, settings, line.artifacts.clone());
     report::install_panic_hook();

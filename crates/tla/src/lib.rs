@@ -93,6 +93,7 @@ mod standard;
 mod state;
 #[cfg(test)]
 mod tests;
+pub mod types;
 pub mod value;
 
 pub use difference::{Comparison, changes, state_changes};

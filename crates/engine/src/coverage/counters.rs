@@ -14,24 +14,6 @@ pub const SIZE: usize = 64 * 1024;
 #[repr(C, align(64))]
 pub struct Counters([AtomicU8; SIZE]);
 
-/// The counters of this process. libFuzzer finds them by the name of their section.
-///
-/// There must be only one array. The linker would join arrays of several crates in an order that
-/// differs between builds. `#[used]` is necessary because nothing in Rust reads the array.
-#[used]
-#[cfg_attr(
-    any(target_os = "linux", target_os = "freebsd", target_os = "netbsd", target_os = "fuchsia"),
-    // SAFETY: the section contains nothing else, and libFuzzer reads its contents as bytes.
-    unsafe(link_section = "__libfuzzer_extra_counters")
-)]
-#[cfg_attr(
-    windows,
-    // SAFETY: as above. The part after `$` places it between the start and stop markers of
-    // libFuzzer.
-    unsafe(link_section = ".data$__libfuzzer_extra_counters")
-)]
-pub static COUNTERS: Counters = Counters::new();
-
 impl Counters {
     /// Creates counters that are all zero.
     pub const fn new() -> Counters {

@@ -39,7 +39,7 @@ mod distinct_counter;
 mod features;
 mod observer;
 
-pub use counters::{COUNTERS, Counters, SIZE};
+pub use counters::{Counters, SIZE};
 pub use distinct_counter::{Distinct, MinHash, Overlap};
 pub use features::{Capacities, Domain, MAP_VERSION, Partition};
 pub use observer::{CoverageObserver, CoverageSource, Fill, Statistics};

@@ -1,5 +1,6 @@
 //! Executions: a system runs a schedule, and the model and the oracles check every event.
 
+mod checkpoint;
 mod novelty_filter;
 mod progress;
 
@@ -11,6 +12,7 @@ pub use novelty_filter::{CheckMode, NoveltyFilter};
 use crate::model::{MAX_SYMMETRIC_NODES, Model};
 use crate::oracle::{Failure, Oracles, wrong};
 use crate::scheduler::{Chooser, choose_effective};
+use checkpoint::Checkpoint;
 use modelfuzz_adapter::cluster::{Applied, Movement, System};
 use modelfuzz_adapter::observation::{Observation, Observe};
 use modelfuzz_adapter::oracle::{Kind, Selection};
@@ -123,6 +125,9 @@ pub struct Execution {
     progress: Progress,
     observe: Option<Observe>,
     observations: Vec<Observation>,
+    checkpoint: Option<Checkpoint>,
+    /// The events so far, while a prefix runs.
+    recorded: Option<Trace>,
 }
 
 impl Execution {
@@ -177,6 +182,8 @@ impl Execution {
             progress: Progress::default(),
             observe,
             observations: Vec::new(),
+            checkpoint: None,
+            recorded: None,
         })
     }
 
@@ -190,15 +197,21 @@ impl Execution {
     ///
     /// Returns the first failure that the model or an oracle reports. The execution ends there.
     pub fn run(&mut self, schedule: &Schedule, observer: &mut dyn Observer) -> Result<(), Failure> {
-        self.begin(observer)?;
+        let choices = &schedule.0[..schedule.0.len().min(self.max_choices)];
+        self.begin_with(choices, observer)?;
+        self.end(choices.len(), observer)
+    }
 
-        let choices = schedule.0.iter().take(self.max_choices);
-        let count = choices.len();
-        for (index, choice) in choices.enumerate() {
+    fn begin_with(
+        &mut self,
+        choices: &[Choice],
+        observer: &mut dyn Observer,
+    ) -> Result<(), Failure> {
+        self.begin(observer)?;
+        for (index, choice) in choices.iter().enumerate() {
             self.apply(index, *choice, observer)?;
         }
-
-        self.end(count, observer)
+        Ok(())
     }
 
     /// Runs `choices` choices, at most as many as the options allow. The chooser makes each of them
@@ -270,8 +283,18 @@ impl Execution {
         self.model.as_mut()
     }
 
+    pub(crate) fn system(&self) -> &dyn System {
+        &*self.system
+    }
+
+    /// Returns the first state of the spec that matches the events so far.
+    pub(crate) fn model_state(&self) -> Option<ModelState<'_>> {
+        self.model.as_ref()?.current_state()
+    }
+
     /// Resets everything and checks the events of the start.
-    fn begin(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
+    pub(crate) fn begin(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
+        self.checkpoint = None;
         self.trace.clear();
         self.system.watch_messages(observer.watches_messages());
         self.system.reset(&mut self.trace);
@@ -298,7 +321,7 @@ impl Execution {
     }
 
     /// Ends an execution after `count` choices. Checks progress if the options ask for it.
-    fn end(&mut self, count: usize, observer: &mut dyn Observer) -> Result<(), Failure> {
+    pub(crate) fn end(&mut self, count: usize, observer: &mut dyn Observer) -> Result<(), Failure> {
         if self.selection.has(Kind::Progress) {
             self.check_progress(count, observer)?;
         }
@@ -306,7 +329,7 @@ impl Execution {
     }
 
     /// Applies a choice and checks its events. Returns whether the choice had an effect.
-    fn apply(
+    pub(crate) fn apply(
         &mut self,
         index: usize,
         choice: Choice,
@@ -318,7 +341,7 @@ impl Execution {
     }
 
     /// Applies a choice, unless the target leaves out choices of its kind.
-    fn apply_unchecked(&mut self, choice: Choice) -> Applied {
+    pub(crate) fn apply_unchecked(&mut self, choice: Choice) -> Applied {
         if self.left_out.contains(&choice.kind()) {
             return Applied::Skipped;
         }
@@ -326,7 +349,7 @@ impl Execution {
     }
 
     /// Reports a choice to the observer and checks its events.
-    fn check(
+    pub(crate) fn check(
         &mut self,
         index: usize,
         choice: Choice,
@@ -352,7 +375,10 @@ impl Execution {
         // `check_event` borrows all of `self`, so the events move out for the loop.
         let mut trace = std::mem::take(&mut self.trace);
         for event in trace.drain(..) {
-            self.check_event(event, observer)?;
+            self.check_event(&event, observer)?;
+            if let Some(recorded) = &mut self.recorded {
+                recorded.push(event);
+            }
         }
         // The next choice reuses the memory.
         self.trace = trace;
@@ -360,16 +386,16 @@ impl Execution {
         self.system.check().map_err(|error| wrong(error.message()))
     }
 
-    fn check_event(&mut self, event: Event, observer: &mut dyn Observer) -> Result<(), Failure> {
-        observer.event(&event);
-        let observed = self.check_observations(&event);
+    fn check_event(&mut self, event: &Event, observer: &mut dyn Observer) -> Result<(), Failure> {
+        observer.event(event);
+        let observed = self.check_observations(event);
 
         // If the model and another oracle reject the same event, report the failure of the model:
         // it explains more.
         if let Some(model) = &mut self.model
             && !self.model_stopped
         {
-            let stepped = model.step(event, observer);
+            let stepped = model.follow(event, None, observer);
             self.accept_model_failure(stepped)?;
         }
         observed
@@ -404,7 +430,7 @@ impl Execution {
 }
 
 /// Passes events and movements on to a chooser.
-struct ChooserObserver<'a>(&'a mut dyn Chooser);
+pub(crate) struct ChooserObserver<'a>(pub &'a mut dyn Chooser);
 
 impl Observer for ChooserObserver<'_> {
     fn watches_messages(&self) -> bool {

@@ -25,6 +25,8 @@ pub struct InvariantChecker {
     no_parts: Rc<[u64]>,
     /// The permutations of nodes. Views that differ only by a permutation count as equal.
     permutations: Vec<Permutation>,
+    /// Whether all views count as 0, because nobody reads them.
+    pub skips_views: bool,
 }
 
 /// The coverage of a state.
@@ -101,6 +103,7 @@ impl InvariantChecker {
             coverage_keys: keys.map(|expr| Condition::new(spec, view::COVERAGE_KEYS, expr)),
             no_parts: Rc::from([]),
             permutations,
+            skips_views: false,
         })
     }
 
@@ -153,6 +156,14 @@ impl InvariantChecker {
                 let state = describe(spec, evaluator, state);
                 return Err(oracle::broken(&invariant.name, event, &state));
             }
+        }
+
+        if self.skips_views {
+            return Ok(StateCoverage {
+                view: 0,
+                parts: 0,
+                coverage_keys: self.no_parts.clone(),
+            });
         }
 
         let (view, parts) = self

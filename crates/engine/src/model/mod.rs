@@ -16,6 +16,7 @@ mod error;
 mod frontier;
 mod invariant_checker;
 mod mapping;
+mod mark;
 #[cfg(test)]
 mod tests;
 mod view;
@@ -38,6 +39,7 @@ pub use diagnostics::Condition;
 pub use error::MappingError;
 pub use frontier::INTERNAL_ACTION;
 pub use mapping::convert;
+pub(crate) use mark::Mark;
 pub use view::{COVERAGE_KEYS, MAX_SYMMETRIC_NODES};
 
 /// The treatment of states that violate an invariant.
@@ -87,6 +89,8 @@ pub struct Model {
     skipped: Option<Failure>,
     /// The last state that violated an invariant, and the state before.
     rejected: Option<(Option<StateRef>, StateRef)>,
+    /// The number of times that the memory was emptied.
+    generation: u64,
 }
 
 impl Model {
@@ -152,6 +156,7 @@ impl Model {
             violations: Violations::default(),
             skipped: None,
             rejected: None,
+            generation: 0,
         };
 
         model
@@ -163,6 +168,7 @@ impl Model {
     /// Starts with new memory that contains only the code and the initial states. All other states
     /// are then invalid.
     fn renew_memory(&mut self) -> Result<(), EvalError> {
+        self.generation += 1;
         self.evaluator = FastEvaluator::new(&self.spec);
         if self.compare_evaluators {
             self.evaluator.compare_results();
@@ -196,6 +202,7 @@ impl Model {
     fn enter_initial_states(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
         self.frontier.clear();
         self.rejected = None;
+        self.generation += 1;
         self.evaluator.reset();
 
         // Strings survive a reset, so a system with ever new strings would fill the memory.
@@ -245,7 +252,7 @@ impl Model {
     }
 
     /// Follows an event. After a failure, shows the rejected state to the observer.
-    fn follow(
+    pub(crate) fn follow(
         &mut self,
         event: &Event,
         matches: Option<&mut Matches<'_>>,
@@ -352,6 +359,22 @@ impl Model {
             .states()
             .iter()
             .map(|checked| self.evaluator.export(checked.state))
+    }
+
+    /// Returns the first state that matches the events so far.
+    pub(crate) fn current_state(&self) -> Option<ModelState<'_>> {
+        let first = self.frontier.states().first()?;
+        Some(ModelState::new(&self.evaluator, first.state))
+    }
+
+    /// Returns the first initial state.
+    pub(crate) fn initial_state(&self) -> Option<ModelState<'_>> {
+        Some(ModelState::new(&self.evaluator, *self.initial.first()?))
+    }
+
+    /// Stops computing views, which saves time. Observers then see 0 for each view.
+    pub(crate) fn skip_views(&mut self) {
+        self.checker.skips_views = true;
     }
 
     /// Returns the size of the memory for states, in bytes.

@@ -9,6 +9,7 @@ pub mod macros;
 mod novelty;
 mod pct;
 mod random;
+mod swarm;
 #[cfg(test)]
 mod toy;
 
@@ -17,6 +18,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 pub use novelty::NoveltyScheduler;
 pub use pct::Pct;
 pub use random::{Random, another, random_choice};
+pub use swarm::Swarm;
 
 use modelfuzz_adapter::cluster::{Applied, Movement, System};
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};

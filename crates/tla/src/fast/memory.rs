@@ -86,6 +86,7 @@ impl FastEvaluator {
     }
 
     /// Returns the kind of a value.
+    #[inline]
     pub fn kind(&self, value: Word) -> Kind {
         match value.tag() {
             tag::MODEL => Kind::Model,
@@ -99,17 +100,25 @@ impl FastEvaluator {
 
     /// Returns the argument of a function, the index of a sequence or the name of a record's field
     /// for a position in [`FastEvaluator::parts`].
+    #[inline]
     pub fn key(&self, function: Word, at: usize) -> Word {
         self.machine.heap.key(function, at)
     }
 
     /// Returns the parts of a sequence, set, record or function.
+    #[inline]
     pub fn parts(&self, value: Word) -> &[Word] {
         if value.is_placed() && value.tag() != tag::FOREIGN {
             self.machine.heap.items(value)
         } else {
             &[]
         }
+    }
+
+    /// Returns the text of a string, or `None` for other values.
+    #[inline]
+    pub fn text(&self, value: Word) -> Option<&str> {
+        (value.tag() == tag::STRING).then(|| self.machine.heap.symbol(value).as_str())
     }
 
     /// Adds a value.

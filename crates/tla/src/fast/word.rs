@@ -113,13 +113,15 @@ impl Word {
         self.0 == 0
     }
 
+    /// Returns the truth value, or `None` for other values.
     #[inline]
-    pub(super) fn to_bool(self) -> Option<bool> {
+    pub fn to_bool(self) -> Option<bool> {
         (self.tag() == tag::BOOL).then_some(self == Word::TRUE)
     }
 
+    /// Returns the integer, or `None` for other values.
     #[inline]
-    pub(super) fn to_int(self) -> Option<i64> {
+    pub fn to_int(self) -> Option<i64> {
         (self.tag() == tag::INT).then_some(self.0 as i64 >> 4)
     }
 

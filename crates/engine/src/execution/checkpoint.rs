@@ -1,0 +1,109 @@
+//! Checkpoints let several executions share the work for one prefix.
+//!
+//! The model returns to its states at the end of the prefix. The system restores a snapshot, or
+//! repeats the prefix without the model.
+
+use super::{Execution, Observer};
+use crate::model::Mark;
+use crate::oracle::Failure;
+use modelfuzz_adapter::schedule::Choice;
+use modelfuzz_adapter::trace::Trace;
+
+/// The end of a prefix that passed all checks.
+pub(super) struct Checkpoint {
+    choices: Vec<Choice>,
+    events: Trace,
+    mark: Option<Mark>,
+    model_stopped: bool,
+    has_snapshot: bool,
+}
+
+impl Execution {
+    /// Starts an execution with these choices, and sets a checkpoint after them.
+    pub(crate) fn run_prefix(
+        &mut self,
+        prefix: &[Choice],
+        observer: &mut dyn Observer,
+    ) -> Result<(), Failure> {
+        self.recorded = Some(Trace::new());
+        let result = self.begin_with(prefix, observer);
+        let events = self.recorded.take().expect("the events were recorded");
+        result?;
+
+        self.checkpoint = Some(Checkpoint {
+            choices: prefix.to_vec(),
+            events,
+            mark: self.model.as_ref().map(|model| model.mark()),
+            model_stopped: self.model_stopped,
+            has_snapshot: self.system.save_snapshot(),
+        });
+        Ok(())
+    }
+
+    /// Starts an execution at the checkpoint after `prefix`. Returns false if this is not possible.
+    /// The caller must then run the prefix.
+    pub(crate) fn resume(&mut self, prefix: &[Choice], watches_messages: bool) -> bool {
+        let Some(checkpoint) = self.checkpoint.take_if(|known| known.choices == prefix) else {
+            return false;
+        };
+        if let (Some(model), Some(mark)) = (&mut self.model, &checkpoint.mark)
+            && !model.rewind(mark)
+        {
+            return false;
+        }
+        self.model_stopped = checkpoint.model_stopped;
+
+        self.trace.clear();
+        if checkpoint.has_snapshot {
+            self.system.restore_snapshot();
+        } else if self.repeat(&checkpoint) {
+            self.system.watch_messages(watches_messages);
+        } else {
+            return false;
+        }
+
+        self.oracles.begin(self.system.nodes());
+        self.progress.begin();
+        for event in &checkpoint.events {
+            if self.check_observations(event).is_err() {
+                return false;
+            }
+        }
+
+        self.checkpoint = Some(checkpoint);
+        true
+    }
+
+    /// Returns whether the system saved a snapshot for the current checkpoint.
+    pub(crate) fn has_snapshot(&self) -> bool {
+        self.checkpoint
+            .as_ref()
+            .is_some_and(|known| known.has_snapshot)
+    }
+
+    /// Repeats a prefix in the system alone. Returns whether the system did the same as before.
+    ///
+    /// If a system is not deterministic, the saved states of the model do not fit it. The model
+    /// would then reject correct steps.
+    fn repeat(&mut self, checkpoint: &Checkpoint) -> bool {
+        self.system.watch_messages(false);
+        self.system.reset(&mut self.trace);
+
+        let mut expected = checkpoint.events.iter();
+        let mut choices = checkpoint.choices.iter();
+        loop {
+            let is_same = self
+                .trace
+                .drain(..)
+                .all(|event| expected.next() == Some(&event));
+            if !is_same || self.system.check().is_err() {
+                return false;
+            }
+
+            let Some(choice) = choices.next() else {
+                return expected.next().is_none();
+            };
+            self.apply_unchecked(*choice);
+        }
+    }
+}

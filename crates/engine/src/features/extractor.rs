@@ -1,0 +1,356 @@
+//! Follows an execution and computes the features after each choice.
+
+use modelfuzz_adapter::cluster::{Applied, Movement};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::Choice;
+use modelfuzz_adapter::trace::Event;
+use modelfuzz_tla::hash::{Map, stable64};
+use modelfuzz_tla::types::Types;
+
+use super::pairs::{RelationSet, Round, Table};
+use super::relations::Group;
+use super::scalar::Units;
+use super::state::StateReader;
+use super::traffic::Traffic;
+use super::{CoverageSource, Feature, Sink};
+use crate::model::Model;
+use crate::observer::{ModelState, Observer, Visit};
+
+/// The number of relations of nodes, or of kinds of messages, at which the tables start again. Only
+/// a system that keeps inventing words has so many.
+const MAX_TABLE_SIZE: usize = 1 << 12;
+
+/// The kinds of the tables that are not about messages.
+const NODES: u64 = 1;
+const GLOBAL: u64 = 2;
+const EVENTS: u64 = 3;
+
+/// An observer that computes features.
+#[derive(Debug)]
+pub(crate) struct Extractor {
+    source: CoverageSource,
+    units: Units,
+    /// The reader of states, if the features come from the spec.
+    reader: Option<StateReader>,
+    traffic: Traffic,
+    /// The traffic at the end of the current prefix.
+    saved: Traffic,
+    /// The receiver of the messages that the current choice delivers.
+    receiver: Option<NodeId>,
+    /// The views since the last report.
+    views: Vec<u64>,
+    events: Vec<(NodeId, u64)>,
+
+    /// The scalars of each node. The last group has the scalars that belong to no node.
+    groups: Vec<Group>,
+    /// The groups at the previous report.
+    previous: Vec<Group>,
+    /// The relations that hold for each node.
+    holding: Vec<RelationSet>,
+
+    round: Round,
+    node_table: Table,
+    /// The other tables, by their kinds.
+    tables: Map<u64, Table>,
+
+    relations: Vec<u64>,
+    set: RelationSet,
+}
+
+impl Extractor {
+    pub fn new(source: CoverageSource, model: Option<&Model>, nodes: u8) -> Extractor {
+        let mut units = Units::default();
+        let mut reader = None;
+        if source == CoverageSource::Model
+            && let Some(model) = model
+            && let Some(initial) = model.initial_state()
+        {
+            let types = Types::infer(model.spec());
+            if t!("dump", 0) > 0 {
+                dump(model, &types);
+            }
+            reader = Some(StateReader::new(model.spec(), &types, initial, nodes));
+            units = Units::new(types);
+        }
+
+        let nodes = usize::from(nodes);
+        Extractor {
+            source,
+            units,
+            reader,
+            traffic: Traffic::new(nodes),
+            saved: Traffic::new(nodes),
+            receiver: None,
+            views: Vec::new(),
+            events: Vec::new(),
+            groups: vec![Group::default(); nodes + 1],
+            previous: vec![Group::default(); nodes + 1],
+            holding: vec![RelationSet::default(); nodes],
+            round: Round::default(),
+            node_table: Table::default(),
+            tables: Map::default(),
+            relations: Vec::new(),
+            set: RelationSet::default(),
+        }
+    }
+
+    /// Starts an execution. If `is_complete`, the execution also reports common features.
+    pub fn begin(&mut self, is_complete: bool) {
+        let tables = self.tables.values().chain([&self.node_table]);
+        if tables.map(Table::len).fold(self.tables.len(), usize::max) > MAX_TABLE_SIZE {
+            self.forget_common();
+        }
+
+        self.round = Round {
+            number: self.round.number + 1,
+            is_complete,
+        };
+        self.traffic = Traffic::new(self.holding.len());
+        self.receiver = None;
+        self.views.clear();
+        self.events.clear();
+
+        for group in &mut self.groups {
+            group.clear();
+        }
+        for set in &mut self.holding {
+            set.clear();
+        }
+    }
+
+    /// Forgets which features are common. Call this only between executions.
+    pub fn forget_common(&mut self) {
+        self.node_table = Table::default();
+        self.tables.clear();
+    }
+
+    /// Saves the messages at the end of a prefix. The prefix itself has no new features.
+    pub fn save(&mut self) {
+        self.saved.clone_from(&self.traffic);
+        self.views.clear();
+        self.events.clear();
+    }
+
+    /// Continues at the end of the saved prefix.
+    pub fn restore(&mut self) {
+        self.traffic.clone_from(&self.saved);
+    }
+
+    /// Reports the features of the current state, unless this execution has reported them before.
+    pub fn report(&mut self, state: Option<ModelState<'_>>, sink: &mut dyn Sink) {
+        for view in self.views.drain(..) {
+            sink.add(Feature::from_hash(view));
+        }
+        if !self.uses_relations() {
+            return;
+        }
+
+        self.report_events(sink);
+        self.read_scalars(state);
+
+        let has_changes = self.groups != self.previous;
+        if self.groups.last() != self.previous.last() {
+            self.report_global(sink);
+        }
+        for node in 0..self.holding.len() {
+            let mut is_changed = false;
+            if has_changes {
+                is_changed = self.report_node(node, state, sink)
+                    || self.groups[node] != self.previous[node]
+                    || self.groups.last() != self.previous.last();
+            }
+            self.report_messages(node, is_changed, sink);
+        }
+    }
+
+    fn uses_relations(&self) -> bool {
+        matches!(self.source, CoverageSource::Model | CoverageSource::Events)
+    }
+
+    fn read_scalars(&mut self, state: Option<ModelState<'_>>) {
+        std::mem::swap(&mut self.groups, &mut self.previous);
+        for group in &mut self.groups {
+            group.clear();
+        }
+
+        if let (Some(reader), Some(state)) = (&mut self.reader, state) {
+            reader.read(state, &mut self.units);
+
+            let global = self.groups.len() - 1;
+            for scalar in reader.scalars() {
+                let index = scalar.node.map_or(global, NodeId::index);
+                self.groups[index.min(global)].add(scalar);
+            }
+        }
+
+        for (group, remembered) in self.groups.iter_mut().zip(&self.traffic.remembered) {
+            for scalar in remembered {
+                group.add(scalar);
+            }
+        }
+    }
+
+    fn report_events(&mut self, sink: &mut dyn Sink) {
+        for (node, name) in self.events.drain(..) {
+            let Some(holding) = self.holding.get(node.index()) else {
+                continue;
+            };
+            sink.locate(node.0, None);
+            let table = self.tables.entry(EVENTS).or_default();
+            table.collect(EVENTS, &[name], &mut self.set);
+            table.report_pairs_with_node(&self.set, (&self.node_table, holding), self.round, sink);
+        }
+    }
+
+    fn report_global(&mut self, sink: &mut dyn Sink) {
+        self.relations.clear();
+        self.groups[self.holding.len()].own_relations(&mut self.relations);
+
+        let table = self.tables.entry(GLOBAL).or_default();
+        table.collect(GLOBAL, &self.relations, &mut self.set);
+        table.report_pairs(&self.set, self.round, sink);
+    }
+
+    /// Reports the features of a node. Returns whether its relations have changed.
+    fn report_node(
+        &mut self,
+        node: usize,
+        state: Option<ModelState<'_>>,
+        sink: &mut dyn Sink,
+    ) -> bool {
+        let (global, nodes) = self.groups.split_last().expect("the global group exists");
+        let evaluator = state.map(ModelState::evaluator);
+        let group = &nodes[node];
+
+        let relations = &mut self.relations;
+        relations.clear();
+        group.own_relations(relations);
+        group.global_relations(global, evaluator, relations);
+        group.cluster_relations(nodes, evaluator, relations);
+        if t!("gown", 0) > 0 {
+            global.own_relations(relations);
+        }
+        if t!("down", 0) > 0 {
+            group.decreases(&self.previous[node], relations);
+        }
+
+        self.node_table.collect(NODES, relations, &mut self.set);
+        if self.set == self.holding[node] {
+            return false;
+        }
+
+        std::mem::swap(&mut self.set, &mut self.holding[node]);
+        sink.locate(node as u8, None);
+        self.node_table
+            .report_pairs(&self.holding[node], self.round, sink);
+        true
+    }
+
+    /// Reports the features of the messages that are on their way to a node.
+    fn report_messages(&mut self, node: usize, is_changed: bool, sink: &mut dyn Sink) {
+        let global = &self.groups[self.holding.len()];
+        let receiver = (&self.node_table, &self.holding[node]);
+
+        for (sender, link) in (0..).zip(&mut self.traffic.inboxes[node]) {
+            for message in link.iter_mut().take(t!("depth", 4)) {
+                if message.is_covered && !is_changed {
+                    continue;
+                }
+                message.is_covered = true;
+
+                let relations = &mut self.relations;
+                relations.clear();
+                self.groups[node].message_relations(
+                    &message.scalars,
+                    NodeId(sender),
+                    global,
+                    relations,
+                );
+
+                sink.locate(node as u8, Some(sender));
+                let table = self.tables.entry(message.kind).or_default();
+                table.collect(message.kind, relations, &mut self.set);
+                if t!("mm", 1) > 0 {
+                    table.report_pairs(&self.set, self.round, sink);
+                }
+                if t!("mn", 1) > 0 {
+                    table.report_pairs_with_node(&self.set, receiver, self.round, sink);
+                }
+            }
+        }
+    }
+}
+
+impl Observer for Extractor {
+    fn choice(&mut self, _: usize, _: Choice, applied: &Applied) {
+        self.receiver = match applied {
+            Applied::Done(Choice::Deliver { link, .. }) => Some(NodeId(link.0 & 15)),
+            _ => None,
+        };
+    }
+
+    fn watches_messages(&self) -> bool {
+        self.uses_relations()
+    }
+
+    fn movement(&mut self, movement: &Movement) {
+        if self.uses_relations() {
+            self.traffic.movement(movement, &mut self.units);
+        }
+    }
+
+    fn event(&mut self, event: &Event) {
+        if !self.uses_relations() {
+            return;
+        }
+
+        // An event belongs to the first node that it names.
+        let named = event.fields.iter().find_map(|(_, value)| value.to_node());
+        let node = named.or(self.receiver).unwrap_or(NodeId(0));
+        if t!("events", 0) > 0 {
+            self.events.push((node, stable64(event.name.as_bytes())));
+        }
+        if self.reader.is_none() {
+            self.traffic.event(event, node, &mut self.units);
+        }
+    }
+
+    fn visit(&mut self, visit: Visit<'_>) {
+        if self.source == CoverageSource::View {
+            self.views.push(visit.to);
+        }
+    }
+}
+
+fn dump(model: &Model, types: &Types) {
+    use modelfuzz_tla::types::Part;
+    for (i, name) in model.spec().variables().iter().enumerate() {
+        let mut t = Some(types.variable(i));
+        print!("{name}:");
+        for _ in 0..4 {
+            let Some(x) = t else { break };
+            print!(
+                " {}{}[{:?}]",
+                x.index(),
+                if types.is_ordered(x) { "<" } else { "" },
+                types.part(x, Part::Key).map(|k| k.index())
+            );
+            t = types.part(x, Part::Item);
+        }
+        println!();
+    }
+    let all = format!("{types:?}");
+    for name in all[all.rfind("fields").expect("x")..]
+        .split('"')
+        .skip(1)
+        .step_by(2)
+    {
+        let x = types.field(name).expect("x");
+        print!(
+            "{name}={}{} ",
+            x.index(),
+            if types.is_ordered(x) { "<" } else { "" }
+        );
+    }
+    println!();
+}

@@ -1,0 +1,40 @@
+//! Features: the coverage that guides the search.
+//!
+//! For a spec of Raft, these are two relations about a node `i`:
+//!
+//! ```text
+//! state[i] = "Leader"
+//! commitIndex[i] < Len(committed)
+//! ```
+//!
+//! Together they are one feature: a leader that is out of date. A feature is any pair of relations
+//! about one node, or about a message in flight and its receiver. The spec needs no annotations:
+//!
+//! 1. `state` and `traffic` split the state and the messages into scalars.
+//! 2. `relations` compares numbers that have the same [type](modelfuzz_tla::types) in the spec.
+//! 3. `pairs` hashes each pair of relations to a [`Feature`].
+//! 4. [`Counters`] shows features to libFuzzer.
+//!
+//! The features of a schedule are the same in every process. So corpora can be merged.
+
+mod counters;
+mod extractor;
+mod pairs;
+mod relations;
+mod scalar;
+mod source;
+mod state;
+mod traffic;
+
+pub use counters::{COUNTERS, Counters, Feature, SIZE};
+pub(crate) use extractor::Extractor;
+pub use source::CoverageSource;
+
+/// A receiver of features.
+pub(crate) trait Sink {
+    /// Adds a feature. Returns whether the feature is so common that later executions may skip it.
+    fn add(&mut self, feature: Feature) -> bool;
+
+    /// Reports that the next features are about this node, and about a message from this sender.
+    fn locate(&mut self, _node: u8, _sender: Option<u8>) {}
+}

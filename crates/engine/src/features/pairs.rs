@@ -1,0 +1,179 @@
+//! Enumerates the pairs of relations that hold together.
+//!
+//! A node with 60 relations has 1,800 pairs, but nearly all of them are common or have occurred
+//! earlier in the execution. So each relation has a bit set of the partners to skip, and one
+//! operation skips 64 pairs.
+
+use modelfuzz_tla::hash::Map;
+
+use super::scalar::mix;
+use super::{Feature, Sink};
+
+/// A set of the relations of one [`Table`], with one bit for each relation.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RelationSet(Vec<u64>);
+
+impl RelationSet {
+    pub fn clear(&mut self) {
+        self.0.clear();
+    }
+
+    fn insert(&mut self, number: usize) {
+        if self.0.len() <= number / 64 {
+            self.0.resize(number / 64 + 1, 0);
+        }
+        self.0[number / 64] |= 1 << (number % 64);
+    }
+
+    fn iter(&self) -> impl Iterator<Item = usize> {
+        let words = self.0.iter().enumerate();
+        words.flat_map(|(index, word)| bits(*word).map(move |bit| index * 64 + bit))
+    }
+}
+
+/// The execution in which pairs occur.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Round {
+    /// A number that is different for each execution, and not 0.
+    pub number: u64,
+    /// Whether the sink also needs the features that it has called common.
+    pub is_complete: bool,
+}
+
+/// The relations of nodes, or the relations of one kind of message.
+///
+/// The table numbers relations in the order of their discovery. Features depend only on the hashes.
+#[derive(Debug, Default)]
+pub struct Table {
+    numbers: Map<u64, usize>,
+    /// The hash of each relation, combined with the kind of the table.
+    hashes: Vec<u64>,
+    /// The partners of each relation in this table.
+    own: Vec<Partners>,
+    /// The partners of each relation in the table of nodes.
+    foreign: Vec<Partners>,
+}
+
+/// The partners to skip for one relation.
+#[derive(Debug, Default)]
+struct Partners {
+    /// The number of the round for which `reported` is valid.
+    round: u64,
+    words: Vec<Skipped>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Skipped {
+    common: u64,
+    reported: u64,
+}
+
+impl Table {
+    pub fn len(&self) -> usize {
+        self.hashes.len()
+    }
+
+    /// Replaces the content of `set` by these relations.
+    pub fn collect(&mut self, kind: u64, relations: &[u64], set: &mut RelationSet) {
+        set.clear();
+        for relation in relations {
+            let number = match self.numbers.get(relation) {
+                Some(number) => *number,
+                None => self.add(kind, *relation),
+            };
+            set.insert(number);
+        }
+    }
+
+    #[cold]
+    fn add(&mut self, kind: u64, relation: u64) -> usize {
+        let number = self.len();
+        self.numbers.insert(relation, number);
+        self.hashes.push(mix(kind, relation));
+        self.own.push(Partners::default());
+        self.foreign.push(Partners::default());
+        number
+    }
+
+    /// Reports each relation of a set, and each pair of them.
+    pub fn report_pairs(&mut self, set: &RelationSet, round: Round, sink: &mut dyn Sink) {
+        for number in set.iter() {
+            // The relation with the larger number reports the pair.
+            let earlier = &set.0[..=number / 64];
+            let last_mask = u64::MAX >> (63 - number % 64);
+
+            let hash = self.hashes[number];
+            self.own[number].report(earlier, last_mask, round, |partner| {
+                sink.add(feature(hash, self.hashes[partner]))
+            });
+        }
+    }
+
+    /// Reports each pair of a relation in `set` and a relation of a node.
+    pub fn report_pairs_with_node(
+        &mut self,
+        set: &RelationSet,
+        (table, node): (&Table, &RelationSet),
+        round: Round,
+        sink: &mut dyn Sink,
+    ) {
+        for number in set.iter() {
+            let hash = self.hashes[number];
+            self.foreign[number].report(&node.0, u64::MAX, round, |partner| {
+                sink.add(feature(hash, table.hashes[partner]))
+            });
+        }
+    }
+}
+
+impl Partners {
+    /// Calls `report` for each partner that is not skipped. `last_mask` selects partners from the
+    /// last word. `report` returns whether the pair is common.
+    #[inline]
+    fn report(
+        &mut self,
+        partners: &[u64],
+        last_mask: u64,
+        round: Round,
+        mut report: impl FnMut(usize) -> bool,
+    ) {
+        if self.round != round.number {
+            self.round = round.number;
+            for word in &mut self.words {
+                word.reported = if round.is_complete { 0 } else { word.common };
+            }
+        }
+        if self.words.len() < partners.len() {
+            self.words.resize(partners.len(), Skipped::default());
+        }
+
+        for (index, (skipped, word)) in self.words.iter_mut().zip(partners).enumerate() {
+            let mut new = word & !skipped.reported;
+            if index + 1 == partners.len() {
+                new &= last_mask;
+            }
+            skipped.reported |= new;
+
+            for bit in bits(new) {
+                if report(index * 64 + bit) {
+                    skipped.common |= 1 << bit;
+                }
+            }
+        }
+    }
+}
+
+/// Returns the feature of two relations, in any order.
+fn feature(one: u64, other: u64) -> Feature {
+    Feature::from_hash(mix(one.min(other), one.max(other)))
+}
+
+/// Returns the positions of the ones in a word.
+#[inline]
+fn bits(mut word: u64) -> impl Iterator<Item = usize> {
+    std::iter::from_fn(move || {
+        let lowest = word.trailing_zeros() as usize;
+        word &= word.checked_sub(1)?;
+        Some(lowest)
+    })
+}

@@ -1,0 +1,189 @@
+//! Scalars: the numbers and words that states, messages and events consist of.
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_tla::fast::Word;
+use modelfuzz_tla::hash::{Map, stable64};
+use modelfuzz_tla::types::{Part, Type, Types};
+
+/// The size from which all sets count as equally large.
+pub const MAX_SET_SIZE: usize = 4;
+
+/// The depth below which values are ignored.
+const MAX_DEPTH: u8 = 6;
+
+/// The number of field names after which their cache starts again.
+const MAX_CACHED_NAMES: usize = 1 << 12;
+
+/// A single value, such as `log[i][Len(log[i])].term`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Scalar {
+    /// The hash of the variable and the fields that lead to the value. It is equal for all nodes.
+    pub path: u64,
+    /// The node `i` in `matchIndex[i][j]`.
+    pub node: Option<NodeId>,
+    /// The node `j` in `matchIndex[i][j]`.
+    pub peer: Option<NodeId>,
+    pub content: Content,
+}
+
+/// The value of a scalar.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Content {
+    /// An integer or the length of a sequence.
+    Number(i64, Unit),
+    /// One of a few values, such as a role, a truth value or the size of a small set.
+    Label(u64),
+    /// A sequence that is not empty, with the type of its items.
+    Sequence(Word, Type),
+}
+
+/// The meaning of a number. Only numbers with the same unit are compared.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unit {
+    /// The type that the spec gives to the number.
+    Type(Type),
+    /// The hash of the name of a field that no spec describes.
+    Name(u64),
+}
+
+/// A position in a value that is being read.
+#[derive(Clone, Copy, Debug)]
+pub struct Place {
+    pub path: u64,
+    pub unit: Unit,
+    pub node: Option<NodeId>,
+    pub peer: Option<NodeId>,
+    depth: u8,
+}
+
+impl Place {
+    /// Returns the position of a whole variable, message or event.
+    pub fn root(name: &str, known: Option<Type>) -> Place {
+        let path = stable64(name.as_bytes());
+        Place {
+            path,
+            unit: known.map_or(Unit::Name(path), Unit::Type),
+            node: None,
+            peer: None,
+            depth: 0,
+        }
+    }
+
+    pub fn is_too_deep(self) -> bool {
+        self.depth > MAX_DEPTH
+    }
+
+    pub fn number(self, value: i64) -> Scalar {
+        self.scalar(Content::Number(value, self.unit))
+    }
+
+    pub fn label(self, value: u64) -> Scalar {
+        self.scalar(Content::Label(value))
+    }
+
+    pub fn scalar(self, content: Content) -> Scalar {
+        Scalar {
+            path: self.path,
+            node: self.node,
+            peer: self.peer,
+            content,
+        }
+    }
+
+    fn child(self, key: u64, unit: Unit) -> Place {
+        Place {
+            path: mix(self.path, key),
+            unit,
+            depth: self.depth + 1,
+            ..self
+        }
+    }
+}
+
+/// The units of the parts of values. Without a spec, all units are names.
+#[derive(Debug, Default)]
+pub struct Units {
+    pub types: Types,
+    /// The units of fields, by the hashes of their names.
+    fields: Map<u64, Unit>,
+}
+
+impl Units {
+    pub fn new(types: Types) -> Units {
+        Units {
+            types,
+            fields: Map::default(),
+        }
+    }
+
+    /// Returns the position of a field of a record.
+    pub fn field(&mut self, record: Place, name: &str) -> Place {
+        let key = stable64(name.as_bytes());
+        if let Some(unit) = self.fields.get(&key) {
+            return record.child(key, *unit);
+        }
+
+        if self.fields.len() >= MAX_CACHED_NAMES {
+            self.fields.clear();
+        }
+        let unit = self.types.field(name).map_or(Unit::Name(key), Unit::Type);
+        self.fields.insert(key, unit);
+        record.child(key, unit)
+    }
+
+    /// Returns the position of a part of a set, sequence, tuple or function.
+    pub fn part(&self, whole: Place, part: Part) -> Place {
+        let key = match part {
+            Part::Item => 1,
+            Part::Key => 2,
+            Part::Component(position) => 3 + position as u64,
+        };
+
+        let unit = match whole.unit {
+            Unit::Type(known) => match self.types.part(known, part) {
+                Some(known) => Unit::Type(known),
+                None => Unit::Name(mix(whole.path, key)),
+            },
+            Unit::Name(name) => Unit::Name(mix(name, key)),
+        };
+        whole.child(key, unit)
+    }
+
+    pub fn is_tuple(&self, place: Place) -> bool {
+        matches!(place.unit, Unit::Type(known) if self.types.is_tuple(known))
+    }
+
+    /// Returns whether the spec only tests numbers of this unit for equality.
+    pub fn is_identifier(&self, unit: Unit) -> bool {
+        matches!(unit, Unit::Type(known) if !self.types.is_ordered(known))
+    }
+}
+
+/// Returns the label of a text: the hash of its first word, or 0 if this word contains a digit.
+///
+/// So roles and kinds of messages have labels of their own, but addresses and identifiers do not.
+pub fn label_of_text(text: &str) -> u64 {
+    let bytes = text.as_bytes();
+    let is_in_word = |byte: &u8| byte.is_ascii_alphabetic() || b"_-+".contains(byte);
+    let length = bytes.iter().take_while(|byte| is_in_word(byte)).count();
+
+    // Short names such as `1a` and `phase2b` are common in specs of Paxos.
+    let digits = bytes.iter().filter(|byte| byte.is_ascii_digit()).count();
+    if digits == 1 && length + 2 == bytes.len() {
+        return stable64(bytes);
+    }
+
+    if bytes.get(length).is_some_and(u8::is_ascii_digit) {
+        return 0;
+    }
+    stable64(&bytes[..length])
+}
+
+/// Combines two hashes. The result depends on their order, and is the same on every machine.
+#[inline]
+pub fn mix(first: u64, second: u64) -> u64 {
+    // This is the folded multiplication of wyhash.
+    let product = u128::from(first ^ 0x9e37_79b9_7f4a_7c15)
+        * u128::from(second.wrapping_mul(0xff51_afd7_ed55_8ccd) ^ 0xd6e8_feb8_6659_fd93);
+    (product >> 64) as u64 ^ product as u64
+}

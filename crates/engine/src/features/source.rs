@@ -1,0 +1,58 @@
+//! The sources of features that a user can select.
+
+use std::fmt;
+use std::str::FromStr;
+
+use crate::UnknownName;
+
+/// The coverage that guides the search. In an instrumented binary, libFuzzer adds code coverage.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum CoverageSource {
+    /// Pairs of relations in the state of the spec and in messages. Without a spec, this is the
+    /// same as `Events`.
+    #[default]
+    Model,
+    /// The hashes of the `VIEW` of the spec, or of whole states if the spec has no view. This is the
+    /// coverage of "Model-guided Fuzzing of Distributed Systems" (OOPSLA 2025).
+    View,
+    /// Pairs of relations in events and messages. The spec still checks the executions.
+    Events,
+    /// No coverage. The search only draws new schedules.
+    None,
+}
+
+impl CoverageSource {
+    const ALL: [CoverageSource; 4] = [
+        CoverageSource::Model,
+        CoverageSource::View,
+        CoverageSource::Events,
+        CoverageSource::None,
+    ];
+
+    fn name(self) -> &'static str {
+        match self {
+            CoverageSource::Model => "model",
+            CoverageSource::View => "view",
+            CoverageSource::Events => "events",
+            CoverageSource::None => "none",
+        }
+    }
+}
+
+impl fmt::Display for CoverageSource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+impl FromStr for CoverageSource {
+    type Err = UnknownName;
+
+    fn from_str(text: &str) -> Result<CoverageSource, UnknownName> {
+        let all = CoverageSource::ALL;
+        let found = all.into_iter().find(|source| source.name() == text);
+        found.ok_or_else(|| UnknownName {
+            expected: all.map(CoverageSource::name).to_vec(),
+        })
+    }
+}

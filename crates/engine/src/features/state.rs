@@ -1,0 +1,311 @@
+//! Splits a state of the spec into scalars.
+//!
+//! | value | scalars |
+//! | --- | --- |
+//! | function of nodes | the scalars of each value, which belong to this node |
+//! | record or tuple | the scalars of each field |
+//! | sequence | its length, and the scalars of its last item |
+//! | other function | its last argument, and the scalars of its last value |
+//! | set | its size, the nodes in it, and the largest numbers in it |
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_tla::Spec;
+use modelfuzz_tla::fast::{FastEvaluator, Kind, Word};
+use modelfuzz_tla::types::{Part, Types};
+
+use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units, label_of_text};
+use crate::observer::ModelState;
+
+/// The number of elements of a set that are read.
+const MAX_ELEMENTS: usize = 16;
+
+/// The number of fields from which the elements of a set are not read. These elements are usually
+/// messages, and the simulated network shows better which messages are in flight.
+const MESSAGE_FIELDS: usize = 4;
+
+/// The maximum number of scalars in a variable.
+const MAX_SCALARS: usize = 512;
+
+/// The labels of a value that names a node.
+const SAME_NODE: u64 = 2;
+const OTHER_NODE: u64 = 3;
+
+/// The scalars of the current state.
+#[derive(Debug)]
+pub struct StateReader {
+    variables: Vec<Variable>,
+    /// The fingerprints of the constants `n1`, `n2` and so on.
+    names: Vec<u64>,
+    nodes: usize,
+}
+
+#[derive(Debug)]
+struct Variable {
+    place: Place,
+    /// Whether the variable has one value for each node in the initial state.
+    is_per_node: bool,
+    /// The value that `scalars` describes, with its fingerprint. A later execution may store
+    /// another value in the same word.
+    value: Option<(Word, u64)>,
+    scalars: Vec<Scalar>,
+}
+
+impl StateReader {
+    pub fn new(spec: &Spec, types: &Types, initial: ModelState<'_>, nodes: u8) -> StateReader {
+        let evaluator = initial.evaluator();
+        let mut variables = Vec::new();
+        for (index, (name, value)) in spec.variables().iter().zip(initial.values()).enumerate() {
+            // A function of `1..N` is a sequence, and a function of strings is a record. The
+            // fields of a real record are known to the types.
+            let is_function = match evaluator.kind(*value) {
+                Kind::Function | Kind::Seq | Kind::Record => {
+                    types.part(types.variable(index), Part::Item).is_some()
+                }
+                _ => false,
+            };
+
+            variables.push(Variable {
+                place: Place::root(name.as_str(), Some(types.variable(index))),
+                is_per_node: is_function && evaluator.parts(*value).len() == usize::from(nodes),
+                value: None,
+                scalars: Vec::new(),
+            });
+        }
+
+        let names = (0..nodes).map_while(|node| spec.constant(&NodeId(node).to_string()));
+        StateReader {
+            variables,
+            names: names.map(|name| name.fingerprint()).collect(),
+            nodes: usize::from(nodes),
+        }
+    }
+
+    /// Reads the variables that have changed since the last call.
+    pub fn read(&mut self, state: ModelState<'_>, units: &mut Units) {
+        let evaluator = state.evaluator();
+        for (variable, value) in self.variables.iter_mut().zip(state.values()) {
+            let current = Some((*value, evaluator.fingerprint(*value)));
+            if variable.value == current {
+                continue;
+            }
+
+            variable.value = current;
+            variable.scalars.clear();
+            let mut walk = Walk {
+                evaluator,
+                units,
+                names: &self.names,
+                scalars: &mut variable.scalars,
+            };
+
+            if variable.is_per_node && evaluator.parts(*value).len() == self.nodes {
+                walk.function_of_nodes(*value, variable.place);
+            } else {
+                walk.value(*value, variable.place);
+            }
+        }
+    }
+
+    pub fn scalars(&self) -> impl Iterator<Item = &Scalar> {
+        self.variables.iter().flat_map(|variable| &variable.scalars)
+    }
+}
+
+/// A walk over the value of one variable.
+struct Walk<'a> {
+    evaluator: &'a FastEvaluator,
+    units: &'a mut Units,
+    names: &'a [u64],
+    scalars: &'a mut Vec<Scalar>,
+}
+
+impl Walk<'_> {
+    fn value(&mut self, value: Word, place: Place) {
+        if place.is_too_deep() || self.scalars.len() >= MAX_SCALARS {
+            return;
+        }
+
+        match self.evaluator.kind(value) {
+            Kind::Other | Kind::Model => self.simple(value, place),
+            Kind::Set => self.set(value, place),
+            Kind::Seq if self.units.is_tuple(place) => self.tuple(value, place),
+            Kind::Seq => self.sequence(value, place),
+            _ if self.node(self.evaluator.key(value, 0)).is_some() => {
+                self.function_of_nodes(value, place);
+            }
+            Kind::Record if !self.is_indexed(place) => self.record(value, place),
+            Kind::Record | Kind::Function => self.function(value, place),
+        }
+    }
+
+    fn simple(&mut self, value: Word, place: Place) {
+        if let Some(number) = value.to_int() {
+            if t!("ids", 1) == 0 && self.units.is_identifier(place.unit) {
+                return;
+            }
+            self.scalars.push(place.number(number));
+            return;
+        }
+
+        let label = if let Some(truth) = value.to_bool() {
+            u64::from(truth)
+        } else if let Some(node) = self.node(value) {
+            if place.node == Some(node) {
+                SAME_NODE
+            } else {
+                OTHER_NODE
+            }
+        } else if let Some(text) = self.evaluator.text(value) {
+            label_of_text(text)
+        } else if self.evaluator.kind(value) == Kind::Model {
+            self.evaluator.fingerprint(value)
+        } else {
+            return;
+        };
+        self.scalars.push(place.label(label));
+    }
+
+    fn set(&mut self, set: Word, place: Place) {
+        let elements = self.evaluator.parts(set);
+        let size = elements.len().min(MAX_SET_SIZE);
+        let Some(last) = elements.last() else {
+            self.scalars.push(place.label(0));
+            return;
+        };
+
+        if self.evaluator.parts(*last).len() >= MESSAGE_FIELDS {
+            self.scalars
+                .push(place.label(size.min(t!("msgset", 1)) as u64));
+            return;
+        }
+        self.scalars.push(place.label(size as u64));
+
+        let inside = self.units.part(place, Part::Item);
+        if self.node(*last).is_some() {
+            self.members(elements, inside);
+        } else {
+            self.largest_numbers(elements, inside);
+        }
+    }
+
+    /// Adds for each node whether a set contains the node.
+    fn members(&mut self, elements: &[Word], place: Place) {
+        for node in (0..self.names.len() as u8).map(NodeId) {
+            let is_member = elements.iter().any(|one| self.node(*one) == Some(node));
+            if place.node == Some(node) {
+                self.scalars
+                    .push(place.label(SAME_NODE + u64::from(is_member)));
+            } else if let Some(place) = enter_node(place, node) {
+                self.scalars.push(place.label(u64::from(is_member)));
+            }
+        }
+    }
+
+    /// Adds the largest value of each number in the last elements of a set.
+    fn largest_numbers(&mut self, elements: &[Word], place: Place) {
+        let start = self.scalars.len();
+        for element in elements.iter().rev().take(MAX_ELEMENTS) {
+            self.value(*element, place);
+
+            // Sets are sorted, so the last integer is the largest.
+            if element.to_int().is_some() {
+                return;
+            }
+        }
+
+        for scalar in self.scalars.split_off(start) {
+            let Content::Number(value, _) = scalar.content else {
+                continue;
+            };
+            let mut kept = self.scalars[start..].iter_mut();
+            match kept.find(|kept| kept.path == scalar.path) {
+                Some(Scalar {
+                    content: Content::Number(largest, _),
+                    ..
+                }) => *largest = value.max(*largest),
+                _ => self.scalars.push(scalar),
+            }
+        }
+    }
+
+    fn tuple(&mut self, tuple: Word, place: Place) {
+        for (position, component) in self.evaluator.parts(tuple).iter().enumerate() {
+            self.value(
+                *component,
+                self.units.part(place, Part::Component(position)),
+            );
+        }
+    }
+
+    fn sequence(&mut self, sequence: Word, place: Place) {
+        let items = self.evaluator.parts(sequence);
+        let length = self.units.part(place, Part::Key);
+        self.scalars.push(length.number(items.len() as i64));
+
+        if let Some(last) = items.last() {
+            let inside = self.units.part(place, Part::Item);
+            if let Unit::Type(item) = inside.unit {
+                self.scalars
+                    .push(place.scalar(Content::Sequence(sequence, item)));
+            }
+            self.value(*last, inside);
+        }
+    }
+
+    fn record(&mut self, record: Word, place: Place) {
+        for (position, value) in self.evaluator.parts(record).iter().enumerate() {
+            let name = self.evaluator.text(self.evaluator.key(record, position));
+            let field = self.units.field(place, name.expect("fields have names"));
+            self.value(*value, field);
+        }
+    }
+
+    fn function(&mut self, function: Word, place: Place) {
+        let values = self.evaluator.parts(function);
+        let last = values.len() - 1;
+        let key = self.evaluator.key(function, last);
+
+        self.scalars
+            .push(place.label(values.len().min(MAX_SET_SIZE) as u64));
+        if let Some(number) = key.to_int() {
+            self.scalars
+                .push(self.units.part(place, Part::Key).number(number));
+        }
+        self.value(values[last], self.units.part(place, Part::Item));
+    }
+
+    fn function_of_nodes(&mut self, function: Word, place: Place) {
+        let inside = self.units.part(place, Part::Item);
+        for (position, value) in self.evaluator.parts(function).iter().enumerate() {
+            // If the spec has other names for the nodes, their order identifies them.
+            let named = self.node(self.evaluator.key(function, position));
+            let node = named.unwrap_or(NodeId(position as u8));
+
+            if let Some(inside) = enter_node(inside, node) {
+                self.value(*value, inside);
+            }
+        }
+    }
+
+    /// Returns whether the spec computes the field names of a record, as the keys of a store.
+    fn is_indexed(&self, place: Place) -> bool {
+        matches!(self.units.part(place, Part::Item).unit, Unit::Type(_))
+    }
+
+    fn node(&self, value: Word) -> Option<NodeId> {
+        let fingerprint = self.evaluator.fingerprint(value);
+        let position = self.names.iter().position(|name| *name == fingerprint)?;
+        Some(NodeId(position as u8))
+    }
+}
+
+/// Returns the position of `value[node]`. The first node on a path owns the value, and the second
+/// node is its peer. Other values, such as `matchIndex[i][i]`, are left out.
+fn enter_node(mut place: Place, node: NodeId) -> Option<Place> {
+    match (place.node, place.peer) {
+        (None, _) => place.node = Some(node),
+        (Some(owner), None) if owner != node => place.peer = Some(node),
+        _ => return None,
+    }
+    Some(place)
+}

@@ -1,0 +1,174 @@
+//! Splits messages and events into scalars.
+//!
+//! The fields of a message get their units from the fields of the spec with the same names. If no
+//! spec describes a field, its last value stands in for the state of the sender.
+
+use std::rc::Rc;
+
+use modelfuzz_adapter::cluster::{Moved, Movement};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz_tla::hash::stable64;
+use modelfuzz_tla::types::Part;
+
+use super::scalar::{Content, MAX_SET_SIZE, Place, Scalar, Unit, Units, label_of_text, mix};
+
+/// The maximum number of scalars in a message, and of remembered fields of a node.
+const MAX_SCALARS: usize = 32;
+
+/// A message in flight.
+#[derive(Clone, Debug)]
+pub struct Message {
+    number: u64,
+    /// The label of the first text in the message, such as `"AppendRequest"`.
+    pub kind: u64,
+    pub scalars: Rc<[Scalar]>,
+    /// Whether the features of the message were computed for the current state of its receiver.
+    pub is_covered: bool,
+}
+
+/// The messages in flight, and the last values that each node reported.
+#[derive(Clone, Debug)]
+pub struct Traffic {
+    /// The messages by receiver and then by sender, oldest first.
+    pub inboxes: Vec<Vec<Vec<Message>>>,
+    /// The last value of each field, for each node.
+    pub remembered: Vec<Vec<Scalar>>,
+    buffer: Vec<Scalar>,
+}
+
+impl Traffic {
+    pub fn new(nodes: usize) -> Traffic {
+        Traffic {
+            inboxes: vec![vec![Vec::new(); nodes]; nodes],
+            remembered: vec![Vec::new(); nodes],
+            buffer: Vec::new(),
+        }
+    }
+
+    pub fn movement(&mut self, movement: &Movement, units: &mut Units) {
+        let (from, to) = (movement.from.index(), movement.to.index());
+        if from.max(to) >= self.inboxes.len() {
+            return;
+        }
+
+        let link = &mut self.inboxes[to][from];
+        match &movement.what {
+            Moved::Sent { content, .. } => {
+                self.buffer.clear();
+                read(content, Place::root("", None), units, &mut self.buffer);
+                link.push(Message {
+                    number: movement.message,
+                    kind: kind_of(content),
+                    scalars: self.buffer[..].into(),
+                    is_covered: false,
+                });
+
+                for scalar in &self.buffer {
+                    if let Content::Number(_, Unit::Name(_)) = scalar.content {
+                        remember(&mut self.remembered[from], *scalar);
+                    }
+                }
+            }
+            Moved::Copied { of } => {
+                if let Some(original) = link.iter().find(|message| message.number == *of) {
+                    link.push(Message {
+                        number: movement.message,
+                        ..original.clone()
+                    });
+                }
+            }
+            Moved::Delivered | Moved::Lost | Moved::Unsent => {
+                let mut numbers = link.iter().map(|message| message.number);
+                if let Some(position) = numbers.position(|number| number == movement.message) {
+                    link.remove(position);
+                }
+            }
+        }
+    }
+
+    /// Remembers the name and the simple fields of an event of a node.
+    pub fn event(&mut self, event: &Event, node: NodeId, units: &mut Units) {
+        let Some(remembered) = self.remembered.get_mut(node.index()) else {
+            return;
+        };
+
+        let root = Place::root("event", None);
+        self.buffer.clear();
+        self.buffer
+            .push(root.label(stable64(event.name.as_bytes())));
+        for (name, value) in &event.fields {
+            // Records are usually messages, which the network reports.
+            if !matches!(value, Value::Record(_) | Value::Seq(_) | Value::Set(_)) {
+                read(value, units.field(root, name), units, &mut self.buffer);
+            }
+        }
+
+        for scalar in &self.buffer {
+            remember(remembered, *scalar);
+        }
+    }
+}
+
+fn remember(remembered: &mut Vec<Scalar>, mut scalar: Scalar) {
+    // The remembered value must differ from the same field of a message in flight.
+    scalar.path = mix(scalar.path, 0);
+
+    if let Some(known) = remembered
+        .iter_mut()
+        .find(|known| known.path == scalar.path)
+    {
+        *known = scalar;
+    } else if remembered.len() < MAX_SCALARS {
+        let position = remembered.partition_point(|known| known.path < scalar.path);
+        remembered.insert(position, scalar);
+    }
+}
+
+fn kind_of(message: &Value) -> u64 {
+    match message {
+        Value::Str(text) | Value::Constant(text) => label_of_text(text),
+        Value::Record(fields) => {
+            let mut kinds = fields.iter().map(|(_, value)| kind_of(value));
+            kinds.find(|kind| *kind != 0).unwrap_or(0)
+        }
+        _ => 0,
+    }
+}
+
+fn read(value: &Value, place: Place, units: &mut Units, scalars: &mut Vec<Scalar>) {
+    if place.is_too_deep() || scalars.len() >= MAX_SCALARS {
+        return;
+    }
+
+    match value {
+        Value::Bool(truth) => scalars.push(place.label(u64::from(*truth))),
+        Value::Int(_) if t!("ids", 1) == 0 && units.is_identifier(place.unit) => {}
+        Value::Int(number) => scalars.push(place.number(*number)),
+        Value::Str(text) | Value::Constant(text) => scalars.push(place.label(label_of_text(text))),
+        Value::Node(_) => {}
+        Value::Set(items) => scalars.push(place.label(items.len().min(MAX_SET_SIZE) as u64)),
+        Value::Seq(items) if units.is_tuple(place) => {
+            for (position, item) in items.iter().enumerate() {
+                read(
+                    item,
+                    units.part(place, Part::Component(position)),
+                    units,
+                    scalars,
+                );
+            }
+        }
+        Value::Seq(items) => {
+            // A message has only a part of a log, so its length is not an index.
+            scalars.push(place.label(items.len().min(2) as u64));
+            if let Some(last) = items.last() {
+                read(last, units.part(place, Part::Item), units, scalars);
+            }
+        }
+        Value::Record(fields) => {
+            for (name, value) in fields {
+                read(value, units.field(place, name), units, scalars);
+            }
+        }
+    }
+}

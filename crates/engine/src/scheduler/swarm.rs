@@ -1,0 +1,235 @@
+//! Swarm testing: each phase of an execution uses only some faults and some links.
+//!
+//! With fixed probabilities, a message rarely waits for long, and a crash soon destroys most rare
+//! states. A phase without crashes in which one link stands still has neither problem. See Groce,
+//! Zhang, Eide, Chen and Regehr: "Swarm Testing" (ISSTA 2012).
+
+use super::Chooser;
+use super::macros::Macro;
+use modelfuzz_adapter::cluster::{Pending, System};
+use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};
+
+/// The weight of deliveries. The weights of the other kinds are random.
+const DELIVERY_WEIGHT: u32 = 1500;
+
+/// The base weights of other kinds, from a quarter to four times of 100.
+const WEIGHTS: [u32; 9] = [25, 35, 50, 70, 100, 140, 200, 280, 400];
+
+/// The number of draws after which a phase ends because it allows no choice.
+const MAX_DRAWS: usize = 20;
+
+/// A chooser whose probabilities change from time to time.
+#[derive(Clone, Debug)]
+pub struct Swarm {
+    nodes: usize,
+    /// The kinds of choice that the target supports.
+    kinds: Vec<Kind>,
+    phase: Phase,
+    /// Whether new phases of this execution only change the links.
+    keeps_kinds: bool,
+    /// The remaining choices of a macro, in reverse order.
+    rest: Vec<Choice>,
+    pub(crate) spared: u32,
+}
+
+/// The probabilities during one phase.
+#[derive(Clone, Debug, Default)]
+struct Phase {
+    /// The weight of each supported kind.
+    weights: Vec<u32>,
+    /// The links, by sender and then by receiver.
+    links: Vec<Link>,
+    max_deliveries: usize,
+    max_writes: usize,
+    macro_percent: u8,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Link {
+    weight: u32,
+    /// Whether all other messages overtake the first message.
+    holds_first: bool,
+}
+
+impl Swarm {
+    /// Creates a chooser that draws all kinds of choice except the
+    /// [unused](modelfuzz_adapter::unused) kinds.
+    pub fn new(nodes: u8, unused: &[Kind]) -> Swarm {
+        let mut kinds = Kind::ALL.to_vec();
+        // At least one kind must remain.
+        kinds.retain(|kind| *kind == Kind::Heal || !unused.contains(kind));
+
+        Swarm {
+            nodes: usize::from(nodes),
+            kinds,
+            phase: Phase::default(),
+            keeps_kinds: false,
+            rest: Vec::new(),
+            spared: 0,
+        }
+    }
+
+    pub(crate) fn focus(&mut self, node: usize, only: bool) {
+        let n = self.nodes;
+        self.rest.clear();
+        self.rest.push(Choice::Heal);
+        self.phase.macro_percent = 0;
+        self.spared = if only { !(1 << node) } else { 1 << node };
+        for (w, k) in self.phase.weights.iter_mut().zip(&self.kinds) {
+            if *k == Kind::Partition {
+                *w = 0
+            }
+            if *k == Kind::Deliver && only {
+                *w /= 2
+            }
+        }
+        for (l, link) in self.phase.links.iter_mut().enumerate() {
+            let (to, from) = (l % n == node, l / n == node);
+            link.weight = if only {
+                u32::from(to || from) * link.weight.max(t!("fmin", 1) as u32)
+            } else if from {
+                link.weight / 4
+            } else {
+                4 * u32::from(!to)
+            };
+        }
+        if only {
+            self.phase.max_deliveries = 1
+        } else {
+            self.phase.max_deliveries = self.phase.max_deliveries.max(t!("fdel", 1))
+        }
+    }
+
+    fn draw_kinds(&mut self, rng: &mut Rng) {
+        let phase = &mut self.phase;
+        phase.weights.clear();
+        for kind in &self.kinds {
+            let weight = WEIGHTS[rng.below(WEIGHTS.len())];
+            phase.weights.push(match kind {
+                Kind::Deliver => DELIVERY_WEIGHT * t!("dw", 100) as u32 / 100,
+                // Repairs have an effect only after a fault, so they are always on.
+                Kind::Restart | Kind::Heal => 4 * weight,
+                Kind::Timeout | Kind::Write | Kind::Read if rng.percent(75) => 2 * weight,
+                Kind::Timeout | Kind::Write | Kind::Read => 10,
+                _ if rng.percent(t!("faults", 50) as u8) => weight,
+                _ => 0,
+            });
+        }
+
+        phase.max_deliveries = [1, 2, 8][rng.below(3)];
+        phase.max_writes = [1, 2, 8][rng.below(3)].min(t!("writes", 8));
+        phase.macro_percent = [0, 0, 5, 20][rng.below(4)] * t!("macros", 1) as u8;
+    }
+
+    fn draw_links(&mut self, rng: &mut Rng) {
+        // A phase stops no link, some random links, or the links of one node.
+        let (stopped_percent, stopped_node) = match rng.below(4) {
+            0 => (0, None),
+            1 => (30, None),
+            _ => (0, Some(rng.below(self.nodes))),
+        };
+        let may_hold = self.kinds.contains(&Kind::Reorder) && rng.percent(25);
+
+        self.phase.links.clear();
+        for from in 0..self.nodes {
+            for to in 0..self.nodes {
+                let is_stopped = rng.percent(stopped_percent)
+                    || stopped_node.is_some_and(|node| node == from || node == to);
+                self.phase.links.push(Link {
+                    weight: if is_stopped { 0 } else { 1 << rng.below(3) },
+                    holds_first: may_hold && rng.percent(30),
+                });
+            }
+        }
+    }
+
+    /// Draws the next choices into `self.rest`. A delivery adds none if all links stand still.
+    fn draw(&mut self, system: &dyn System, rng: &mut Rng) {
+        if rng.percent(self.phase.macro_percent) {
+            self.rest.extend(Macro::draw(rng).into_iter().rev());
+            return;
+        }
+
+        let drawn = rng.weighted(self.phase.weights.iter().copied());
+        let kind = self.kinds[drawn.expect("`heal` always has a weight")];
+        let small = match kind {
+            Kind::Deliver => return self.draw_delivery(&system.pending(), rng),
+            Kind::Write => rng.below(self.phase.max_writes) as u8,
+            _ => rng.byte(),
+        };
+        let operand = rng.byte();
+        let at_node = matches!(
+            kind,
+            Kind::Timeout | Kind::Tick | Kind::Write | Kind::Read | Kind::Crash
+        );
+        if at_node && self.spared >> (usize::from(operand) % self.nodes) & 1 == 1 {
+            return;
+        }
+        self.rest.push(Choice::from_parts(kind, small, operand));
+    }
+
+    fn draw_delivery(&mut self, pending: &[Pending], rng: &mut Rng) {
+        let count = rng.within(1, self.phase.max_deliveries) as u8;
+
+        // A system that does not list its messages may still have some.
+        if pending.is_empty() {
+            let link = LinkRef(rng.byte());
+            self.rest.push(Choice::Deliver { link, count });
+            return;
+        }
+
+        let settings =
+            |link: &Pending| self.phase.links[link.from.index() * self.nodes + link.to.index()];
+        let weights = pending.iter().map(|link| {
+            let Link {
+                weight,
+                holds_first,
+            } = settings(link);
+            if holds_first && link.messages.len() < 2 {
+                0
+            } else {
+                weight
+            }
+        });
+        let Some(index) = rng.weighted(weights) else {
+            return;
+        };
+
+        let link = LinkRef::between(pending[index].from, pending[index].to);
+        if settings(&pending[index]).holds_first {
+            self.rest.push(Choice::Deliver { link, count: 1 });
+            self.rest.push(Choice::Reorder { link, depth: 1 });
+        } else {
+            self.rest.push(Choice::Deliver { link, count });
+        }
+    }
+}
+
+impl Chooser for Swarm {
+    fn begin(&mut self, _: usize, rng: &mut Rng) {
+        self.rest.clear();
+        self.spared = 0;
+        self.keeps_kinds = rng.percent(50);
+        self.draw_kinds(rng);
+        self.draw_links(rng);
+    }
+
+    fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
+        if self.spared == 0 && rng.below(t!("phase", 40)) == 0 {
+            self.draw_links(rng);
+            if !self.keeps_kinds {
+                self.draw_kinds(rng);
+            }
+        }
+
+        loop {
+            for _ in 0..MAX_DRAWS {
+                if let Some(choice) = self.rest.pop() {
+                    return choice;
+                }
+                self.draw(system, rng);
+            }
+            self.draw_links(rng);
+        }
+    }
+}

@@ -1,0 +1,190 @@
+//! Finds the numbers of a spec that measure the same thing.
+//!
+//! A spec of Raft compares `commitIndex[i]` with `Len(log[i])`, so both numbers get the same type.
+//! The spec never mixes these numbers with `currentTerm[i]`, so terms get another type. Coverage
+//! uses the types to compare only numbers that belong together.
+//!
+//! Two values get the same type if the spec compares, adds or assigns them. All record fields with
+//! the same name have the same type. This is type inference by unification, as in O'Callahan and
+//! Jackson, "Lackwit" (ICSE 1997). The inference never fails, and no check depends on its result.
+
+mod inference;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use crate::Spec;
+
+/// The type of a value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Type(u32);
+
+/// A part of a value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Part {
+    /// An element of a set or sequence, or a value of a function.
+    Item,
+    /// An argument of a function, or an index or the length of a sequence.
+    Key,
+    /// A component of a tuple, counted from 0.
+    Component(usize),
+}
+
+/// The types of the variables and record fields of a spec.
+#[derive(Clone, Debug, Default)]
+pub struct Types {
+    entries: Vec<Entry>,
+    variables: Vec<Type>,
+    fields: BTreeMap<String, Type>,
+}
+
+/// A type in a union-find structure. Only the root of a class has parts.
+#[derive(Clone, Debug)]
+struct Entry {
+    parent: Type,
+    parts: Vec<(Part, Type)>,
+    is_ordered: bool,
+}
+
+impl Type {
+    /// Returns a number that is different for each type of a spec.
+    #[inline]
+    pub fn index(self) -> usize {
+        self.0 as usize
+    }
+}
+
+impl Types {
+    /// Infers the types from the invariants and from all actions that the spec has compiled.
+    pub fn infer(spec: &Spec) -> Types {
+        let mut types = Types::default();
+        for _ in spec.variables() {
+            let variable = types.fresh();
+            types.variables.push(variable);
+        }
+
+        inference::run(spec, &mut types);
+        while types.merge_components_of_sequences() {}
+        types
+    }
+
+    /// Returns the type of the variable with this index in [`Spec::variables`].
+    pub fn variable(&self, index: usize) -> Type {
+        self.root(self.variables[index])
+    }
+
+    /// Returns the type of all record fields with this name, if the spec uses the name.
+    pub fn field(&self, name: &str) -> Option<Type> {
+        self.fields.get(name).map(|field| self.root(*field))
+    }
+
+    /// Returns the type of a part, if the spec uses the part.
+    #[inline]
+    pub fn part(&self, whole: Type, part: Part) -> Option<Type> {
+        let parts = &self.entries[self.root(whole).index()].parts;
+        let (_, found) = parts.iter().find(|(known, _)| *known == part)?;
+        Some(self.root(*found))
+    }
+
+    /// Returns whether the spec orders numbers of this type or calculates with them. Other numbers
+    /// only identify something, such as a request.
+    #[inline]
+    pub fn is_ordered(&self, number: Type) -> bool {
+        self.entries[self.root(number).index()].is_ordered
+    }
+
+    /// Returns whether the spec uses values of this type as tuples, and never as sequences.
+    #[inline]
+    pub fn is_tuple(&self, whole: Type) -> bool {
+        self.part(whole, Part::Item).is_none() && self.part(whole, Part::Component(1)).is_some()
+    }
+
+    #[inline]
+    fn root(&self, mut member: Type) -> Type {
+        while self.entries[member.index()].parent != member {
+            member = self.entries[member.index()].parent;
+        }
+        member
+    }
+
+    fn fresh(&mut self) -> Type {
+        let new = Type(u32::try_from(self.entries.len()).expect("a spec has fewer expressions"));
+        self.entries.push(Entry {
+            parent: new,
+            parts: Vec::new(),
+            is_ordered: false,
+        });
+        new
+    }
+
+    /// Records that the spec uses a field, and returns the type of the field.
+    fn use_field(&mut self, name: &str) -> Type {
+        if let Some(known) = self.field(name) {
+            return known;
+        }
+
+        let new = self.fresh();
+        self.fields.insert(name.to_owned(), new);
+        new
+    }
+
+    /// Records that the spec uses a part, and returns the type of the part.
+    fn use_part(&mut self, whole: Type, part: Part) -> Type {
+        if let Some(known) = self.part(whole, part) {
+            return known;
+        }
+
+        let new = self.fresh();
+        let root = self.root(whole);
+        self.entries[root.index()].parts.push((part, new));
+        new
+    }
+
+    /// Records that the spec orders numbers of a type, and returns the type.
+    fn use_order(&mut self, number: Type) -> Type {
+        let root = self.root(number);
+        self.entries[root.index()].is_ordered = true;
+        root
+    }
+
+    /// Makes two types and their parts equal. Returns the common type.
+    fn unify(&mut self, one: Type, other: Type) -> Type {
+        let mut pending = vec![(one, other)];
+        while let Some((one, other)) = pending.pop() {
+            let (one, other) = (self.root(one), self.root(other));
+            if one == other {
+                continue;
+            }
+
+            // The older type stays the root, so the paths from variables and fields stay short.
+            let root = Type(one.0.min(other.0));
+            let merged = &mut self.entries[one.index().max(other.index())];
+            merged.parent = root;
+            let is_ordered = merged.is_ordered;
+
+            for (part, member) in std::mem::take(&mut merged.parts) {
+                pending.push((self.use_part(root, part), member));
+            }
+            self.entries[root.index()].is_ordered |= is_ordered;
+        }
+        one
+    }
+
+    /// Gives `s[1]` the type of `s[k]` if the spec has both. Returns whether a type changed.
+    fn merge_components_of_sequences(&mut self) -> bool {
+        let mut changed = false;
+        for index in 0..self.entries.len() {
+            for (part, component) in self.entries[index].parts.clone() {
+                if let Part::Component(_) = part
+                    && let Some(item) = self.part(Type(index as u32), Part::Item)
+                    && item != self.root(component)
+                {
+                    self.unify(item, component);
+                    changed = true;
+                }
+            }
+        }
+        changed
+    }
+}
