@@ -80,7 +80,9 @@ impl<'a> Inference<'a> {
                 }
             }
             Action::Exists(binders, body) | Action::All(binders, body) => {
-                self.binders(binders);
+                for binder in binders {
+                    self.action_binder(binder);
+                }
                 self.action(body);
             }
             Action::If(parts) => {
@@ -106,6 +108,30 @@ impl<'a> Inference<'a> {
                 self.call(call);
             }
             Action::Named(named) => self.action(&named.2),
+        }
+    }
+
+    /// Binds a name of an action, but ignores the bounds of an interval.
+    ///
+    /// Specs guess the arguments of actions from one wide range, as in `\E term, index \in 0..n`.
+    /// This does not mean that terms and indices belong together.
+    fn action_binder(&mut self, binder: &Binder) {
+        if let Target::Slot(slot) = binder.target
+            && self.is_interval(&binder.set)
+        {
+            self.frames[self.current].slots.remove(&slot);
+        } else {
+            self.binders(std::slice::from_ref(binder));
+        }
+    }
+
+    fn is_interval(&self, set: &Expr) -> bool {
+        match &set.kind {
+            Kind::Binary(Binary::Interval, _) => true,
+            Kind::When(pair) => self.is_interval(&pair[1]),
+            Kind::Let(_, inner) | Kind::Shared(_, inner) => self.is_interval(inner),
+            Kind::Lazy(_, lazy) => self.is_interval(&self.program.lazies[lazy.0 as usize].expr),
+            _ => false,
         }
     }
 

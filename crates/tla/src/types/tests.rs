@@ -53,6 +53,7 @@ fn other_numbers_have_different_types() {
         "s' = <<a, b>>",
         "s' = [x |-> a, y |-> b]",
         "s[a] = b",
+        r"\E x, y \in 0..Larger(a, b) : a' = x /\ b' = y",
         "Cardinality({a}) = b",
         r"(\E x \in 1..3 : x = a) /\ (\E x \in 1..3 : x = b)",
     ] {
