@@ -19,17 +19,15 @@ pub(super) struct Checkpoint {
 }
 
 impl Execution {
-    /// Starts an execution with these choices, and sets a checkpoint after them.
-    pub(crate) fn run_prefix(
-        &mut self,
-        prefix: &[Choice],
-        observer: &mut dyn Observer,
-    ) -> Result<(), Failure> {
+    /// Starts an execution whose first choices will get a checkpoint.
+    pub(crate) fn begin_prefix(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
         self.recorded = Some(Trace::new());
-        let result = self.begin_with(prefix, observer);
-        let events = self.recorded.take().expect("the events were recorded");
-        result?;
+        self.reset(observer)
+    }
 
+    /// Sets a checkpoint. `prefix` has the choices since [`Execution::begin_prefix`].
+    pub(crate) fn end_prefix(&mut self, prefix: &[Choice]) {
+        let events = self.recorded.take().expect("a prefix has begun");
         self.checkpoint = Some(Checkpoint {
             choices: prefix.to_vec(),
             events,
@@ -37,7 +35,6 @@ impl Execution {
             model_stopped: self.model_stopped,
             has_snapshot: self.system.save_snapshot(),
         });
-        Ok(())
     }
 
     /// Starts an execution at the checkpoint after `prefix`. Returns false if this is not possible.

@@ -294,6 +294,11 @@ impl Execution {
 
     /// Resets everything and checks the events of the start.
     pub(crate) fn begin(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
+        self.recorded = None;
+        self.reset(observer)
+    }
+
+    fn reset(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
         self.checkpoint = None;
         self.trace.clear();
         self.system.watch_messages(observer.watches_messages());

@@ -127,6 +127,9 @@ impl Extractor {
     /// Saves the messages at the end of a prefix. The prefix itself has no new features.
     pub fn save(&mut self) {
         self.saved.clone_from(&self.traffic);
+        for g in &mut self.groups {
+            g.clear()
+        }
         self.views.clear();
         self.events.clear();
     }
@@ -163,11 +166,21 @@ impl Extractor {
         }
     }
 
+    pub fn backlog(&self) -> u32 {
+        (t!("qcost", 0)
+            * self
+                .traffic
+                .inboxes
+                .iter()
+                .flatten()
+                .map(Vec::len)
+                .sum::<usize>()) as u32
+    }
     fn uses_relations(&self) -> bool {
         matches!(self.source, CoverageSource::Model | CoverageSource::Events)
     }
 
-    fn read_scalars(&mut self, state: Option<ModelState<'_>>) {
+    pub fn read_scalars(&mut self, state: Option<ModelState<'_>>) {
         std::mem::swap(&mut self.groups, &mut self.previous);
         for group in &mut self.groups {
             group.clear();
@@ -186,6 +199,24 @@ impl Extractor {
         for (group, remembered) in self.groups.iter_mut().zip(&self.traffic.remembered) {
             for scalar in remembered {
                 group.add(scalar);
+            }
+        }
+        if t!("former", 0) > 0 {
+            for ((group, previous), former) in self
+                .groups
+                .iter_mut()
+                .zip(&self.previous)
+                .zip(&mut self.traffic.former)
+            {
+                group.update_former(previous, former);
+            }
+        }
+        if t!("forkn", 0) > 0
+            && let Some(state) = state
+        {
+            let (global, nodes) = self.groups.split_last_mut().expect("x");
+            for node in nodes {
+                node.add_forks(global, state.evaluator());
             }
         }
     }

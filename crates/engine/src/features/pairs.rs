@@ -104,7 +104,10 @@ impl Table {
 
             let hash = self.hashes[number];
             self.own[number].report(earlier, last_mask, round, |partner| {
-                sink.add(feature(hash, self.hashes[partner]))
+                sink.single(partner == number);
+                let r = sink.add(feature(hash, self.hashes[partner]));
+                sink.single(false);
+                r
             });
         }
     }

@@ -26,7 +26,7 @@ enum Form {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Number {
+pub struct Number {
     path: u64,
     unit: Unit,
     value: i64,
@@ -42,11 +42,13 @@ pub struct Group {
     sequences: Vec<(u64, Word, Type)>,
     /// The scalars about other nodes, such as `matchIndex[i][j]`.
     about_peers: Vec<Scalar>,
+    former: Vec<Number>,
 }
 
 impl Group {
     pub fn clear(&mut self) {
         self.simple.clear();
+        self.former.clear();
         self.numbers.clear();
         self.sequences.clear();
         self.about_peers.clear();
@@ -68,6 +70,13 @@ impl Group {
     /// Adds the relations among the scalars of this group.
     pub fn own_relations(&self, relations: &mut Vec<u64>) {
         relations.extend(&self.simple);
+        for one in &self.former {
+            for other in &self.numbers {
+                if one.unit == other.unit && one.value > other.value {
+                    relations.push(relation(Form::Decrease, one.path, other.path, 1));
+                }
+            }
+        }
         for (index, one) in self.numbers.iter().enumerate() {
             compare(Form::Order, one, &self.numbers[..index], relations);
         }
@@ -181,6 +190,56 @@ impl Group {
             }
             for other in about_sender().chain(&message[..index]) {
                 compare(Form::Order, &one, number(other).as_slice(), relations);
+            }
+        }
+    }
+
+    pub fn update_former(&mut self, previous: &Group, former: &mut Vec<Number>) {
+        let mut add = |old: Number| {
+            if let Some(known) = former.iter_mut().find(|known| known.path == old.path) {
+                known.value = known.value.max(old.value)
+            } else {
+                former.push(old)
+            }
+        };
+        if self.numbers != previous.numbers {
+            for old in &previous.numbers {
+                let now = self.value(old.path);
+                if now < old.value && (now > 0 || t!("former", 0) > 1) {
+                    add(*old)
+                }
+            }
+        }
+        for (old, new) in previous.about_peers.iter().zip(&self.about_peers) {
+            if old.path == new.path
+                && let Some(old) = number(old)
+                && number(new).map_or(0, |n| n.value) < old.value
+            {
+                add(old)
+            }
+        }
+        self.former.clone_from(former);
+    }
+
+    pub fn add_forks(&mut self, global: &Group, e: &FastEvaluator) {
+        for (path, one, item) in &self.sequences {
+            for (other_path, other, other_item) in &global.sequences {
+                if item == other_item && conflict(e, *one, *other) > 0 {
+                    let at = e
+                        .parts(*one)
+                        .iter()
+                        .zip(e.parts(*other))
+                        .take_while(|(a, b)| e.fingerprint(**a) == e.fingerprint(**b))
+                        .count();
+                    if let Some(length) = self.numbers.iter().find(|n| n.path == mix(*path, 2)) {
+                        self.numbers.push(Number {
+                            path: mix(*path, *other_path),
+                            unit: length.unit,
+                            value: at as i64 + 1,
+                        });
+                    }
+                    return;
+                }
             }
         }
     }

@@ -44,6 +44,7 @@ struct Variable {
     place: Place,
     /// Whether the variable has one value for each node in the initial state.
     is_per_node: bool,
+    off: bool,
     /// The value that `scalars` describes, with its fingerprint. A later execution may store
     /// another value in the same word.
     value: Option<(Word, u64)>,
@@ -68,6 +69,11 @@ impl StateReader {
                 place: Place::root(name.as_str(), Some(types.variable(index))),
                 is_per_node: is_function && evaluator.parts(*value).len() == usize::from(nodes),
                 value: None,
+                off: t!("slice", 0) > 0
+                    && !spec
+                        .invariants()
+                        .iter()
+                        .any(|(_, e)| spec.reads(*e).contains(&index)),
                 scalars: Vec::new(),
             });
         }
@@ -85,7 +91,7 @@ impl StateReader {
         let evaluator = state.evaluator();
         for (variable, value) in self.variables.iter_mut().zip(state.values()) {
             let current = Some((*value, evaluator.fingerprint(*value)));
-            if variable.value == current {
+            if variable.off || variable.value == current {
                 continue;
             }
 

@@ -35,6 +35,7 @@ pub struct Traffic {
     /// The last value of each field, for each node.
     pub remembered: Vec<Vec<Scalar>>,
     buffer: Vec<Scalar>,
+    pub former: Vec<Vec<super::relations::Number>>,
 }
 
 impl Traffic {
@@ -43,6 +44,7 @@ impl Traffic {
             inboxes: vec![vec![Vec::new(); nodes]; nodes],
             remembered: vec![Vec::new(); nodes],
             buffer: Vec::new(),
+            former: vec![Vec::new(); nodes],
         }
     }
 

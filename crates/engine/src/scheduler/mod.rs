@@ -9,7 +9,9 @@ pub mod macros;
 mod novelty;
 mod pct;
 mod random;
+mod rounds;
 mod swarm;
+pub use rounds::Rounds;
 #[cfg(test)]
 mod toy;
 

@@ -26,6 +26,8 @@ pub struct Archive {
 
     /// The cost of the current execution so far.
     pub cost: u32,
+    pub muted: bool,
+    single: bool,
     /// The features for which the current execution is the cheapest since its last choice.
     won: Vec<Feature>,
     /// The number of prefixes before the current execution.
@@ -40,6 +42,7 @@ pub struct Archive {
 struct Record {
     /// The number of executions that reached the feature.
     hits: u32,
+    single: bool,
     cost: u32,
     /// The index of the cheapest prefix.
     prefix: u32,
@@ -70,6 +73,8 @@ impl Archive {
             is_counter_used: vec![false; SIZE],
             used_counters: 0,
             cost: 0,
+            muted: false,
+            single: false,
             won: Vec::new(),
             finished: 0,
             is_complete: false,
@@ -168,10 +173,21 @@ impl Archive {
             .features
             .retain(|feature| self.records[feature].prefix == index);
 
-        let hits = prefix
-            .features
-            .iter()
-            .map(|feature| self.records[feature].hits);
+        let hits = prefix.features.iter().map(|feature| {
+            let r = self.records[feature];
+            (r.hits + t!("hbase", 0) as u32)
+                * if r.single { 1 } else { t!("pweight", 1) as u32 }
+                * if r.hits >= self.common * if r.single { 20 } else { 1 } {
+                    t!("penalty", 1) as u32
+                } else {
+                    1
+                }
+                * if r.place.1.is_some() {
+                    t!("mweight", 1) as u32
+                } else {
+                    1
+                }
+        });
         let mut rarest = f64::from(hits.clone().min()?);
         if t!("sum", 0) > 0 {
             let e = t!("sum", 0) as i32;
@@ -190,14 +206,21 @@ impl Archive {
 }
 
 impl Sink for Archive {
+    fn single(&mut self, s: bool) {
+        self.single = s
+    }
     fn locate(&mut self, node: u8, sender: Option<u8>) {
         self.place = (node, sender);
     }
 
     fn add(&mut self, feature: Feature) -> bool {
+        if self.muted {
+            return false;
+        }
         let next = self.prefixes.len() as u32;
         let record = self.records.entry(feature).or_insert(Record {
             hits: 0,
+            single: self.single,
             cost: self.cost,
             prefix: next,
             place: self.place,
@@ -208,7 +231,7 @@ impl Sink for Archive {
             let was_used = std::mem::replace(&mut self.is_counter_used[feature.counter()], true);
             self.used_counters += usize::from(!was_used);
             self.won.push(feature);
-        } else if self.cost < record.cost {
+        } else if self.cost < record.cost && record.prefix != next {
             let former = &mut self.prefixes[record.prefix as usize];
             former.owned -= 1;
             if former.owned == 0 {
@@ -224,7 +247,8 @@ impl Sink for Archive {
         if is_new || self.is_complete {
             self.reported.push(feature);
         }
-        record.hits = self.common.min(record.hits + 1);
-        record.hits == self.common
+        let common = self.common * if record.single { 20 } else { 1 };
+        record.hits = common.min(record.hits + 1);
+        record.hits == common
     }
 }

@@ -58,6 +58,7 @@ pub struct Search {
     archive: Archive,
     budget: Budget,
     swarm: Swarm,
+    rounds: crate::scheduler::Rounds,
     novelty: NoveltyScheduler,
     random: Random,
     patterns: EventPatterns,
@@ -96,6 +97,7 @@ impl Search {
             extractor: Extractor::new(coverage, execution.model(), nodes),
             archive: Archive::new(t!("common", 100) as u32),
             budget,
+            rounds: crate::scheduler::Rounds::new(nodes, &unused(target, options)),
             swarm: Swarm::new(nodes, &unused(target, options)),
             novelty: NoveltyScheduler::new(target.optional_choices(options)),
             random: Random::with_macros(10).with_optional(target.optional_choices(options)),
@@ -127,12 +129,16 @@ impl Search {
             tail *= 4
         }
         let mut choices = Vec::new();
-        let mut open = 0..limit;
+        let mut open = 0..limit.min(t!("fresh", 9999));
         match strategy {
             Strategy::Archive => {
                 if self.tails_left == 0 || self.prefix.len() >= limit {
                     let (prefix, place) = self.archive.pick(limit).unwrap_or_default();
                     self.prefix = prefix.to_vec();
+                    if rng.percent(t!("back", 0) as u8) {
+                        self.prefix
+                            .truncate(prefix.len() - rng.below(prefix.len().min(20)))
+                    }
                     self.place = place;
                     self.tails_left = t!("batch", 4);
                 }
@@ -218,10 +224,12 @@ impl Search {
                     t!("uswarm", 1) as u32,
                     t!("unovelty", 1) as u32,
                     t!("urandom", 1) as u32,
+                    t!("urounds", 1) as u32,
                 ])
                 .expect("x"),
             Strategy::Archive if rng.percent(t!("trandom", 0) as u8) => 2,
-            _ => 0,
+            Strategy::Archive => 3 * usize::from(rng.percent(t!("trounds", 50) as u8)),
+            _ => 3 * usize::from(rng.percent(t!("rounds", 50) as u8)),
         };
         let mut plain = Plain(&self.random, Vec::new());
 
@@ -229,6 +237,7 @@ impl Search {
             let chooser: &mut dyn Chooser = match kind {
                 0 => &mut self.swarm,
                 1 => &mut self.novelty,
+                3 => &mut self.rounds,
                 _ => &mut plain,
             };
             let mut filter = Filter(&mut self.patterns, false);
@@ -255,6 +264,7 @@ impl Search {
         let mut start = 0;
         match kind {
             0 => self.swarm.begin(open.len(), rng),
+            3 => self.rounds.begin(0, rng),
             1 => self.novelty.begin(open.len(), rng),
             _ => {}
         }
@@ -265,15 +275,28 @@ impl Search {
                 cost.0 = self.prefix_cost;
                 self.budget.spend(strategy, u64::from(cost.0));
             } else {
-                execution.run_prefix(&choices[..start], &mut (&mut self.extractor, &mut cost))?;
+                execution.begin_prefix(&mut self.extractor)?;
+                for index in 0..start {
+                    execution.apply(
+                        index,
+                        choices[index],
+                        &mut (&mut self.extractor, &mut cost),
+                    )?;
+                    if t!("former", 0) > 0 {
+                        self.extractor.read_scalars(execution.model_state());
+                    }
+                }
+                execution.end_prefix(&choices[..start]);
                 self.extractor.save();
                 self.prefix_cost = cost.0;
                 self.budget.spend(strategy, with_model * u64::from(cost.0));
             }
-            self.archive.cost = cost.0;
+            self.archive.cost = cost.0 + self.extractor.backlog();
+            self.archive.muted = t!("selfhit", 1) == 0;
             self.extractor
                 .report(execution.model_state(), &mut self.archive);
             self.archive.end_choice(start);
+            self.archive.muted = false;
         } else if kind == 1 {
             execution.begin(&mut (&mut ChooserObserver(&mut self.novelty), &mut self.extractor))?;
         } else {
@@ -307,6 +330,7 @@ impl Search {
                 let chooser: &mut dyn Chooser = match kind {
                     0 => &mut self.swarm,
                     1 => &mut self.novelty,
+                    3 => &mut self.rounds,
                     _ => &mut plain,
                 };
                 choose(execution, chooser, index, choices, rng, record, observer)?;
@@ -315,7 +339,7 @@ impl Search {
                 execution.apply(index, choices[index], observer)?;
             }
             if featured && (choices.len() - 1 - index) % t!("every", 1) == 0 {
-                self.archive.cost = cost.0;
+                self.archive.cost = cost.0 + self.extractor.backlog();
                 self.extractor
                     .report(execution.model_state(), &mut self.archive);
                 self.archive.end_choice(index + 1);
@@ -351,7 +375,7 @@ impl Search {
             for (index, choice) in choices.iter().enumerate() {
                 record(index, *choice);
                 execution.apply(index, *choice, &mut (&mut self.extractor, &mut cost))?;
-                self.archive.cost = cost.0;
+                self.archive.cost = cost.0 + self.extractor.backlog();
                 self.extractor
                     .report(execution.model_state(), &mut self.archive);
                 self.archive.end_choice(index + 1);
