@@ -34,7 +34,7 @@ mod memory;
 mod module;
 mod node;
 mod program;
-mod servers;
+mod system;
 mod values;
 mod world;
 

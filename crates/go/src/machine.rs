@@ -10,7 +10,7 @@ use wasmtime::{Global, Instance, Store, TypedFunc, Val, WasmParams};
 
 use crate::descriptors::Descriptors;
 use crate::files::Files;
-use crate::memory::{Image, Region};
+use crate::memory::{Changes, Image, Region};
 use crate::program::Program;
 use crate::world::{Record, World};
 
@@ -61,6 +61,17 @@ pub(crate) struct Machine {
 
 struct Saved {
     image: Image,
+    context: Context,
+}
+
+/// A state that a machine reached from its saved state.
+pub(crate) struct Snapshot {
+    changes: Changes,
+    context: Context,
+}
+
+/// The state of a machine without its memory.
+struct Context {
     registers: Vec<Val>,
     disk: Descriptors,
     now: u64,
@@ -228,19 +239,9 @@ impl Machine {
     ///
     /// Returns a message if the system has no memory for it.
     pub(crate) fn save(&mut self) -> Result<(), String> {
-        let registers = self
-            .registers
-            .iter()
-            .map(|global| global.get(&mut self.store))
-            .collect();
-
-        let world = self.store.data();
         self.saved = Some(Saved {
             image: self.region.image()?,
-            registers,
-            disk: world.disk.clone(),
-            now: world.now,
-            random: world.random,
+            context: Context::save(&self.registers, &mut self.store),
         });
         Ok(())
     }
@@ -254,22 +255,79 @@ impl Machine {
         let saved = self.saved.as_ref().expect("the machine was saved");
 
         self.region.restore(&saved.image)?;
-        for (global, value) in self.registers.iter().zip(&saved.registers) {
-            global
-                .set(&mut self.store, *value)
-                .map_err(|error| format!("cannot restore a register of Go: {error}"))?;
-        }
+        saved.context.restore(&self.registers, &mut self.store)
+    }
 
-        let world = self.store.data_mut();
-        world.now = saved.now;
-        world.random = saved.random;
-        world.disk.clone_from(&saved.disk);
-        Ok(())
+    /// Returns the current state. The saved state stays.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if the system refuses.
+    pub(crate) fn snapshot(&mut self) -> Result<Snapshot, String> {
+        let saved = self.saved.as_ref().expect("the machine was saved");
+
+        Ok(Snapshot {
+            changes: self.region.changes(&saved.image)?,
+            context: Context::save(&self.registers, &mut self.store),
+        })
+    }
+
+    /// Returns to a snapshot of this machine.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if the system refuses.
+    pub(crate) fn restore_snapshot(&mut self, snapshot: &Snapshot) -> Result<(), String> {
+        let saved = self.saved.as_ref().expect("the machine was saved");
+        self.region.restore(&saved.image)?;
+        self.region.apply(&snapshot.changes)?;
+
+        // wasmtime reads the size only when the memory grows. After a restart of the node, that
+        // size can be smaller than the size of the snapshot.
+        let memory = self
+            .store
+            .data()
+            .memory
+            .ok_or("the program has no memory")?;
+        memory.grow(&mut self.store, 0).map_err(describe)?;
+
+        snapshot.context.restore(&self.registers, &mut self.store)
     }
 
     /// Returns a hash of the memory.
     pub(crate) fn digest(&self) -> u64 {
         self.region.digest()
+    }
+}
+
+impl Context {
+    fn save(registers: &[Global], store: &mut Store<World>) -> Context {
+        let registers = registers
+            .iter()
+            .map(|global| global.get(&mut *store))
+            .collect();
+
+        let world = store.data();
+        Context {
+            registers,
+            disk: world.disk.clone(),
+            now: world.now,
+            random: world.random,
+        }
+    }
+
+    fn restore(&self, registers: &[Global], store: &mut Store<World>) -> Result<(), String> {
+        for (global, value) in registers.iter().zip(&self.registers) {
+            global
+                .set(&mut *store, *value)
+                .map_err(|error| format!("cannot restore a register of Go: {error}"))?;
+        }
+
+        let world = store.data_mut();
+        world.now = self.now;
+        world.random = self.random;
+        world.disk.clone_from(&self.disk);
+        Ok(())
     }
 }
 

@@ -1,17 +1,16 @@
 //! The machines of a cluster. Each execution starts from a saved state of the started nodes.
 
 use std::cell::RefCell;
-use std::rc::Rc;
 
 use modelfuzz_adapter::TargetError;
-use modelfuzz_adapter::cluster::{Cluster, NODES, System};
+use modelfuzz_adapter::cluster::{NODES, System};
 use modelfuzz_adapter::node::NodeId;
 
 use crate::formation;
-use crate::machine::{Call, Machine};
-use crate::node::{Disk, GoNode};
+use crate::machine::{Call, Machine, Snapshot};
+use crate::node::Disk;
 use crate::program::Program;
-use crate::servers::Servers;
+use crate::system::GoSystem;
 use crate::world::Record;
 
 /// The machines of a node. Loading a program takes milliseconds, so the machines are reused.
@@ -21,10 +20,15 @@ struct Slot {
     /// The machine that runs after crashes, unless a node runs it now. Its saved state is the
     /// loaded program.
     restarted: Option<Machine>,
+    crashes: Crashes,
+}
+
+/// The crashes of a node in this execution.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Crashes {
+    count: u64,
     /// The clock at the last crash in nanoseconds.
-    now: u64,
-    /// The number of crashes in this execution.
-    crashes: u64,
+    time: u64,
 }
 
 /// A machine whose saved state is a started node.
@@ -51,7 +55,7 @@ pub(crate) struct Machines {
 /// # Errors
 ///
 /// Returns a message for the user if the program fails when it starts, if its state cannot be
-/// restored, or if [`Cluster::new`] fails.
+/// restored, or if the number of nodes is not within [`NODES`].
 pub fn cluster(
     program: &Program,
     nodes: u8,
@@ -78,20 +82,14 @@ pub fn cluster(
     let slots = started.into_iter().map(|started| Slot {
         first: Some(started),
         restarted: None,
-        now: 0,
-        crashes: 0,
+        crashes: Crashes::default(),
     });
     let machines = Machines {
         program: program.clone(),
         options,
         slots: RefCell::new(slots.collect()),
     };
-    let cluster = Cluster::<GoNode>::new(nodes, Rc::new(machines))?;
-    Ok(if are_servers {
-        Box::new(Servers(cluster))
-    } else {
-        Box::new(cluster)
-    })
+    Ok(Box::new(GoSystem::new(nodes, machines, are_servers)?))
 }
 
 /// Starts a new node.
@@ -150,8 +148,7 @@ impl Machines {
     /// Returns a node to the state in which executions start.
     pub(crate) fn first(&self, id: NodeId) -> Started {
         let slot = &mut self.slots.borrow_mut()[id.index()];
-        slot.now = 0;
-        slot.crashes = 0;
+        slot.crashes = Crashes::default();
 
         let mut started = slot
             .first
@@ -190,7 +187,8 @@ impl Machines {
         };
 
         // The clock continues from the crash, and each restart gets other random numbers.
-        machine.prepare_restart(slot.now, seed(id, slot.crashes), disk.files.clone());
+        let Crashes { count, time } = slot.crashes;
+        machine.prepare_restart(time, seed(id, count), disk.files.clone());
 
         let mut pieces = vec![self.options.as_bytes()];
         pieces.extend(disk.records.iter().map(|record| &record[..]));
@@ -203,18 +201,53 @@ impl Machines {
         Ok((machine, result))
     }
 
+    /// Returns the machine that a node had at a snapshot, in the state of the snapshot.
+    pub(crate) fn restore(&self, id: NodeId, saved: &SavedMachine) -> Running {
+        let slot = &mut self.slots.borrow_mut()[id.index()];
+        let (running, snapshot) = match saved {
+            SavedMachine::First(snapshot) => (slot.first.take().map(Running::First), snapshot),
+            SavedMachine::Restarted(snapshot) => {
+                (slot.restarted.take().map(Running::Restarted), snapshot)
+            }
+            SavedMachine::Nothing => return Running::Nothing,
+        };
+
+        let mut running = running.expect("the previous node has returned its machine");
+        let machine = running.machine().expect("the program has started");
+        machine
+            .restore_snapshot(snapshot)
+            .expect("the kernel restores the memory");
+        running
+    }
+
+    /// Returns the crashes of each node.
+    pub(crate) fn crashes(&self) -> Vec<Crashes> {
+        self.slots
+            .borrow()
+            .iter()
+            .map(|slot| slot.crashes)
+            .collect()
+    }
+
+    /// Replaces the crashes of each node.
+    pub(crate) fn set_crashes(&self, crashes: &[Crashes]) {
+        for (slot, crashes) in self.slots.borrow_mut().iter_mut().zip(crashes) {
+            slot.crashes = *crashes;
+        }
+    }
+
     /// Keeps the machine of a node that crashed, for the next start.
     pub(crate) fn keep(&self, id: NodeId, running: Running) {
         let slot = &mut self.slots.borrow_mut()[id.index()];
-        slot.crashes += 1;
+        slot.crashes.count += 1;
 
         match running {
             Running::First(started) => {
-                slot.now = started.machine.now();
+                slot.crashes.time = started.machine.now();
                 slot.first = Some(started);
             }
             Running::Restarted(machine) => {
-                slot.now = machine.now();
+                slot.crashes.time = machine.now();
                 slot.restarted = Some(machine);
             }
             Running::Nothing => {}
@@ -232,5 +265,33 @@ pub(crate) enum Running {
     First(Started),
     Restarted(Machine),
     /// The program could not start.
+    Nothing,
+}
+
+impl Running {
+    /// Returns the machine, unless the program could not start.
+    pub(crate) fn machine(&mut self) -> Option<&mut Machine> {
+        match self {
+            Running::First(started) => Some(&mut started.machine),
+            Running::Restarted(machine) => Some(machine),
+            Running::Nothing => None,
+        }
+    }
+
+    /// Returns the current state for [`Machines::restore`].
+    pub(crate) fn save(&mut self) -> SavedMachine {
+        let saved = match self {
+            Running::First(started) => started.machine.snapshot().map(SavedMachine::First),
+            Running::Restarted(machine) => machine.snapshot().map(SavedMachine::Restarted),
+            Running::Nothing => Ok(SavedMachine::Nothing),
+        };
+        saved.expect("the kernel lists the written pages")
+    }
+}
+
+/// The state of [`Running`] at a snapshot.
+pub(crate) enum SavedMachine {
+    First(Snapshot),
+    Restarted(Snapshot),
     Nothing,
 }

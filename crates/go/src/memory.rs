@@ -74,6 +74,28 @@ pub(crate) struct Image {
     own: Vec<Option<Box<[u8]>>>,
 }
 
+impl Image {
+    /// Returns the contents of a page.
+    fn page<'a>(&'a self, page: usize, common: &'a Contents) -> &'a [u8] {
+        let offset = page * PAGE;
+        match self.own.get(page) {
+            Some(Some(own)) => own,
+            Some(None) if offset < common.size => &common.bytes()[offset..][..PAGE],
+            // The page comes after the end of the image or of the common contents.
+            _ => &EMPTY,
+        }
+    }
+}
+
+/// The differences between a memory and its image.
+#[derive(Debug)]
+pub(crate) struct Changes {
+    /// The size of the memory in bytes.
+    size: usize,
+    /// The number and the contents of each page that differs.
+    pages: Vec<(usize, Box<[u8]>)>,
+}
+
 impl Region {
     fn new(size: usize, guard: usize, common: Arc<OnceLock<Contents>>) -> Result<Region, String> {
         // SAFETY: the call has no requirements.
@@ -97,6 +119,12 @@ impl Region {
 
     fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn common(&self) -> &Contents {
+        self.common
+            .get()
+            .expect("the first image sets the common contents")
     }
 
     fn grow(&self, size: usize) -> Result<(), String> {
@@ -180,10 +208,7 @@ impl Region {
     pub(crate) fn restore(&self, image: &Image) -> Result<(), String> {
         let mut state = self.lock();
         state.size = image.size;
-        let common = self
-            .common
-            .get()
-            .expect("the first image sets the common contents");
+        let common = self.common();
 
         // The first write to a page causes a fault. Without new faults, the old list is complete.
         if state.image == image.number && state.faults != faults() {
@@ -203,23 +228,57 @@ impl Region {
                 .collect();
         }
 
-        for page in &state.written {
-            let offset = page * PAGE;
-            let to = ptr::with_exposed_provenance_mut::<u8>(self.base + offset);
-            let from = match image.own.get(*page) {
-                Some(Some(own)) => own.as_ptr(),
-                Some(None) if offset < common.size => {
-                    ptr::with_exposed_provenance(common.at + offset)
-                }
-                // The page comes after the end of the image or of the common contents.
-                _ => EMPTY.as_ptr(),
-            };
-            // SAFETY: both pages are accessible and do not overlap, and the program does not run.
-            unsafe { ptr::copy_nonoverlapping(from, to, PAGE) };
+        for &page in &state.written {
+            // SAFETY: written pages are within the reach of the memory.
+            unsafe { self.write_page(page, image.page(page, common)) };
         }
 
         state.faults = faults();
         Ok(())
+    }
+
+    /// Returns the changes since the memory was equal to an image.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if the kernel refuses.
+    pub(crate) fn changes(&self, image: &Image) -> Result<Changes, String> {
+        let size = self.lock().size;
+        let memory = self.bytes(size);
+
+        let mut pages = Vec::new();
+        for page in self.written(size)? {
+            let contents = &memory[page * PAGE..][..PAGE];
+            if contents != image.page(page, self.common()) {
+                pages.push((page, contents.into()));
+            }
+        }
+        Ok(Changes { size, pages })
+    }
+
+    /// Repeats changes after the memory has returned to their image.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if the kernel refuses.
+    pub(crate) fn apply(&self, changes: &Changes) -> Result<(), String> {
+        self.grow(changes.size)?;
+        for (page, contents) in &changes.pages {
+            // SAFETY: the memory has the size that it had when the page was saved.
+            unsafe { self.write_page(*page, contents) };
+        }
+        Ok(())
+    }
+
+    /// Replaces the contents of a page.
+    ///
+    /// # Safety
+    ///
+    /// The page must be accessible.
+    unsafe fn write_page(&self, page: usize, contents: &[u8]) {
+        let to = ptr::with_exposed_provenance_mut(self.base + page * PAGE);
+        // SAFETY: both pages are accessible and do not overlap, and the program does not run.
+        unsafe { ptr::copy_nonoverlapping(contents[..PAGE].as_ptr(), to, PAGE) };
     }
 
     /// Returns a hash of the contents.

@@ -4,14 +4,14 @@ use std::rc::Rc;
 
 use modelfuzz_adapter::CheckError;
 use modelfuzz_adapter::Owner;
-use modelfuzz_adapter::cluster::{Boot, Context, Durable, Node};
+use modelfuzz_adapter::cluster::{Boot, Context, Durable, Node, Restorable};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Unsynced;
 use modelfuzz_adapter::trace::{Event, Value};
 
 use crate::files::{Change, Files};
 use crate::machine::Call;
-use crate::machines::{Machines, Running};
+use crate::machines::{Machines, Running, SavedMachine};
 use crate::values;
 use crate::world::Record;
 
@@ -24,7 +24,7 @@ pub(crate) struct Disk {
 }
 
 /// A write to the disk of a node.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Write {
     Record(Rc<[u8]>),
     Change(Change),
@@ -104,10 +104,8 @@ impl GoNode {
     }
 
     fn call(&mut self, call: Call<'_>, cx: &mut Context<'_, GoNode>) {
-        let machine = match &mut self.running {
-            Running::First(started) => &mut started.machine,
-            Running::Restarted(machine) => machine,
-            Running::Nothing => return,
+        let Some(machine) = self.running.machine() else {
+            return;
         };
         if self.ended.is_some() {
             return;
@@ -270,6 +268,43 @@ impl Node for GoNode {
     fn describe(message: &Message) -> Value {
         values::value(&message.content)
             .unwrap_or_else(|| Value::Str(format!("{} bytes", message.body.len()).into()))
+    }
+}
+
+/// The state of a [`GoNode`] at a snapshot.
+pub(crate) struct SavedNode {
+    id: NodeId,
+    machine: SavedMachine,
+    accepts: u32,
+    calls: usize,
+    unsynced_events: Vec<Event>,
+    ended: Option<String>,
+}
+
+impl Restorable for GoNode {
+    type Saved = SavedNode;
+
+    fn save(&mut self) -> SavedNode {
+        SavedNode {
+            id: self.id,
+            machine: self.running.save(),
+            accepts: self.accepts,
+            calls: self.calls,
+            unsynced_events: self.unsynced_events.clone(),
+            ended: self.ended.clone(),
+        }
+    }
+
+    fn restore(saved: &SavedNode, machines: &Rc<Machines>) -> GoNode {
+        GoNode {
+            id: saved.id,
+            machines: Rc::clone(machines),
+            running: machines.restore(saved.id, &saved.machine),
+            accepts: saved.accepts,
+            calls: saved.calls,
+            unsynced_events: saved.unsynced_events.clone(),
+            ended: saved.ended.clone(),
+        }
     }
 }
 

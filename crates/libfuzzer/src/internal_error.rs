@@ -152,6 +152,14 @@ impl System for ScopedSystem {
         self.owner.run(|| self.system.digest())
     }
 
+    fn save_snapshot(&mut self) -> bool {
+        self.owner.run(|| self.system.save_snapshot())
+    }
+
+    fn restore_snapshot(&mut self) {
+        self.owner.run(|| self.system.restore_snapshot());
+    }
+
     fn pending(&self) -> Vec<Pending> {
         self.owner.run(|| self.system.pending())
     }

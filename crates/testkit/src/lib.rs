@@ -19,6 +19,7 @@
 
 mod determinism;
 mod sizes;
+mod snapshots;
 mod stories;
 pub mod tlc;
 
@@ -33,6 +34,7 @@ use modelfuzz_engine::execution::Execution;
 
 pub use determinism::{check_determinism, random_traces};
 pub use sizes::check_sizes;
+pub use snapshots::check_snapshots;
 pub use stories::{check_cluster_stories, check_stories};
 
 /// Returns the default options of a target with some changes, for example `retry-reads=on`.

@@ -1,7 +1,8 @@
 //! Tests of simulated clusters. They are skipped if Go is not installed.
 
 use hashicorp_raft_target::{HashicorpRaft, IS_BUILT};
-use modelfuzz_testkit::{failure, is_built, options, random_traces, recorded_schedule};
+use modelfuzz_adapter::Target;
+use modelfuzz_testkit::{check_snapshots, failure, is_built, options, random_traces, recorded_schedule};
 
 const GO: &str = "Go 1.26 or newer";
 
@@ -22,6 +23,14 @@ fn the_system_is_deterministic() {
 
         assert!(traces == run());
         assert!(traces.iter().any(|trace| trace.contains("AdvanceCommit")));
+    }
+}
+
+#[test]
+fn a_snapshot_equals_its_prefix() {
+    if is_built(IS_BUILT, GO) {
+        let options = options(&HashicorpRaft, &ALL_PARTS);
+        check_snapshots(&mut *HashicorpRaft.system(&options).unwrap(), 0..30);
     }
 }
 

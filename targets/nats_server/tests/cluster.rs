@@ -1,6 +1,7 @@
 //! Tests of simulated clusters. They are skipped if Go is not installed.
 
-use modelfuzz_testkit::{failure, is_built, options, random_traces, recorded_schedule};
+use modelfuzz_adapter::Target;
+use modelfuzz_testkit::{check_snapshots, failure, is_built, options, random_traces, recorded_schedule};
 use nats_server_target::{IS_BUILT, NatsServer};
 
 const GO: &str = "Go 1.26 or newer";
@@ -16,6 +17,15 @@ fn the_system_is_deterministic() {
         for event in ["Confirm", "Lead", "Recover", "Crash"] {
             assert!(traces.iter().any(|trace| trace.contains(event)), "{event}");
         }
+    }
+}
+
+#[test]
+fn a_snapshot_equals_its_prefix() {
+    if is_built(IS_BUILT, GO) {
+        let options = options(&NatsServer, &[]);
+        // With seed 121, a tail restarts a node whose memory has grown since an earlier restart.
+        check_snapshots(&mut *NatsServer.system(&options).unwrap(), 119..123);
     }
 }
 

@@ -24,10 +24,12 @@ pub mod foreign;
 mod network;
 mod node;
 mod simulation;
+mod snapshot;
 mod system;
 
 pub use node::{Boot, Context, Disk, Durable, Node};
 pub use simulation::{Cluster, NODES, check_nodes};
+pub use snapshot::{Restorable, Snapshot};
 pub use system::{Applied, Moved, Movement, Pending, System};
 
 /// The names of the events that the cluster reports.

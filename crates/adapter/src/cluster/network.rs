@@ -12,6 +12,7 @@ pub(super) struct Route {
 }
 
 /// A message in a link.
+#[derive(Clone)]
 struct Packet<M> {
     message: M,
     /// The number of the message: 1, 2, 3 and so on, in the order in which messages are sent and
@@ -21,6 +22,7 @@ struct Packet<M> {
     waiting: bool,
 }
 
+#[derive(Clone)]
 struct Link<M> {
     packets: VecDeque<Packet<M>>,
     cut: bool,
@@ -28,6 +30,7 @@ struct Link<M> {
 
 /// All links. A link from a node to itself exists but is always empty, which makes it easy to
 /// compute the index of a link.
+#[derive(Clone)]
 pub(super) struct Network<M> {
     nodes: u8,
     links: Vec<Link<M>>,

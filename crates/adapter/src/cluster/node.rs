@@ -37,7 +37,7 @@ pub trait Durable: Default {
 /// disk.sync();
 /// assert_eq!(disk.contents().0, 7);
 /// ```
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Disk<D: Durable> {
     synced: D,
     unsynced: Vec<D::Write>,

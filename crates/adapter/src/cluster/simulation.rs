@@ -37,10 +37,10 @@ pub fn check_nodes(nodes: u8, supported: RangeInclusive<u8>) -> Result<(), Targe
 }
 
 /// A machine with a disk.
-struct Host<N: Node> {
+pub(super) struct Host<N: Node> {
     /// The node that runs on the machine, or `None` after a crash.
-    node: Option<N>,
-    disk: Disk<N::Durable>,
+    pub(super) node: Option<N>,
+    pub(super) disk: Disk<N::Durable>,
 }
 
 impl<N: Node> Default for Host<N> {
@@ -57,18 +57,18 @@ impl<N: Node> Default for Host<N> {
 ///
 /// The documentation of the [crate](crate) has an example.
 pub struct Cluster<N: Node> {
-    options: N::Options,
-    hosts: Vec<Host<N>>,
-    network: Network<N::Message>,
+    pub(super) options: N::Options,
+    pub(super) hosts: Vec<Host<N>>,
+    pub(super) network: Network<N::Message>,
     /// The messages that the node sent in the current call. The vector is reused to avoid
     /// allocations.
     sent: Vec<(NodeId, N::Message, SendWhen)>,
     /// The number of writes so far.
-    writes: u64,
+    pub(super) writes: u64,
     /// The number of reads so far.
-    reads: u64,
+    pub(super) reads: u64,
     /// The recorded movements of messages, if recording is enabled.
-    movements: Option<Vec<Movement>>,
+    pub(super) movements: Option<Vec<Movement>>,
 }
 
 impl<N: Node> Cluster<N> {

@@ -1,0 +1,82 @@
+//! A test that a snapshot has the same effect as a repeated prefix.
+
+use std::ops::Range;
+
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::schedule::{Choice, Kind, Rng};
+use modelfuzz_adapter::trace::Trace;
+use modelfuzz_engine::scheduler::{Random, Scheduler};
+
+/// The number of choices in a prefix.
+const PREFIX: usize = 40;
+
+/// The number of choices in a tail.
+const TAIL: usize = 20;
+
+/// The number of tails after each snapshot.
+const TAILS: usize = 3;
+
+/// Checks that random tails have the same results after a snapshot as after a reset and the prefix.
+///
+/// Each seed gives one prefix. The system must save a snapshot for at least half of the seeds.
+pub fn check_snapshots(system: &mut dyn System, seeds: Range<u64>) {
+    system.watch_messages(true);
+
+    let mut saved = 0;
+    for seed in seeds.clone() {
+        if check_seed(system, seed) {
+            saved += 1;
+        }
+    }
+    assert!(2 * saved >= seeds.count(), "only {saved} snapshots");
+}
+
+/// Checks the tails of one prefix. Returns whether the system saved a snapshot.
+fn check_seed(system: &mut dyn System, seed: u64) -> bool {
+    let mut rng = Rng::new(seed);
+    let mut random = Random::with_macros(10).with_optional(Kind::OPTIONAL.to_vec());
+    let prefix = random.schedule(&mut rng, PREFIX).0;
+    let tails = [TAIL; TAILS].map(|length| random.schedule(&mut rng, length).0);
+
+    // With every second seed, the snapshot replaces an earlier snapshot.
+    let (first_half, second_half) = prefix.split_at(PREFIX / 2);
+    system.reset(&mut Trace::new());
+    run(system, first_half);
+    if seed % 2 == 1 {
+        system.save_snapshot();
+    }
+    run(system, second_half);
+    if !system.save_snapshot() {
+        return false;
+    }
+
+    let mut results = Vec::new();
+    for tail in &tails {
+        results.push(run(system, tail));
+        system.restore_snapshot();
+    }
+
+    for (number, (tail, result)) in tails.iter().zip(results).enumerate() {
+        system.reset(&mut Trace::new());
+        run(system, &prefix);
+        for (found, expected) in result.iter().zip(&run(system, tail)) {
+            assert_eq!(found, expected, "tail {number} of seed {seed}");
+        }
+    }
+    true
+}
+
+/// Applies choices. Returns everything that the system shows after each choice, as text.
+fn run(system: &mut dyn System, choices: &[Choice]) -> Vec<String> {
+    let mut results = Vec::new();
+    for choice in choices {
+        let mut events = Trace::new();
+        let applied = system.apply(*choice, &mut events);
+        assert_eq!(system.setup_error(), None);
+
+        let messages = (system.take_movements(), system.pending());
+        let state = (system.check(), system.digest());
+        results.push(format!("{applied:?} {events:?} {messages:?} {state:?}"));
+    }
+    results
+}
