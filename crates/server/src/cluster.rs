@@ -21,10 +21,10 @@ use crate::output::{self, Output};
 use crate::process::{ControlSocket, Ending, Process};
 
 /// The time at which all clocks start, in nanoseconds since 1970.
-const START: i64 = 1_700_000_000 * SECOND;
+pub(crate) const START: i64 = 1_700_000_000 * SECOND;
 
 /// Nanoseconds in a second.
-const SECOND: i64 = 1_000_000_000;
+pub(crate) const SECOND: i64 = 1_000_000_000;
 
 /// Nanoseconds in a millisecond.
 pub(crate) const MILLISECOND: i64 = 1_000_000;
@@ -92,6 +92,8 @@ pub(crate) struct Cluster {
     pub ended: Option<(NodeId, Ending)>,
     /// A hash of everything that the processes sent.
     pub hash: u64,
+    /// The number of times that a process ran. It estimates the cost of an execution.
+    pub runs: usize,
     /// The recorded movements of messages, if recording is enabled.
     pub movements: Option<Vec<Movement>>,
     /// The output of the nodes, if its lines are events.
@@ -117,6 +119,7 @@ impl Cluster {
             ignored_reply: None,
             ended: None,
             hash: 0,
+            runs: 0,
             movements: None,
             output: None,
         }
@@ -124,23 +127,40 @@ impl Cluster {
 
     /// Copies all processes, their files and the network.
     pub(crate) fn copy(&mut self, control: &ControlSocket, to: &Path) -> io::Result<Cluster> {
-        let mut processes = Vec::new();
+        let mut copy = self.without_processes(to);
         for id in self.ids() {
             let home = folder::home(to, id);
             folder::copy_contents(&folder::home(&self.folder, id), &home)?;
             folder::copy_contents(&folder::synced(&self.folder, id), &folder::synced(to, id))?;
-            processes.push(self.copy_process(id, control, &home)?);
-        }
-
-        let mut copy = Cluster::new(processes, to.to_owned(), self.protocol);
-        copy.network = self.network.clone();
-        copy.output = self.output.clone();
-        for (node, original) in copy.nodes.iter_mut().zip(&self.nodes) {
-            node.clock = original.clock;
-            node.client = original.client.clone();
-            node.listens = original.listens.clone();
+            if self.is_up(id) {
+                copy.nodes[id.index()].process = Some(self.copy_process(id, control, &home)?);
+            }
         }
         Ok(copy)
+    }
+
+    /// Copies everything except for the processes and their files.
+    pub(crate) fn without_processes(&self, folder: &Path) -> Cluster {
+        let copy_node = |node: &Node| Node {
+            process: None,
+            clock: node.clock,
+            client: node.client.clone(),
+            listens: node.listens.clone(),
+            faults: node.faults.clone(),
+        };
+        Cluster {
+            nodes: self.nodes.iter().map(copy_node).collect(),
+            network: self.network.clone(),
+            folder: folder.to_owned(),
+            protocol: self.protocol,
+            form_reply: self.form_reply.clone(),
+            ignored_reply: self.ignored_reply.clone(),
+            ended: self.ended,
+            hash: self.hash,
+            runs: self.runs,
+            movements: self.movements.clone(),
+            output: self.output.clone(),
+        }
     }
 
     fn copy_process(
@@ -151,7 +171,7 @@ impl Cluster {
     ) -> io::Result<Process> {
         let process = self.nodes[id.index()].process.as_mut();
         process
-            .expect("all nodes of a saved cluster run")
+            .expect("only running nodes are copied")
             .copy(control, home)
     }
 
@@ -196,6 +216,7 @@ impl Cluster {
             let Some(process) = &mut self.nodes[id.index()].process else {
                 return;
             };
+            self.runs += 1;
             let result = process.run(&commands);
             // The output of a process that has ended can contain events, too.
             if let Some(output) = &mut self.output {

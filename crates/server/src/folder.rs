@@ -138,6 +138,7 @@ pub(crate) fn copy_contents(from: &Path, to: &Path) -> io::Result<()> {
         if entry.file_type()?.is_dir() {
             fs::create_dir(&copy)?;
             copy_contents(&entry.path(), &copy)?;
+            fs::set_permissions(&copy, entry.metadata()?.permissions())?;
         } else {
             fs::copy(entry.path(), copy)?;
         }

@@ -38,6 +38,7 @@ mod processor;
 mod program;
 mod sandbox;
 mod script;
+mod snapshot;
 mod start;
 mod system;
 mod trial;

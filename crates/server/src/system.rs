@@ -18,11 +18,16 @@ use crate::network::Host;
 use crate::output::{self, Output};
 use crate::processor::Affinity;
 use crate::sandbox::Sandbox;
+use crate::snapshot::{self, Snapshot};
 use crate::start::{FORMED, Launcher, RUN, form};
 use crate::trial::check_replies;
 
 /// The number of executions after which the operating system may select another processor.
 const EXECUTIONS_PER_PROCESSOR: usize = 32;
+
+/// The minimum number of runs of a process before a snapshot, on average for each node. A snapshot
+/// needs one more copy of each process, which does not pay for a very short prefix.
+const MIN_RUNS_PER_NODE: usize = 2;
 
 /// The clusters from which executions and restarted nodes are copied.
 #[derive(Debug)]
@@ -54,6 +59,11 @@ impl StartState {
         }
 
         let events = form(&mut formed, file, root)?;
+
+        // The formation is not a part of an execution.
+        formed.hash = 0;
+        formed.runs = 0;
+
         Ok(StartState {
             fresh,
             formed,
@@ -90,6 +100,7 @@ pub(crate) struct Servers {
     file: ClusterFile,
     /// The cluster of the current execution.
     cluster: Cluster,
+    snapshot: Option<Snapshot>,
     start: StartState,
     workload: Workload,
     /// An error of the operating system. It stops the run.
@@ -131,6 +142,7 @@ impl Servers {
         Ok(Servers {
             file,
             cluster,
+            snapshot: None,
             start,
             workload: Workload::default(),
             error: None,
@@ -160,6 +172,7 @@ impl System for Servers {
             affinity.share_processor(self.start.fresh.pids().chain(self.start.formed.pids()));
         }
         self.executions += 1;
+        self.snapshot = None;
 
         let watches_messages = self.cluster.movements.is_some();
         match self.start.copy(&self.launcher) {
@@ -205,6 +218,33 @@ impl System for Servers {
 
     fn digest(&mut self) -> Option<u64> {
         Some(self.cluster.hash)
+    }
+
+    fn save_snapshot(&mut self) -> bool {
+        // The running processes may be copies of the previous snapshot. That snapshot must stay as
+        // long as they run, because a parent keeps the exit status of its copies.
+        if self.cluster.runs < MIN_RUNS_PER_NODE * self.cluster.nodes.len()
+            || !snapshot::can_copy(&self.cluster).unwrap_or(false)
+        {
+            return false;
+        }
+
+        match Snapshot::take(&mut self.cluster, &self.workload, &self.launcher) {
+            Ok(snapshot) => {
+                self.snapshot = Some(snapshot);
+                self.restore_snapshot();
+            }
+            Err(error) => self.error = Some(describe(error)),
+        }
+        self.error.is_none()
+    }
+
+    fn restore_snapshot(&mut self) {
+        let snapshot = self.snapshot.as_mut().expect("a snapshot was saved");
+        match snapshot.restore(&self.launcher) {
+            Ok(restored) => (self.cluster, self.workload) = restored,
+            Err(error) => self.error = Some(describe(error)),
+        }
     }
 
     fn pending(&self) -> Vec<Pending> {

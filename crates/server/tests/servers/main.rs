@@ -5,6 +5,7 @@
 mod sandbox;
 mod schedules;
 mod shim;
+mod snapshots;
 
 use std::fs;
 use std::path::{Path, PathBuf};

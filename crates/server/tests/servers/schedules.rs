@@ -9,13 +9,13 @@ use modelfuzz_server::Server;
 use crate::{Setup, assert_contains, events};
 
 /// Returns three nodes of `register.c`, with more lines in the cluster file.
-fn register(lines: &str) -> Setup {
+pub(crate) fn register(lines: &str) -> Setup {
     let ports = "'{port}', '{port.n1}', '{port.n2}', '{port.n3}'";
     cluster_of("register", ports, lines)
 }
 
 /// Returns one node of `store.c`, with more lines in the cluster file.
-fn store(lines: &str) -> Setup {
+pub(crate) fn store(lines: &str) -> Setup {
     cluster_of("store", "'{port}'", &format!("nodes = 1\n{lines}"))
 }
 
@@ -185,7 +185,7 @@ fn lines_of_the_output_are_events_of_a_spec() {
 }
 
 /// Writes a spec, and the patterns of the lines that are its events.
-fn write_spec(setup: &Setup, actions: &str, patterns: &str) {
+pub(crate) fn write_spec(setup: &Setup, actions: &str, patterns: &str) {
     let module = format!(
         "---- MODULE Steps ----\nCONSTANT Node\nVARIABLE x\n\
          Init == x = 0\n{actions}\nNext == FALSE\n===="
