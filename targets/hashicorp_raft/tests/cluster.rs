@@ -2,7 +2,9 @@
 
 use hashicorp_raft_target::{HashicorpRaft, IS_BUILT};
 use modelfuzz_adapter::Target;
-use modelfuzz_testkit::{check_snapshots, failure, is_built, options, random_traces, recorded_schedule};
+use modelfuzz_testkit::{
+    check_snapshots, failure, is_built, options, random_traces, recorded_schedule,
+};
 
 const GO: &str = "Go 1.26 or newer";
 

@@ -1,7 +1,9 @@
 //! Tests of simulated clusters. They are skipped if Go is not installed.
 
 use modelfuzz_adapter::Target;
-use modelfuzz_testkit::{check_snapshots, failure, is_built, options, random_traces, recorded_schedule};
+use modelfuzz_testkit::{
+    check_snapshots, failure, is_built, options, random_traces, recorded_schedule,
+};
 use nats_server_target::{IS_BUILT, NatsServer};
 
 const GO: &str = "Go 1.26 or newer";
