@@ -28,15 +28,4 @@ IsHeartbeatOfAnyRead(i, m) ==
 \* Replaces Confirmed: a quorum answered for the same read, which is read k or a later one.
 ConfirmedByOne(i, k) == \E n \in k..Len(reads[i]) : QuorumOf(i, reads[i][n].acks)
 
------------------------------------------------------------------------------
-\* Coverage keys: the progress of a leader's reads, whether their answers would be old now, and whether an earlier
-\* answer can still arrive.
-
-ReadFacet(i, k) ==
-  LET read == reads[i][k]
-      answers == {m \in messages : m.mtype = "HeartbeatResponse" /\ m.mdest = i /\ m.mcontext = read.id}
-  IN <<Min(k, 2), Cardinality(read.acks), read.index < Len(committed), Cardinality({m.msource : m \in answers} \ read.acks)>>
-
-CoverageKeys == UNION {{ReadFacet(i, k) : k \in 1..Len(reads[i])} : i \in Server}
-
 =============================================================================

@@ -293,6 +293,7 @@ pub fn library(outline: &Outline, name: &str, place: &Place, code: &SystemCode<'
         3 => String::new(),
         nodes => fill(DEFAULTS, &[("nodes", nodes.to_string())]),
     };
+    let is_slow = if code.has_runtime { IS_SLOW } else { "" };
     let (unused_reason, unused) = if code.has_runtime {
         ("Messages arrive in order", "Kind::Duplicate, Kind::Reorder")
     } else {
@@ -313,11 +314,20 @@ pub fn library(outline: &Outline, name: &str, place: &Place, code: &SystemCode<'
         ("unused", unused.to_owned()),
         ("unused_reason", unused_reason.to_owned()),
         ("imports", code.imports.to_owned()),
+        ("is_slow", is_slow.to_owned()),
         ("observe", code.observe.to_owned()),
         ("system", code.system.to_owned()),
     ];
     fill(include_str!("templates/target.rs.txt"), &values)
 }
+
+/// The method `is_slow` of a system that runs as WebAssembly.
+const IS_SLOW: &str = "
+    /// The program takes longer than the spec, so the spec checks every execution.
+    fn is_slow(&self) -> bool {
+        true
+    }
+";
 
 /// Returns the end of the method `spec`, which applies the option `--nodes`.
 fn select_nodes(outline: &Outline) -> String {

@@ -60,9 +60,6 @@ EXTENDS {spec}
     if outline.integer_nodes {
         text += &node_numbers(outline);
     }
-    if let Some(name) = outline.view {
-        text += &view(name, outline);
-    }
     if !has_crash(outline) {
         text += CRASH;
     }
@@ -186,15 +183,3 @@ const CRASH: &str = r#"
 \*   too.
 \* In both cases, report the event of the restart when a node starts again.
 "#;
-
-/// Returns the definition of a view that contains all variables.
-fn view(name: &str, outline: &Outline) -> String {
-    format!(
-        r"
-\* The fuzzer keeps a schedule if it reaches a new value of {name}.
-\* TODO: omit or limit the parts that grow without end, such as terms and the set of all messages.
-{name} == <<{}>>
-",
-        outline.variables.join(", ")
-    )
-}

@@ -46,8 +46,6 @@ pub struct Outline {
     pub config: String,
     /// The constants whose values in the configuration are guesses.
     pub guessed: Vec<String>,
-    /// The name of the view that the mapping module must define. `None` if the spec has a view.
-    pub view: Option<&'static str>,
 }
 
 impl Outline {
@@ -98,15 +96,7 @@ impl Outline {
         let spec = load_spec(&files, &draft).map_err(|error| error.render())?;
         constants.count_integer_nodes(&spec);
 
-        let mut text = config_text(&constants, &behaviour, &config);
-        let view = if config.view.is_none() {
-            view(&spec)
-        } else {
-            None
-        };
-        if let Some(view) = view {
-            text += &format!("VIEW {view}\n");
-        }
+        let text = config_text(&constants, &behaviour, &config);
 
         let variables: Vec<String> = spec.variables().iter().map(ToString::to_string).collect();
         let state_names = definition_names(&spec, Level::State).chain(variables.clone());
@@ -133,7 +123,6 @@ impl Outline {
             node_count: constants.node_count,
             config: text,
             guessed: constants.guessed,
-            view: view.filter(|view| !defines(&spec, view)),
             files,
         })
     }
@@ -143,29 +132,6 @@ impl Outline {
         let names = self.actions.iter().map(|action| action.name.as_str());
         distinct_names(names).into_iter().zip(&self.actions)
     }
-}
-
-/// Selects the view for a configuration without one: the operator `View` of the spec, or an unused
-/// name that the mapping module will define.
-fn view(spec: &Spec) -> Option<&'static str> {
-    for def in spec.definitions() {
-        if &*def.name == "View" && def.params.is_empty() && def.level == Level::State {
-            return Some("View");
-        }
-    }
-
-    let is_variable = |name| {
-        spec.variables()
-            .iter()
-            .any(|variable| variable.to_string() == name)
-    };
-    ["View", "EventsView", "FuzzView"]
-        .into_iter()
-        .find(|name| !defines(spec, name) && !is_variable(*name))
-}
-
-fn defines(spec: &Spec, name: &str) -> bool {
-    spec.definitions().iter().any(|def| &*def.name == name) || spec.constant(name).is_some()
 }
 
 /// The definition of a spec's behaviours.

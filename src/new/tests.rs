@@ -384,7 +384,6 @@ CONSTANTS
   Nil = Nil  \* TODO: check this value
 INIT Init
 NEXT Next
-VIEW View
 ";
     assert_eq!(outline.config, expected);
 }

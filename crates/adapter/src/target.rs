@@ -176,8 +176,7 @@ pub trait Target {
 
     /// Returns whether the system takes longer than its model.
     ///
-    /// If so, the model checks every execution of a fuzz run. Otherwise modelfuzz first runs each
-    /// schedule without the model, and again with the model if the events are new.
+    /// If so, the search runs no schedule without the model, because that would save little time.
     fn is_slow(&self) -> bool {
         false
     }

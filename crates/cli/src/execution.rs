@@ -32,13 +32,9 @@ pub struct ExecutionArgs {
     #[arg(long, value_name = "BUG")]
     pub inject: Option<String>,
 
-    /// Coverage that guides libFuzzer: model, events, code, model+code or none
+    /// Coverage that guides the search: model, view, events or none
     #[arg(long, value_name = "KIND", hide_short_help = true)]
     pub coverage: Option<String>,
-
-    /// Executions to check against the spec: new, all or auto
-    #[arg(long, value_name = "WHICH", hide_short_help = true)]
-    pub check: Option<String>,
 
     /// Operator of the spec that replaces the VIEW of the configuration
     #[arg(long, value_name = "OPERATOR", hide_short_help = true)]
@@ -55,18 +51,6 @@ pub struct ExecutionArgs {
     /// Maximum number of spec states that may match the events
     #[arg(long, value_name = "N", hide_short_help = true, value_parser = number(1, 1 << 20))]
     pub max_matching_states: Option<usize>,
-
-    /// Number of libFuzzer counters for spec states, a power of two
-    #[arg(long, value_name = "N", hide_short_help = true, value_parser = power_of_two)]
-    pub state_counters: Option<usize>,
-
-    /// Number of libFuzzer counters for steps of the spec, a power of two
-    #[arg(long, value_name = "N", hide_short_help = true, value_parser = power_of_two)]
-    pub step_counters: Option<usize>,
-
-    /// Number of libFuzzer counters for coverage keys, a power of two
-    #[arg(long, value_name = "N", hide_short_help = true, value_parser = power_of_two)]
-    pub key_counters: Option<usize>,
 
     /// Options that only this target knows, by name.
     #[arg(skip)]
@@ -87,14 +71,10 @@ impl ExecutionArgs {
             oracles: self.oracles.or(recorded.oracles),
             inject: self.inject.or(recorded.inject),
             coverage: self.coverage.or(recorded.coverage),
-            check: self.check.or(recorded.check),
             view: self.view.or(recorded.view),
             compare_evaluators: self.compare_evaluators || recorded.compare_evaluators,
             symmetry: self.symmetry || recorded.symmetry,
             max_matching_states: self.max_matching_states.or(recorded.max_matching_states),
-            state_counters: self.state_counters.or(recorded.state_counters),
-            step_counters: self.step_counters.or(recorded.step_counters),
-            key_counters: self.key_counters.or(recorded.key_counters),
             extra,
         }
     }
@@ -107,8 +87,6 @@ pub enum InvalidNumber {
     OutOfRange(usize, usize),
     /// The value is not a number above 0.
     NotPositive,
-    /// The value is not a power of two.
-    NotPowerOfTwo,
 }
 
 impl fmt::Display for InvalidNumber {
@@ -116,7 +94,6 @@ impl fmt::Display for InvalidNumber {
         match self {
             Self::OutOfRange(min, max) => write!(f, "expected a number from {min} to {max}"),
             Self::NotPositive => f.write_str("expected a positive number"),
-            Self::NotPowerOfTwo => f.write_str("expected a power of two"),
         }
     }
 }
@@ -140,13 +117,6 @@ pub fn positive(text: &str) -> Result<u64, InvalidNumber> {
     match text.parse() {
         Ok(number) if number > 0 => Ok(number),
         _ => Err(InvalidNumber::NotPositive),
-    }
-}
-
-fn power_of_two(text: &str) -> Result<usize, InvalidNumber> {
-    match text.parse::<usize>() {
-        Ok(number) if number.is_power_of_two() => Ok(number),
-        _ => Err(InvalidNumber::NotPowerOfTwo),
     }
 }
 

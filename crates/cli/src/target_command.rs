@@ -36,6 +36,12 @@ pub struct FuzzArgs {
     #[arg(long, value_name = "N", default_value_t = 1)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=256))]
     pub jobs: u16,
+    /// Continue after a failure, and keep one minimised schedule for each cause
+    #[arg(long)]
+    pub keep_going: bool,
+    /// Pass the causes of failures to the parent process through this folder
+    #[arg(long, value_name = "FOLDER", hide = true)]
+    pub job_folder: Option<PathBuf>,
     /// Append coverage statistics to this file, as JSON
     #[arg(long, value_name = "FILE")]
     pub log: Option<PathBuf>,
@@ -141,7 +147,7 @@ pub struct ScheduleSource {
     /// Seed of the random schedules
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub seed: u64,
-    /// Scheduler: random, uniform, novelty or pct:DEPTH
+    /// Scheduler: random, swarm or novelty
     #[arg(long, value_name = "NAME", default_value = "random")]
     pub scheduler: String,
 }
@@ -178,7 +184,7 @@ pub struct RandomArgs {
     /// Write the schedules to this folder instead of running them
     #[arg(long, value_name = "FOLDER")]
     pub seeds: Option<String>,
-    /// Append coverage statistics to this file, as JSON
+    /// Append the number of executions and the time to this file, as JSON
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub log: Option<String>,
     #[expect(missing_docs, reason = "clap would show the comment as help")]

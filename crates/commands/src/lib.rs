@@ -54,8 +54,8 @@ use modelfuzz_cli::{CommandError, Console, Exit, Outcome, TargetCommand, shell_c
 pub use options::{add_own_options, parse_options, with_own_options};
 pub use random::STARTED as STARTED_EXECUTIONS;
 pub use repro_file::{RecordedStep, ReproFile, ReproFileError};
-pub use runner::{CURRENT_EXECUTION, ChoiceCounter, Runner};
-pub use schedule_files::write_text_beside;
+pub use runner::{CURRENT_EXECUTION, Runner};
+pub use schedule_files::{write_schedule, write_text_beside};
 pub use settings::Settings;
 
 /// Runs the command that the arguments (without the name of the program) start with. Returns `None`

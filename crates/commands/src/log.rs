@@ -5,40 +5,33 @@
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::Path;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use cpu_time::ProcessTime;
 use modelfuzz_cli::{CommandError, print_message};
-use modelfuzz_engine::coverage::{CoverageObserver, Distinct, Statistics};
+use modelfuzz_engine::search::Statistics;
 use serde::{Deserialize, Serialize};
+
+/// The longest time between two samples, unless one execution takes longer.
+const MAX_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The coverage of a process after some executions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sample {
     /// The number of executions.
     pub executions: u64,
+    /// The number of executions that the spec checked. Logs of earlier versions lack this field.
+    #[serde(default)]
+    pub checked: u64,
     /// The time since the process started, in milliseconds.
     pub millis: u64,
     /// The CPU time of the process, in milliseconds.
     pub cpu_millis: u64,
-    /// The number of spec states.
-    pub states: u64,
-    /// The number of steps between spec states.
-    pub transitions: u64,
-    /// The number of features that libFuzzer saw.
+    /// The number of distinct features.
     pub features: u64,
-    /// The number of values of coverage keys.
+    /// The number of libFuzzer counters in use. Logs of earlier versions lack this field.
     #[serde(default)]
-    pub coverage_keys: u64,
-}
-
-/// The coverage of a process at its end.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Reached {
-    /// The actions of the spec that events took.
-    pub actions: Vec<String>,
-    /// A sample of the hashes of spec states; see [`modelfuzz_engine::coverage::MinHash`].
-    pub states: Vec<u64>,
+    pub counters: u64,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -47,7 +40,6 @@ enum Line {
     /// The start of a process.
     Start,
     Sample(Sample),
-    Reached(Reached),
 }
 
 /// Writes a log.
@@ -57,6 +49,8 @@ pub struct Log {
     start: Instant,
     /// The number of executions at which the next sample is due.
     next: u64,
+    /// The time after `start` at which the next sample is due.
+    next_time: Duration,
     /// Whether the last line of the file is incomplete.
     is_torn: bool,
 }
@@ -76,6 +70,7 @@ impl Log {
             file: file.map_err(failed)?,
             start: Instant::now(),
             next: 1,
+            next_time: MAX_INTERVAL,
             is_torn: !ends_with_newline(path),
         };
 
@@ -83,46 +78,30 @@ impl Log {
         Ok(log)
     }
 
-    /// Adds a sample if one is due. The number of executions grows by a twelfth between two
-    /// samples, so short and long runs have curves of the same resolution.
-    #[inline]
-    pub fn tick(&mut self, executions: u64, coverage: &CoverageObserver<'_>) {
+    /// Adds a sample if the executions have grown by a twelfth, or if two seconds have passed.
+    pub fn tick(&mut self, statistics: Statistics) {
+        let executions = statistics.executions;
+        let time = self.start.elapsed();
+
         if executions >= self.next {
             self.next = executions + (executions / 12).max(1);
-            self.write_or_warn(&Line::Sample(self.sample(executions, coverage)));
+        } else if time < self.next_time {
+            return;
         }
+        self.next_time = time + MAX_INTERVAL;
+        self.add(statistics);
     }
 
-    /// Adds the last sample and the coverage at the end.
-    pub fn end(&mut self, executions: u64, coverage: &CoverageObserver<'_>) {
-        self.write_or_warn(&Line::Sample(self.sample(executions, coverage)));
-
-        let reached = Reached {
-            actions: coverage.actions().to_vec(),
-            states: coverage.states().hashes().collect(),
-        };
-        self.write_or_warn(&Line::Reached(reached));
-    }
-
-    fn sample(&self, executions: u64, coverage: &CoverageObserver<'_>) -> Sample {
-        let Statistics {
-            states,
-            transitions,
-            coverage_keys,
-        } = coverage.statistics();
-        let distinct = |distinct: Distinct| match distinct {
-            Distinct::Exactly(count) | Distinct::About(count) => count as u64,
-        };
-
-        Sample {
-            executions,
+    /// Adds a sample.
+    pub fn add(&mut self, statistics: Statistics) {
+        self.write_or_warn(&Line::Sample(Sample {
+            executions: statistics.executions,
+            checked: statistics.checked,
             millis: self.start.elapsed().as_millis() as u64,
             cpu_millis: ProcessTime::now().as_duration().as_millis() as u64,
-            states: distinct(states.distinct),
-            transitions: distinct(transitions.distinct),
-            features: coverage.features() as u64,
-            coverage_keys: distinct(coverage_keys.distinct),
-        }
+            features: statistics.features as u64,
+            counters: statistics.counters as u64,
+        }));
     }
 
     /// Writes a line. Prints a warning at the first error, because a run is useful without its log.
@@ -167,31 +146,41 @@ fn last_byte(path: &str) -> io::Result<u8> {
     Ok(byte[0])
 }
 
-/// Reads a log. Returns the samples of all processes in order, and everything that the processes
-/// reached.
+/// Returns the last complete sample of a log, if the log can be read and has a sample.
+pub fn last_sample(path: &Path) -> Option<Sample> {
+    // The log of a long run is large. These bytes contain several lines.
+    const END_BYTES: u64 = 1024;
+
+    let mut file = File::open(path).ok()?;
+    let start = file.metadata().ok()?.len().saturating_sub(END_BYTES);
+    file.seek(SeekFrom::Start(start)).ok()?;
+
+    for line in io::read_to_string(file).ok()?.lines().rev() {
+        if let Ok(Line::Sample(sample)) = serde_json::from_str(line) {
+            return Some(sample);
+        }
+    }
+    None
+}
+
+/// Reads a log. Returns the samples of all processes in order.
 ///
-/// A process that continues with the corpus of an earlier one reaches the same states again. So the
-/// curve stays flat until the process has reached more states than the earlier one.
+/// A process that continues with the corpus of an earlier one reaches the same features again. So
+/// the curve stays flat until the process has reached more features than the earlier one.
 ///
 /// # Errors
 ///
 /// Returns an error if the file cannot be read or is not a log. Incomplete lines are ignored.
-pub fn read(path: &Path) -> Result<(Vec<Sample>, Reached), CommandError> {
+pub fn read(path: &Path) -> Result<Vec<Sample>, CommandError> {
     let text = std::fs::read_to_string(path).map_err(|error| {
         CommandError::usage(format!("could not read {}: {error}", path.display()))
     })?;
 
     let mut samples = Samples::default();
-    let mut reached = Reached::default();
-    let mut states = modelfuzz_engine::coverage::MinHash::default();
     for (index, line) in text.lines().filter(|line| !line.is_empty()).enumerate() {
         match serde_json::from_str(line) {
             Ok(Line::Start) => samples.start(),
             Ok(Line::Sample(sample)) => samples.add(sample),
-            Ok(Line::Reached(end)) => {
-                reached.actions.extend(end.actions);
-                states.merge(&end.states);
-            }
             // A process that was killed leaves an incomplete line.
             Err(_) if index > 0 => {}
             Err(error) => {
@@ -203,10 +192,7 @@ pub fn read(path: &Path) -> Result<(Vec<Sample>, Reached), CommandError> {
         }
     }
 
-    reached.actions.sort();
-    reached.actions.dedup();
-    reached.states = states.hashes().collect();
-    Ok((samples.all, reached))
+    Ok(samples.all)
 }
 
 /// Combines the samples of several processes.
@@ -223,18 +209,17 @@ impl Samples {
     }
 
     /// Adds a sample of the current process. Executions and times add up. Coverage does not,
-    /// because processes reach the same states.
+    /// because processes reach the same features.
     fn add(&mut self, sample: Sample) {
         let before = self.before;
         let sample = Sample {
             // A damaged log may contain any numbers.
             executions: before.executions.saturating_add(sample.executions),
+            checked: before.checked.saturating_add(sample.checked),
             millis: before.millis.saturating_add(sample.millis),
             cpu_millis: before.cpu_millis.saturating_add(sample.cpu_millis),
-            states: before.states.max(sample.states),
-            transitions: before.transitions.max(sample.transitions),
             features: before.features.max(sample.features),
-            coverage_keys: before.coverage_keys.max(sample.coverage_keys),
+            counters: before.counters.max(sample.counters),
         };
 
         // The final sample of a process may repeat its last regular sample.
@@ -251,9 +236,26 @@ impl Samples {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_engine::coverage::{Capacities, Counters};
 
     use super::*;
+
+    fn after(executions: u64) -> Statistics {
+        Statistics {
+            executions,
+            ..Statistics::default()
+        }
+    }
+
+    #[test]
+    fn a_slow_run_has_samples_at_intervals() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let mut log = Log::append(file.path().to_str().unwrap()).unwrap();
+        log.tick(after(1200));
+
+        log.start -= MAX_INTERVAL;
+        log.tick(after(1201));
+        assert_eq!(last_sample(file.path()).unwrap().executions, 1201);
+    }
 
     #[test]
     #[cfg(target_os = "linux")]
@@ -269,18 +271,16 @@ mod tests {
     fn the_samples_of_two_processes_are_combined() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("log");
-        let counters = Counters::new();
         for executions in [100, 30] {
             let mut log = Log::append(path.to_str().unwrap()).unwrap();
-            let coverage = CoverageObserver::new(&counters, Capacities::default());
             for execution in 1..=executions {
-                log.tick(execution, &coverage);
+                log.tick(after(execution));
             }
-            log.end(executions, &coverage);
+            log.add(after(executions));
         }
 
         std::fs::write(&path, std::fs::read_to_string(&path).unwrap() + "{\"sam").unwrap();
-        let (samples, reached) = read(&path).unwrap();
+        let samples = read(&path).unwrap();
         let executions: Vec<u64> = samples.iter().map(|sample| sample.executions).collect();
         assert_eq!(executions[..3], [1, 2, 3]);
         assert!(
@@ -288,13 +288,11 @@ mod tests {
             "{executions:?}"
         );
         assert!(executions.len() < 80, "{executions:?}");
-        assert_eq!(reached, Reached::default());
+        assert_eq!(last_sample(&path).unwrap().executions, 30);
 
         // The next process starts a new line after an incomplete one.
-        Log::append(path.to_str().unwrap())
-            .unwrap()
-            .tick(7, &CoverageObserver::new(&counters, Capacities::default()));
-        assert_eq!(read(&path).unwrap().0.last().unwrap().executions, 137);
+        Log::append(path.to_str().unwrap()).unwrap().tick(after(7));
+        assert_eq!(read(&path).unwrap().last().unwrap().executions, 137);
 
         std::fs::write(&path, "{\"sam\n\n").unwrap();
         assert!(

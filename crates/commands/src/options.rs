@@ -89,7 +89,9 @@ pub(crate) fn add_recorded_options(
     command_line: &ExecutionArgs,
     recorded: &[String],
 ) -> Result<ExecutionArgs, CommandError> {
-    let recorded = parse_options(target, recorded)?;
+    let mut recorded = recorded.to_vec();
+    recorded.retain(|option| !is_removed(target, option));
+    let recorded = parse_options(target, &recorded)?;
 
     let mut refused = Vec::new();
     for (name, value) in &recorded.extra {
@@ -111,6 +113,19 @@ pub(crate) fn add_recorded_options(
     }
 
     Ok(command_line.clone().or(recorded))
+}
+
+/// Returns whether only earlier versions have this option. These options changed the search, so a
+/// stored schedule replays without them.
+fn is_removed(target: &dyn Target, option: &str) -> bool {
+    match option.trim_start_matches('-').split_once('=') {
+        Some(("coverage", "code" | "model+code")) => true,
+        Some((name @ ("check" | "state-counters" | "step-counters" | "key-counters"), _)) => {
+            // A target may now use the name for an option of its own.
+            !target.defaults().extra.contains_key(name)
+        }
+        _ => false,
+    }
 }
 
 /// Keeps the first line of an error. The other lines describe a command that does not exist.

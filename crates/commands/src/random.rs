@@ -5,15 +5,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use modelfuzz_adapter::schedule::{Rng, Schedule};
-use modelfuzz_adapter::{Options, Target};
+use modelfuzz_adapter::{Options, Target, unused};
 use modelfuzz_cli::{
     CommandError, Console, Exit, Outcome, Progress, RandomArgs, ScheduleSource, shell_command,
 };
-use modelfuzz_engine::coverage::{Counters, CoverageObserver, CoverageSource};
 use modelfuzz_engine::oracle::{Class, Failure};
 use modelfuzz_engine::scheduler::{
-    Chooser, NoveltyScheduler, Pct, Random, Scheduler, SystemScheduler, corpus,
+    Chooser, NoveltyScheduler, Random, Scheduler, Swarm, SystemScheduler, corpus,
 };
+use modelfuzz_engine::search::Statistics;
+use modelfuzz_engine::state_counter::StateCounter;
 use modelfuzz_tla::hash::stable64;
 
 use super::{Runner, next_commands, schedule_files as files};
@@ -28,12 +29,7 @@ pub static STARTED: AtomicU64 = AtomicU64::new(0);
 /// The name of the default scheduler.
 const DEFAULT_SCHEDULER: &str = "random";
 
-/// The default depth of `pct`.
-const DEFAULT_PCT_DEPTH: usize = 3;
-
-const MAX_PCT_DEPTH: usize = 100;
-
-/// The percentage of draws that are macros in the default scheduler, as in the mutator.
+/// The percentage of draws that are macros in the default scheduler.
 const MACRO_PERCENT: u8 = 10;
 
 /// Random schedules. Each one depends only on its number, the seed and the options, unless the
@@ -100,22 +96,25 @@ fn create_scheduler(
     name: &str,
 ) -> Result<Box<dyn Scheduler>, CommandError> {
     let optional = target.optional_choices(options);
-    let chooser: Box<dyn Chooser> = match name {
-        DEFAULT_SCHEDULER => {
-            return Ok(Box::new(
-                Random::with_macros(MACRO_PERCENT).with_optional(optional),
-            ));
-        }
-        "uniform" => return Ok(Box::new(Random::choices().with_optional(optional))),
-        "novelty" => Box::new(NoveltyScheduler::new(optional)),
-        "pct" => Box::new(Pct::new(DEFAULT_PCT_DEPTH, optional)),
-        _ => Box::new(Pct::new(pct_depth(name)?, optional)),
-    };
+    if name == DEFAULT_SCHEDULER {
+        return Ok(Box::new(
+            Random::with_macros(MACRO_PERCENT).with_optional(optional),
+        ));
+    }
 
     // A chooser looks at a running system, so it gets a system of its own.
     let system = target
         .system(options)
         .map_err(|error| CommandError::usage(error.to_string()))?;
+    let chooser: Box<dyn Chooser> = match name {
+        "swarm" => Box::new(Swarm::new(system.nodes(), &unused(target, options))),
+        "novelty" => Box::new(NoveltyScheduler::new(optional)),
+        _ => {
+            return Err(CommandError::usage(format!(
+                "invalid value '{name}' for '--scheduler': expected random, swarm or novelty"
+            )));
+        }
+    };
     Ok(Box::new(Watched(SystemScheduler::new(system, chooser))))
 }
 
@@ -129,17 +128,6 @@ impl<S: Scheduler> Scheduler for Watched<S> {
 
     fn learns(&self) -> bool {
         self.0.learns()
-    }
-}
-
-/// Parses the name of a scheduler such as `pct:3`.
-fn pct_depth(name: &str) -> Result<usize, CommandError> {
-    match name.strip_prefix("pct:").map(str::parse) {
-        Some(Ok(depth)) if depth <= MAX_PCT_DEPTH => Ok(depth),
-        _ => Err(CommandError::usage(format!(
-            "invalid value '{name}' for '--scheduler': expected random, uniform, novelty or \
-             pct:DEPTH"
-        ))),
     }
 }
 
@@ -160,10 +148,17 @@ pub(super) fn run(target: &dyn Target, args: &RandomArgs, console: &mut Console<
     let out = args.out.as_deref().map(files::create_folder).transpose()?;
 
     let mut runner = Runner::new(target, &settings.options)?;
-    let counters = Counters::new();
-    let mut coverage =
-        CoverageObserver::with_source(CoverageSource::None, &counters, settings.capacities);
-    let mut filter = settings.novelty_filter(CoverageSource::None);
+    let mut states = StateCounter::default();
+    // Random schedules need no features, and computing them would take time.
+    let logged = |executions| Statistics {
+        executions,
+        checked: if settings.options.model {
+            executions
+        } else {
+            0
+        },
+        ..Statistics::default()
+    };
 
     let mut failures = Failures::default();
     let mut progress = Progress::new();
@@ -174,14 +169,8 @@ pub(super) fn run(target: &dyn Target, args: &RandomArgs, console: &mut Console<
         STARTED.store(done + 1, Ordering::Relaxed);
         let schedule = schedules.draw(number);
 
-        let is_checked = match &mut filter {
-            Some(filter) => runner.is_novel(&schedule, filter)?,
-            None => true,
-        };
-
         // Only the first failure of each class is printed.
-        if is_checked
-            && let Some(failure) = runner.run(&schedule, &mut coverage)?
+        if let Some(failure) = runner.run(&schedule, &mut states)?
             && failures.add(&failure, number)
         {
             progress.clear();
@@ -202,20 +191,20 @@ pub(super) fn run(target: &dyn Target, args: &RandomArgs, console: &mut Console<
 
         done += 1;
         if let Some(log) = &mut log {
-            log.tick(done, &coverage);
+            log.tick(logged(done));
         }
-        progress.count(done, || summary(done, &coverage, failures.count));
+        progress.count(done, || summary(done, &states, failures.count));
     }
 
     progress.clear();
     if let Some(log) = &mut log {
-        log.end(done, &coverage);
+        log.add(logged(done));
     }
 
     for (class, (count, first)) in &failures.classes {
         writeln!(console.out, "{count} times, first in run {first}: {class}")?;
     }
-    writeln!(console.out, "{}", summary(done, &coverage, failures.count))?;
+    writeln!(console.out, "{}", summary(done, &states, failures.count))?;
 
     Ok(if failures.count == 0 {
         Exit::Success
@@ -235,10 +224,10 @@ fn is_time_up(args: &RandomArgs, start: Instant, executions: u64) -> bool {
         && start.elapsed() >= Duration::from_secs(seconds)
 }
 
-fn summary(executions: u64, coverage: &CoverageObserver<'_>, failures: u64) -> String {
+fn summary(executions: u64, states: &StateCounter, failures: u64) -> String {
     format!(
-        "{executions} executions, {}, {failures} failures",
-        coverage.statistics()
+        "{executions} executions, {} spec states, {failures} failures",
+        states.distinct()
     )
 }
 
@@ -311,25 +300,6 @@ impl Failures {
 mod tests {
     use super::*;
     use crate::toy::Toy;
-
-    #[test]
-    fn schedulers_have_names_and_pct_has_a_depth() {
-        let options = Options::default();
-        for name in ["random", "uniform", "novelty", "pct", "pct:1"] {
-            assert!(create_scheduler(&Toy, &options, name).is_ok(), "{name}");
-        }
-
-        for name in ["pct:x", "pct:101", "uniform:3", "pcp", ""] {
-            let message = create_scheduler(&Toy, &options, name)
-                .map(|_| ())
-                .unwrap_err()
-                .to_string();
-            assert!(
-                message.ends_with("expected random, uniform, novelty or pct:DEPTH"),
-                "{message}"
-            );
-        }
-    }
 
     #[test]
     fn the_watchdog_is_on_while_a_scheduler_draws() {

@@ -11,10 +11,12 @@ use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_adapter::{Options, Owner, Target};
 use modelfuzz_cli::CommandError;
-use modelfuzz_engine::execution::{Execution, NoveltyFilter, Observer, Visit};
+use modelfuzz_engine::execution::{Execution, Observer, Visit};
+use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::minimize::FailedRun;
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::oracle::{Failure, panicked};
+use modelfuzz_engine::search::Search;
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::value::Symbol;
 
@@ -41,12 +43,11 @@ pub struct Runner<'a> {
     target: &'a dyn Target,
     options: Options,
     execution: Execution,
+    /// Whether the search needs no views.
+    skips_views: bool,
     previous_hook: Hook,
     _hook_lock: MutexGuard<'static, ()>,
 }
-
-/// A method of [`Execution`] that runs a schedule.
-type Run = fn(&mut Execution, &Schedule, &mut dyn Observer) -> Result<(), Failure>;
 
 type Hook = Arc<dyn Fn(&PanicHookInfo<'_>) + Sync + Send + 'static>;
 
@@ -59,23 +60,51 @@ impl<'a> Runner<'a> {
     ///
     /// Returns an error if the options do not fit the target or the spec has errors.
     pub fn new(target: &'a dyn Target, options: &Options) -> Result<Runner<'a>, CommandError> {
+        let runner = Runner::without_panic_hook(target, options)?;
+        runner.install_panic_hook();
+        Ok(runner)
+    }
+
+    /// Creates a runner that leaves panics to the current panic hook.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::new`].
+    pub fn without_panic_hook(
+        target: &'a dyn Target,
+        options: &Options,
+    ) -> Result<Runner<'a>, CommandError> {
         let hook_lock = HOOK_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
         let execution = set_up(target, options)?;
 
         let previous_hook = Hook::from(take_hook());
-        let report_own_bug = Arc::clone(&previous_hook);
-        set_hook(Box::new(move |info| match Owner::current() {
-            Owner::System => record_panic(info),
-            Owner::Modelfuzz => report_own_bug(info),
-        }));
+        let hook = Arc::clone(&previous_hook);
+        set_hook(Box::new(move |info| hook(info)));
 
         Ok(Runner {
             target,
             options: options.clone(),
             execution,
+            skips_views: false,
             previous_hook,
             _hook_lock: hook_lock,
         })
+    }
+
+    /// Replaces the panic hook, so that the runner returns panics of the system as failures.
+    pub fn install_panic_hook(&self) {
+        let report_own_bug = Arc::clone(&self.previous_hook);
+        set_hook(Box::new(move |info| match Owner::current() {
+            Owner::System => record_panic(info),
+            Owner::Modelfuzz => report_own_bug(info),
+        }));
+    }
+
+    /// Creates a search for this runner. [`Runner::run_with`] then computes views only if the search
+    /// needs them.
+    pub fn new_search(&mut self, coverage: CoverageSource) -> Search {
+        self.skips_views = coverage != CoverageSource::View;
+        Search::new(self.target, &self.options, coverage, &mut self.execution)
     }
 
     /// Runs a schedule and returns its failure, if there is one.
@@ -89,39 +118,36 @@ impl<'a> Runner<'a> {
         schedule: &Schedule,
         observer: &mut dyn Observer,
     ) -> Result<Option<Failure>, CommandError> {
-        self.run_with(Execution::run, schedule, observer)
-    }
-
-    /// Runs a schedule without the model. Returns whether the model should check the schedule.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Runner::run`].
-    pub fn is_novel(
-        &mut self,
-        schedule: &Schedule,
-        filter: &mut NoveltyFilter,
-    ) -> Result<bool, CommandError> {
-        filter.begin();
-        let failure = self.run_with(Execution::run_without_model, schedule, filter)?;
-        Ok(filter.admits(failure.is_some()))
-    }
-
-    fn run_with(
-        &mut self,
-        run: Run,
-        schedule: &Schedule,
-        observer: &mut dyn Observer,
-    ) -> Result<Option<Failure>, CommandError> {
         // A scheduler may have run its own copy of the system into a panic.
         take_panic();
 
         let mut observer = ChoiceCounter::new(observer, &CHOICE);
-        let outcome = with_watchdog(|| {
-            catch_unwind(AssertUnwindSafe(|| {
-                run(&mut self.execution, schedule, &mut observer)
-            }))
-        });
+        self.run_with(|execution| {
+            // The text file of a failure records the hashes of views.
+            if let Some(model) = execution.model_mut() {
+                model.compute_views();
+            }
+            execution.run(schedule, &mut observer)
+        })
+    }
+
+    /// Calls a function that runs a schedule, and returns the failure, if there is one. The failure
+    /// of a panic does not name the right choice.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Runner::run`].
+    pub fn run_with(
+        &mut self,
+        run: impl FnOnce(&mut Execution) -> Result<(), Failure>,
+    ) -> Result<Option<Failure>, CommandError> {
+        if self.skips_views
+            && let Some(model) = self.model_mut()
+        {
+            model.skip_views();
+        }
+
+        let outcome = with_watchdog(|| catch_unwind(AssertUnwindSafe(|| run(&mut self.execution))));
 
         // The hook also records panics in other threads, and panics that the system caught.
         if let Some(panic) = take_panic() {
@@ -260,18 +286,14 @@ impl Observer for AppliedChoices {
 
 /// Stores the index of the current choice in a global variable, where handlers of panics and
 /// signals can read it. Passes everything on to another observer.
-#[expect(
-    missing_debug_implementations,
-    reason = "observers have nothing to show"
-)]
-pub struct ChoiceCounter<'a> {
+struct ChoiceCounter<'a> {
     observer: &'a mut dyn Observer,
     choice: &'a AtomicUsize,
 }
 
 impl<'a> ChoiceCounter<'a> {
     /// Starts to count the choices of an execution.
-    pub fn new(observer: &'a mut dyn Observer, choice: &'a AtomicUsize) -> ChoiceCounter<'a> {
+    fn new(observer: &'a mut dyn Observer, choice: &'a AtomicUsize) -> ChoiceCounter<'a> {
         choice.store(0, Ordering::Relaxed);
         ChoiceCounter { observer, choice }
     }

@@ -355,7 +355,7 @@ pub fn write_text_beside(path: &Path, file: &ReproFile) -> Result<PathBuf, Comma
 /// # Errors
 ///
 /// Returns an error if the file has other contents or cannot be written.
-pub(crate) fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), CommandError> {
+pub fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), CommandError> {
     let bytes = schedule.to_bytes();
     match files::create(path, &bytes) {
         Ok(()) => Ok(()),

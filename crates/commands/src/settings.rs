@@ -5,8 +5,7 @@ use std::str::FromStr;
 
 use modelfuzz_adapter::{Options, Target};
 use modelfuzz_cli::{CommandError, ExecutionArgs};
-use modelfuzz_engine::coverage::{Capacities, CoverageSource, Domain};
-use modelfuzz_engine::execution::{CheckMode, NoveltyFilter};
+use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_tla::nearest;
 
 /// Settings for the executions of a target and for coverage.
@@ -14,12 +13,8 @@ use modelfuzz_tla::nearest;
 pub struct Settings {
     /// Options of executions.
     pub options: Options,
-    /// The coverage that guides libFuzzer.
+    /// The coverage that guides the search.
     pub coverage: CoverageSource,
-    /// The executions that are checked against the spec.
-    pub check: CheckMode,
-    /// The numbers of libFuzzer counters.
-    pub capacities: Capacities,
 }
 
 impl Settings {
@@ -28,12 +23,6 @@ impl Settings {
         Settings {
             options: target.defaults(),
             coverage: CoverageSource::default(),
-            check: if target.is_slow() {
-                CheckMode::All
-            } else {
-                CheckMode::default()
-            },
-            capacities: Capacities::default(),
         }
     }
 
@@ -49,20 +38,6 @@ impl Settings {
         if let Some(source) = &args.coverage {
             settings.coverage = parse_value("coverage", source)?;
         }
-        if let Some(mode) = &args.check {
-            settings.check = parse_value("check", mode)?;
-        }
-
-        let capacities = &mut settings.capacities;
-        if let Some(count) = args.state_counters {
-            capacities.states = check_counters("state-counters", count, Domain::States)?;
-        }
-        if let Some(count) = args.step_counters {
-            capacities.transitions = check_counters("step-counters", count, Domain::Transitions)?;
-        }
-        if let Some(count) = args.key_counters {
-            capacities.coverage_keys = check_counters("key-counters", count, Domain::CoverageKeys)?;
-        }
 
         Ok(settings)
     }
@@ -75,22 +50,6 @@ impl Settings {
         args
     }
 
-    /// Returns the filter that selects the executions to check against the spec, or `None` if all
-    /// are checked.
-    pub fn novelty_filter(&self, coverage: CoverageSource) -> Option<NoveltyFilter> {
-        let is_filtered = match self.check {
-            CheckMode::Auto => coverage.has_model(),
-            CheckMode::New => true,
-            CheckMode::All => false,
-        };
-
-        if is_filtered && self.options.model {
-            Some(NoveltyFilter::default())
-        } else {
-            None
-        }
-    }
-
     /// Returns all settings as sorted arguments.
     fn all_args(&self) -> Vec<String> {
         let options = &self.options;
@@ -100,10 +59,6 @@ impl Settings {
             format!("--oracles={}", options.oracles),
             format!("--max-matching-states={}", options.frontier),
             format!("--coverage={}", self.coverage),
-            format!("--check={}", self.check),
-            format!("--state-counters={}", self.capacities.states),
-            format!("--step-counters={}", self.capacities.transitions),
-            format!("--key-counters={}", self.capacities.coverage_keys),
         ];
 
         if let Some(view) = &options.view {
@@ -179,14 +134,6 @@ fn single_word(option: &str, value: &str) -> Result<String, CommandError> {
     Ok(value.to_owned())
 }
 
-fn check_counters(option: &str, count: usize, domain: Domain) -> Result<usize, CommandError> {
-    let limit = domain.limit();
-    if count > limit {
-        return Err(invalid(option, count, format!("expected at most {limit}")));
-    }
-    Ok(count)
-}
-
 fn invalid(option: &str, value: impl Display, reason: impl Display) -> CommandError {
     CommandError::usage(format!(
         "invalid value '{value}' for '--{option}': {reason}"
@@ -225,9 +172,9 @@ mod tests {
 
     #[test]
     fn settings_survive_a_round_trip_through_arguments() {
-        let line = "--check=all --choices=40 --coverage=none --inject=bad --key-counters=2 \
+        let line = "--choices=40 --coverage=none --inject=bad \
                     --max-matching-states=7 --no-model --nodes=5 --oracles=none --speed=fast \
-                    --state-counters=64 --step-counters=1 --symmetry --view=V";
+                    --symmetry --view=V";
 
         let settings = parse(line).unwrap();
         assert_eq!(settings.options.nodes, 5);
@@ -253,17 +200,8 @@ mod tests {
                 "invalid value 'lots' for '--choices <N>': expected a number from 1 to 1048576",
             ),
             (
-                "--state-counters=1000",
-                "invalid value '1000' for '--state-counters <N>': expected a power of two",
-            ),
-            (
-                "--state-counters=524288",
-                "invalid value '524288' for '--state-counters': expected at most 262144",
-            ),
-            (
                 "--coverage=modle",
-                "invalid value 'modle' for '--coverage': expected one of model, events, code, \
-                 model+code, none",
+                "invalid value 'modle' for '--coverage': expected one of model, view, events, none",
             ),
             (
                 "--inject=bed",

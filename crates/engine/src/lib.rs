@@ -36,29 +36,28 @@
 //!
 //! In a fuzz run, the events come from a real system:
 //!
-//! 1. A [`scheduler`] draws a schedule, or [`mutate`] changes a schedule of the corpus.
+//! 1. The [`search`] plans a schedule, and a [`scheduler`] makes its new choices.
 //! 2. An [`execution`] applies each choice to the system and collects the events.
 //! 3. The [`model`] checks the events against the spec. An [`oracle`] can add checks without a
 //!    spec.
-//! 4. An [`observer`] sees each choice, event and state. [`coverage`] reports the states to
-//!    libFuzzer.
+//! 4. An [`observer`] sees each choice, event and state. The [`features`] of the states guide the
+//!    search.
 //! 5. After a failure, [`minimize`] searches for a smaller schedule with the same cause.
 //!
 //! The engine reads no clock and starts no thread, so a schedule always gives the same result.
 
 #[macro_use]
 mod tune;
-pub mod coverage;
 pub mod event_patterns;
 pub mod execution;
 pub mod features;
 pub mod minimize;
 pub mod model;
-pub mod mutate;
 pub mod observer;
 pub mod oracle;
 pub mod scheduler;
 pub mod search;
+pub mod state_counter;
 mod unknown_name;
 
 pub use unknown_name::UnknownName;

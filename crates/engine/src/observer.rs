@@ -49,8 +49,6 @@ pub struct Visit<'a> {
     pub from: u64,
     /// The fingerprint of the view of this state.
     pub to: u64,
-    /// The hashes of the coverage keys of this state; see [`crate::model::COVERAGE_KEYS`].
-    pub coverage_keys: &'a [u64],
     /// The previous state. Initial states have none.
     pub before: Option<ModelState<'a>>,
     /// This state.

@@ -73,6 +73,15 @@ impl Artifacts {
 
         relative(&format!("{}{kind}-{}", self.prefix, input_name(input)))
     }
+
+    /// Returns a path for a failing input. No file with other contents has this path.
+    pub(crate) fn free_path(&self, input: &[u8]) -> String {
+        let mut path = relative(&format!("{}crash-{}", self.prefix, input_name(input)));
+        while std::fs::read(&path).is_ok_and(|bytes| bytes != input) {
+            path += "-new";
+        }
+        path
+    }
 }
 
 /// Shortens a path below the current folder. cargo-fuzz passes absolute paths.

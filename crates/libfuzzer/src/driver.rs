@@ -6,21 +6,25 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
 
 // This links libFuzzer.
 use libfuzzer_sys as _;
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_cli::{CommandError, Exit, print_message};
+use modelfuzz_cli::{CommandError, print_message};
 use modelfuzz_commands::log::Log;
-use modelfuzz_commands::{ExecutionLog, Settings};
-use modelfuzz_engine::execution::Execution;
-use modelfuzz_engine::features::COUNTERS;
-use modelfuzz_engine::oracle::Failure;
+use modelfuzz_commands::{ExecutionLog, ReproFile, Runner};
+use modelfuzz_engine::features::{COUNTERS, Feature};
+use modelfuzz_engine::oracle::{CRASH, Failure};
 use modelfuzz_engine::search::{Plan, Search};
+use modelfuzz_tla::hash::{Set, stable128};
 
 use crate::artifacts::Folders;
 use crate::engine::Input;
+use crate::flags::CommandLine;
+use crate::keep_going::{self, Causes};
+use crate::status::Status;
 use crate::{input_recorder, internal_error, report, shutdown, signals, timeout_watchdog};
 
 /// The environment variable with a path to which the schedule is written as text, instead of
@@ -28,12 +32,14 @@ use crate::{input_recorder, internal_error, report, shutdown, signals, timeout_w
 /// and show the text.
 pub(crate) const DEBUG_PATH_VARIABLE: &str = "RUST_LIBFUZZER_DEBUG_PATH";
 
-/// Statistics are printed after this number of executions, after twice as many, and so on.
-const FIRST_STATISTICS: u64 = 1 << 10;
+/// The time between two checks that the folders can still be written to.
+const FOLDER_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Statistics are also printed whenever this number of executions is done. That is twice a minute
-/// at 10,000 a second.
-const STATISTICS_INTERVAL: u64 = 1 << 18;
+/// The result of an input after which libFuzzer reads the counters.
+const ACCEPT: libc::c_int = 0;
+
+/// The result of an input that libFuzzer must not add to its corpus.
+const REJECT: libc::c_int = -1;
 
 thread_local! {
     /// The driver. libFuzzer calls it on the main thread only. It is leaked, because exit handlers
@@ -46,11 +52,22 @@ static FOLDERS: OnceLock<Folders> = OnceLock::new();
 
 /// A target with everything that a fuzz run needs.
 pub(crate) struct Driver {
-    execution: Execution,
+    runner: Runner<'static>,
     search: Search,
     choices: usize,
     debug_path: Option<PathBuf>,
     log: Option<Log>,
+    status: Status,
+    /// The causes of failures, or `None` if the first failure ends the run.
+    causes: Option<Causes>,
+    /// The text file of a failure, without choices.
+    file: ReproFile,
+    /// The hashes of the inputs that libFuzzer has read from files.
+    loaded: Set<u128>,
+    /// Whether libFuzzer has loaded its corpus and asks for new inputs.
+    is_searching: bool,
+    start: Instant,
+    next_folder_check: Duration,
 }
 
 impl Driver {
@@ -59,92 +76,182 @@ impl Driver {
     /// # Errors
     ///
     /// Returns an error if the options do not fit the target or the spec has errors.
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "folders are checked at intervals"
+    )]
     pub(crate) fn new(
-        target: &dyn Target,
-        settings: &Settings,
+        target: &'static dyn Target,
+        line: &CommandLine,
         debug_path: Option<OsString>,
         log: Option<Log>,
     ) -> Result<Driver, CommandError> {
-        let mut execution = Execution::new(target, &settings.options)
-            .map_err(|error| CommandError::usage(error.to_string()))?;
-        let coverage = settings
-            .coverage
-            .to_string()
-            .parse()
-            .expect("the names are the same");
-        let search = Search::new(target, &settings.options, coverage, &mut execution);
+        let settings = &line.settings;
+        let mut runner = Runner::without_panic_hook(target, &settings.options)?;
 
         Ok(Driver {
-            execution,
-            search,
+            search: runner.new_search(settings.coverage),
+            runner,
             choices: settings.options.choices,
             debug_path: debug_path.map(PathBuf::from),
             log,
+            status: Status::new(line.is_quiet()),
+            causes: Causes::new(target, line),
+            file: ReproFile::new(target, settings, &Schedule::default()),
+            loaded: Set::default(),
+            is_searching: false,
+            start: Instant::now(),
+            next_folder_check: FOLDER_CHECK_INTERVAL,
         })
     }
 
-    /// Executes one input and sets the counters of its features.
-    fn execute(&mut self, input: &mut Input) -> Result<(), Failure> {
+    /// Executes one input and sets the counters of its features. Returns the result for libFuzzer.
+    fn test(&mut self, input: &mut Input) -> Result<libc::c_int, CommandError> {
+        // `libfuzzer-sys` installs a panic hook that aborts, just before the first input.
+        if self.causes.is_some() && self.loaded.is_empty() {
+            self.runner.install_panic_hook();
+        }
+
+        // libFuzzer reads recent files again after a second. If these inputs changed the search,
+        // the run would depend on the clock.
+        let plan = input.take_plan();
+        let is_loaded = plan.is_none();
+        if is_loaded && !self.loaded.insert(stable128(input.bytes())) && self.is_searching {
+            return Ok(REJECT);
+        }
+
+        if let Some(failure) = self.execute(input, plan)? {
+            self.fail(failure, input)?;
+            return Ok(REJECT);
+        }
+
+        let features = self.search.features();
+        if !features.is_empty() {
+            COUNTERS.set(features);
+        } else if is_loaded {
+            // Without any feature, libFuzzer would warn that the code is not instrumented.
+            COUNTERS.set(&[Feature::from_hash(0)]);
+        } else if !cfg!(fuzzing) {
+            // There is no code coverage either, so libFuzzer need not read the counters.
+            return Ok(REJECT);
+        }
+        Ok(ACCEPT)
+    }
+
+    /// Runs the plan of an input, or else its bytes. Returns the failure, if there is one.
+    fn execute(
+        &mut self,
+        input: &mut Input,
+        plan: Option<Plan>,
+    ) -> Result<Option<Failure>, CommandError> {
         let count = |index| input_recorder::CHOICE.store(index, Ordering::Relaxed);
         count(0);
 
-        if let Some(mut plan) = input.take_plan() {
-            self.search
-                .run(&mut self.execution, &mut plan, &mut |index, choice| {
-                    input.set(index, choice);
-                    count(index);
-                })?;
-        } else {
-            let schedule = Schedule::from_bytes(input.bytes(), self.choices);
-            self.search
-                .add(&mut self.execution, &schedule, &mut |index, _| count(index))?;
-        }
-
-        COUNTERS.set(self.search.features());
-        Ok(())
+        self.runner.run_with(|execution| match plan {
+            Some(mut plan) => self.search.run(execution, &mut plan, &mut |index, choice| {
+                input.set(index, choice);
+                count(index);
+            }),
+            None => {
+                let schedule = Schedule::from_bytes(input.bytes(), self.choices);
+                self.search
+                    .add(execution, &schedule, &mut |index, _| count(index))
+            }
+        })
     }
 
-    /// Reports a failure and ends the process.
-    fn fail(&mut self, failure: &Failure, input: &Input) -> ! {
-        self.end_log();
-
-        if failure.is_setup_error() {
-            print_message(format_args!("error: {}\n", failure.reason));
-            internal_error::exit_without_failure(Exit::Usage);
+    /// Reports a failure. Without `--keep-going`, this ends the process.
+    fn fail(&mut self, mut failure: Failure, input: &Input) -> Result<(), CommandError> {
+        if let Some(causes) = &self.causes
+            && causes.contains(&failure.class)
+        {
+            return Ok(());
+        }
+        if failure.class.oracle == CRASH {
+            failure.choice = Some(input_recorder::CHOICE.load(Ordering::Relaxed));
         }
 
-        // Fuzzing keeps no events, so the schedule runs again. Its result is already known.
+        // Fuzzing keeps no events, so the schedule runs again.
         let mut log = ExecutionLog::default();
         let schedule = Schedule::from_bytes(input.bytes(), self.choices);
-        let _ = self.execution.run(&schedule, &mut log);
+        let repeated = self.runner.run(&schedule, &mut log);
 
-        report::print(failure, input.bytes(), &log);
-        report::store_input_and_exit()
+        let Some(causes) = &mut self.causes else {
+            self.report_end();
+            report::print(&failure, input.bytes(), &log);
+            report::store_input_and_exit()
+        };
+
+        // The search may have run the schedule without the model. `replay` and `minimize` see the
+        // failure of the second execution.
+        let failure = repeated?.unwrap_or(failure);
+        let file = self.file.clone().with_schedule(schedule);
+        causes
+            .add(&failure, &file.with_execution(&log, Some(&failure)))
+            .inspect_err(|_| print_message(format_args!("\n{failure}")))
     }
 
-    /// Writes the last entry of the log.
-    fn end_log(&mut self) {
-        let _ = &self.log;
+    /// Ends the process after an error that is no failure of the system.
+    fn stop(&mut self, error: &CommandError) -> ! {
+        self.report_end();
+        keep_going::print_summary(false);
+        print_message(format_args!("error: {error}\n"));
+        internal_error::exit_without_failure(error.exit())
     }
 
-    /// Logs and prints statistics, if they are due.
+    /// Prints and minimises the new causes of failures.
+    fn report_causes(&mut self) {
+        if let Some(causes) = &mut self.causes
+            && causes.has_new()
+        {
+            self.status.clear();
+            if let Err(error) = causes.report_new() {
+                self.stop(&error);
+            }
+        }
+    }
+
+    /// Updates the log and the status, and checks the folders, if these steps are due.
     fn report_progress(&mut self) {
-        let executions = self.search.statistics().executions;
-        let is_due = executions.is_power_of_two() || executions.is_multiple_of(STATISTICS_INTERVAL);
-        if executions >= FIRST_STATISTICS && is_due {
-            self.print_statistics();
+        let statistics = self.search.statistics();
+        if let Some(log) = &mut self.log {
+            log.tick(statistics);
+        }
+        let failures = self.causes.as_ref().map_or(0, Causes::count);
+        self.status.update(statistics, failures);
+
+        let time = self.start.elapsed();
+        if time >= self.next_folder_check {
+            self.next_folder_check = time + FOLDER_CHECK_INTERVAL;
+            self.status.clear();
             check_folders();
         }
     }
 
-    fn print_statistics(&mut self) {
-        print_message(format_args!("modelfuzz: {:?}\n", self.search.statistics()));
+    /// Logs and prints the final statistics.
+    fn report_end(&mut self) {
+        let statistics = self.search.statistics();
+        if let Some(log) = &mut self.log {
+            log.add(statistics);
+        }
+
+        // With `-fork` and `-merge`, only child processes execute inputs.
+        if statistics.executions > 0 {
+            self.status.finish(statistics);
+        }
     }
+}
+
+/// Does the work that must not count towards libFuzzer's timeout.
+pub(crate) fn between_executions() {
+    driver().borrow_mut().report_causes();
 }
 
 /// Plans the next input, with at most `limit` choices. libFuzzer selected `input` from its corpus.
 pub(crate) fn plan(input: &Schedule, limit: usize, seed: u64) -> Plan {
-    driver().borrow_mut().search.plan(&input.0, limit, seed)
+    let mut driver = driver().borrow_mut();
+    driver.is_searching = true;
+    driver.search.plan(&input.0, limit, seed)
 }
 
 fn driver() -> &'static RefCell<Driver> {
@@ -153,7 +260,7 @@ fn driver() -> &'static RefCell<Driver> {
         .expect("the driver is installed before libFuzzer starts")
 }
 
-/// Sets the driver that executes all inputs. `folders` are checked whenever statistics are printed.
+/// Sets the driver that executes all inputs. `folders` are checked at intervals.
 pub(crate) fn install(driver: Driver, folders: Option<Folders>) {
     DRIVER.set(Some(Box::leak(Box::new(RefCell::new(driver)))));
     if let Some(folders) = folders {
@@ -164,18 +271,23 @@ pub(crate) fn install(driver: Driver, folders: Option<Folders>) {
     signals::at_exit(finish);
 }
 
-/// Prints the final statistics and closes the files of the run.
+/// Prints the final statistics and closes the files of the run. Ends the process with the exit code
+/// of a failure if `--keep-going` has found one.
 pub(crate) extern "C" fn finish() {
     // The driver is not available if the system exits during an execution or in another thread.
     if let Some(driver) = DRIVER.get()
         && let Ok(mut driver) = driver.try_borrow_mut()
     {
-        driver.print_statistics();
-        driver.end_log();
+        driver.report_causes();
+        driver.report_end();
     }
 
     check_folders();
     input_recorder::close();
+
+    if let Some(code) = keep_going::print_summary(false) {
+        signals::exit(code);
+    }
 }
 
 fn check_folders() {
@@ -196,7 +308,7 @@ pub(crate) extern "C" fn rust_fuzzer_test_input(bytes: &[u8]) -> i32 {
 }
 
 /// Executes one input. After a failure, the process ends like after a crash, so that libFuzzer
-/// writes the input to a file.
+/// writes the input to a file. With `--keep-going`, the input is only rejected.
 pub(crate) fn test(mut input: Input) -> libc::c_int {
     // Both calls replace signal handlers of libFuzzer, which exist only after libFuzzer has
     // started.
@@ -206,22 +318,17 @@ pub(crate) fn test(mut input: Input) -> libc::c_int {
     let mut driver = driver().borrow_mut();
     if let Some(path) = &driver.debug_path {
         write_as_text(path, &Schedule::from_bytes(input.bytes(), driver.choices));
-        return 0;
+        return ACCEPT;
     }
 
     input_recorder::begin(input.bytes());
-    if let Err(failure) = driver.execute(&mut input) {
-        driver.fail(&failure, &input);
-    }
+    let result = driver
+        .test(&mut input)
+        .unwrap_or_else(|error| driver.stop(&error));
     input_recorder::end();
-    driver.report_progress();
 
-    // After -1, libFuzzer saves the time to read the counters. It would also miss code coverage.
-    if driver.search.features().is_empty() && !cfg!(fuzzing) {
-        -1
-    } else {
-        0
-    }
+    driver.report_progress();
+    result
 }
 
 fn write_as_text(path: &Path, schedule: &Schedule) {

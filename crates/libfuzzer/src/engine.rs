@@ -86,6 +86,8 @@ unsafe extern "C" fn LLVMFuzzerCustomMutator(
     // SAFETY: the caller guarantees it.
     let bytes = unsafe { std::slice::from_raw_parts_mut(data, size.max(max_size)) };
 
+    driver::between_executions();
+
     // Not even one choice fits, so there is nothing to mutate.
     let limit = max_size / CHOICE_BYTES;
     if limit == 0 {
@@ -210,5 +212,25 @@ impl Input {
             };
         }
         input_recorder::change(at, &bytes);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shortened_schedule_keeps_some_choices_in_their_order() {
+        for seed in 0..100 {
+            let rng = &mut Rng::new(seed);
+            let schedule = Random::choices().schedule(rng, 12);
+            let limit = rng.within(1, 12);
+
+            let short = shortened(schedule.clone(), limit, rng).0;
+            assert!((1..=limit.min(11)).contains(&short.len()), "{short:?}");
+
+            let mut rest = schedule.0.iter();
+            assert!(short.iter().all(|kept| rest.any(|choice| choice == kept)));
+        }
     }
 }

@@ -4,12 +4,14 @@ use std::ffi::{CString, OsStr, OsString};
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
+use std::str::FromStr;
 
 use clap::{Args, Command, FromArgMatches};
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
-use modelfuzz_cli::{CommandError, FuzzArgs, quoted};
+use modelfuzz_cli::{CommandError, ExecutionArgs, FuzzArgs, quoted};
 use modelfuzz_commands::{Settings, add_own_options, parse_options, with_own_options};
+use modelfuzz_engine::features::CoverageSource;
 
 use crate::artifacts::{Artifacts, Folders, missing_path};
 
@@ -31,6 +33,12 @@ pub(crate) struct CommandLine {
     pub log: Option<PathBuf>,
     /// The number of processes.
     pub jobs: u16,
+    /// Whether the run continues after a failure.
+    pub keep_going: bool,
+    /// The folder of the parent process, if this process is one of several jobs.
+    pub job_folder: Option<PathBuf>,
+    /// Whether libFuzzer runs the inputs in child processes.
+    pub has_children: bool,
     /// The arguments for libFuzzer. The first one is the name of the program.
     pub arguments: Vec<CString>,
     /// The place where libFuzzer writes failing inputs.
@@ -90,27 +98,85 @@ impl CommandLine {
         let inherited: Vec<String> = inherited.split_whitespace().map(str::to_owned).collect();
         let execution = args.execution.or(parse_options(target, &inherited)?);
         let settings = Settings::from_args(target, &execution)?;
+        check_view(&execution, &settings)?;
 
         let mut corpora = args.corpus;
         if let Some(root) = &args.project {
-            // The last value of a flag wins, so the user can still set another prefix.
+            // The last value of a flag wins, so the user can still set other values.
+            flags.insert(0, "-verbosity=0".into());
             flags.insert(0, project_files(root, target.name(), &mut corpora)?);
         }
         flags.extend(corpora.into_iter().map(OsString::from));
         check_shell_arguments(&flags)?;
+        if args.keep_going {
+            check_keep_going(&flags)?;
+        }
 
         let program = arguments[..1].to_vec();
         let artifacts = Artifacts::from_arguments(&flags);
         Ok(Parsed::Run(Box::new(CommandLine {
             folders: Folders::from_arguments(&flags, &artifacts),
+            has_children: child_mode(&flags).is_some(),
             missing: missing_path(&flags, &artifacts),
             arguments: to_c(&[program, default_flags(&settings, &flags), flags].concat())?,
             settings,
             log: args.log,
             jobs: args.jobs,
+            keep_going: args.keep_going,
+            job_folder: args.job_folder,
             artifacts,
         })))
     }
+
+    /// Returns the number in a flag of libFuzzer. The last value wins.
+    pub(crate) fn number<T: FromStr>(&self, name: &str) -> Option<T> {
+        let prefix = format!("-{name}=");
+        let mut arguments = self.arguments.iter().rev();
+        let value = arguments.find_map(|argument| argument.to_str().ok()?.strip_prefix(&prefix))?;
+        value.parse().ok()
+    }
+
+    /// Returns whether libFuzzer prints no line for new inputs.
+    pub(crate) fn is_quiet(&self) -> bool {
+        self.number("verbosity") == Some(0)
+    }
+}
+
+/// Rejects options about the view that would have no effect.
+fn check_view(args: &ExecutionArgs, settings: &Settings) -> Result<(), CommandError> {
+    let uses_view = settings.coverage == CoverageSource::View;
+    if uses_view && !settings.options.model {
+        return Err(CommandError::usage(
+            "'--coverage=view' needs the spec; remove '--no-model'",
+        ));
+    }
+
+    for (option, is_set) in [
+        ("--view", args.view.is_some()),
+        ("--symmetry", args.symmetry),
+    ] {
+        if is_set && !uses_view {
+            return Err(CommandError::usage(format!(
+                "'{option}' has no effect on this run; remove the option, or add '--coverage=view'"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Rejects the flags of libFuzzer that do not work with `--keep-going`.
+fn check_keep_going(flags: &[OsString]) -> Result<(), CommandError> {
+    if let Some(mode) = child_mode(flags) {
+        return Err(CommandError::usage(format!(
+            "'--keep-going' cannot be used with '-{mode}'; for several processes, use '--jobs'"
+        )));
+    }
+    if flag_value(flags, "exact_artifact_path").is_some() {
+        return Err(CommandError::usage(
+            "'--keep-going' cannot be used with '-exact_artifact_path'; use '-artifact_prefix'",
+        ));
+    }
+    Ok(())
 }
 
 /// Returns whether an argument is like `-runs=5`, and unlike `-h` and `--nodes=5`.
@@ -133,11 +199,8 @@ pub(crate) fn is_flag_on(arguments: &[OsString], name: &str) -> bool {
     flag_value(arguments, name).is_some_and(|value| value != "0")
 }
 
-/// Rejects arguments that a shell would run as commands.
-///
-/// libFuzzer starts its child processes with a shell, and does not quote their arguments. A
-/// stranger may have chosen the name of a corpus or of an input.
-fn check_shell_arguments(arguments: &[OsString]) -> Result<(), CommandError> {
+/// Returns the flag that lets libFuzzer start child processes, if there is one.
+fn child_mode(arguments: &[OsString]) -> Option<&'static str> {
     let modes = [
         "merge",
         "set_cover_merge",
@@ -146,7 +209,15 @@ fn check_shell_arguments(arguments: &[OsString]) -> Result<(), CommandError> {
         "minimize_crash",
         "cleanse_crash",
     ];
-    let Some(mode) = modes.iter().find(|mode| is_flag_on(arguments, mode)) else {
+    modes.into_iter().find(|mode| is_flag_on(arguments, mode))
+}
+
+/// Rejects arguments that a shell would run as commands.
+///
+/// libFuzzer starts its child processes with a shell, and does not quote their arguments. A
+/// stranger may have chosen the name of a corpus or of an input.
+fn check_shell_arguments(arguments: &[OsString]) -> Result<(), CommandError> {
+    let Some(mode) = child_mode(arguments) else {
         return Ok(());
     };
 
@@ -290,20 +361,24 @@ mod tests {
 
     #[test]
     fn the_command_line_wins_over_inherited_options() {
-        let line = parse("canary --choices=30", "--choices=40 --state-counters=64").unwrap();
+        let line = parse(
+            "canary --choices=30",
+            "--choices=40 --max-matching-states=7",
+        )
+        .unwrap();
         assert_eq!(
             (
                 line.settings.options.choices,
-                line.settings.capacities.states
+                line.settings.options.frontier
             ),
-            (30, 64)
+            (30, 7)
         );
     }
 
     #[test]
     fn a_child_process_inherits_the_settings() {
         let parent = parse(
-            "canary --choices=30 --no-model --inject=hang --step-counters=2",
+            "canary --choices=30 --no-model --inject=hang --coverage=events",
             "",
         )
         .unwrap();
@@ -334,6 +409,20 @@ mod tests {
     #[test]
     fn errors_name_the_argument() {
         for (line, message) in [
+            ("canary --view=View", "'--view' has no effect"),
+            ("canary --symmetry", "'--symmetry' has no effect"),
+            (
+                "canary --coverage=view --no-model",
+                "'--coverage=view' needs the spec",
+            ),
+            (
+                "canary --keep-going -fork=2",
+                "'--keep-going' cannot be used with '-fork'",
+            ),
+            (
+                "canary --keep-going -exact_artifact_path=x",
+                "'--keep-going' cannot be used with '-exact",
+            ),
             (
                 "canary --choices=0",
                 "error: invalid value '0' for '--choices <N>': expected a number from 1 to 1048576",
@@ -368,7 +457,10 @@ mod tests {
             line.split_once("-max_len=480 ").unwrap().1.to_owned()
         };
 
-        let prefix = format!("-artifact_prefix={}", path("fuzz/artifacts/canary/"));
+        let prefix = format!(
+            "-artifact_prefix={} -verbosity=0",
+            path("fuzz/artifacts/canary/")
+        );
         assert_eq!(line(""), format!("{prefix} {}", path("fuzz/corpus/canary")));
 
         fs::create_dir_all(root.join("corpus/seeds")).unwrap();

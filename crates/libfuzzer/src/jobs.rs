@@ -8,14 +8,19 @@
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
+use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitCode, ExitStatus, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use modelfuzz_cli::{BUG_NOTICE, CommandError, Console, Exit, Progress};
-use modelfuzz_commands::log::{self, Sample};
+use modelfuzz_cli::{BUG_NOTICE, CommandError, Console, Exit};
+use modelfuzz_commands::log;
+use modelfuzz_engine::search::Statistics;
 
 use crate::input_recorder::recover;
+use crate::keep_going::{self, Causes};
+use crate::shutdown;
+use crate::status::Status;
 
 /// The environment variable with the ID of the process that a job must not outlive.
 pub(crate) const PARENT_VARIABLE: &str = "MODELFUZZ_PARENT";
@@ -23,17 +28,22 @@ pub(crate) const PARENT_VARIABLE: &str = "MODELFUZZ_PARENT";
 /// The time between two checks of the jobs.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The time between two lines of progress where the output is not a terminal.
-const LOG_INTERVAL: Duration = Duration::from_secs(10);
-
 /// Lines of the output of a job that are shown when the job has found a failure.
-const SHOWN: [&str; 5] = ["failure:", "  replay:", "  minimise:", "error:", "SUMMARY:"];
+const SHOWN: [&str; 7] = [
+    "failure:",
+    "  replay:",
+    "  minimise:",
+    "error:",
+    "SUMMARY:",
+    "artifact_prefix=",
+    "modelfuzz: --keep-going",
+];
 
 /// Runs `count` processes of a binary until all have ended. Returns the exit code of the first job,
 /// by number, that reports a failure.
 ///
 /// `prefix` is the start of the names of artifacts. The output and the log of each job go to a new
-/// folder beside them.
+/// folder beside them. With `--keep-going`, `causes` receives the failures of all jobs.
 ///
 /// # Errors
 ///
@@ -43,6 +53,7 @@ pub(crate) fn run(
     arguments: &[OsString],
     count: u16,
     prefix: &str,
+    causes: Option<Causes>,
     console: &mut Console<'_>,
 ) -> Result<ExitCode, CommandError> {
     let folder = create_run_folder(prefix)?;
@@ -57,10 +68,16 @@ pub(crate) fn run(
     for number in 1..=count {
         jobs.push(Job::start(binary, arguments, number, &folder)?);
     }
-    watch(&mut jobs, prefix, console)?;
+    watch(&mut jobs, &folder, prefix, causes, console)?;
+    let failure_code = keep_going::print_summary(false);
 
     let Some(status) = jobs.iter().find_map(Job::failure) else {
-        return Ok(ExitCode::SUCCESS);
+        let code = match failure_code {
+            Some(code) => code,
+            None if shutdown::is_requested() => shutdown::EXIT_CODE,
+            None => 0,
+        };
+        return Ok(ExitCode::from(code as u8));
     };
     match status.code() {
         Some(code) => Ok(ExitCode::from(code as u8)),
@@ -88,40 +105,47 @@ fn create_run_folder(prefix: &str) -> Result<PathBuf, CommandError> {
 }
 
 /// Prints failures and progress until all jobs have ended.
-#[expect(
-    clippy::disallowed_methods,
-    reason = "progress is printed at intervals"
-)]
-fn watch(jobs: &mut [Job], prefix: &str, console: &mut Console<'_>) -> Result<(), CommandError> {
-    let start = Instant::now();
-    let mut printed = start;
-    let mut status = Progress::new();
-    let interval = if status.is_terminal() {
-        Duration::from_secs(1)
-    } else {
-        LOG_INTERVAL
-    };
+fn watch(
+    jobs: &mut [Job],
+    folder: &Path,
+    prefix: &str,
+    mut causes: Option<Causes>,
+    console: &mut Console<'_>,
+) -> Result<(), CommandError> {
+    let mut status = Status::new(true);
+    let mut has_setup_error = false;
 
     while jobs.iter().any(|job| job.ended.is_none()) {
         std::thread::sleep(POLL_INTERVAL);
 
         for job in jobs.iter_mut().filter(|job| job.ended.is_none()) {
+            if has_setup_error || shutdown::is_requested() {
+                job.stop();
+            }
+
             job.poll()?;
             if let Some(exit) = job.failure() {
+                has_setup_error |= exit.code() == Some(Exit::Usage as i32);
                 status.clear();
                 job.print_failure(exit, console)?;
                 print_recovered(prefix, console)?;
             }
         }
 
-        if printed.elapsed() >= interval {
-            printed = Instant::now();
-            status.update(&summary(jobs, start.elapsed()));
+        let mut failures = jobs.iter().filter_map(Job::failure).count();
+        if let Some(causes) = &mut causes {
+            causes.receive(folder)?;
+            if causes.has_new() {
+                status.clear();
+                causes.report_new()?;
+            }
+            failures += causes.count();
         }
+        status.update(statistics(jobs), failures);
     }
 
-    status.clear();
-    Ok(writeln!(console.err, "{}", summary(jobs, start.elapsed()))?)
+    status.finish(statistics(jobs));
+    Ok(())
 }
 
 /// A process that fuzzes.
@@ -131,6 +155,8 @@ struct Job {
     log: PathBuf,
     output: PathBuf,
     ended: Option<ExitStatus>,
+    /// Whether the job was asked to end.
+    is_stopped: bool,
 }
 
 impl Job {
@@ -152,6 +178,7 @@ impl Job {
             command.arg(with_own_seed(argument, number));
         }
         command.arg("--jobs=1").arg("--log").arg(&log);
+        command.arg("--job-folder").arg(folder);
         // No job outlives this process, however this process ends.
         command.env(PARENT_VARIABLE, std::process::id().to_string());
         command.stdin(Stdio::null()).stdout(file).stderr(copy);
@@ -165,7 +192,15 @@ impl Job {
             log,
             output,
             ended: None,
+            is_stopped: false,
         })
+    }
+
+    /// Asks a running job to end. Only the first call has an effect.
+    fn stop(&mut self) {
+        if !std::mem::replace(&mut self.is_stopped, true) {
+            shutdown::stop_job(self.child.id());
+        }
     }
 
     /// Checks whether the job has ended.
@@ -176,9 +211,16 @@ impl Job {
         Ok(())
     }
 
-    /// Returns the status of a job that has ended without success.
+    /// Returns the status of a job that has ended without success, unless the job was stopped.
     fn failure(&self) -> Option<ExitStatus> {
-        self.ended.filter(|status| !status.success())
+        let status = self.ended?;
+        let is_interrupted = status.code() == Some(shutdown::EXIT_CODE)
+            || matches!(status.signal(), Some(libc::SIGINT | libc::SIGTERM));
+
+        if status.success() || (self.is_stopped && is_interrupted) {
+            return None;
+        }
+        Some(status)
     }
 
     /// Prints the important lines of the job's output. A bug of modelfuzz is an error, which ends
@@ -217,12 +259,6 @@ impl Job {
         }
         Ok(())
     }
-
-    /// Returns the last entry of the job's log. A job that is still starting has none.
-    fn sample(&self) -> Option<Sample> {
-        let (mut samples, _) = log::read(&self.log).ok()?;
-        samples.pop()
-    }
 }
 
 fn unwritable(path: &Path, error: &io::Error) -> CommandError {
@@ -250,23 +286,18 @@ fn with_own_seed(argument: &OsStr, number: u16) -> OsString {
     argument.to_owned()
 }
 
-/// Summarises the last log entries of all jobs. A job logs whenever it has done a twelfth more
-/// executions.
-fn summary(jobs: &[Job], time: Duration) -> String {
-    let samples: Vec<Sample> = jobs.iter().filter_map(Job::sample).collect();
-    let most = |value: fn(&Sample) -> u64| samples.iter().map(value).max().unwrap_or(0);
-    let executions: u64 = samples.iter().map(|sample| sample.executions).sum();
-    let running = jobs.iter().filter(|job| job.ended.is_none()).count();
-    let failed = jobs.iter().filter_map(Job::failure).count();
+/// Combines the last log entries of all jobs. A job that is still starting has none.
+fn statistics(jobs: &[Job]) -> Statistics {
+    let mut total = Statistics::default();
+    for sample in jobs.iter().filter_map(|job| log::last_sample(&job.log)) {
+        total.executions += sample.executions;
+        total.checked += sample.checked;
 
-    format!(
-        "{running} of {} jobs running, {failed} failed, {executions} executions ({:.0}/s), up to \
-         {} spec states and {} features",
-        jobs.len(),
-        executions as f64 / time.as_secs_f64().max(0.001),
-        most(|sample| sample.states),
-        most(|sample| sample.features),
-    )
+        // The jobs share their corpus, so they have nearly the same features.
+        total.features = total.features.max(sample.features as usize);
+        total.counters = total.counters.max(sample.counters as usize);
+    }
+    total
 }
 
 #[cfg(test)]
@@ -300,17 +331,21 @@ mod tests {
             err: &mut err,
         };
 
-        let code = run(Path::new("/bin/sh"), &arguments, 2, &prefix, &mut console).unwrap();
+        let code = run(
+            Path::new("/bin/sh"),
+            &arguments,
+            2,
+            &prefix,
+            None,
+            &mut console,
+        )
+        .unwrap();
         let err = String::from_utf8(err).unwrap();
         assert_eq!(code, ExitCode::from(77), "{err}");
         assert!(err.contains("job 2 ended with exit status: 77"), "{err}");
         assert!(err.contains("an earlier process was killed"), "{err}");
         assert!(
             err.contains("  failure: something\n") && !err.contains("other"),
-            "{err}"
-        );
-        assert!(
-            err.contains("\n0 of 2 jobs running, 1 failed, 0 executions (0/s)"),
             "{err}"
         );
     }

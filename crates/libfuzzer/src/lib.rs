@@ -26,12 +26,14 @@ mod flags;
 mod input_recorder;
 mod internal_error;
 mod jobs;
+mod keep_going;
 mod report;
 mod run;
 #[cfg(not(any(fuzzing, sanitized)))]
 mod sanitizer;
 mod shutdown;
 mod signals;
+mod status;
 mod timeout_watchdog;
 
 pub use input_recorder::{FOLDER as RECORDER_FOLDER, RecorderFile, input_name};

@@ -1,9 +1,10 @@
 //! The `main` function of every fuzz target.
 
-use std::ffi::OsString;
+use std::ffi::{CString, OsString};
 use std::io::{stderr, stdout};
 use std::path::Path;
 use std::process::ExitCode;
+use std::time::UNIX_EPOCH;
 
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
@@ -15,6 +16,7 @@ use modelfuzz_commands::{ReproFile, Settings};
 use crate::driver::{self, DEBUG_PATH_VARIABLE, Driver};
 use crate::flags::{CommandLine, OPTIONS_VARIABLE, Parsed};
 use crate::internal_error::{self, ScopedTarget};
+use crate::keep_going::Causes;
 use crate::{engine, exit_hook, input_recorder, jobs, report, shutdown, signals};
 
 /// Runs the binary of a target: a command if the first argument names one, otherwise libFuzzer.
@@ -30,14 +32,16 @@ pub fn run(target: &'static dyn Target) -> ExitCode {
         err: &mut stderr(),
     };
 
-    match dispatch(&ScopedTarget(target), &arguments, &mut console) {
+    // Exit handlers still use the target.
+    let target = Box::leak(Box::new(ScopedTarget(target)));
+    match dispatch(target, &arguments, &mut console) {
         Ok(code) => code,
         Err(error) => console.conclude(Err(error)).into(),
     }
 }
 
 fn dispatch(
-    target: &dyn Target,
+    target: &'static dyn Target,
     arguments: &[OsString],
     console: &mut Console<'_>,
 ) -> Result<ExitCode, CommandError> {
@@ -51,7 +55,7 @@ fn dispatch(
     }
 
     let inherited = variable(OPTIONS_VARIABLE).unwrap_or_default();
-    let line = match CommandLine::parse(target, arguments, &inherited.to_string_lossy())? {
+    let mut line = match CommandLine::parse(target, arguments, &inherited.to_string_lossy())? {
         Parsed::Run(line) => line,
         Parsed::Help(help) => {
             write!(console.out, "{help}")?;
@@ -63,14 +67,31 @@ fn dispatch(
     }
 
     if line.jobs > 1 {
-        return run_jobs(&line, arguments, console);
+        return run_jobs(target, &line, arguments, console);
     }
     prepare(target, &line, arguments)?;
+    choose_seed(&mut line);
     Ok(engine::run(&line.arguments))
+}
+
+/// Chooses and prints a seed if libFuzzer would choose a seed without printing it.
+fn choose_seed(line: &mut CommandLine) {
+    let has_seed = line.number::<i64>("seed").is_some_and(|seed| seed != 0);
+    // All child processes of libFuzzer would get the same seed.
+    if has_seed || !line.is_quiet() || line.folders.is_none() || line.has_children {
+        return;
+    }
+
+    let time = UNIX_EPOCH.elapsed().unwrap_or_default();
+    let flag = format!("-seed={}", time.subsec_nanos() + std::process::id());
+    print_message(format_args!("modelfuzz: running with {flag}\n"));
+    line.arguments
+        .push(CString::new(flag).expect("the flag has no zero byte"));
 }
 
 /// Starts several processes of this binary and waits for them.
 fn run_jobs(
+    target: &dyn Target,
     line: &CommandLine,
     arguments: &[OsString],
     console: &mut Console<'_>,
@@ -94,11 +115,13 @@ fn run_jobs(
 
     let binary = std::env::current_exe()
         .map_err(|error| CommandError::Internal(format!("could not find this program: {error}")))?;
+    shutdown::defer();
     jobs::run(
         &binary,
         &job_arguments,
         line.jobs,
         line.artifacts.prefix(),
+        Causes::new(target, line),
         console,
     )
 }
@@ -169,7 +192,7 @@ fn reject_mistyped_command(name: &str) -> Result<(), CommandError> {
 
 /// Installs everything that libFuzzer calls.
 fn prepare(
-    target: &dyn Target,
+    target: &'static dyn Target,
     line: &CommandLine,
     arguments: &[OsString],
 ) -> Result<(), CommandError> {
@@ -178,15 +201,6 @@ fn prepare(
         Some(path) => Some(Log::append(&path.to_string_lossy())?),
         None => None,
     };
-
-    let coverage = settings.coverage;
-    if coverage.needs_code() && !cfg!(fuzzing) {
-        return Err(CommandError::usage(format!(
-            "'--coverage={coverage}' needs a binary with code coverage; build one with `cargo \
-             fuzz build -s none {}`",
-            target.name()
-        )));
-    }
 
     // SAFETY: this is the only thread, so no other one reads the environment.
     unsafe { std::env::set_var(OPTIONS_VARIABLE, settings.to_args(target).join(" ")) };
@@ -204,7 +218,7 @@ fn prepare(
         warn_about_left_out_choices(target, settings);
     }
 
-    let driver = Driver::new(target, settings, variable(DEBUG_PATH_VARIABLE), log)?;
+    let driver = Driver::new(target, line, variable(DEBUG_PATH_VARIABLE), log)?;
     driver::install(driver, line.folders.clone());
 
     let may_replace_choices = !arguments.iter().any(changes_inputs);
@@ -216,7 +230,7 @@ fn prepare(
         |error| CommandError::Internal(format!("could not install signal handlers: {error}"));
     signals::install().map_err(failed)?;
     #[cfg(not(any(fuzzing, sanitized)))]
-    crate::sanitizer::install(&line.arguments);
+    crate::sanitizer::install(line);
 
     Ok(())
 }

@@ -8,10 +8,10 @@
 //! Binaries of cargo-fuzz do not use this module, because tools such as ClusterFuzz look for the
 //! messages.
 
-use std::ffi::CString;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 
+use crate::flags::CommandLine;
 use crate::{input_recorder, signals};
 
 /// The function of libFuzzer that stores the current input.
@@ -26,11 +26,11 @@ static PRINTS_STATISTICS: AtomicBool = AtomicBool::new(false);
 
 /// Reads the flags of libFuzzer that matter at the end of the process. Call this before libFuzzer
 /// starts.
-pub(crate) fn install(arguments: &[CString]) {
-    if let Some(code) = flag_number(arguments, "-error_exitcode=") {
+pub(crate) fn install(line: &CommandLine) {
+    if let Some(code) = line.number("error_exitcode") {
         EXIT_CODE.store(code, Ordering::Relaxed);
     }
-    if let Some(prints) = flag_number(arguments, "-print_final_stats=") {
+    if let Some(prints) = line.number::<i32>("print_final_stats") {
         PRINTS_STATISTICS.store(prints != 0, Ordering::Relaxed);
     }
 
@@ -41,15 +41,6 @@ pub(crate) fn install(arguments: &[CString]) {
         __sanitizer_print_stack_trace as extern "C" fn(),
         __sanitizer_set_death_callback as extern "C" fn(extern "C" fn()),
     ));
-}
-
-/// Returns the number in the last argument with this prefix.
-fn flag_number(arguments: &[CString], prefix: &str) -> Option<i32> {
-    let value = arguments
-        .iter()
-        .rev()
-        .find_map(|argument| argument.to_str().ok()?.strip_prefix(prefix))?;
-    value.parse().ok()
 }
 
 /// Stores the current input and ends the process. Returns if this is impossible: libFuzzer has not

@@ -13,6 +13,9 @@ use std::sync::atomic::{AtomicI32, Ordering};
 use crate::driver;
 use crate::signals::{check, current_action, write};
 
+/// The exit code of libFuzzer after an interruption.
+pub(crate) const EXIT_CODE: libc::c_int = 72;
+
 const SIGNALS: [libc::c_int; 3] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP];
 
 /// The number of seconds that the current execution may take.
@@ -38,6 +41,37 @@ pub(crate) fn poll() {
         driver::finish();
         pass_on(signal);
     }
+}
+
+/// Returns whether a signal has asked the process to end.
+pub(crate) fn is_requested() -> bool {
+    RECEIVED.load(Ordering::Relaxed) != 0
+}
+
+/// Lets the parent process of jobs survive the first signal, so that it can report their results.
+pub(crate) fn defer() {
+    extern "C" fn remember(signal: libc::c_int) {
+        RECEIVED.store(signal, Ordering::Relaxed);
+        // If this call fails, the process still ends with its jobs.
+        let _ = set(signal, libc::SIG_DFL);
+    }
+
+    for signal in [libc::SIGINT, libc::SIGTERM] {
+        set(signal, remember as *const () as libc::sighandler_t)
+            .expect("these signals can be handled");
+    }
+}
+
+/// Asks a job to end after its current execution.
+pub(crate) fn stop_job(process: u32) {
+    // The job may have received the same signal as this process. A repeated signal would end the
+    // job at once.
+    let signal = match RECEIVED.load(Ordering::Relaxed) {
+        libc::SIGTERM => libc::SIGINT,
+        _ => libc::SIGTERM,
+    };
+    // SAFETY: the function has no preconditions.
+    unsafe { libc::kill(process.cast_signed(), signal) };
 }
 
 /// Replaces the action of a signal and returns the old one. Returns `None` for signals that are

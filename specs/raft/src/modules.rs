@@ -31,7 +31,7 @@ pub const RAFT: [(&str, &str); 8] = [
     module!("Raft"),
 ];
 
-/// The module `RaftEvents`, which maps events to actions and defines coverage keys.
+/// The module `RaftEvents`, which maps events to actions and defines the view.
 pub const EVENTS: (&str, &str) = module!("RaftEvents");
 
 /// The module `RaftPaper`, for libraries that follow the Raft paper. `Raft` follows etcd.

@@ -75,6 +75,10 @@ impl Target for HashicorpRaft {
         "hashicorp_raft"
     }
 
+    fn is_slow(&self) -> bool {
+        true
+    }
+
     fn defaults(&self) -> Options {
         let mut extra = known_bugs::defaults();
         for (name, _, _) in PARTS {

@@ -42,6 +42,10 @@ impl Target for NatsServer {
         "nats_server"
     }
 
+    fn is_slow(&self) -> bool {
+        true
+    }
+
     fn defaults(&self) -> Options {
         let extra = OPTIONS
             .iter()

@@ -2,8 +2,8 @@
 //! `cargo bench -p raft_rs_target --bench model`.
 //!
 //! The benchmark records the events of random schedules and checks them again: `steps` without
-//! invariants, and `invariants` with the invariants and the view, like the fuzzer. Afterwards, the
-//! benchmark mutates schedules like the fuzzer for a minute and prints the memory. An argument
+//! invariants, and `invariants` with the invariants and the view. Afterwards, the
+//! benchmark runs the search of the fuzzer for a minute and prints the memory. An argument
 //! selects benchmarks by name.
 
 #![expect(
@@ -18,9 +18,10 @@ use modelfuzz_adapter::schedule::{Rng, Schedule};
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_adapter::{Options, SpecFiles, Target};
 use modelfuzz_engine::execution::{Execution, Observer};
+use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::model::Model;
-use modelfuzz_engine::mutate::Mutator;
 use modelfuzz_engine::scheduler::{Random, Scheduler};
+use modelfuzz_engine::search::Search;
 use raft_rs_target::RaftRs;
 
 /// The percentage of macros in random schedules. It is the default of the schedulers on the command
@@ -125,31 +126,19 @@ fn check_events(
     Ok(())
 }
 
-/// Executes mutations of random schedules.
+/// Runs the search without libFuzzer.
 fn fuzz(duration: Duration) {
     let options = options();
     let mut execution = Execution::new(&RaftRs, &options).unwrap_or_else(|error| panic!("{error}"));
-    let corpus: Vec<Vec<u8>> = (0..1_000)
-        .map(|seed| draw(seed, options.choices).to_bytes())
-        .collect();
-    let mut mutator = Mutator::new(options.choices);
+    let mut search = Search::new(&RaftRs, &options, CoverageSource::Model, &mut execution);
 
     let start = Instant::now();
     let before = resident();
     let mut count = 0;
     while start.elapsed() < duration {
         count += 1;
-        let base = &corpus[count as usize % corpus.len()];
-        let mut bytes = base.clone();
-        // A mutation may grow the schedule to its maximum length, with two bytes for each choice.
-        bytes.resize(2 * options.choices, 0);
-        let max = bytes.len();
-        let size = mutator.mutate(&mut bytes, base.len(), max, count);
-
-        let end = execution.run(
-            &Schedule::from_bytes(&bytes[..size], options.choices),
-            &mut (),
-        );
+        let mut plan = search.plan(&[], options.choices, count);
+        let end = search.run(&mut execution, &mut plan, &mut |_, _| {});
         end.unwrap_or_else(|finding| panic!("{finding}"));
     }
 

@@ -26,7 +26,7 @@ const DEFAULT_RUNS: u64 = 1000;
 /// Runs the command.
 pub(super) fn run(target: &dyn Target, args: &CoverageArgs, console: &mut Console<'_>) -> Outcome {
     let samples = match &args.log {
-        Some(path) => log::read(path.as_ref())?.0,
+        Some(path) => log::read(path.as_ref())?,
         None => Vec::new(),
     };
     let mut inputs = Inputs::new(target, args)?;
@@ -122,11 +122,13 @@ fn measure(
     let mut coverage =
         SpecCoverage::new(runner.variables().iter().map(ToString::to_string).collect());
 
+    let mut schedules = Vec::new();
     for number in 0..inputs.count {
         let schedule = inputs.schedule(target, number, console)?;
         let mut observers = (&mut counts, &mut samples);
         let failure = runner.run(&schedule, &mut (&mut observers, &mut coverage))?;
         coverage.end_execution(failure.map(|failure| failure.class.to_string()));
+        schedules.push(schedule);
 
         progress.count(number + 1, || {
             format!("{} of {} schedules", number + 1, inputs.count)
@@ -136,9 +138,38 @@ fn measure(
 
     let model = runner.model_mut().expect("the command rejects --no-model");
     let conditions = Conditions::new(model, &counts, &samples);
-    Ok(Report::new(
-        target, inputs, model, &counts, coverage, conditions,
-    ))
+    let mut report = Report::new(target, inputs, model, &counts, coverage, conditions);
+
+    // The report must not count the evaluations of invariants in this second pass.
+    count_features(&mut runner, &inputs.settings, &schedules, &mut report)?;
+    Ok(report)
+}
+
+/// Runs the schedules as a fuzz run loads its corpus, and adds their features to the report.
+fn count_features(
+    runner: &mut Runner<'_>,
+    settings: &Settings,
+    schedules: &[Schedule],
+    report: &mut Report,
+) -> Result<(), CommandError> {
+    let mut search = runner.new_search(settings.coverage);
+    let mut progress = Progress::new();
+    let count = schedules.len() as u64;
+    let mut next_point = 1;
+
+    for (done, schedule) in (1..).zip(schedules) {
+        // The report already has the failures.
+        runner.run_with(|execution| search.add(execution, schedule, &mut |_, _| {}))?;
+        report.features = search.statistics().features as u64;
+
+        // The points are evenly spaced on a logarithmic axis.
+        if done == next_point || done == count {
+            report.growth.push([done, report.features]);
+            next_point = done + (done / 12).max(1);
+        }
+        progress.count(done, || format!("features of {done} of {count} schedules"));
+    }
+    Ok(())
 }
 
 /// The conditions of the actions that some event took. Conditions that no sample reaches are left

@@ -45,12 +45,12 @@ pub(crate) struct Report {
     pub states: Estimate,
     /// The steps between spec states.
     pub transitions: Estimate,
-    /// The values of the coverage keys.
-    pub coverage_keys: Estimate,
+    /// The number of distinct features.
+    pub features: u64,
     /// The values of the variables of the spec.
     pub variables: Vec<Variable>,
-    /// After some executions: the numbers of executions, states and transitions.
-    pub growth: Vec<[u64; 3]>,
+    /// After some executions: the numbers of executions and features.
+    pub growth: Vec<[u64; 2]>,
     /// The log of a fuzz run.
     pub log: Vec<Sample>,
 }
@@ -102,10 +102,10 @@ impl Report {
             conditions: conditions.count,
             states: coverage.states.estimate(),
             transitions: coverage.transitions.estimate(),
-            coverage_keys: coverage.coverage_keys.estimate(),
+            features: 0,
             failures: coverage.failures,
             variables: coverage.variables,
-            growth: coverage.growth,
+            growth: Vec::new(),
             log: Vec::new(),
         }
     }
@@ -181,6 +181,8 @@ impl Report {
 
     fn add_reached(&self, document: &mut Document) {
         document.heading("Reached");
+        document.line(format!("The schedules reach {} features.", self.features));
+
         let head = [
             "",
             "seen",
@@ -189,13 +191,10 @@ impl Report {
             "chance of a new one",
             "exist at least",
         ];
-        let mut rows = vec![
+        let rows = vec![
             estimate_row("spec states", &self.states),
             estimate_row("steps", &self.transitions),
         ];
-        if self.coverage_keys.distinct > 0 {
-            rows.push(estimate_row("coverage keys", &self.coverage_keys));
-        }
         document.table(&head, rows);
 
         document.line(
@@ -230,18 +229,18 @@ impl Report {
             return;
         }
 
-        let points: Vec<[u64; 3]> = self
+        let points: Vec<[u64; 2]> = self
             .log
             .iter()
-            .map(|sample| [sample.executions, sample.states, sample.transitions])
+            .map(|sample| [sample.executions, sample.features])
             .collect();
         add_plot("Coverage during the logged run", &points, document);
 
-        if let Some((executions, states)) = latest_growth(&self.log) {
-            let rate = states as f64 * 1000.0 / executions as f64;
+        if let Some((executions, features)) = latest_growth(&self.log) {
+            let rate = features as f64 * 1000.0 / executions as f64;
             document.line(format!(
-                "The last {executions} executions of the logged run found {states} new states: \
-                 {rate:.1} per thousand executions."
+                "The last {executions} executions of the logged run found {features} new \
+                 features: {rate:.1} per thousand executions."
             ));
         }
     }
@@ -358,7 +357,7 @@ fn add_counts(head: [&str; 2], counts: &BTreeMap<String, u64>, document: &mut Do
     document.table(&head, rows.collect());
 }
 
-/// Returns the number of executions in about the last tenth of a run, and the number of states that
+/// Returns the number of executions in about the last tenth of a run, and the number of features that
 /// were new in them.
 fn latest_growth(log: &[Sample]) -> Option<(u64, u64)> {
     let last = log.last()?;
@@ -367,22 +366,20 @@ fn latest_growth(log: &[Sample]) -> Option<(u64, u64)> {
         .rev()
         .find(|sample| sample.executions <= last.executions / 10 * 9)?;
 
-    // The number of states may fall, because large numbers are estimates.
-    let new_states = last.states.saturating_sub(before.states);
-    Some((last.executions - before.executions, new_states))
+    // A damaged log may contain any numbers.
+    let new_features = last.features.saturating_sub(before.features);
+    Some((last.executions - before.executions, new_features))
 }
 
-/// Adds a figure. Each point has the numbers of executions, states and transitions.
-fn add_plot(caption: &str, points: &[[u64; 3]], document: &mut Document) {
-    let curve = |name: &str, field: usize| Curve {
-        name: name.to_owned(),
+/// Adds a figure. Each point has the numbers of executions and features.
+fn add_plot(caption: &str, points: &[[u64; 2]], document: &mut Document) {
+    let curves = vec![Curve {
+        name: "features".to_owned(),
         points: points
             .iter()
-            .map(|point| (point[0] as f64, point[field] as f64))
+            .map(|point| (point[0] as f64, point[1] as f64))
             .collect(),
-    };
-
-    let curves = vec![curve("spec states", 1), curve("steps", 2)];
+    }];
     let plot = Plot {
         x: "executions".to_owned(),
         y: "seen".to_owned(),
@@ -399,9 +396,9 @@ mod tests {
 
     #[test]
     fn the_growth_at_the_end_of_a_log_is_computed() {
-        let sample = |executions, states| Sample {
+        let sample = |executions, features| Sample {
             executions,
-            states,
+            features,
             ..Sample::default()
         };
         let log = [

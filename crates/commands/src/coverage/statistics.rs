@@ -191,21 +191,17 @@ impl<T: PartialEq> Sample<T> {
 /// The number of values of a variable that are listed.
 const MAX_LISTED_VALUES: usize = 8;
 
-/// The states, steps and coverage keys of a spec that executions reach.
+/// The states and steps of a spec that executions reach.
 #[derive(Debug, Default)]
 pub(crate) struct SpecCoverage {
     /// Spec states.
     pub states: Seen,
     /// Steps between two states.
     pub transitions: Seen,
-    /// Values of the coverage keys.
-    pub coverage_keys: Seen,
     /// The variables of the spec.
     pub variables: Vec<Variable>,
     /// The number of failures of each class.
     pub failures: BTreeMap<String, u64>,
-    /// After some executions: the numbers of executions, states and transitions.
-    pub growth: Vec<[u64; 3]>,
 }
 
 /// The values of a variable.
@@ -254,26 +250,11 @@ impl SpecCoverage {
 
     /// Ends an execution. `failure` is the class of its failure.
     pub(crate) fn end_execution(&mut self, failure: Option<String>) {
-        for seen in [
-            &mut self.states,
-            &mut self.transitions,
-            &mut self.coverage_keys,
-        ] {
+        for seen in [&mut self.states, &mut self.transitions] {
             seen.end_execution();
         }
         if let Some(class) = failure {
             *self.failures.entry(class).or_default() += 1;
-        }
-
-        // The points are evenly spaced on a logarithmic axis.
-        let executions = self.states.new_items.len() as u64;
-        let last = self.growth.last().map_or(0, |last| last[0]);
-        if executions >= last + (last / 12).max(1) {
-            self.growth.push([
-                executions,
-                self.states.distinct(),
-                self.transitions.distinct(),
-            ]);
         }
     }
 }
@@ -296,10 +277,6 @@ impl Observer for SpecCoverage {
             ]
             .concat();
             self.transitions.add(stable64(&bytes));
-        }
-
-        for key in visit.coverage_keys {
-            self.coverage_keys.add(*key);
         }
     }
 }

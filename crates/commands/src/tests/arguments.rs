@@ -112,8 +112,8 @@ fn wrong_arguments_are_explained() {
         ("random --runz=5", "unexpected argument '--runz' found"),
         ("random --nodes=9", "toy has 3 or 4 nodes"),
         (
-            "random --scheduler=swarm",
-            "invalid value 'swarm' for '--scheduler': expected random, uniform, novelty or ",
+            "random --scheduler=pct",
+            "invalid value 'pct' for '--scheduler': expected random, swarm or novelty",
         ),
         ("triage a b", "unexpected argument 'b' found"),
         (

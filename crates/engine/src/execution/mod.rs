@@ -1,22 +1,20 @@
 //! Executions: a system runs a schedule, and the model and the oracles check every event.
 
 mod checkpoint;
-mod novelty_filter;
 mod progress;
 
 use std::fmt;
 
 pub use crate::observer::{ModelState, Observer, Visit};
-pub use novelty_filter::{CheckMode, NoveltyFilter};
 
 use crate::model::{MAX_SYMMETRIC_NODES, Model};
 use crate::oracle::{Failure, Oracles, wrong};
-use crate::scheduler::{Chooser, choose_effective};
+use crate::scheduler::Chooser;
 use checkpoint::Checkpoint;
 use modelfuzz_adapter::cluster::{Applied, Movement, System};
 use modelfuzz_adapter::observation::{Observation, Observe};
 use modelfuzz_adapter::oracle::{Kind, Selection};
-use modelfuzz_adapter::schedule::{Choice, Kind as ChoiceKind, Rng, Schedule};
+use modelfuzz_adapter::schedule::{Choice, Kind as ChoiceKind, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
 use modelfuzz_adapter::{Options, Owner, Target, TargetError};
 use modelfuzz_tla::LoadError;
@@ -214,37 +212,6 @@ impl Execution {
         Ok(())
     }
 
-    /// Runs `choices` choices, at most as many as the options allow. The chooser makes each of them
-    /// during the execution.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Execution::run`].
-    pub fn run_chosen(
-        &mut self,
-        chooser: &mut dyn Chooser,
-        choices: usize,
-        rng: &mut Rng,
-        observer: &mut dyn Observer,
-    ) -> Result<(), Failure> {
-        let count = choices.min(self.max_choices);
-        chooser.begin(count, rng);
-        self.begin(&mut (&mut ChooserObserver(chooser), &mut *observer))?;
-
-        for index in 0..count {
-            // The observer sees only the last attempt. Earlier attempts had no effect.
-            let (choice, applied) = choose_effective(chooser, |chooser| {
-                let choice = chooser.next(&*self.system, rng);
-                (choice, self.apply_unchecked(choice))
-            });
-
-            let mut observers = (&mut ChooserObserver(chooser), &mut *observer);
-            self.check(index, choice, &applied, &mut observers)?;
-        }
-
-        self.end(count, observer)
-    }
-
     /// Calls `run` with the model switched off. Only oracles that need no spec check these
     /// executions.
     pub fn without_model<T>(&mut self, run: impl FnOnce(&mut Execution) -> T) -> T {
@@ -252,19 +219,6 @@ impl Execution {
         let result = run(self);
         self.without_model = false;
         result
-    }
-
-    /// Runs a schedule without the model.
-    ///
-    /// # Errors
-    ///
-    /// Returns the first failure that an oracle without a spec reports.
-    pub fn run_without_model(
-        &mut self,
-        schedule: &Schedule,
-        observer: &mut dyn Observer,
-    ) -> Result<(), Failure> {
-        self.without_model(|execution| execution.run(schedule, observer))
     }
 
     /// Returns a hash of the current state of the system, if the system provides one.

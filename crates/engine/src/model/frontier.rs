@@ -5,7 +5,6 @@
 //! [`Model::allow_unreported_steps`] does the same with the whole next-state relation.
 
 use super::Model;
-use super::invariant_checker::StateCoverage;
 use crate::observer::Observer;
 use crate::oracle::{self, Failure};
 use modelfuzz_adapter::trace::Event;
@@ -14,11 +13,12 @@ use modelfuzz_tla::hash::Set;
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{ActionId, Spec};
 
-/// A checked state with its coverage.
+/// A checked state with its view.
 #[derive(Clone, Debug)]
 pub struct CheckedState {
     pub state: StateRef,
-    pub coverage: StateCoverage,
+    /// The fingerprint of the view.
+    pub view: u64,
 }
 
 /// A set of states that keeps their order.

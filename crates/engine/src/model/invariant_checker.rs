@@ -1,4 +1,4 @@
-//! Checks the invariants of new states and computes their coverage.
+//! Checks the invariants of new states and computes their views.
 //!
 //! The value of an expression depends only on the variables that it reads. If a step does not
 //! change these variables, the expression is not evaluated again.
@@ -14,35 +14,17 @@ use modelfuzz_tla::fast::{self, FastEvaluator, StateRef};
 use modelfuzz_tla::value::Permutation;
 use modelfuzz_tla::{EvalError, ExprId, Spec};
 
-/// Checks invariants and evaluates views and coverage keys.
+/// Checks invariants and evaluates views.
 #[derive(Debug)]
 pub struct InvariantChecker {
     invariants: Vec<Condition>,
     /// `None` means that the view is the whole state.
     view: Option<Condition>,
-    coverage_keys: Option<Condition>,
-    /// An empty list that all states share, which saves an allocation in each step.
-    no_parts: Rc<[u64]>,
     /// The permutations of nodes. Views that differ only by a permutation count as equal.
     permutations: Vec<Permutation>,
     /// Whether all views count as 0, because nobody reads them.
     pub skips_views: bool,
 }
-
-/// The coverage of a state.
-#[derive(Clone, Debug)]
-pub struct StateCoverage {
-    /// The fingerprint of the view.
-    pub view: u64,
-    /// The hashes of the coverage keys: first the parts of the view, then the keys that the spec
-    /// defines.
-    pub coverage_keys: Rc<[u64]>,
-    /// The number of parts of the view.
-    parts: usize,
-}
-
-/// The fingerprint of a view and the hashes of its parts.
-type ViewHashes = (u64, Rc<[u64]>);
 
 /// An expression with the variables that it reads.
 #[derive(Debug)]
@@ -77,14 +59,13 @@ impl Condition {
 }
 
 impl InvariantChecker {
-    /// Creates a checker for the invariants and coverage keys of a spec. Without a view, the whole
+    /// Creates a checker for the invariants and the view of a spec. Without a view, the whole
     /// state counts.
     pub fn new(spec: &mut Spec, options: &Options) -> Result<InvariantChecker, Diagnostic> {
         let view = match &options.view {
             Some(name) => Some(spec.expression(name)?),
             None => spec.view(),
         };
-        let keys = view::coverage_keys_expression(spec)?;
 
         let permutations = if options.symmetry {
             view::node_permutations(spec, options.nodes)
@@ -100,8 +81,6 @@ impl InvariantChecker {
         Ok(InvariantChecker {
             invariants,
             view: view.map(|expr| Condition::new(spec, "VIEW", expr)),
-            coverage_keys: keys.map(|expr| Condition::new(spec, view::COVERAGE_KEYS, expr)),
-            no_parts: Rc::from([]),
             permutations,
             skips_views: false,
         })
@@ -112,7 +91,6 @@ impl InvariantChecker {
         self.invariants
             .iter()
             .chain(&self.view)
-            .chain(&self.coverage_keys)
             .map(|condition| condition.expr)
     }
 
@@ -123,8 +101,8 @@ impl InvariantChecker {
             .map(|invariant| (&*invariant.name, invariant.evaluated))
     }
 
-    /// Checks all invariants of a new state and returns its coverage. `parent` is a checked state
-    /// that leads to it.
+    /// Checks all invariants of a new state and returns the fingerprint of its view. `parent` is a
+    /// checked state that leads to it.
     ///
     /// # Errors
     ///
@@ -136,7 +114,7 @@ impl InvariantChecker {
         state: StateRef,
         parent: Option<&CheckedState>,
         event: &str,
-    ) -> Result<StateCoverage, Failure> {
+    ) -> Result<u64, Failure> {
         let faulty = |error| oracle::faulty(event, &error, spec.sources());
         let changes = match parent {
             Some(parent) => evaluator.changed_variables(parent.state, state),
@@ -159,27 +137,13 @@ impl InvariantChecker {
         }
 
         if self.skips_views {
-            return Ok(StateCoverage {
-                view: 0,
-                parts: 0,
-                coverage_keys: self.no_parts.clone(),
-            });
+            return Ok(0);
         }
-
-        let (view, parts) = self
-            .view(spec, evaluator, state, parent, changes)
-            .map_err(faulty)?;
-        let named = self
-            .coverage_keys(spec, evaluator, state, parent, changes)
-            .map_err(faulty)?;
-        Ok(StateCoverage {
-            view,
-            parts: parts.len(),
-            coverage_keys: joined(parts, &named),
-        })
+        self.view(spec, evaluator, state, parent, changes)
+            .map_err(faulty)
     }
 
-    /// Hashes the view of a state, or reuses the hashes of the parent.
+    /// Hashes the view of a state, or reuses the hash of the parent.
     fn view(
         &self,
         spec: &Spec,
@@ -187,67 +151,23 @@ impl InvariantChecker {
         state: StateRef,
         parent: Option<&CheckedState>,
         changes: u64,
-    ) -> Result<ViewHashes, EvalError> {
+    ) -> Result<u64, EvalError> {
         let Some(view) = &self.view else {
-            return Ok((evaluator.state_fingerprint(state), self.no_parts.clone()));
+            return Ok(view::state_fingerprint(
+                evaluator,
+                state,
+                &self.permutations,
+            ));
         };
         if let Some(parent) = parent
             && !view.depends_on(changes)
         {
-            return Ok((parent.coverage.view, parent.coverage.parts()));
+            return Ok(parent.view);
         }
 
         evaluator.eval(spec, view.expr, state, |evaluator, value| {
-            let fingerprint = view::symmetric_fingerprint(evaluator, value, &self.permutations);
-            (fingerprint, view::view_parts(evaluator, value))
+            view::symmetric_fingerprint(evaluator, value, &self.permutations)
         })
-    }
-
-    /// Hashes the coverage keys that the spec defines, or reuses the hashes of the parent.
-    fn coverage_keys(
-        &self,
-        spec: &Spec,
-        evaluator: &mut FastEvaluator,
-        state: StateRef,
-        parent: Option<&CheckedState>,
-        changes: u64,
-    ) -> Result<Rc<[u64]>, EvalError> {
-        let Some(keys) = &self.coverage_keys else {
-            return Ok(self.no_parts.clone());
-        };
-        if let Some(parent) = parent
-            && !keys.depends_on(changes)
-        {
-            return Ok(parent.coverage.named().into());
-        }
-
-        evaluator.eval(spec, keys.expr, state, view::parts)
-    }
-}
-
-impl StateCoverage {
-    /// Returns the hashes of the parts of the view.
-    fn parts(&self) -> Rc<[u64]> {
-        // Without named keys, the parts are the whole list, which needs no copy.
-        if self.named().is_empty() {
-            Rc::clone(&self.coverage_keys)
-        } else {
-            self.coverage_keys[..self.parts].into()
-        }
-    }
-
-    /// Returns the hashes of the coverage keys that the spec defines.
-    fn named(&self) -> &[u64] {
-        &self.coverage_keys[self.parts..]
-    }
-}
-
-/// Joins two lists. Avoids a copy if the second one is empty.
-fn joined(parts: Rc<[u64]>, named: &[u64]) -> Rc<[u64]> {
-    if named.is_empty() {
-        parts
-    } else {
-        parts.iter().chain(named).copied().collect()
     }
 }
 

@@ -40,7 +40,7 @@ pub use error::MappingError;
 pub use frontier::INTERNAL_ACTION;
 pub use mapping::convert;
 pub(crate) use mark::Mark;
-pub use view::{COVERAGE_KEYS, MAX_SYMMETRIC_NODES};
+pub use view::MAX_SYMMETRIC_NODES;
 
 /// The treatment of states that violate an invariant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -127,8 +127,7 @@ impl Model {
     ///
     /// # Errors
     ///
-    /// Fails if the view or the coverage keys are invalid, or if the initial states cannot be
-    /// computed.
+    /// Fails if the view is invalid, or if the initial states cannot be computed.
     pub fn from_spec(
         mut spec: Spec,
         ignored: &[&'static str],
@@ -217,8 +216,7 @@ impl Model {
             observer.visit(Visit {
                 action: "",
                 from: 0,
-                to: checked.coverage.view,
-                coverage_keys: &checked.coverage.coverage_keys,
+                to: checked.view,
                 before: None,
                 after: ModelState::new(&self.evaluator, state),
             });
@@ -340,9 +338,8 @@ impl Model {
     ) -> Visit<'a> {
         Visit {
             action,
-            from: from.coverage.view,
-            to: to.coverage.view,
-            coverage_keys: &to.coverage.coverage_keys,
+            from: from.view,
+            to: to.view,
             before: Some(ModelState::new(&self.evaluator, from.state)),
             after: ModelState::new(&self.evaluator, to.state),
         }
@@ -373,8 +370,13 @@ impl Model {
     }
 
     /// Stops computing views, which saves time. Observers then see 0 for each view.
-    pub(crate) fn skip_views(&mut self) {
+    pub fn skip_views(&mut self) {
         self.checker.skips_views = true;
+    }
+
+    /// Computes views again after [`Model::skip_views`]. Call this between executions.
+    pub fn compute_views(&mut self) {
+        self.checker.skips_views = false;
     }
 
     /// Returns the size of the memory for states, in bytes.
@@ -451,7 +453,7 @@ impl Model {
         self.violations == Violations::Skip && failure.class.oracle == oracle::INVARIANT
     }
 
-    /// Checks a state and returns it with its coverage.
+    /// Checks a state and returns it with its view.
     fn check_state(
         &mut self,
         state: StateRef,
@@ -462,7 +464,7 @@ impl Model {
             .checker
             .check(&self.spec, &mut self.evaluator, state, from, event);
         match checked {
-            Ok(coverage) => Ok(CheckedState { state, coverage }),
+            Ok(view) => Ok(CheckedState { state, view }),
             Err(failure) => {
                 self.rejected = Some((from.map(|from| from.state), state));
                 Err(failure)
@@ -477,7 +479,6 @@ impl Model {
                 action,
                 from: 0,
                 to: 0,
-                coverage_keys: &[],
                 before: before.map(|before| ModelState::new(&self.evaluator, before)),
                 after: ModelState::new(&self.evaluator, after),
             });

@@ -7,7 +7,6 @@
 pub mod corpus;
 pub mod macros;
 mod novelty;
-mod pct;
 mod random;
 mod swarm;
 #[cfg(test)]
@@ -16,7 +15,6 @@ mod toy;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 pub use novelty::NoveltyScheduler;
-pub use pct::Pct;
 pub use random::{Random, another, random_choice};
 pub use swarm::Swarm;
 
@@ -179,38 +177,6 @@ mod tests {
     use super::*;
     use toy::Relay;
 
-    fn pct(depth: usize) -> SystemScheduler {
-        SystemScheduler::new(
-            Box::new(Relay::new(3)),
-            Box::new(Pct::new(depth, Vec::new())),
-        )
-    }
-
-    fn deliveries(schedule: &Schedule) -> usize {
-        schedule
-            .0
-            .iter()
-            .filter(|choice| matches!(choice, Choice::Deliver { count: 1, .. }))
-            .count()
-    }
-
-    #[test]
-    fn pct_draws_the_same_schedule_from_the_same_seed_and_delivers_messages() {
-        for depth in [3, 1] {
-            let (mut one, mut other) = (pct(depth), pct(depth));
-            for seed in 0..20 {
-                let drawn = one.schedule(&mut Rng::new(seed), 60);
-                assert_eq!(drawn.0.len(), 60);
-                assert_eq!(
-                    drawn,
-                    other.schedule(&mut Rng::new(seed), 60),
-                    "depth {depth}"
-                );
-                assert!(deliveries(&drawn) > 10, "depth {depth}: {drawn:?}");
-            }
-        }
-    }
-
     #[test]
     fn choices_without_an_effect_are_left_out() {
         let mut scheduler = SystemScheduler::new(
@@ -243,7 +209,7 @@ mod tests {
     fn a_schedule_ends_with_the_choice_that_causes_a_panic() {
         let mut scheduler = SystemScheduler::new(
             Box::new(Relay::fragile(3)),
-            Box::new(Pct::new(3, Vec::new())),
+            Box::new(NoveltyScheduler::default()),
         );
 
         let drawn = scheduler.schedule(&mut Rng::new(1), 600);

@@ -29,6 +29,7 @@ pub use self::recovery::input_name;
 use self::recovery::is_kept;
 pub(crate) use self::recovery::recover;
 use crate::artifacts::Artifacts;
+use crate::{keep_going, shutdown};
 
 /// The hidden folder for the files of all processes. libFuzzer does not read hidden folders.
 pub const FOLDER: &str = ".modelfuzz";
@@ -148,6 +149,10 @@ pub(crate) fn close() {
 #[unsafe(no_mangle)]
 pub(crate) extern "C" fn _Exit(code: libc::c_int) -> ! {
     close();
+
+    let has_crashed = code != 0 && code != shutdown::EXIT_CODE;
+    let code = keep_going::print_summary(has_crashed).unwrap_or(code);
+
     // SAFETY: the function has no preconditions.
     unsafe { libc::_exit(code) }
 }

@@ -82,15 +82,6 @@ fn the_configuration_can_replace_an_action() {
     model.step(grab(1), &mut ()).unwrap();
 }
 
-#[test]
-fn invalid_coverage_keys_are_an_error() {
-    let module = SPEC.replace("====", "CoverageKeys == passes'\n====");
-    let files = files("Token", &module, CONFIG);
-
-    let error = Model::load(&files, &[], &Options::default()).err().unwrap();
-    assert!(error.render().contains("CoverageKeys"));
-}
-
 fn take(node: u8) -> Event {
     Event::new("Take").with("i", Value::Node(NodeId(node)))
 }

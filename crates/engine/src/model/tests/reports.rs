@@ -1,19 +1,14 @@
-//! Tests of the coverage and the explanations that the model reports.
+//! Tests of the views and the explanations that the model reports.
 
 use super::*;
 
-/// Records the coverage keys of visited states, and the actions that led to rejected states.
+/// Records the actions that led to rejected states.
 #[derive(Default)]
 struct Recorder {
-    keys: Vec<Vec<u64>>,
     rejected: Vec<String>,
 }
 
 impl Observer for Recorder {
-    fn visit(&mut self, visit: Visit<'_>) {
-        self.keys.push(visit.coverage_keys.to_vec());
-    }
-
     fn rejected(&mut self, visit: Visit<'_>) {
         self.rejected.push(visit.action.to_owned());
     }
@@ -46,34 +41,24 @@ fn an_invariant_that_cannot_be_evaluated_is_never_skipped() {
 }
 
 #[test]
-fn coverage_keys_change_with_the_variables_that_they_read() {
-    let module = SPEC.replace("====", "CoverageKeys == {passes}\n====");
-    let mut model = load(&files("Token", &module, CONFIG), 8);
-    let mut recorder = Recorder::default();
-    model.begin(&mut recorder).unwrap();
-    for event in [take(0), pass(0, 1), Event::new("Flip")] {
-        model.step(event, &mut recorder).unwrap();
-    }
-
-    // Each state has a key for `holder` and a key for `passes`.
-    let [initial, taken, passed, flipped, _] = &recorder.keys[..] else {
-        panic!("expected five visits");
-    };
-    assert_ne!(initial[0], taken[0]);
-    assert_eq!(initial[1], taken[1]);
-    assert_ne!(taken[1], passed[1]);
-    assert_eq!(passed, flipped);
-}
-
-#[test]
 fn symmetry_makes_the_views_of_all_holders_equal() {
-    for symmetry in [false, true] {
+    // Without `passes`, the whole state is symmetric, too.
+    let module = SPEC.replace("passes + 1", "passes");
+    let without_view = CONFIG.replace("VIEW View", "");
+    assert_ne!(without_view, CONFIG);
+
+    for (config, symmetry) in [
+        (CONFIG, false),
+        (CONFIG, true),
+        (&without_view, false),
+        (&without_view, true),
+    ] {
         let options = Options {
             nodes: 2,
             symmetry,
             ..Options::default()
         };
-        let mut model = Model::load(&files("Token", SPEC, CONFIG), &[], &options).unwrap();
+        let mut model = Model::load(&files("Token", &module, config), &[], &options).unwrap();
         model.begin(&mut ()).unwrap();
         model.step(take(0), &mut ()).unwrap();
 
