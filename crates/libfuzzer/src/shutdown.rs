@@ -48,12 +48,11 @@ pub(crate) fn is_requested() -> bool {
     RECEIVED.load(Ordering::Relaxed) != 0
 }
 
-/// Lets the parent process of jobs survive the first signal, so that it can report their results.
+/// Lets the parent process of jobs survive signals, so that it can stop the jobs and report their
+/// results.
 pub(crate) fn defer() {
     extern "C" fn remember(signal: libc::c_int) {
         RECEIVED.store(signal, Ordering::Relaxed);
-        // If this call fails, the process still ends with its jobs.
-        let _ = set(signal, libc::SIG_DFL);
     }
 
     for signal in [libc::SIGINT, libc::SIGTERM] {
