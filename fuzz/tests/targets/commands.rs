@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use crate::runner::{DIFFERS, FAILURE, Folder, Output, SUCCESS, USAGE, bytes};
+use crate::runner::{DIFFERS, FAILING_SCHEDULE, FAILURE, Folder, Output, SUCCESS, USAGE, bytes};
 
 #[test]
 fn errors_name_the_argument() {
@@ -156,7 +156,10 @@ fn coverage_shows_the_log_of_a_fuzz_run() {
         "-runs=100 -seed=1 -verbosity=0 --log=log.ndjson corpus",
         SUCCESS,
     );
-    output.reports(" new states per thousand executions");
+    let features = output.statistics().features;
+    folder
+        .canary("coverage corpus", SUCCESS)
+        .prints(&format!("The schedules reach {features} features."));
 
     folder.canary(
         "coverage corpus --log=log.ndjson --format=html --out=report.html",
@@ -166,7 +169,7 @@ fn coverage_shows_the_log_of_a_fuzz_run() {
     let page = folder.text("report.html");
     assert!(
         page.contains("Coverage during the logged run")
-            && page.matches("class=\"curve").count() == 8,
+            && page.matches("class=\"curve").count() == 4,
         "{page}"
     );
     assert!(page.contains("actions never taken: none"), "{page}");
@@ -174,6 +177,21 @@ fn coverage_shows_the_log_of_a_fuzz_run() {
     folder
         .canary("coverage corpus --log=log.ndjson", SUCCESS)
         .prints(" executions of the logged run found ");
+}
+
+#[test]
+fn a_text_file_replays_with_options_that_were_removed() {
+    let folder = Folder::new();
+    for removed in [
+        "--check=all --coverage=code",
+        "--coverage=model+code --key-counters=8 --state-counters=64 --step-counters=32",
+    ] {
+        let head = format!("# modelfuzz schedule, format 1\n# options {removed} --inject=panic");
+        folder.write("old.txt", format!("{head}\n{FAILING_SCHEDULE}"));
+
+        folder.canary("replay old.txt", FAILURE);
+        folder.canary(&format!("replay old.txt {removed}"), USAGE);
+    }
 }
 
 #[test]

@@ -15,6 +15,8 @@ fn a_panic_of_modelfuzz_is_never_a_failure_of_the_system() {
     for arguments in [
         "-runs=100 -artifact_prefix=found/",
         "-runs=100 --jobs=2",
+        "-runs=100 -artifact_prefix=found/ --keep-going",
+        "-runs=100 --jobs=2 --keep-going",
         "corpus/input",
         "replay corpus/input",
         "minimize corpus/input --out=found/small",

@@ -5,141 +5,67 @@ use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
 use crate::runner::{CRASH, FAILURE, Folder, Output, SUCCESS, USAGE};
 
 #[test]
-fn the_spec_provides_coverage() {
-    let folder = Folder::new();
-    folder.create("corpus");
-    folder.create("no-model");
-
-    let output = folder.canary("-runs=400 -seed=1 corpus", SUCCESS);
-    output.reports("INFO: 65536 Extra Counters");
-    assert!(
-        !output.stderr.contains("no interesting inputs"),
-        "{output:#?}"
-    );
-
-    let statistics = output.statistics();
-    assert_eq!(statistics.executions, 400);
-    assert!(
-        statistics.states > 150,
-        "the canary has 729 states: {statistics:?}"
-    );
-
-    let [(set, states), (_, steps), ..] = statistics.counters[..] else {
-        panic!("{statistics:?}")
-    };
-    assert!(
-        set <= statistics.states && (states, steps) == (1024, 512),
-        "{statistics:?}"
-    );
-
-    let counters: usize = statistics.counters.iter().map(|(set, _)| set).sum();
-    let kept = folder.files("corpus").len();
-    assert!(
-        kept > 50 && kept <= counters,
-        "{kept} inputs: {statistics:?}"
-    );
-
-    let statistics = folder
-        .canary("-runs=50 -seed=1 --no-model no-model", SUCCESS)
-        .statistics();
-    assert_eq!(
-        (statistics.executions, statistics.states, statistics.steps),
-        (50, 0, 0)
-    );
-    assert!(
-        folder.files("no-model").len() <= 1,
-        "{:?}",
-        folder.files("no-model")
-    );
-}
-
-#[test]
-fn fewer_counters_keep_fewer_inputs() {
-    let folder = Folder::new();
-    folder.create("corpus");
-    let counters = "--state-counters=64 --step-counters=32 --key-counters=8";
-    let statistics = folder
-        .canary(&format!("-runs=300 -seed=1 {counters} corpus"), SUCCESS)
-        .statistics();
-
-    assert_eq!(
-        statistics.counters[..2],
-        [(64, 64), (32, 32)],
-        "{statistics:?}"
-    );
-    assert!(
-        statistics.states > 128 && folder.files("corpus").len() <= 64 + 32 + 8,
-        "{statistics:?}"
-    );
-}
-
-/// Returns the number of inputs that a run keeps with one kind of coverage.
-fn kept(folder: &Folder, coverage: &str) -> usize {
-    folder.create(coverage);
-    folder.micro_raft(
-        &format!("-runs=100 --choices=30 -seed=1 --coverage={coverage} {coverage}"),
-        SUCCESS,
-    );
-    folder.files(coverage).len()
-}
-
-#[test]
 fn coverage_can_be_selected() {
-    let folder = Folder::new();
-    assert!(kept(&folder, "none") <= 1);
-    assert!(kept(&folder, "model") > 12);
-    // Nearly every execution has a new sequence of events.
-    assert!(kept(&folder, "events") > 75);
+    let run = |options: &str| {
+        let folder = Folder::new();
+        folder.create("corpus");
 
-    if cfg!(fuzzing) {
-        folder.micro_raft("-runs=10 --coverage=code", SUCCESS);
-    } else {
-        let message =
-            "'--coverage=code' needs a binary with code coverage; build one with `cargo fuzz build";
-        folder
-            .micro_raft("-runs=10 --coverage=code", USAGE)
-            .reports(message);
+        let output = folder.micro_raft(
+            &format!("-runs=50 --choices=20 -seed=1 {options} corpus"),
+            SUCCESS,
+        );
+        assert!(
+            !output.stderr.contains("no interesting inputs"),
+            "{output:#?}"
+        );
+        (output.statistics(), folder.files("corpus").len())
+    };
+
+    let mut features = Vec::new();
+    for coverage in ["model", "view", "events"] {
+        let (statistics, kept) = run(&format!("--coverage={coverage}"));
+        assert!(kept > 2, "{coverage}: {kept} inputs");
+        assert!((kept..=50).contains(&statistics.checked), "{statistics:?}");
+        assert!((1..=statistics.features).contains(&statistics.counters));
+
+        assert!(!features.contains(&statistics.features), "{coverage}");
+        features.push(statistics.features);
+    }
+
+    let (statistics, kept) = run("--coverage=none");
+    assert_eq!((statistics.features, kept), (0, 0));
+
+    let (statistics, kept) = run("--no-model");
+    assert!(statistics.checked == 0 && kept > 2, "{statistics:?}");
+}
+
+/// `modelfuzz run` passes `--project`, and cargo-fuzz does not.
+#[test]
+fn modelfuzz_run_prints_no_line_for_new_inputs() {
+    for (arguments, has_lines) in [
+        ("", true),
+        ("--project=.", false),
+        ("--project=. -verbosity=1", true),
+    ] {
+        let output = Folder::new().canary(&format!("-runs=20 {arguments}"), SUCCESS);
+        assert_eq!(output.stderr.contains("\tNEW "), has_lines, "{output:#?}");
     }
 }
 
 #[test]
-#[ignore = "slow"]
-fn only_new_executions_are_checked_against_the_spec() {
-    let folder = Folder::new();
-    folder.create("corpus");
-    let checked = |arguments: &str| {
-        let line = folder.micro_raft(arguments, SUCCESS).statistics().line;
-        let number = line
-            .split(", ")
-            .find_map(|part| part.strip_suffix(" executions checked against the spec"));
-        number.map(|number| number.parse::<usize>().unwrap())
-    };
+fn the_printed_seed_repeats_a_run() {
+    let (first, second) = (Folder::new(), Folder::new());
+    let output = first.canary("--project=. -runs=20", SUCCESS);
+    let seed = output
+        .stderr
+        .split_whitespace()
+        .find(|word| word.starts_with("-seed="))
+        .unwrap();
+    second.canary(&format!("--project=. -runs=20 {seed}"), SUCCESS);
 
-    let some = checked("-runs=1500 -seed=1 corpus").unwrap();
-    assert!((187..750).contains(&some), "{some} of 1500");
-    assert_eq!(
-        checked("-runs=0 corpus"),
-        None,
-        "the whole corpus is checked"
-    );
-
-    assert_eq!(checked("-runs=200 -seed=1 --check=all"), None);
-    assert_eq!(checked("-runs=200 -seed=1 --coverage=none"), None);
-}
-
-#[test]
-#[ignore = "slow"]
-fn the_novelty_filter_does_not_miss_a_failure() {
-    let folder = Folder::new();
-    let executions = |check: &str| {
-        let arguments = "random --inject=batch_trusted --max-failures=1 --runs=20000 --choices=240";
-        let output = folder.micro_raft(&format!("{arguments} --check={check}"), FAILURE);
-        let summary = output.stdout.lines().last().unwrap();
-        let (number, _) = summary.split_once(' ').unwrap();
-        number.parse::<usize>().unwrap()
-    };
-
-    assert_eq!(executions("new"), executions("all"));
+    let corpus = "fuzz/corpus/canary";
+    assert!(!first.files(corpus).is_empty());
+    assert_eq!(first.files(corpus), second.files(corpus));
 }
 
 #[test]
@@ -152,7 +78,7 @@ fn symmetry_merges_states() {
         let summary = output.stdout.lines().last().unwrap().to_owned();
         let number = summary
             .split(", ")
-            .find_map(|part| part.strip_suffix(" model states"))
+            .find_map(|part| part.strip_suffix(" spec states"))
             .unwrap()
             .to_owned();
         number.trim_start_matches('~').parse::<u64>().unwrap()
@@ -167,13 +93,13 @@ fn symmetry_merges_states() {
 fn schedulers_write_schedules_that_replay() {
     let folder = Folder::new();
     let options = "--inject=stale_append --no-model --oracles=agreement,quorum";
-    for (scheduler, out) in [("pct:3", "pct"), ("novelty", "novelty")] {
+    for scheduler in ["swarm", "novelty"] {
         let arguments = format!(
-            "random --scheduler={scheduler} --runs=3000 --max-failures=1 --out={out} {options}"
+            "random --scheduler={scheduler} --runs=3000 --max-failures=1 --out={scheduler} {options}"
         );
         folder.micro_raft(&arguments, FAILURE);
         folder.micro_raft(
-            &format!("replay {} {options}", folder.schedule(out, "")),
+            &format!("replay {} {options}", folder.schedule(scheduler, "")),
             FAILURE,
         );
     }
@@ -203,8 +129,7 @@ fn the_printed_command_repeats_a_failure() {
     );
 }
 
-/// The novelty scheduler replaces choices during an execution, so libFuzzer must write the replaced
-/// ones.
+/// The search replaces choices during an execution, so libFuzzer must write the new choices.
 #[test]
 #[ignore = "slow"]
 fn failures_of_fuzz_runs_replay() {
@@ -233,17 +158,20 @@ fn equal_seeds_give_equal_corpora() {
     let folder = Folder::new();
     let corpus = |name: &str, option: &str| {
         folder.create(name);
-        folder.canary(&format!("-runs=100 -seed=1 {option} {name}"), SUCCESS);
+        folder.canary(
+            &format!("-runs=100 -seed=1 --coverage=view {option} {name}"),
+            SUCCESS,
+        );
         folder.files(name)
     };
 
     let first = corpus("first", "");
-    assert!(first.len() > 10 && first == corpus("second", ""));
+    assert!(first.len() > 1 && first == corpus("second", ""));
 
     // An odd length ends in the middle of a choice.
     let short = corpus("short", "-max_len=101");
     assert!(
-        short.len() > 10
+        short.len() > 1
             && short
                 .iter()
                 .all(|name| folder.size(&format!("short/{name}")) <= 101)
@@ -316,25 +244,6 @@ fn libfuzzer_minimises_a_failure() {
 }
 
 #[test]
-fn libfuzzer_merges_a_corpus_by_coverage_of_the_spec() {
-    let folder = Folder::new();
-    folder.canary("random --seeds=seeds --runs=100", SUCCESS);
-
-    folder.create("merged");
-    folder.canary("-merge=1 merged seeds", SUCCESS);
-    let merged = folder.files("merged").len();
-    assert!((2..=100).contains(&merged), "{merged} files");
-
-    let counters = |corpus: &str| {
-        folder
-            .canary(&format!("-runs=0 {corpus}"), SUCCESS)
-            .statistics()
-            .counters
-    };
-    assert_eq!(counters("merged")[..2], counters("seeds")[..2]);
-}
-
-#[test]
 fn cargo_fuzz_fmt_prints_the_schedule_as_text() {
     let folder = Folder::new();
     let schedule = Schedule(vec![
@@ -376,7 +285,7 @@ fn a_corpus_may_contain_any_file() {
 
     assert_eq!(
         folder
-            .canary("-runs=10 corpus", SUCCESS)
+            .canary("-runs=10 -reload=0 corpus", SUCCESS)
             .statistics()
             .executions,
         10
@@ -404,7 +313,7 @@ fn a_corpus_may_have_fifty_thousand_files() {
     folder.create("merged");
     folder.canary("-set_cover_merge=1 merged corpus", SUCCESS);
     let merged = folder.files("merged").len();
-    assert!(merged > 100 && merged < 12_500, "{merged} files");
+    assert!(merged > 1 && merged < 12_500, "{merged} files");
 
     folder.canary("coverage corpus", SUCCESS).prints("states");
     folder

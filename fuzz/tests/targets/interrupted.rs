@@ -15,8 +15,9 @@ use crate::runner::{
     CRASH, Folder, INTERNAL, INTERRUPTED, OUT_OF_MEMORY, Output, SUCCESS, TIMEOUT, USAGE, binary,
 };
 
-/// Arguments of all runs: the corpus, a folder for failures, and a seed.
-const BASE: &str = "corpus -artifact_prefix=found/ -seed=1";
+/// Arguments of all runs: the corpus, a folder for failures, and a seed. The canary has few
+/// features, but many states.
+const BASE: &str = "corpus -artifact_prefix=found/ -seed=1 --coverage=view";
 
 /// A folder with a corpus, and the files that were in the corpus at the start.
 struct Corpus {
@@ -27,7 +28,7 @@ struct Corpus {
 impl Corpus {
     fn new() -> Corpus {
         let folder = Folder::new();
-        folder.canary("random --seeds=corpus --runs=20", SUCCESS);
+        folder.canary("random --seeds=corpus --runs=20 --choices=3", SUCCESS);
         folder.create("found");
 
         let mut corpus = Corpus {
@@ -282,13 +283,12 @@ fn check_stopped(corpus: &Corpus) {
         .lines()
         .rfind(|line| line.contains(" executions, "))
         .unwrap();
-    let (samples, end) = log::read(&corpus.folder.path().join("log")).unwrap();
+    let samples = log::read(&corpus.folder.path().join("log")).unwrap();
     let executions = samples.last().unwrap().executions;
     assert!(
         statistics.contains(&format!("modelfuzz: {executions} executions, ")),
         "{executions}: {printed}"
     );
-    assert!(!end.actions.is_empty(), "the log has no end");
 
     assert!(corpus.recorder_files().is_empty());
     corpus.check_found(&[]);
@@ -305,7 +305,7 @@ fn signals_end_a_run_after_the_current_execution() {
     ] {
         let corpus = Corpus::new();
         let mut child = corpus.start("--log=log");
-        wait_until(|| corpus.folder.files("corpus").len() > 40);
+        wait_until(|| corpus.folder.files("corpus").len() > corpus.before.len());
 
         send(signal, child.0.id());
         let status = child.wait();
@@ -316,6 +316,22 @@ fn signals_end_a_run_after_the_current_execution() {
             corpus.folder.text("printed")
         );
         check_stopped(&corpus);
+    }
+}
+
+#[test]
+fn an_interrupted_run_lists_the_failures_after_which_it_kept_going() {
+    for jobs in [1, 2] {
+        let corpus = Corpus::new();
+        let mut child = corpus.start(&format!("--keep-going --inject=forbidden --jobs={jobs}"));
+        wait_until(|| corpus.folder.text("printed").contains("failure: "));
+
+        send("INT", child.0.id());
+        let status = child.wait();
+        let printed = corpus.folder.text("printed");
+        assert_eq!(status.code(), Some(CRASH), "{printed}");
+        assert!(printed.contains("the run found 1 cause"), "{printed}");
+        assert!(corpus.recorder_files().is_empty());
     }
 }
 
@@ -349,7 +365,7 @@ fn a_job_ends_with_its_parent_process() {
             .current_dir(corpus.folder.path());
         let mut parent = corpus.spawn(&mut shell);
 
-        wait_until(|| corpus.folder.files("corpus").len() > 40);
+        wait_until(|| corpus.folder.files("corpus").len() > corpus.before.len());
         let job: u32 = corpus.folder.text("process").trim().parse().unwrap();
 
         send(signal, parent.0.id());
@@ -455,7 +471,7 @@ fn a_disk_that_becomes_full() {
     let corpus = Corpus::new();
     let script = r#"
         cp -r corpus found mounted; cd mounted
-        "$0" corpus -artifact_prefix=found/ -seed=1 -runs=300 --log=log
+        "$0" corpus -artifact_prefix=found/ -seed=1 -runs=1000 --coverage=view --log=log
         cd ..; cp mounted/log log
         cp -r mounted/corpus after; ls -A mounted/found > left"#;
     let Some(output) = corpus.shell_with_file_system(script) else {
@@ -486,7 +502,6 @@ fn a_disk_that_becomes_full() {
     assert!(
         !log::read(&corpus.folder.path().join("log"))
             .unwrap()
-            .0
             .is_empty()
     );
 }
@@ -528,7 +543,6 @@ fn a_log_that_reaches_the_limit_for_files() {
     assert!(
         !log::read(&corpus.folder.path().join("log"))
             .unwrap()
-            .0
             .is_empty()
     );
 }

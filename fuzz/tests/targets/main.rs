@@ -9,10 +9,12 @@
 )]
 
 mod commands;
+mod corpus;
 mod exit_codes;
 mod failures;
 mod fuzzing;
 mod interrupted;
+mod keep_going;
 mod runner;
 mod security;
 #[cfg(feature = "shared_library")]

@@ -143,6 +143,13 @@ impl Folder {
             .collect()
     }
 
+    /// Returns the names of the minimised schedules in a folder.
+    pub fn minimized(&self, folder: &str) -> Vec<String> {
+        let mut names = self.files(folder);
+        names.retain(|name| name.ends_with(".min"));
+        names
+    }
+
     /// Returns the path of the only schedule in a folder whose name has this prefix.
     #[track_caller]
     pub fn schedule(&self, folder: &str, prefix: &str) -> String {
@@ -226,22 +233,15 @@ impl Output {
             .rfind(|line| line.starts_with("modelfuzz: ") && line.contains(" executions, "));
         let line = line.unwrap_or_else(|| panic!("no statistics: {self:#?}"));
 
-        let mut numbers = Vec::new();
-        let mut counters = Vec::new();
-        for word in line.split([' ', ',']) {
-            if let Some((set, all)) = word.split_once('/') {
-                counters.push((set.parse().unwrap(), all.parse().unwrap()));
-            } else if let Ok(number) = word.trim_start_matches('~').parse() {
-                numbers.push(number);
-            }
-        }
-
+        let numbers: Vec<usize> = line
+            .split(' ')
+            .filter_map(|word| word.parse().ok())
+            .collect();
         Statistics {
             executions: numbers[0],
-            states: numbers[1],
-            steps: numbers[2],
-            counters,
-            line: line.to_owned(),
+            checked: numbers[1],
+            features: numbers[2],
+            counters: numbers[3],
         }
     }
 }
@@ -250,14 +250,11 @@ impl Output {
 #[derive(Debug)]
 pub struct Statistics {
     pub executions: usize,
-    /// The number of different spec states.
-    pub states: usize,
-    /// The number of different steps of the spec.
-    pub steps: usize,
-    /// For states, steps and coverage keys: the number of libFuzzer counters that were set, and the
-    /// number of counters.
-    pub counters: Vec<(usize, usize)>,
-    pub line: String,
+    /// The number of executions that the spec checked.
+    pub checked: usize,
+    pub features: usize,
+    /// The number of libFuzzer counters in use.
+    pub counters: usize,
 }
 
 /// Converts a schedule from text to bytes.

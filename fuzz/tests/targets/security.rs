@@ -351,14 +351,14 @@ fn damaged_schedules_and_corpora_cause_no_panic() {
 #[test]
 fn damaged_logs_of_runs_cause_no_panic() {
     let folder = Folder::new();
-    let sample = |executions: u64, states: u64| {
+    let sample = |executions: u64, features: u64| {
         serde_json::json!({"sample": {
             "executions": executions, "millis": u64::MAX, "cpu_millis": 0,
-            "states": states, "transitions": 0, "features": 0,
+            "features": features,
         }})
     };
 
-    // The sums overflow, and the number of states falls.
+    // The sums overflow, and the number of features falls.
     folder.write(
         "log",
         format!(

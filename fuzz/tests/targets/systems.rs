@@ -42,9 +42,7 @@ fn check(target: &str, options: &str) {
             SUCCESS,
         )
         .statistics();
-    // The view of the small register has few states.
-    let expected = if target == "c_register" { 200 } else { 500 };
-    assert!(statistics.states > expected, "{statistics:?}");
+    assert!(statistics.features > 200, "{statistics:?}");
 }
 
 /// Checks that `random --seeds` writes the corpus that is in the repository. This works without the

@@ -21,6 +21,7 @@ pub const NAMES: &[(&str, &str)] = &[
         "a crashed register is copied from, which the spec forbids",
     ),
     ("panic", "the system panics"),
+    ("two-bugs", "the bugs forbidden and panic together"),
     ("caught-panic", "the system panics and catches it"),
     ("thread-panic", "a thread that the system started panics"),
     (
@@ -55,6 +56,8 @@ pub enum Bug {
     Forbidden,
     /// The system calls this function, which ends or hangs the process.
     Fatal(fn()),
+    /// The system has the bugs `Forbidden` and `Fatal`.
+    Both(fn()),
     /// Equal schedules give different executions.
     Nondeterminism,
     /// This function, which does not depend on the schedule alone, selects one of the registers.
@@ -71,6 +74,7 @@ impl Bug {
         Ok(match name {
             "forbidden" => Bug::Forbidden,
             "panic" => Bug::Fatal(panic),
+            "two-bugs" => Bug::Both(panic),
             "caught-panic" => Bug::Fatal(|| drop(std::panic::catch_unwind(panic))),
             "thread-panic" => Bug::Fatal(|| in_thread(panic)),
             "thread-segfault" => Bug::Fatal(|| in_thread(segfault)),

@@ -51,7 +51,8 @@ impl Registers {
     fn copy(&mut self, from: NodeId, to: NodeId) -> Option<Event> {
         let (i, j) = (from.index(), to.index());
         // The bug needs a certain value, so the fuzzer has to search for it.
-        let ignores_crash = matches!(self.bug, Some(Bug::Forbidden)) && self.value[j] == 5;
+        let ignores_crash =
+            matches!(self.bug, Some(Bug::Forbidden | Bug::Both(_))) && self.value[j] == 5;
         let can_read = self.up[i] || ignores_crash;
         if !can_read || !self.up[j] {
             return None;
@@ -87,7 +88,7 @@ impl Registers {
     fn trigger_bug(&self) {
         if self.value[0] == 5
             && !self.up[usize::from(NODES) - 1]
-            && let Some(Bug::Fatal(bug)) = self.bug
+            && let Some(Bug::Fatal(bug) | Bug::Both(bug)) = self.bug
         {
             bug();
         }

@@ -1,0 +1,87 @@
+//! The corpus holds the progress of the search, so other processes can continue a run.
+
+use std::fs::File;
+use std::time::{Duration, SystemTime};
+
+use modelfuzz_commands::log;
+
+use crate::runner::{Folder, SUCCESS};
+
+/// Runs `micro_raft` with short schedules and returns the number of features.
+#[track_caller]
+fn features(folder: &Folder, arguments: &str) -> usize {
+    let output = folder.micro_raft(&format!("--choices=20 {arguments}"), SUCCESS);
+    output.statistics().features
+}
+
+#[test]
+fn a_new_process_has_the_features_of_the_last_run() {
+    let folder = Folder::new();
+    folder.create("corpus");
+
+    let first = features(&folder, "-runs=100 -seed=1 corpus");
+    assert_eq!(features(&folder, "-runs=0 corpus"), first);
+
+    let report = folder.micro_raft("coverage --choices=20 --format=json corpus", SUCCESS);
+    let report: serde_json::Value = serde_json::from_str(&report.stdout).unwrap();
+    assert_eq!(report["features"], first);
+
+    assert!(features(&folder, "-runs=200 -seed=2 corpus") > first);
+}
+
+#[test]
+fn merging_keeps_nearly_all_features() {
+    let folder = Folder::new();
+    folder.create("corpus");
+    let all = features(&folder, "-runs=100 -seed=1 corpus");
+
+    for mode in ["merge", "set_cover_merge"] {
+        folder.create(mode);
+        folder.micro_raft(&format!("--choices=20 -{mode}=1 {mode} corpus"), SUCCESS);
+
+        // libFuzzer sees only one of two features that share a counter in an execution.
+        let kept = features(&folder, &format!("-runs=0 {mode}"));
+        assert!(kept * 100 >= all * 98, "{mode}: {kept} of {all}");
+    }
+}
+
+#[test]
+fn forked_processes_add_features_to_the_corpus() {
+    let folder = Folder::new();
+    folder.create("corpus");
+    let before = features(&folder, "-runs=5 -seed=1 corpus");
+
+    folder.micro_raft("--choices=20 -fork=1 -runs=1 corpus", SUCCESS);
+    assert!(features(&folder, "-runs=0 corpus") > before);
+}
+
+#[test]
+fn a_seed_repeats_a_run_although_libfuzzer_reads_files_again() {
+    let run = |flags: &str| {
+        let folder = Folder::new();
+        folder.create("corpus");
+
+        // libFuzzer runs a file again if the file is recent and had no new feature. These files
+        // differ only in their last byte, which is no complete choice.
+        for last in 0..5 {
+            let name = format!("corpus/{last}");
+            folder.write(&name, [0, 0, last]);
+            let file = File::open(folder.path().join(name)).unwrap();
+            file.set_modified(SystemTime::now() + Duration::from_secs(3600))
+                .unwrap();
+        }
+
+        features(&folder, &format!("-seed=1 --log=log {flags} corpus"));
+        let samples = log::read(&folder.path().join("log")).unwrap();
+        let last = samples.last().unwrap();
+        (
+            last.executions,
+            last.checked,
+            last.features,
+            folder.files("corpus"),
+        )
+    };
+
+    let reloaded = run("-max_total_time=1");
+    assert_eq!(run(&format!("-reload=0 -runs={}", reloaded.0)), reloaded);
+}
