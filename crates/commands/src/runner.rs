@@ -100,8 +100,8 @@ impl<'a> Runner<'a> {
         }));
     }
 
-    /// Creates a search for this runner. [`Runner::run_with`] then computes views only if the search
-    /// needs them.
+    /// Creates a search for this runner. [`Runner::run_with`] then computes views only if the
+    /// search needs them.
     pub fn new_search(&mut self, coverage: CoverageSource) -> Search {
         self.skips_views = coverage != CoverageSource::View;
         Search::new(self.target, &self.options, coverage, &mut self.execution)

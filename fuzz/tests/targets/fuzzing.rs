@@ -95,7 +95,8 @@ fn schedulers_write_schedules_that_replay() {
     let options = "--inject=stale_append --no-model --oracles=agreement,quorum";
     for scheduler in ["swarm", "novelty"] {
         let arguments = format!(
-            "random --scheduler={scheduler} --runs=3000 --max-failures=1 --out={scheduler} {options}"
+            "random --scheduler={scheduler} --runs=3000 --max-failures=1 --out={scheduler} \
+             {options}"
         );
         folder.micro_raft(&arguments, FAILURE);
         folder.micro_raft(

@@ -357,8 +357,8 @@ fn add_counts(head: [&str; 2], counts: &BTreeMap<String, u64>, document: &mut Do
     document.table(&head, rows.collect());
 }
 
-/// Returns the number of executions in about the last tenth of a run, and the number of features that
-/// were new in them.
+/// Returns the number of executions in about the last tenth of a run, and the number of features
+/// that were new in them.
 fn latest_growth(log: &[Sample]) -> Option<(u64, u64)> {
     let last = log.last()?;
     let before = log
