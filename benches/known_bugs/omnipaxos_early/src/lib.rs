@@ -69,7 +69,7 @@ impl Target for OmniPaxosEarly {
 
     fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
         // Other numbers are not tested.
-        check_nodes(options.nodes, 3..=5)?;
+        check_nodes(options.nodes, 3..=7)?;
 
         // A run without the model must reject invalid options too.
         configuration(options)?;

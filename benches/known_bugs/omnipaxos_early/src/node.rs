@@ -128,7 +128,10 @@ impl Server {
         self.before = now;
 
         for message in self.server.outgoing_messages() {
-            cx.send(node(message.get_receiver()), Wire::Crate(message));
+            // The crate sometimes addresses server 0, which does not exist.
+            if message.get_receiver() != 0 {
+                cx.send(node(message.get_receiver()), Wire::Crate(message));
+            }
         }
         self.apply(cx);
     }
