@@ -14,6 +14,7 @@ mod injected_bugs;
 mod leader;
 mod log;
 mod message;
+mod mistakes;
 mod node;
 mod observe;
 mod report;
@@ -54,13 +55,35 @@ impl Target for MicroRaft {
         "micro_raft"
     }
 
+    fn defaults(&self) -> Options {
+        Options {
+            extra: [(mistakes::OPTION.to_owned(), "off".to_owned())].into(),
+            ..Options::default()
+        }
+    }
+
+    fn option_help(&self) -> &'static [(&'static str, &'static str)] {
+        &[(
+            mistakes::OPTION,
+            "the spec allows the injected bug, so only its harm is a failure",
+        )]
+    }
+
     fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
         injected_bugs::DESCRIPTIONS
     }
 
     fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
         let modules = raft_spec::SHARED.into_iter().chain(MODULES);
-        SpecFiles::new(modules, "MicroRaft.tla", CONFIG).with_nodes("Server", options.nodes)
+        let files = if options.is_on(mistakes::OPTION)? {
+            let config = mistakes::configure(CONFIG.1, options.injected_bug.as_deref())?;
+            let modules = modules.chain([mistakes::MODULE]);
+            SpecFiles::new(modules, mistakes::MODULE.0, (CONFIG.0, &config))
+        } else {
+            SpecFiles::new(modules, "MicroRaft.tla", CONFIG)
+        };
+
+        files.with_nodes("Server", options.nodes)
     }
 
     /// In the spec, messages can be lost or duplicated at any time. A request of a client takes

@@ -36,6 +36,8 @@ modelfuzz_adapter::injected_bugs! {
     OutcomeForgotten("outcome_forgotten",
         "a resource manager votes again on a committed transaction"),
     LateAbortApplied("late_abort_applied", "a resource manager aborts a committed transaction"),
+    OlderCommitAborted("older_commit_aborted",
+        "a resource manager protects only its latest commit against a late abort"),
     AnyOutcomeTaken("any_outcome_taken",
         "a resource manager in doubt accepts the outcome of any transaction"),
     LockNotHeld("lock_not_held",

@@ -165,7 +165,10 @@ impl Resource {
             Some(doubt) if self.settings.has(Bug::AnyOutcomeTaken) => doubt,
             _ => message.txn,
         };
-        if self.settings.has(Bug::LateAbortApplied) {
+        let is_older = self.ledger.committed.last() != Some(&txn);
+        if self.settings.has(Bug::LateAbortApplied)
+            || (self.settings.has(Bug::OlderCommitAborted) && is_older)
+        {
             self.ledger.committed.retain(|known| *known != txn);
         }
 

@@ -1,0 +1,72 @@
+------------------------- MODULE MicroRaftMistakes --------------------------
+(***************************************************************************)
+(* Definitions with the same mistakes as some injected bugs. With the      *)
+(* option --harm-only, they replace the correct definitions. The spec then *)
+(* allows the mistake, and only its harm is a failure, such as a lost      *)
+(* entry. src/mistakes.rs lists the replacements for each bug.             *)
+(***************************************************************************)
+EXTENDS MicroRaft
+
+\* commit_past_log: a follower adopts the commit index of the leader, even beyond the end of its own log.
+UnlimitedCommitAfter(m) == Max(commitIndex[m.mdest], m.mcommitIndex)
+
+SafetyOfStoredEntries ==
+  \A i \in Server :
+    LET n == Min(commitIndex[i], Len(log[i])) IN
+    n = 0 \/ (n <= Len(committed) /\ log[i][n] = committed[n])
+
+TimeoutOfAnyServer(i, requests) ==
+  /\ state[i] \in {"Follower", "Candidate"}
+  /\ requests = VoteRequests(i, currentTerm[i] + 1)
+  /\ BecomeCandidate(i)
+  /\ messages' = messages \cup requests
+  /\ UNCHANGED <<log, base, leaderVars, commitVars>>
+
+-----------------------------------------------------------------------------
+\* stale_read_reply: each answer confirms all waiting reads.
+ConfirmAll(i, j, read) == [k \in 1..Len(reads[i]) |-> [reads[i][k] EXCEPT !.acks = @ \cup {j}]]
+
+-----------------------------------------------------------------------------
+\* change_before_commit: a leader changes the members before it has committed an entry of its term.
+ChangeMembersEarly(i, v, members) ==
+  /\ LastChange(log[i], Len(log[i])) <= commitIndex[i]
+  /\ members # {}
+  /\ Cardinality((members \ Members(i)) \cup (Members(i) \ members)) = 1
+  /\ Extend(i, [term |-> currentTerm[i], request |-> v, members |-> members])
+
+-----------------------------------------------------------------------------
+\* term_not_persisted: a server may restart with an earlier term and its vote in that term.
+RestartedInEarlierTerm(i, term, vote, base_, last, lastTerm) ==
+  /\ state[i] = "Down"
+  /\ term <= currentTerm[i]
+  /\ base[i] = base_
+  /\ Has(log[i], last, lastTerm)
+  /\ currentTerm' = Set(currentTerm, i, term)
+  /\ votedFor' = Set(votedFor, i, vote)
+  /\ state' = [state EXCEPT ![i] = "Follower"]
+  /\ UNCHANGED <<messages, log, base, votesGranted, leaderVars, commitVars>>
+
+-----------------------------------------------------------------------------
+\* leaver_counts: a leader also counts the answers of servers that are not members.
+AreEnough(servers, i) == Cardinality(servers) * 2 > Cardinality(Members(i))
+
+AdvanceCommitWithLeavers(i, c) ==
+  /\ state[i] = "Leader"
+  /\ c > commitIndex[i]
+  /\ c <= Len(log[i])
+  /\ log[i][c].term = currentTerm[i]
+  /\ AreEnough({j \in Server : j = i \/ matchIndex[i][j] >= c}, i)
+  /\ CommitUpTo(i, c)
+  /\ UNCHANGED <<messages, diskVars, roleVars, applied>>
+
+ReadDoneWithLeavers(i, r, result) ==
+  /\ reads[i] # <<>>
+  /\ LET read == Head(reads[i]) IN
+     /\ read.id = r
+     /\ AreEnough(read.acks, i)
+     /\ applied[i] >= read.floor
+  /\ result = Machine(log[i], applied[i])
+  /\ reads' = [reads EXCEPT ![i] = Tail(@)]
+  /\ UNCHANGED <<messages, diskVars, state, votesGranted, matchIndex, commitVars>>
+
+=============================================================================
