@@ -9,24 +9,21 @@ Each section records the date, the commit and the number of runs. The page descr
 from __future__ import annotations
 
 import argparse
-import ctypes
 import datetime
 import json
 import math
 import os
 import re
-import resource
 import shlex
 import statistics
 import subprocess
 import sys
 import tempfile
-from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
-from compare import known_bugs
+from compare import cpu, known_bugs
 from compare.target import PROJECT, RANDOM_SUMMARY
 
 # The binary of each system, and the options that let its executions continue past known bugs.
@@ -62,9 +59,6 @@ SPECS = [
 # TLC and `modelfuzz check` both print this line.
 STATE_COUNTS = re.compile(r"^(\d+) states generated, (\d+) distinct states found, 0 states", re.M)
 
-# From <linux/prctl.h>.
-PR_SET_CHILD_SUBREAPER = 36
-
 
 class MeasurementError(Exception):
     """A measurement has no valid result. Its section stays unchanged."""
@@ -78,35 +72,10 @@ class Run:
     cpu_seconds: float
 
 
-def cpu_seconds_of_children() -> float:
-    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return usage.ru_utime + usage.ru_stime
-
-
-@contextmanager
-def counting_orphans():
-    """Adopts the processes that outlive their parents, and waits for them at the end.
-
-    Linux counts the CPU time of a process only for the process that waits for it. Without this
-    function, the copies of unmodified servers would cost nothing.
-    """
-    prctl = ctypes.CDLL(None).prctl
-    if prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0:
-        raise MeasurementError("this kernel refuses PR_SET_CHILD_SUBREAPER: use another machine")
-
-    try:
-        yield
-        with suppress(ChildProcessError):
-            while True:
-                os.wait()
-    finally:
-        prctl(PR_SET_CHILD_SUBREAPER, 0, 0, 0, 0)
-
-
 def run(command: list, codes=(0,), cwd: Path = PROJECT, env: dict | None = None) -> Run:
     """Runs a command that must end with one of the exit codes."""
     words = [str(word) for word in command]
-    before = cpu_seconds_of_children()
+    before = cpu.seconds_of_children()
     done = subprocess.run(
         words, cwd=cwd, env=env, stdout=subprocess.PIPE, text=True, errors="replace", check=False
     )
@@ -115,7 +84,7 @@ def run(command: list, codes=(0,), cwd: Path = PROJECT, env: dict | None = None)
         raise MeasurementError(
             f"`{shlex.join(words)}` ended with exit code {done.returncode}:\n{done.stdout[-4000:]}"
         )
-    return Run(done.stdout, cpu_seconds_of_children() - before)
+    return Run(done.stdout, cpu.seconds_of_children() - before)
 
 
 def table(columns: list[str], rows: list[list[str]]) -> str:
@@ -170,10 +139,10 @@ def random_commands(args: argparse.Namespace, systems) -> dict[str, list]:
 
 def run_random(command: list, executions: int, seed: int = 1) -> Run:
     """Runs random schedules, and checks that all of them ran."""
-    before = cpu_seconds_of_children()
-    with counting_orphans():
+    before = cpu.seconds_of_children()
+    with cpu.counting_orphans():
         result = run([*command, f"--runs={executions}", f"--seed={seed}"], codes=(0, 1))
-    result.cpu_seconds = cpu_seconds_of_children() - before
+    result.cpu_seconds = cpu.seconds_of_children() - before
 
     if count_executions(result) != executions:
         raise MeasurementError(f"{command[0]} ended early:\n{result.output[-4000:]}")

@@ -47,7 +47,7 @@ class Bug:
         return self._build(self.fixed_target or self.target, self.fixed) if self.fixed else None
 
     def _build(self, target: str, version: str) -> Path:
-        name = f"{target}_{version}".replace(".", "_").replace("-", "_")
+        name = binary_name(target, version)
         if self.package:
             return build_apart(target, name, self.package, version)
 
@@ -57,6 +57,11 @@ class Bug:
         kept.parent.mkdir(parents=True, exist_ok=True)
         kept.unlink(missing_ok=True)
         return Path(shutil.copy(binary, kept))
+
+
+def binary_name(target: str, version: str) -> str:
+    """Returns the name of the binary for a version of a system."""
+    return f"{target}_{version}".replace(".", "_").replace("-", "_")
 
 
 def read(names: list[str] | None = None) -> list[Bug]:

@@ -27,6 +27,7 @@ INTERNAL_ERROR = 4
 # A failure that ends a libFuzzer process. The target names its class before libFuzzer reports it.
 CLASS = re.compile(r"failure: (.*)")
 CRASH = re.compile(r"SUMMARY: (.*)|error: (the system ended the process|an execution does not end)")
+DEADLY_SIGNAL = "libFuzzer: deadly signal"
 # The number of executions, at the end of a libFuzzer process.
 EXECUTED = re.compile(r"(?:stat::number_of_executed_units:|modelfuzz: in execution) *(\d+)")
 # The results of `random`: one line for each class, then the summary.

@@ -2,6 +2,7 @@
 
 import json
 import os
+import sys
 from pathlib import Path
 
 import measure
@@ -37,6 +38,40 @@ def test_a_trial_continues_after_other_failures():
 def test_a_bug_after_the_end_of_the_budget_does_not_count():
     result = run_shell("sleep 1.1; echo failure: wanted >&2; exit 77", ["wanted"], seconds=1)
     assert (result.found, result.seconds, result.others) == (None, 1, {})
+
+
+def run_with_cpu_limit(script: str, seconds: float) -> Result:
+    return Trial(Path("/bin/sh"), ["-c", script], 1, Budget(cpu_seconds=seconds), ["wanted"]).run()
+
+
+def test_waiting_costs_no_cpu_time():
+    assert run_with_cpu_limit("sleep 0.5; echo failure: wanted >&2; exit 77", 0.2).found
+
+
+def test_the_cpu_time_includes_orphans():
+    orphan = f"({sys.executable} -c 'import time\nwhile time.process_time() < 0.3: pass' &)"
+    result = run_with_cpu_limit(f"{orphan}; echo failure: wanted >&2; exit 77", 10)
+    assert result.found and result.cpu_seconds >= 0.3
+
+    result = run_with_cpu_limit(f"{orphan}; exec sleep 60", 0.2)
+    assert result.cpu_seconds == 0.2 and result.seconds < 60
+
+
+def test_a_replay_names_the_failure_after_a_deadly_signal(tmp_path):
+    binary = tmp_path / "fuzzer"
+    binary.write_text(
+        """#!/bin/sh
+        if [ "$1" = replay ]; then echo "failure: wanted"; exit 1; fi
+        for last; do :; done
+        touch "$last/../failures/crash-1"
+        echo "SUMMARY: libFuzzer: deadly signal" >&2
+        exit 77
+        """
+    )
+    binary.chmod(0o755)
+
+    result = Trial(binary, [], 1, Budget(cpu_seconds=1), ["wanted"], ["--nodes=3"]).run()
+    assert (result.found, result.others) == ("wanted", {})
 
 
 def test_rejected_options_are_an_error():

@@ -8,10 +8,11 @@ import subprocess
 import tempfile
 import time
 from collections import Counter, deque
-from dataclasses import dataclass, field
+from contextlib import nullcontext
+from dataclasses import astuple, dataclass, field
 from pathlib import Path
 
-from . import target
+from . import cpu, target
 from .target import TargetError
 
 # The fields of a sample in the order in which trials store them.
@@ -44,14 +45,18 @@ class Budget:
 
     runs: int | None = None
     seconds: int | None = None
+    # The CPU time of the target and its child processes. A trial with this limit must be the only
+    # trial of its Python process. Such a trial records no coverage, because a log costs time.
+    cpu_seconds: float | None = None
 
-    def rest(self, runs: int, seconds: float) -> Budget | None:
+    def rest(self, runs: int, seconds: float, cpu_seconds: float) -> Budget | None:
         """Returns the remaining budget, or `None` if it is used up."""
         left = Budget(
             None if self.runs is None else self.runs - runs,
             None if self.seconds is None else self.seconds - int(seconds),
+            None if self.cpu_seconds is None else self.cpu_seconds - cpu_seconds,
         )
-        is_over = any(value is not None and value <= 0 for value in (left.runs, left.seconds))
+        is_over = any(value is not None and value <= 0 for value in astuple(left))
         return None if is_over else left
 
 
@@ -93,10 +98,18 @@ class Trial:
     `options` are passed to the target binary. With `random` as the first option, the binary runs
     schedules without coverage feedback. `classes` has parts of the names of the failures that count
     as the bug. With an empty list, the trial looks for no bug and uses its whole budget.
+
+    With `replay_options`, a replay with these options names the failure after a deadly signal.
     """
 
     def __init__(
-        self, binary: Path, options: list[str], seed: int, budget: Budget, classes: list[str]
+        self,
+        binary: Path,
+        options: list[str],
+        seed: int,
+        budget: Budget,
+        classes: list[str],
+        replay_options: list[str] | None = None,
     ):
         self.binary = binary
         self.seed = seed
@@ -104,6 +117,7 @@ class Trial:
         self.classes = classes
         self.is_random = "random" in options
         self.options = [option for option in options if option != "random"]
+        self.replay_options = replay_options
 
     def run(self, minimise: bool = False) -> Result:
         """Runs the trial. After another failure, it continues with its corpus and a new seed."""
@@ -116,15 +130,20 @@ class Trial:
     def _search(self, folder: Path) -> Result:
         result = Result()
         others = Counter()
-        start = time.monotonic()
+        start, cpu_start = time.monotonic(), cpu.seconds_of_children()
+        cpu_limit = self.budget.cpu_seconds
 
         for restarts in range(MAX_OTHER_FAILURES):
-            rest = self.budget.rest(result.executions, time.monotonic() - start)
+            rest = self.budget.rest(result.executions, time.monotonic() - start, result.cpu_seconds)
             if rest is None:
                 break
 
             command = self._prepare_process(folder, restarts, result.executions, rest)
-            end = self._run_process(folder, command, start)
+            with cpu.counting_orphans() if cpu_limit else nullcontext():
+                end = self._run_process(folder, command, start, rest.cpu_seconds)
+                if end.found == f"crash: {target.DEADLY_SIGNAL}" and self.replay_options:
+                    end.found = self._replay_crash(folder) or end.found
+            result.cpu_seconds = cpu.seconds_of_children() - cpu_start
             others += end.others
 
             result.samples, result.actions, result.states = read_log(folder / "log")
@@ -134,7 +153,7 @@ class Trial:
                 # The process died before it printed its count, so the last sample must do.
                 result.executions = result.samples[-1][SAMPLE.index("executions")]
 
-            if end.found is None:
+            if end.found is None or (cpu_limit and result.cpu_seconds > cpu_limit):
                 break
             if not self._is_wanted(end.found):
                 others[end.found] += 1
@@ -153,7 +172,10 @@ class Trial:
                 result.seconds = min(result.seconds, self.budget.seconds)
 
         result.others = dict(others)
-        result.cpu_seconds = cpu_seconds(result)
+        if cpu_limit:
+            result.cpu_seconds = min(result.cpu_seconds, cpu_limit)
+        else:
+            result.cpu_seconds = cpu_seconds(result)
         return result
 
     def _is_wanted(self, name: str) -> bool:
@@ -168,7 +190,10 @@ class Trial:
         for path in failures.iterdir():
             path.unlink()
 
-        options = [*self.options, target.LOG.format(folder / "log")]
+        options = list(self.options)
+        if self.budget.cpu_seconds is None:
+            options.append(target.LOG.format(folder / "log"))
+
         if self.is_random:
             options += target.random_arguments(
                 self.seed, done, rest.runs, rest.seconds, self.classes, failures
@@ -180,7 +205,9 @@ class Trial:
         options += target.fuzz_arguments(seed, rest.runs, rest.seconds, corpus, failures)
         return [str(self.binary), *options]
 
-    def _run_process(self, folder: Path, command: list[str], start: float) -> Exit:
+    def _run_process(
+        self, folder: Path, command: list[str], start: float, cpu_limit: float | None
+    ) -> Exit:
         environment = {**os.environ, target.PARENT_VARIABLE: str(os.getpid())}
         with open(folder / "out", "wb") as out:
             process = subprocess.Popen(
@@ -196,7 +223,7 @@ class Trial:
         # The time of a failure is the time of its line, so read the lines as they arrive.
         end = Exit()
         lines = deque(maxlen=20)
-        with process:
+        with cpu.limit(process, cpu_limit) as stopped, process:
             for line in process.stderr:
                 lines.append(line)
                 read_line(line, end, start)
@@ -207,11 +234,23 @@ class Trial:
         # `random` exits with 1 after any failure. An error of modelfuzz never counts as a bug.
         code = process.returncode
         is_explained = code == 0 or end.found is not None or (self.is_random and code == 1)
-        if code == target.INTERNAL_ERROR or not is_explained:
+        if code == target.INTERNAL_ERROR or not (is_explained or stopped.is_set()):
             raise TargetError(
                 f"`{' '.join(command)}` failed with exit status {code}:\n{''.join(lines)}"
             )
         return end
+
+    def _replay_crash(self, folder: Path) -> str | None:
+        """Returns the class of the first failure of the input that killed the process.
+
+        An execution without the model continues after a wrong step, and may crash because of it.
+        """
+        for path in (folder / "failures").glob("crash-*"):
+            command = [str(self.binary), "replay", str(path), *self.replay_options]
+            done = subprocess.run(command, capture_output=True, errors="replace", check=False)
+            if failure := target.CLASS.search(done.stdout):
+                return failure[1]
+        return None
 
     def _read_random(self, text: str, died: Exit) -> Exit:
         """Reads the results of `random`. Without a summary, the system has ended the process."""

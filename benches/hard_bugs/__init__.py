@@ -1,0 +1,1 @@
+"""The benchmark of the search. `benches/search.py` is the command."""
