@@ -46,7 +46,7 @@ pub(crate) struct Extractor {
     /// The groups at the previous report.
     previous: Vec<Group>,
     /// The relations that hold for each node.
-    holding: Vec<RelationSet>,
+    pub holding: Vec<RelationSet>,
 
     round: Round,
     node_table: Table,

@@ -25,7 +25,7 @@ impl RelationSet {
         self.0[number / 64] |= 1 << (number % 64);
     }
 
-    fn iter(&self) -> impl Iterator<Item = usize> {
+    pub fn iter(&self) -> impl Iterator<Item = usize> {
         let words = self.0.iter().enumerate();
         words.flat_map(|(index, word)| bits(*word).map(move |bit| index * 64 + bit))
     }

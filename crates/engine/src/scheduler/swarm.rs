@@ -69,6 +69,14 @@ impl Swarm {
         }
     }
 
+pub(crate) fn inherit(&mut self, prefix: &[Choice]) {
+    self.keeps_kinds = true;
+    for (w, k) in self.phase.weights.iter_mut().zip(&self.kinds) {
+        if !matches!(k, Kind::Deliver | Kind::Restart | Kind::Heal) {
+            *w = *w / 8 + 2000 * prefix.iter().filter(|c| c.kind() == *k).count() as u32 / (prefix.len() as u32 + 1);
+        }
+    }
+}
     pub(crate) fn focus(&mut self, node: usize, only: bool) {
         let n = self.nodes;
         self.rest.clear();

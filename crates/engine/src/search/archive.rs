@@ -26,7 +26,7 @@ pub struct Archive {
 
     /// The cost of the current execution so far.
     pub cost: u32,
-    pub muted: bool,
+    pub muted: bool, pub rarity: f32,
     single: bool,
     /// The features for which the current execution is the cheapest since its last choice.
     won: Vec<Feature>,
@@ -73,7 +73,7 @@ impl Archive {
             is_counter_used: vec![false; SIZE],
             used_counters: 0,
             cost: 0,
-            muted: false,
+            muted: false, rarity: 0.0,
             single: false,
             won: Vec::new(),
             finished: 0,
@@ -226,7 +226,7 @@ impl Sink for Archive {
             place: self.place,
         });
 
-        let is_new = record.hits == 0;
+self.rarity += 1.0 / (1 + record.hits) as f32;        let is_new = record.hits == 0;
         if is_new {
             let was_used = std::mem::replace(&mut self.is_counter_used[feature.counter()], true);
             self.used_counters += usize::from(!was_used);

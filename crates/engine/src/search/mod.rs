@@ -1,7 +1,7 @@
 //! The guided search: decides which schedule runs next.
 
 mod archive;
-mod budget;
+mod budget; mod policy;
 
 use modelfuzz_adapter::cluster::Applied;
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
@@ -57,7 +57,7 @@ pub struct Search {
     extractor: Extractor,
     archive: Archive,
     budget: Budget,
-    swarm: Swarm,
+    swarm: Swarm, policy: policy::Policy,
     rounds: crate::scheduler::Rounds,
     novelty: NoveltyScheduler,
     random: Random,
@@ -96,7 +96,7 @@ impl Search {
         Search {
             extractor: Extractor::new(coverage, execution.model(), nodes),
             archive: Archive::new(t!("common", 100) as u32),
-            budget,
+            budget, policy: Default::default(),
             rounds: crate::scheduler::Rounds::new(nodes, &unused(target, options)),
             swarm: Swarm::new(nodes, &unused(target, options)),
             novelty: NoveltyScheduler::new(target.optional_choices(options)),
@@ -218,7 +218,7 @@ impl Search {
         let mut first = Ok(());
 
         let kind = match strategy {
-            Strategy::Novelty => 1,
+            Strategy::Novelty => 1, Strategy::Archive | Strategy::Swarm if t!("rate", 0) > 0 && rng.percent(t!("policy", 60) as u8) => 4,
             Strategy::Unchecked => rng
                 .weighted([
                     t!("uswarm", 1) as u32,
@@ -236,7 +236,7 @@ impl Search {
         if strategy == Strategy::Unchecked {
             let chooser: &mut dyn Chooser = match kind {
                 0 => &mut self.swarm,
-                1 => &mut self.novelty,
+                1 => &mut self.novelty, 4 => &mut self.policy,
                 3 => &mut self.rounds,
                 _ => &mut plain,
             };
@@ -265,7 +265,7 @@ impl Search {
         match kind {
             0 => self.swarm.begin(open.len(), rng),
             3 => self.rounds.begin(0, rng),
-            1 => self.novelty.begin(open.len(), rng),
+            4 => self.policy.begin(0, rng), 1 => self.novelty.begin(open.len(), rng),
             _ => {}
         }
         if strategy == Strategy::Archive {
@@ -273,7 +273,7 @@ impl Search {
             if execution.resume(&choices[..start], self.extractor.watches_messages()) {
                 self.extractor.restore();
                 cost.0 = self.prefix_cost;
-                self.budget.spend(strategy, u64::from(cost.0));
+                if !execution.has_snapshot() { self.budget.spend(strategy, u64::from(cost.0)); }
             } else {
                 execution.begin_prefix(&mut self.extractor)?;
                 for index in 0..start {
@@ -302,7 +302,7 @@ impl Search {
         } else {
             execution.begin(&mut self.extractor)?;
         }
-        let before = cost.0;
+        let before = cost.0; if kind == 0 && start > 5 && rng.percent(t!("inherit", 0) as u8) { self.swarm.inherit(&choices[..start]) }
         let mut switch = usize::MAX;
         if strategy == Strategy::Archive && rng.percent(t!("local", 0) as u8) {
             let wait = rng.percent(t!("wait", 50) as u8);
@@ -329,7 +329,7 @@ impl Search {
             if open.contains(&index) {
                 let chooser: &mut dyn Chooser = match kind {
                     0 => &mut self.swarm,
-                    1 => &mut self.novelty,
+                    1 => &mut self.novelty, 4 => &mut self.policy,
                     3 => &mut self.rounds,
                     _ => &mut plain,
                 };
@@ -342,7 +342,7 @@ impl Search {
                 self.archive.cost = cost.0 + self.extractor.backlog();
                 self.extractor
                     .report(execution.model_state(), &mut self.archive);
-                self.archive.end_choice(index + 1);
+                self.archive.end_choice(index + 1); let rarity = std::mem::take(&mut self.archive.rarity); if kind == 4 { self.policy.look(self.extractor.holding.iter().map(|s| s.iter().collect()).collect(), rarity) }
             }
         }
         self.budget.spend(
