@@ -46,8 +46,6 @@
 //!
 //! The engine reads no clock and starts no thread, so a schedule always gives the same result.
 
-#[macro_use]
-mod tune;
 pub mod event_patterns;
 pub mod execution;
 pub mod features;

@@ -9,9 +9,8 @@ pub use crate::observer::{ModelState, Observer, Visit};
 
 use crate::model::{MAX_SYMMETRIC_NODES, Model};
 use crate::oracle::{Failure, Oracles, wrong};
-use crate::scheduler::Chooser;
 use checkpoint::Checkpoint;
-use modelfuzz_adapter::cluster::{Applied, Movement, System};
+use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::observation::{Observation, Observe};
 use modelfuzz_adapter::oracle::{Kind, Selection};
 use modelfuzz_adapter::schedule::{Choice, Kind as ChoiceKind, Schedule};
@@ -113,8 +112,6 @@ pub struct Execution {
     /// Whether the model has stopped following this execution. That happens without a failure if
     /// conformance is not checked.
     model_stopped: bool,
-    /// Whether executions run without the model.
-    without_model: bool,
     trace: Trace,
     max_choices: usize,
     left_out: Vec<ChoiceKind>,
@@ -171,7 +168,6 @@ impl Execution {
             system,
             model,
             model_stopped: false,
-            without_model: false,
             trace: Trace::new(),
             max_choices: options.choices,
             left_out: target.left_out_choices(options),
@@ -212,15 +208,6 @@ impl Execution {
         Ok(())
     }
 
-    /// Calls `run` with the model switched off. Only oracles that need no spec check these
-    /// executions.
-    pub fn without_model<T>(&mut self, run: impl FnOnce(&mut Execution) -> T) -> T {
-        self.without_model = true;
-        let result = run(self);
-        self.without_model = false;
-        result
-    }
-
     /// Returns a hash of the current state of the system, if the system provides one.
     pub fn digest(&mut self) -> Option<u64> {
         self.system.digest()
@@ -249,10 +236,19 @@ impl Execution {
     /// Resets everything and checks the events of the start.
     pub(crate) fn begin(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
         self.recorded = None;
-        self.reset(observer)
+        self.reset(true, observer)
     }
 
-    fn reset(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
+    /// Starts an execution that only the oracles without a spec check.
+    pub(crate) fn begin_without_model(
+        &mut self,
+        observer: &mut dyn Observer,
+    ) -> Result<(), Failure> {
+        self.recorded = None;
+        self.reset(false, observer)
+    }
+
+    fn reset(&mut self, with_model: bool, observer: &mut dyn Observer) -> Result<(), Failure> {
         self.checkpoint = None;
         self.trace.clear();
         self.system.watch_messages(observer.watches_messages());
@@ -262,9 +258,9 @@ impl Execution {
         self.oracles.begin(self.system.nodes());
         self.progress.begin();
 
-        self.model_stopped = self.without_model;
+        self.model_stopped = !with_model;
         if let Some(model) = &mut self.model
-            && !self.without_model
+            && with_model
         {
             let begun = model.begin(observer);
             self.accept_model_failure(begun)?;
@@ -288,7 +284,7 @@ impl Execution {
     }
 
     /// Applies a choice and checks its events. Returns whether the choice had an effect.
-    pub(crate) fn apply(
+    fn apply(
         &mut self,
         index: usize,
         choice: Choice,
@@ -305,6 +301,11 @@ impl Execution {
             return Applied::Skipped;
         }
         self.system.apply(choice, &mut self.trace)
+    }
+
+    /// Returns the number of events that wait for [`Execution::check`].
+    pub(crate) fn unchecked_events(&self) -> usize {
+        self.trace.len()
     }
 
     /// Reports a choice to the observer and checks its events.
@@ -385,22 +386,5 @@ impl Execution {
         } else {
             Ok(())
         }
-    }
-}
-
-/// Passes events and movements on to a chooser.
-pub(crate) struct ChooserObserver<'a>(pub &'a mut dyn Chooser);
-
-impl Observer for ChooserObserver<'_> {
-    fn watches_messages(&self) -> bool {
-        self.0.watches_messages()
-    }
-
-    fn movement(&mut self, movement: &Movement) {
-        self.0.movement(movement);
-    }
-
-    fn event(&mut self, event: &Event) {
-        self.0.event(event);
     }
 }

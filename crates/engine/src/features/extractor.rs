@@ -4,7 +4,7 @@ use modelfuzz_adapter::cluster::{Applied, Movement};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::Event;
-use modelfuzz_tla::hash::{Map, stable64};
+use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::types::Types;
 
 use super::pairs::{RelationSet, Round, Table};
@@ -20,10 +20,12 @@ use crate::observer::{ModelState, Observer, Visit};
 /// a system that keeps inventing words has so many.
 const MAX_TABLE_SIZE: usize = 1 << 12;
 
+/// The number of messages of each link that have features, starting with the oldest message.
+const MESSAGES_PER_LINK: usize = 4;
+
 /// The kinds of the tables that are not about messages.
 const NODES: u64 = 1;
 const GLOBAL: u64 = 2;
-const EVENTS: u64 = 3;
 
 /// An observer that computes features.
 #[derive(Debug)]
@@ -39,14 +41,13 @@ pub(crate) struct Extractor {
     receiver: Option<NodeId>,
     /// The views since the last report.
     views: Vec<u64>,
-    events: Vec<(NodeId, u64)>,
 
     /// The scalars of each node. The last group has the scalars that belong to no node.
     groups: Vec<Group>,
     /// The groups at the previous report.
     previous: Vec<Group>,
     /// The relations that hold for each node.
-    pub holding: Vec<RelationSet>,
+    holding: Vec<RelationSet>,
 
     round: Round,
     node_table: Table,
@@ -66,9 +67,6 @@ impl Extractor {
             && let Some(initial) = model.initial_state()
         {
             let types = Types::infer(model.spec());
-            if t!("dump", 0) > 0 {
-                dump(model, &types);
-            }
             reader = Some(StateReader::new(model.spec(), &types, initial, nodes));
             units = Units::new(types);
         }
@@ -82,7 +80,6 @@ impl Extractor {
             saved: Traffic::new(nodes),
             receiver: None,
             views: Vec::new(),
-            events: Vec::new(),
             groups: vec![Group::default(); nodes + 1],
             previous: vec![Group::default(); nodes + 1],
             holding: vec![RelationSet::default(); nodes],
@@ -108,8 +105,10 @@ impl Extractor {
         self.traffic = Traffic::new(self.holding.len());
         self.receiver = None;
         self.views.clear();
-        self.events.clear();
 
+        if let Some(reader) = &mut self.reader {
+            reader.begin();
+        }
         for group in &mut self.groups {
             group.clear();
         }
@@ -127,11 +126,7 @@ impl Extractor {
     /// Saves the messages at the end of a prefix. The prefix itself has no new features.
     pub fn save(&mut self) {
         self.saved.clone_from(&self.traffic);
-        for g in &mut self.groups {
-            g.clear()
-        }
         self.views.clear();
-        self.events.clear();
     }
 
     /// Continues at the end of the saved prefix.
@@ -148,7 +143,6 @@ impl Extractor {
             return;
         }
 
-        self.report_events(sink);
         self.read_scalars(state);
 
         let has_changes = self.groups != self.previous;
@@ -166,21 +160,11 @@ impl Extractor {
         }
     }
 
-    pub fn backlog(&self) -> u32 {
-        (t!("qcost", 0)
-            * self
-                .traffic
-                .inboxes
-                .iter()
-                .flatten()
-                .map(Vec::len)
-                .sum::<usize>()) as u32
-    }
     fn uses_relations(&self) -> bool {
         matches!(self.source, CoverageSource::Model | CoverageSource::Events)
     }
 
-    pub fn read_scalars(&mut self, state: Option<ModelState<'_>>) {
+    fn read_scalars(&mut self, state: Option<ModelState<'_>>) {
         std::mem::swap(&mut self.groups, &mut self.previous);
         for group in &mut self.groups {
             group.clear();
@@ -189,10 +173,18 @@ impl Extractor {
         if let (Some(reader), Some(state)) = (&mut self.reader, state) {
             reader.read(state, &mut self.units);
 
-            let global = self.groups.len() - 1;
+            let (global, nodes) = self
+                .groups
+                .split_last_mut()
+                .expect("the global group exists");
             for scalar in reader.scalars() {
-                let index = scalar.node.map_or(global, NodeId::index);
-                self.groups[index.min(global)].add(scalar);
+                match scalar.node.and_then(|node| nodes.get_mut(node.index())) {
+                    Some(node) => node.add(scalar),
+                    None => global.add(scalar),
+                }
+            }
+            for node in nodes {
+                node.add_conflicts(global, state.evaluator());
             }
         }
 
@@ -200,36 +192,6 @@ impl Extractor {
             for scalar in remembered {
                 group.add(scalar);
             }
-        }
-        if t!("former", 0) > 0 {
-            for ((group, previous), former) in self
-                .groups
-                .iter_mut()
-                .zip(&self.previous)
-                .zip(&mut self.traffic.former)
-            {
-                group.update_former(previous, former);
-            }
-        }
-        if t!("forkn", 0) > 0
-            && let Some(state) = state
-        {
-            let (global, nodes) = self.groups.split_last_mut().expect("x");
-            for node in nodes {
-                node.add_forks(global, state.evaluator());
-            }
-        }
-    }
-
-    fn report_events(&mut self, sink: &mut dyn Sink) {
-        for (node, name) in self.events.drain(..) {
-            let Some(holding) = self.holding.get(node.index()) else {
-                continue;
-            };
-            sink.locate(node.0, None);
-            let table = self.tables.entry(EVENTS).or_default();
-            table.collect(EVENTS, &[name], &mut self.set);
-            table.report_pairs_with_node(&self.set, (&self.node_table, holding), self.round, sink);
         }
     }
 
@@ -256,14 +218,7 @@ impl Extractor {
         let relations = &mut self.relations;
         relations.clear();
         group.own_relations(relations);
-        group.global_relations(global, evaluator, relations);
-        group.cluster_relations(nodes, evaluator, relations);
-        if t!("gown", 0) > 0 {
-            global.own_relations(relations);
-        }
-        if t!("down", 0) > 0 {
-            group.decreases(&self.previous[node], relations);
-        }
+        group.cluster_relations(nodes, global, evaluator, relations);
 
         self.node_table.collect(NODES, relations, &mut self.set);
         if self.set == self.holding[node] {
@@ -271,7 +226,6 @@ impl Extractor {
         }
 
         std::mem::swap(&mut self.set, &mut self.holding[node]);
-        sink.locate(node as u8, None);
         self.node_table
             .report_pairs(&self.holding[node], self.round, sink);
         true
@@ -283,7 +237,7 @@ impl Extractor {
         let receiver = (&self.node_table, &self.holding[node]);
 
         for (sender, link) in (0..).zip(&mut self.traffic.inboxes[node]) {
-            for message in link.iter_mut().take(t!("depth", 4)) {
+            for message in link.iter_mut().take(MESSAGES_PER_LINK) {
                 if message.is_covered && !is_changed {
                     continue;
                 }
@@ -298,15 +252,10 @@ impl Extractor {
                     relations,
                 );
 
-                sink.locate(node as u8, Some(sender));
                 let table = self.tables.entry(message.kind).or_default();
                 table.collect(message.kind, relations, &mut self.set);
-                if t!("mm", 1) > 0 {
-                    table.report_pairs(&self.set, self.round, sink);
-                }
-                if t!("mn", 1) > 0 {
-                    table.report_pairs_with_node(&self.set, receiver, self.round, sink);
-                }
+                table.report_pairs(&self.set, self.round, sink);
+                table.report_pairs_with_node(&self.set, receiver, self.round, sink);
             }
         }
     }
@@ -331,57 +280,19 @@ impl Observer for Extractor {
     }
 
     fn event(&mut self, event: &Event) {
-        if !self.uses_relations() {
+        if self.reader.is_some() || !self.uses_relations() {
             return;
         }
 
         // An event belongs to the first node that it names.
         let named = event.fields.iter().find_map(|(_, value)| value.to_node());
         let node = named.or(self.receiver).unwrap_or(NodeId(0));
-        if t!("events", 0) > 0 {
-            self.events.push((node, stable64(event.name.as_bytes())));
-        }
-        if self.reader.is_none() {
-            self.traffic.event(event, node, &mut self.units);
-        }
+        self.traffic.event(event, node, &mut self.units);
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
-        if self.source == CoverageSource::View {
+        if self.source == CoverageSource::View && self.views.last() != Some(&visit.to) {
             self.views.push(visit.to);
         }
     }
-}
-
-fn dump(model: &Model, types: &Types) {
-    use modelfuzz_tla::types::Part;
-    for (i, name) in model.spec().variables().iter().enumerate() {
-        let mut t = Some(types.variable(i));
-        print!("{name}:");
-        for _ in 0..4 {
-            let Some(x) = t else { break };
-            print!(
-                " {}{}[{:?}]",
-                x.index(),
-                if types.is_ordered(x) { "<" } else { "" },
-                types.part(x, Part::Key).map(|k| k.index())
-            );
-            t = types.part(x, Part::Item);
-        }
-        println!();
-    }
-    let all = format!("{types:?}");
-    for name in all[all.rfind("fields").expect("x")..]
-        .split('"')
-        .skip(1)
-        .step_by(2)
-    {
-        let x = types.field(name).expect("x");
-        print!(
-            "{name}={}{} ",
-            x.index(),
-            if types.is_ordered(x) { "<" } else { "" }
-        );
-    }
-    println!();
 }

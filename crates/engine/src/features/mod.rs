@@ -24,6 +24,8 @@ mod relations;
 mod scalar;
 mod source;
 mod state;
+#[cfg(test)]
+mod tests;
 mod traffic;
 
 pub use counters::{COUNTERS, Counters, Feature, SIZE};
@@ -34,8 +36,4 @@ pub use source::CoverageSource;
 pub(crate) trait Sink {
     /// Adds a feature. Returns whether the feature is so common that later executions may skip it.
     fn add(&mut self, feature: Feature) -> bool;
-
-    fn single(&mut self, _: bool) {}
-    /// Reports that the next features are about this node, and about a message from this sender.
-    fn locate(&mut self, _node: u8, _sender: Option<u8>) {}
 }

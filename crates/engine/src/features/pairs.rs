@@ -25,7 +25,7 @@ impl RelationSet {
         self.0[number / 64] |= 1 << (number % 64);
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = usize> {
+    fn iter(&self) -> impl Iterator<Item = usize> {
         let words = self.0.iter().enumerate();
         words.flat_map(|(index, word)| bits(*word).map(move |bit| index * 64 + bit))
     }
@@ -104,10 +104,7 @@ impl Table {
 
             let hash = self.hashes[number];
             self.own[number].report(earlier, last_mask, round, |partner| {
-                sink.single(partner == number);
-                let r = sink.add(feature(hash, self.hashes[partner]));
-                sink.single(false);
-                r
+                sink.add(feature(hash, self.hashes[partner]))
             });
         }
     }

@@ -103,7 +103,7 @@ impl Place {
 /// The units of the parts of values. Without a spec, all units are names.
 #[derive(Debug, Default)]
 pub struct Units {
-    pub types: Types,
+    types: Types,
     /// The units of fields, by the hashes of their names.
     fields: Map<u64, Unit>,
 }
@@ -151,11 +151,6 @@ impl Units {
 
     pub fn is_tuple(&self, place: Place) -> bool {
         matches!(place.unit, Unit::Type(known) if self.types.is_tuple(known))
-    }
-
-    /// Returns whether the spec only tests numbers of this unit for equality.
-    pub fn is_identifier(&self, unit: Unit) -> bool {
-        matches!(unit, Unit::Type(known) if !self.types.is_ordered(known))
     }
 }
 

@@ -44,9 +44,8 @@ struct Variable {
     place: Place,
     /// Whether the variable has one value for each node in the initial state.
     is_per_node: bool,
-    off: bool,
-    /// The value that `scalars` describes, with its fingerprint. A later execution may store
-    /// another value in the same word.
+    /// The value that `scalars` describes, with its fingerprint. The model may empty its
+    /// memory and store another value in the same word.
     value: Option<(Word, u64)>,
     scalars: Vec<Scalar>,
 }
@@ -69,11 +68,6 @@ impl StateReader {
                 place: Place::root(name.as_str(), Some(types.variable(index))),
                 is_per_node: is_function && evaluator.parts(*value).len() == usize::from(nodes),
                 value: None,
-                off: t!("slice", 0) > 0
-                    && !spec
-                        .invariants()
-                        .iter()
-                        .any(|(_, e)| spec.reads(*e).contains(&index)),
                 scalars: Vec::new(),
             });
         }
@@ -86,12 +80,20 @@ impl StateReader {
         }
     }
 
+    /// Starts an execution. The words of earlier executions are no longer valid.
+    pub fn begin(&mut self) {
+        for variable in &mut self.variables {
+            variable.value = None;
+            variable.scalars.clear();
+        }
+    }
+
     /// Reads the variables that have changed since the last call.
     pub fn read(&mut self, state: ModelState<'_>, units: &mut Units) {
         let evaluator = state.evaluator();
         for (variable, value) in self.variables.iter_mut().zip(state.values()) {
             let current = Some((*value, evaluator.fingerprint(*value)));
-            if variable.off || variable.value == current {
+            if variable.value == current {
                 continue;
             }
 
@@ -146,9 +148,6 @@ impl Walk<'_> {
 
     fn simple(&mut self, value: Word, place: Place) {
         if let Some(number) = value.to_int() {
-            if t!("ids", 1) == 0 && self.units.is_identifier(place.unit) {
-                return;
-            }
             self.scalars.push(place.number(number));
             return;
         }
@@ -180,8 +179,7 @@ impl Walk<'_> {
         };
 
         if self.evaluator.parts(*last).len() >= MESSAGE_FIELDS {
-            self.scalars
-                .push(place.label(size.min(t!("msgset", 1)) as u64));
+            self.scalars.push(place.label(1));
             return;
         }
         self.scalars.push(place.label(size as u64));

@@ -35,7 +35,6 @@ pub struct Traffic {
     /// The last value of each field, for each node.
     pub remembered: Vec<Vec<Scalar>>,
     buffer: Vec<Scalar>,
-    pub former: Vec<Vec<super::relations::Number>>,
 }
 
 impl Traffic {
@@ -44,7 +43,6 @@ impl Traffic {
             inboxes: vec![vec![Vec::new(); nodes]; nodes],
             remembered: vec![Vec::new(); nodes],
             buffer: Vec::new(),
-            former: vec![Vec::new(); nodes],
         }
     }
 
@@ -145,7 +143,6 @@ fn read(value: &Value, place: Place, units: &mut Units, scalars: &mut Vec<Scalar
 
     match value {
         Value::Bool(truth) => scalars.push(place.label(u64::from(*truth))),
-        Value::Int(_) if t!("ids", 1) == 0 && units.is_identifier(place.unit) => {}
         Value::Int(number) => scalars.push(place.number(*number)),
         Value::Str(text) | Value::Constant(text) => scalars.push(place.label(label_of_text(text))),
         Value::Node(_) => {}

@@ -10,7 +10,6 @@ mod novelty;
 mod random;
 mod rounds;
 mod swarm;
-pub use rounds::Rounds;
 #[cfg(test)]
 mod toy;
 
@@ -18,10 +17,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 pub use novelty::NoveltyScheduler;
 pub use random::{Random, another, random_choice};
+pub use rounds::Rounds;
 pub use swarm::Swarm;
 
 use modelfuzz_adapter::cluster::{Applied, Movement, System};
-use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
+use modelfuzz_adapter::schedule::{Choice, Kind, Rng, Schedule};
 use modelfuzz_adapter::trace::{Event, Trace};
 
 /// Draws schedules.
@@ -68,6 +68,18 @@ pub trait Chooser {
     fn event(&mut self, event: &Event) {
         let _ = event;
     }
+}
+
+/// Lists the kinds of choice that are not `unused`. The list always has `heal`, so it is not empty.
+fn supported_kinds(unused: &[Kind]) -> Vec<Kind> {
+    let mut kinds = Kind::ALL.to_vec();
+    kinds.retain(|kind| *kind == Kind::Heal || !unused.contains(kind));
+    kinds
+}
+
+/// Draws one of some values.
+fn one_of<T: Copy, const N: usize>(values: [T; N], rng: &mut Rng) -> T {
+    values[rng.below(N)]
 }
 
 /// The number of choices to try until one has an effect. About half of all random choices have

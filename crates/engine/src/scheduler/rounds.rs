@@ -1,146 +1,272 @@
 //! Schedules in rounds: one node acts, and a group of nodes exchanges the resulting messages.
+//!
+//! For example, `n1` has a timeout, and three messages pass between `n1` and `n3`. This round
+//! elects `n1`, but ends before `n1` can commit anything. Many bugs of consensus need a few
+//! interrupted rounds with different majorities, which independent choices rarely produce. See
+//! Drăgoi, Enea, Ozkan, Majumdar and Niksic: "Testing Consensus Implementations Using Communication
+//! Closure" (OOPSLA 2020).
 
-use super::Chooser;
+use super::{Chooser, one_of, supported_kinds};
 use modelfuzz_adapter::cluster::{Pending, System};
+use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, NodeRef, Rng};
 
+/// The percentage of rounds in which a node that acts again gets another group.
+const REGROUP_PERCENT: u8 = 25;
+
+/// The percentage of groups that are the smallest majority.
+const MAJORITY_PERCENT: u8 = 80;
+
+/// The percentage of rounds that begin with a timeout if another node acts.
+const TIMEOUT_PERCENT: u8 = 50;
+
+/// The percentage of these timeouts that fire twice, because the node may have missed a term.
+const SECOND_TIMEOUT_PERCENT: u8 = 15;
+
+const MAX_COUNT: usize = Choice::MAX_COUNT as usize;
+
 /// A chooser that works in rounds.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Rounds {
-    nodes: usize,
+    nodes: u8,
+    /// The kinds of choice that the target supports.
     kinds: Vec<Kind>,
-    weights: Vec<u32>,
-    backlog_weights: [u32; 3],
-    stay: u8,
-    mean: usize,
-    writes: usize,
-    single: u8,
-    node: usize,
-    group: u32,
-    backlog: usize,
-    newest: u64,
-    left: usize,
+    settings: Settings,
+    round: Round,
+    /// The next choices, in reverse order.
     rest: Vec<Choice>,
 }
 
+/// The probabilities during one execution. Each execution draws them again, as in swarm testing.
+#[derive(Clone, Debug, Default)]
+struct Settings {
+    /// The weight with which each supported kind begins a round.
+    weights: Vec<u32>,
+    /// The weights of [`OldMessages::ALL`].
+    old_weights: [u32; 3],
+    /// The percentage of rounds in which the same node acts again.
+    stay_percent: u8,
+    /// The percentage of deliveries that may leave messages in their link.
+    partial_percent: u8,
+    max_deliveries_per_peer: usize,
+    max_writes: usize,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Round {
+    /// The nodes that can talk to each other. The first node acts.
+    group: Vec<NodeId>,
+    old_messages: OldMessages,
+    /// The number of the last message before the round.
+    last_old: u64,
+    deliveries_left: usize,
+}
+
+/// The treatment of messages from earlier rounds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum OldMessages {
+    #[default]
+    Deliver,
+    Drop,
+    /// New messages pass the old messages, which stay for a later round.
+    Overtake,
+}
+
+impl OldMessages {
+    const ALL: [OldMessages; 3] = [
+        OldMessages::Deliver,
+        OldMessages::Drop,
+        OldMessages::Overtake,
+    ];
+}
+
+impl Settings {
+    fn draw(kinds: &[Kind], rng: &mut Rng) -> Settings {
+        let mut weights = Vec::new();
+        for kind in kinds {
+            let weight = one_of([5, 10, 20, 40], rng);
+            weights.push(match kind {
+                Kind::Timeout | Kind::Write => 2 * weight,
+                Kind::Deliver => weight / 2,
+                Kind::Heal => 1,
+                // The groups replace partitions and drops, and each crash includes its restart.
+                Kind::Drop | Kind::Partition | Kind::Restart => 0,
+                _ if rng.percent(50) => 0,
+                Kind::Read | Kind::Tick => 2 * weight,
+                Kind::Crash => weight,
+                _ => weight / 2,
+            });
+        }
+
+        Settings {
+            weights,
+            old_weights: [2, 3, 2].map(|weight| weight * one_of([0, 1, 4], rng)),
+            stay_percent: one_of([30, 50, 70], rng),
+            partial_percent: one_of([0, 30, 70], rng),
+            max_deliveries_per_peer: one_of([3, 5, 8], rng),
+            max_writes: one_of([1, 2, 4], rng),
+        }
+    }
+}
+
+impl Round {
+    /// Returns the number of messages at the head of a link that the round does not deliver.
+    fn skipped(&self, link: &Pending) -> usize {
+        if self.old_messages == OldMessages::Deliver {
+            return 0;
+        }
+        link.messages
+            .iter()
+            .take_while(|number| **number <= self.last_old)
+            .count()
+    }
+
+    /// Returns the link within the group that has the oldest message to deliver.
+    fn next_link<'a>(&self, pending: &'a [Pending]) -> Option<&'a Pending> {
+        if self.deliveries_left == 0 {
+            return None;
+        }
+
+        pending
+            .iter()
+            .filter(|link| self.group.contains(&link.from) && self.group.contains(&link.to))
+            .filter(|link| self.skipped(link) < link.messages.len())
+            .min_by_key(|link| link.messages[self.skipped(link)])
+    }
+}
+
 impl Rounds {
-    /// Creates a chooser.
+    /// Creates a chooser for a target that has these [unused](modelfuzz_adapter::unused) kinds of
+    /// choice.
     pub fn new(nodes: u8, unused: &[Kind]) -> Rounds {
-        let mut kinds = Kind::ALL.to_vec();
-        kinds.retain(|kind| *kind == Kind::Heal || !unused.contains(kind));
         Rounds {
-            nodes: nodes.into(),
-            kinds,
-            ..Rounds::default()
+            nodes,
+            kinds: supported_kinds(unused),
+            settings: Settings::default(),
+            round: Round::default(),
+            rest: Vec::new(),
         }
     }
 
-    fn start(&mut self, pending: &[Pending], rng: &mut Rng) {
-        let n = self.nodes;
-        let moved = self.group == 0 || !rng.percent(self.stay);
-        if moved {
-            self.node = rng.below(n);
+    fn start_round(&mut self, pending: &[Pending], rng: &mut Rng) {
+        let is_new_node = self.round.group.is_empty() || !rng.percent(self.settings.stay_percent);
+        if is_new_node {
+            self.draw_group(self.random_node(rng), rng);
+        } else if rng.percent(REGROUP_PERCENT) {
+            self.draw_group(self.round.group[0], rng);
         }
-        if moved || rng.percent(t!("regroup", 30) as u8) {
-            let size = if rng.percent(t!("major", 75) as u8) {
-                n / 2 + 1
-            } else {
-                rng.within(2.min(n), n)
-            };
-            self.group = 1 << self.node;
-            while (self.group.count_ones() as usize) < size {
-                self.group |= 1 << rng.below(n);
-            }
-        }
-        self.backlog = rng.weighted(self.backlog_weights).unwrap_or(0);
-        self.newest = pending
-            .iter()
-            .flat_map(|link| &link.messages)
-            .copied()
-            .max()
-            .unwrap_or(0);
-        let peers = self.group.count_ones() as usize - 1;
-        self.left = rng.within(0, self.mean * peers);
 
-        let mut kind = self.kinds[rng.weighted(self.weights.iter().copied()).expect("x")];
-        if moved && rng.percent(t!("mtime", 60) as u8) {
-            kind = Kind::Timeout;
-            self.left = self.left.max(t!("minleft", 2) * peers);
+        let round = &mut self.round;
+        let messages = pending.iter().flat_map(|link| &link.messages);
+        round.last_old = messages.copied().max().unwrap_or(0);
+        round.old_messages = OldMessages::ALL[rng.weighted(self.settings.old_weights).unwrap_or(0)];
+
+        let peers = round.group.len() - 1;
+        round.deliveries_left = rng.within(0, self.settings.max_deliveries_per_peer * peers);
+
+        if is_new_node && rng.percent(TIMEOUT_PERCENT) {
+            // An election needs a request and a reply for each peer.
+            round.deliveries_left = round.deliveries_left.max(2 * peers);
+            self.act(Kind::Timeout, rng);
+            if rng.percent(SECOND_TIMEOUT_PERCENT) {
+                self.act(Kind::Timeout, rng);
+            }
+        } else {
+            let drawn = rng.weighted(self.settings.weights.iter().copied());
+            self.act(self.kinds[drawn.expect("`heal` always has a weight")], rng);
         }
-        let node = NodeRef(self.node as u8);
+    }
+
+    fn draw_group(&mut self, first: NodeId, rng: &mut Rng) {
+        let nodes = usize::from(self.nodes);
+        let size = if rng.percent(MAJORITY_PERCENT) {
+            nodes / 2 + 1
+        } else {
+            rng.within(nodes.min(2), nodes)
+        };
+
+        self.round.group = vec![first];
+        while self.round.group.len() < size {
+            let node = self.random_node(rng);
+            if !self.round.group.contains(&node) {
+                self.round.group.push(node);
+            }
+        }
+    }
+
+    fn random_node(&self, rng: &mut Rng) -> NodeId {
+        NodeId(rng.below(usize::from(self.nodes)) as u8)
+    }
+
+    /// Adds the choice that begins a round.
+    fn act(&mut self, kind: Kind, rng: &mut Rng) {
+        let mut small = rng.byte();
+        let mut operand = self.round.group[0].0;
         match kind {
-            Kind::Deliver => self.backlog = 0,
+            Kind::Deliver => {
+                self.round.old_messages = OldMessages::Deliver;
+                return;
+            }
             Kind::Crash => {
-                let node = if rng.percent(50) {
-                    node
-                } else {
-                    NodeRef(rng.below(n) as u8)
-                };
-                self.rest.push(Choice::Restart { node });
-                self.rest.push(Choice::from_parts(kind, rng.byte(), node.0));
+                if rng.percent(50) {
+                    operand = self.random_node(rng).0;
+                }
+                self.rest.push(Choice::Restart {
+                    node: NodeRef(operand),
+                });
             }
-            Kind::Duplicate | Kind::Reorder => {
-                self.rest
-                    .push(Choice::from_parts(kind, rng.byte(), rng.byte()))
-            }
-            Kind::Write => self.rest.push(Choice::from_parts(
-                kind,
-                rng.below(self.writes) as u8,
-                node.0,
-            )),
-            Kind::Timeout if moved && rng.percent(t!("twice", 30) as u8) => {
-                self.rest.extend([Choice::Timeout { node }; 2])
-            }
-            _ => self.rest.push(Choice::from_parts(kind, rng.byte(), node.0)),
+            Kind::Duplicate | Kind::Reorder => operand = rng.byte(),
+            Kind::Write => small = rng.below(self.settings.max_writes) as u8,
+            _ => {}
         }
-        if moved
-            && self.kinds.contains(&Kind::Crash)
-            && rng.percent(
-                self.weights[self
-                    .kinds
-                    .iter()
-                    .position(|k| *k == Kind::Crash)
-                    .expect("x")]
-                .min(t!("mcrash", 0) as u32) as u8,
-            )
-        {
-            self.rest.push(Choice::Restart { node });
-            self.rest
-                .push(Choice::from_parts(Kind::Crash, rng.byte(), node.0));
+        self.rest.push(Choice::from_parts(kind, small, operand));
+    }
+
+    /// Adds the choices that deliver the new messages of a link.
+    fn deliver(&mut self, pending: &Pending, rng: &mut Rng) {
+        self.round.deliveries_left -= 1;
+        let link = LinkRef::between(pending.from, pending.to);
+        let skipped = self.round.skipped(pending);
+
+        if self.round.old_messages == OldMessages::Overtake && (1..=MAX_COUNT).contains(&skipped) {
+            self.rest.push(Choice::Deliver { link, count: 1 });
+            self.rest.push(Choice::Reorder {
+                link,
+                depth: skipped as u8,
+            });
+            return;
+        }
+
+        let mut count = MAX_COUNT;
+        if rng.percent(self.settings.partial_percent) {
+            count = count.min(rng.within(1, pending.messages.len() - skipped));
+        }
+        self.rest.push(Choice::Deliver {
+            link,
+            count: count as u8,
+        });
+
+        for dropped in pending.messages[..skipped].chunks(MAX_COUNT) {
+            self.rest.push(Choice::Drop {
+                link,
+                count: dropped.len() as u8,
+            });
         }
     }
 }
 
 impl Chooser for Rounds {
     fn begin(&mut self, _: usize, rng: &mut Rng) {
-        self.weights.clear();
-        for kind in &self.kinds {
-            let w = [5, 10, 20, 40][rng.below(4)];
-            self.weights.push(match kind {
-                Kind::Timeout | Kind::Write => 2 * w,
-                Kind::Deliver => w / 2,
-                Kind::Heal => 1,
-                Kind::Drop | Kind::Partition | Kind::Restart => 0,
-                _ if rng.percent(50) => 0,
-                Kind::Read | Kind::Tick => 2 * w,
-                Kind::Crash => w,
-                _ => w / 2,
+        self.settings = Settings::draw(&self.kinds, rng);
+        self.round = Round::default();
+
+        // A prefix may have left a partition and crashed nodes. Otherwise these choices are skipped.
+        self.rest = vec![Choice::Heal];
+        for node in 0..self.nodes.div_ceil(2) {
+            self.rest.push(Choice::Restart {
+                node: NodeRef(node),
             });
         }
-        self.backlog_weights = [t!("bdeliver", 2), t!("bdrop", 3), t!("bover", 1)]
-            .map(|w| w as u32 * [0, 1, 4][rng.below(3)]);
-        self.stay = [30, 50, 70][rng.below(3)];
-        self.mean = [3, 5, t!("hops", 9)][rng.below(3)];
-        self.writes = [1, 2, 4][rng.below(3)];
-        self.single = [0, 30, 70][rng.below(3)];
-        self.group = 0;
-        self.left = 0;
-        self.rest.clear();
-        self.rest.extend([
-            Choice::Heal,
-            Choice::Restart { node: NodeRef(0) },
-            Choice::Restart { node: NodeRef(1) },
-        ]);
     }
 
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
@@ -148,53 +274,47 @@ impl Chooser for Rounds {
             if let Some(choice) = self.rest.pop() {
                 return choice;
             }
+
             let pending = system.pending();
-            let old = |link: &Pending| {
-                if self.backlog == 0 {
-                    0
-                } else {
-                    link.messages
-                        .iter()
-                        .take_while(|m| **m <= self.newest)
-                        .count()
-                }
-            };
-            let inside = pending.iter().filter(|link| {
-                self.group >> link.from.0 & self.group >> link.to.0 & 1 == 1
-                    && old(link) < link.messages.len()
-            });
-            let Some(next) = inside
-                .min_by_key(|link| link.messages[old(link)])
-                .filter(|_| self.left > 0)
-            else {
-                self.start(&pending, rng);
-                continue;
-            };
-            self.left -= 1;
-            let link = LinkRef::between(next.from, next.to);
-            let mut old = old(next);
-            if self.backlog == 2 && (1..=8).contains(&old) {
-                self.rest.push(Choice::Deliver { link, count: 1 });
-                return Choice::Reorder {
-                    link,
-                    depth: old as u8,
-                };
-            }
-            self.rest.push(Choice::Deliver {
-                link,
-                count: if rng.percent(self.single) {
-                    rng.within(1, next.messages.len() - old).min(8) as u8
-                } else {
-                    8
-                },
-            });
-            while old > 0 {
-                self.rest.push(Choice::Drop {
-                    link,
-                    count: old.min(8) as u8,
-                });
-                old -= old.min(8);
+            match self.round.next_link(&pending) {
+                Some(link) => self.deliver(link, rng),
+                None => self.start_round(&pending, rng),
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scheduler::toy::pending;
+
+    /// Returns the next choices of a round of `n1` and `n2` that began after message 3.
+    fn deliveries(old_messages: OldMessages) -> Vec<String> {
+        let links = pending(&[(0, 1, &[2, 3, 5]), (0, 2, &[1, 4]), (1, 0, &[6])]);
+        let mut rounds = Rounds::new(3, &[]);
+        rounds.round = Round {
+            group: vec![NodeId(0), NodeId(1)],
+            old_messages,
+            last_old: 3,
+            deliveries_left: 1,
+        };
+
+        rounds.deliver(rounds.round.next_link(&links).unwrap(), &mut Rng::new(1));
+        assert_eq!(rounds.round.next_link(&links), None);
+        rounds.rest.iter().rev().map(Choice::to_string).collect()
+    }
+
+    #[test]
+    fn a_round_delivers_drops_or_overtakes_old_messages_within_its_group() {
+        assert_eq!(deliveries(OldMessages::Deliver), ["deliver n1->n2 8"]);
+        assert_eq!(
+            deliveries(OldMessages::Drop),
+            ["drop n1->n2 2", "deliver n1->n2 8"]
+        );
+        assert_eq!(
+            deliveries(OldMessages::Overtake),
+            ["reorder n1->n2 2", "deliver n1->n2 1"]
+        );
     }
 }

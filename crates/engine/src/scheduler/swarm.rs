@@ -4,8 +4,8 @@
 //! states. A phase without crashes in which one link stands still has neither problem. See Groce,
 //! Zhang, Eide, Chen and Regehr: "Swarm Testing" (ISSTA 2012).
 
-use super::Chooser;
 use super::macros::Macro;
+use super::{Chooser, one_of, supported_kinds};
 use modelfuzz_adapter::cluster::{Pending, System};
 use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};
 
@@ -14,6 +14,9 @@ const DELIVERY_WEIGHT: u32 = 1500;
 
 /// The base weights of other kinds, from a quarter to four times of 100.
 const WEIGHTS: [u32; 9] = [25, 35, 50, 70, 100, 140, 200, 280, 400];
+
+/// The mean number of choices in a phase, including choices without an effect.
+const PHASE_LENGTH: usize = 40;
 
 /// The number of draws after which a phase ends because it allows no choice.
 const MAX_DRAWS: usize = 20;
@@ -29,7 +32,6 @@ pub struct Swarm {
     keeps_kinds: bool,
     /// The remaining choices of a macro, in reverse order.
     rest: Vec<Choice>,
-    pub(crate) spared: u32,
 }
 
 /// The probabilities during one phase.
@@ -55,56 +57,12 @@ impl Swarm {
     /// Creates a chooser that draws all kinds of choice except the
     /// [unused](modelfuzz_adapter::unused) kinds.
     pub fn new(nodes: u8, unused: &[Kind]) -> Swarm {
-        let mut kinds = Kind::ALL.to_vec();
-        // At least one kind must remain.
-        kinds.retain(|kind| *kind == Kind::Heal || !unused.contains(kind));
-
         Swarm {
             nodes: usize::from(nodes),
-            kinds,
+            kinds: supported_kinds(unused),
             phase: Phase::default(),
             keeps_kinds: false,
             rest: Vec::new(),
-            spared: 0,
-        }
-    }
-
-pub(crate) fn inherit(&mut self, prefix: &[Choice]) {
-    self.keeps_kinds = true;
-    for (w, k) in self.phase.weights.iter_mut().zip(&self.kinds) {
-        if !matches!(k, Kind::Deliver | Kind::Restart | Kind::Heal) {
-            *w = *w / 8 + 2000 * prefix.iter().filter(|c| c.kind() == *k).count() as u32 / (prefix.len() as u32 + 1);
-        }
-    }
-}
-    pub(crate) fn focus(&mut self, node: usize, only: bool) {
-        let n = self.nodes;
-        self.rest.clear();
-        self.rest.push(Choice::Heal);
-        self.phase.macro_percent = 0;
-        self.spared = if only { !(1 << node) } else { 1 << node };
-        for (w, k) in self.phase.weights.iter_mut().zip(&self.kinds) {
-            if *k == Kind::Partition {
-                *w = 0
-            }
-            if *k == Kind::Deliver && only {
-                *w /= 2
-            }
-        }
-        for (l, link) in self.phase.links.iter_mut().enumerate() {
-            let (to, from) = (l % n == node, l / n == node);
-            link.weight = if only {
-                u32::from(to || from) * link.weight.max(t!("fmin", 1) as u32)
-            } else if from {
-                link.weight / 4
-            } else {
-                4 * u32::from(!to)
-            };
-        }
-        if only {
-            self.phase.max_deliveries = 1
-        } else {
-            self.phase.max_deliveries = self.phase.max_deliveries.max(t!("fdel", 1))
         }
     }
 
@@ -112,21 +70,21 @@ pub(crate) fn inherit(&mut self, prefix: &[Choice]) {
         let phase = &mut self.phase;
         phase.weights.clear();
         for kind in &self.kinds {
-            let weight = WEIGHTS[rng.below(WEIGHTS.len())];
+            let weight = one_of(WEIGHTS, rng);
             phase.weights.push(match kind {
-                Kind::Deliver => DELIVERY_WEIGHT * t!("dw", 100) as u32 / 100,
+                Kind::Deliver => DELIVERY_WEIGHT,
                 // Repairs have an effect only after a fault, so they are always on.
                 Kind::Restart | Kind::Heal => 4 * weight,
                 Kind::Timeout | Kind::Write | Kind::Read if rng.percent(75) => 2 * weight,
                 Kind::Timeout | Kind::Write | Kind::Read => 10,
-                _ if rng.percent(t!("faults", 50) as u8) => weight,
+                _ if rng.percent(50) => weight,
                 _ => 0,
             });
         }
 
-        phase.max_deliveries = [1, 2, 8][rng.below(3)];
-        phase.max_writes = [1, 2, 8][rng.below(3)].min(t!("writes", 8));
-        phase.macro_percent = [0, 0, 5, 20][rng.below(4)] * t!("macros", 1) as u8;
+        phase.max_deliveries = one_of([1, 2, 8], rng);
+        phase.max_writes = one_of([1, 2, 8], rng);
+        phase.macro_percent = one_of([0, 0, 5, 20], rng);
     }
 
     fn draw_links(&mut self, rng: &mut Rng) {
@@ -165,15 +123,7 @@ pub(crate) fn inherit(&mut self, prefix: &[Choice]) {
             Kind::Write => rng.below(self.phase.max_writes) as u8,
             _ => rng.byte(),
         };
-        let operand = rng.byte();
-        let at_node = matches!(
-            kind,
-            Kind::Timeout | Kind::Tick | Kind::Write | Kind::Read | Kind::Crash
-        );
-        if at_node && self.spared >> (usize::from(operand) % self.nodes) & 1 == 1 {
-            return;
-        }
-        self.rest.push(Choice::from_parts(kind, small, operand));
+        self.rest.push(Choice::from_parts(kind, small, rng.byte()));
     }
 
     fn draw_delivery(&mut self, pending: &[Pending], rng: &mut Rng) {
@@ -216,14 +166,13 @@ pub(crate) fn inherit(&mut self, prefix: &[Choice]) {
 impl Chooser for Swarm {
     fn begin(&mut self, _: usize, rng: &mut Rng) {
         self.rest.clear();
-        self.spared = 0;
         self.keeps_kinds = rng.percent(50);
         self.draw_kinds(rng);
         self.draw_links(rng);
     }
 
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice {
-        if self.spared == 0 && rng.below(t!("phase", 40)) == 0 {
+        if rng.below(PHASE_LENGTH) == 0 {
             self.draw_links(rng);
             if !self.keeps_kinds {
                 self.draw_kinds(rng);
@@ -239,5 +188,47 @@ impl Chooser for Swarm {
             }
             self.draw_links(rng);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scheduler::toy::pending;
+
+    #[test]
+    fn a_fault_is_off_in_about_half_of_the_phases() {
+        let mut swarm = Swarm::new(3, &Kind::OPTIONAL);
+        let mut rng = Rng::new(1);
+
+        let mut without_crashes = 0;
+        for _ in 0..200 {
+            swarm.begin(0, &mut rng);
+            without_crashes += usize::from(swarm.phase.weights[Kind::Crash as usize] == 0);
+        }
+        assert!((70..130).contains(&without_crashes), "{without_crashes}");
+    }
+
+    #[test]
+    fn stopped_links_and_held_messages_are_not_delivered() {
+        let mut swarm = Swarm::new(2, &[]);
+        let mut rng = Rng::new(1);
+        let link = |weight, holds_first| Link {
+            weight,
+            holds_first,
+        };
+        swarm.phase.links = vec![
+            link(0, false),
+            link(0, false),
+            link(1, true),
+            link(0, false),
+        ];
+
+        swarm.draw_delivery(&pending(&[(0, 1, &[1]), (1, 0, &[2])]), &mut rng);
+        assert_eq!(swarm.rest, []);
+
+        swarm.draw_delivery(&pending(&[(0, 1, &[1]), (1, 0, &[2, 3])]), &mut rng);
+        let choices: Vec<String> = swarm.rest.iter().rev().map(Choice::to_string).collect();
+        assert_eq!(choices, ["reorder n2->n1 1", "deliver n2->n1 1"]);
     }
 }

@@ -12,50 +12,51 @@ use modelfuzz_tla::hash::Map;
 
 use crate::features::{Feature, SIZE, Sink};
 
+/// A feature is common after this number of hits. Executions then no longer count the feature.
+const MIN_COMMON_HITS: u32 = 64;
+
+/// In long runs, a feature is common if one of this many executions has reached the feature.
+const COMMON_RATIO: u64 = 512;
+
+/// The factor for the hits of a common feature, whose true number of hits is unknown.
+const COMMON_PENALTY: f64 = 100.0;
+
+/// The cost that a tail adds to each prefix, in choices and events.
+const TAIL_COST: f64 = 50.0;
+
 /// The features of all executions, with their prefixes.
 #[derive(Debug)]
 pub struct Archive {
     records: Map<Feature, Record>,
     prefixes: Vec<Prefix>,
-    /// The prefixes by their last known scores. Scores only rise, so they are updated on demand.
+    /// The last known scores with the indices of their prefixes. Scores only rise, so they are
+    /// updated on demand.
     queue: BinaryHeap<Reverse<(u64, u32)>>,
-    /// The number of hits from which a feature is common.
-    pub common: u32,
+    common_hits: u32,
     is_counter_used: Vec<bool>,
     used_counters: usize,
-
-    /// The cost of the current execution so far.
-    pub cost: u32,
-    pub muted: bool, pub rarity: f32,
-    single: bool,
-    /// The features for which the current execution is the cheapest since its last choice.
-    won: Vec<Feature>,
-    /// The number of prefixes before the current execution.
-    finished: usize,
-    /// Whether `reported` gets all features, instead of only new features.
-    is_complete: bool,
-    reported: Vec<Feature>,
-    place: (u8, Option<u8>),
+    current: Current,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Record {
     /// The number of executions that reached the feature.
     hits: u32,
-    single: bool,
+    /// The cost and the index of the cheapest prefix.
     cost: u32,
-    /// The index of the cheapest prefix.
     prefix: u32,
-    place: (u8, Option<u8>),
+    /// Whether an execution without a failure has reported the feature, so that a corpus has it.
+    is_stored: bool,
 }
 
 #[derive(Debug, Default)]
 struct Prefix {
-    /// The choices of a whole execution, which all its prefixes share.
+    /// The choices of an execution, which all its prefixes share.
     schedule: Option<Rc<[Choice]>>,
     length: u32,
+    /// The number of choices and events.
     cost: u32,
-    /// The number of times that the search has continued the prefix.
+    /// The number of times that the search has selected the prefix.
     picks: u32,
     /// The features for which the prefix was the cheapest.
     features: Vec<Feature>,
@@ -63,23 +64,31 @@ struct Prefix {
     owned: u32,
 }
 
+/// The execution that adds features.
+#[derive(Debug, Default)]
+struct Current {
+    /// The choices of its longest prefix in the archive.
+    choices: Vec<Choice>,
+    /// The index of its first prefix.
+    first_prefix: usize,
+    cost: u32,
+    /// The features for which its choices so far are the cheapest prefix.
+    won: Vec<Feature>,
+    /// Whether `reported` gets all features, instead of only those that no corpus has.
+    is_complete: bool,
+    reported: Vec<Feature>,
+}
+
 impl Archive {
-    pub fn new(common: u32) -> Archive {
+    pub fn new() -> Archive {
         Archive {
             records: Map::default(),
             prefixes: Vec::new(),
             queue: BinaryHeap::new(),
-            common,
+            common_hits: MIN_COMMON_HITS,
             is_counter_used: vec![false; SIZE],
             used_counters: 0,
-            cost: 0,
-            muted: false, rarity: 0.0,
-            single: false,
-            won: Vec::new(),
-            finished: 0,
-            is_complete: false,
-            reported: Vec::new(),
-            place: (0, None),
+            current: Current::default(),
         }
     }
 
@@ -91,164 +100,226 @@ impl Archive {
         self.used_counters
     }
 
-    /// Returns the new features of the last execution, or all its features if it was complete.
-    pub fn reported(&self) -> &[Feature] {
-        &self.reported
-    }
-
-    /// Starts an execution.
+    /// Starts an execution. If `is_complete`, [`Archive::reported`] will have all its features.
     pub fn begin(&mut self, is_complete: bool) {
-        self.is_complete = is_complete;
-        self.reported.clear();
+        self.enqueue_new_prefixes();
+        self.current.is_complete = is_complete;
+        self.current.reported.clear();
     }
 
-    /// Keeps the first `length` choices of the execution if they are the cheapest for a feature.
-    pub fn end_choice(&mut self, length: usize) {
-        if self.won.is_empty() {
+    /// Adds the features that `report` finds after the first choices of the execution. Keeps the
+    /// choices if they are the cheapest prefix for a feature.
+    pub fn add_prefix(
+        &mut self,
+        choices: &[Choice],
+        cost: u32,
+        report: impl FnOnce(&mut dyn Sink),
+    ) {
+        self.current.cost = cost;
+        report(self);
+
+        let current = &mut self.current;
+        if current.won.is_empty() {
             return;
         }
 
+        current.choices.extend(&choices[current.choices.len()..]);
         self.prefixes.push(Prefix {
             schedule: None,
-            length: length as u32,
-            cost: self.cost,
+            length: choices.len() as u32,
+            cost,
             picks: 0,
-            owned: self.won.len() as u32,
-            features: std::mem::take(&mut self.won),
+            owned: current.won.len() as u32,
+            features: std::mem::take(&mut current.won),
         });
     }
 
-    /// Ends an execution of these choices.
-    pub fn end(&mut self, choices: &[Choice]) {
-        if self.finished == self.prefixes.len() {
-            return;
-        }
+    /// Returns the features of the execution that no corpus has yet.
+    pub fn reported(&self) -> &[Feature] {
+        &self.current.reported
+    }
 
-        let schedule: Rc<[Choice]> = choices.into();
-        for index in self.finished..self.prefixes.len() {
+    /// Records that the execution had no failure, so that a corpus can keep its schedule.
+    pub fn mark_stored(&mut self) {
+        for feature in &self.current.reported {
+            let record = self.records.get_mut(feature);
+            record.expect("the feature was added").is_stored = true;
+        }
+    }
+
+    /// Doubles the hits that make a feature common, if the number of executions has grown enough.
+    /// Returns whether it did. Otherwise, all features of a long run would become common.
+    pub fn raise_common_hits(&mut self, executions: u64) -> bool {
+        if executions / COMMON_RATIO <= u64::from(self.common_hits) {
+            return false;
+        }
+        self.common_hits = self.common_hits.saturating_mul(2);
+
+        // This is the only change that lowers scores.
+        for Reverse((_, index)) in std::mem::take(&mut self.queue) {
+            self.enqueue(index);
+        }
+        true
+    }
+
+    /// Returns the prefix with the lowest score. An empty archive returns no choices.
+    pub fn pick(&mut self) -> &[Choice] {
+        self.enqueue_new_prefixes();
+
+        while let Some(Reverse((known, index))) = self.queue.pop() {
+            if self.enqueue(index).is_some_and(|score| score <= known) {
+                let prefix = &mut self.prefixes[index as usize];
+                prefix.picks += 1;
+
+                let schedule = prefix
+                    .schedule
+                    .as_ref()
+                    .expect("the prefix is in the queue");
+                return &schedule[..prefix.length as usize];
+            }
+        }
+        &[]
+    }
+
+    /// Completes the prefixes of the last execution, which may have ended with a panic.
+    fn enqueue_new_prefixes(&mut self) {
+        let schedule: Rc<[Choice]> = self.current.choices.drain(..).collect();
+        for index in self.current.first_prefix..self.prefixes.len() {
             self.prefixes[index].schedule = Some(Rc::clone(&schedule));
-            if let Some(score) = self.score(index as u32) {
-                self.queue.push(Reverse((score, index as u32)));
-            }
+            self.enqueue(index as u32);
         }
-        self.finished = self.prefixes.len();
+        self.current.first_prefix = self.prefixes.len();
     }
 
-    /// Returns the prefix with the lowest score among those with fewer than `limit` choices.
-    pub fn pick(&mut self, limit: usize) -> Option<(&[Choice], (u8, Option<u8>))> {
-        let index = loop {
-            let Reverse((known, index)) = self.queue.pop()?;
-            let Some(score) = self.score(index) else {
-                continue;
-            };
-            if self.prefixes[index as usize].length as usize >= limit {
-                continue;
-            }
-
-            self.queue.push(Reverse((score, index)));
-            if score <= known {
-                break index;
-            }
-        };
-
-        let prefix = &mut self.prefixes[index as usize];
-        prefix.picks += 1;
-        let place = prefix
-            .features
-            .iter()
-            .map(|f| self.records[f])
-            .min_by_key(|r| r.hits)
-            .expect("x")
-            .place;
-        let schedule = prefix.schedule.as_ref().expect("the execution has ended");
-        Some((&schedule[..prefix.length as usize], place))
-    }
-
-    /// Returns the score of a prefix, or `None` if cheaper prefixes reach all its features.
-    ///
-    /// The score is low if the prefix has a rare feature, is cheap, and was rarely continued.
-    fn score(&mut self, index: u32) -> Option<u64> {
+    /// Adds a prefix to the queue and returns its score, unless cheaper prefixes have all its
+    /// features. The score is low if the prefix has rare features, is cheap, and was rarely picked.
+    fn enqueue(&mut self, index: u32) -> Option<u64> {
         let prefix = &mut self.prefixes[index as usize];
         prefix
             .features
             .retain(|feature| self.records[feature].prefix == index);
-
-        let hits = prefix.features.iter().map(|feature| {
-            let r = self.records[feature];
-            (r.hits + t!("hbase", 0) as u32)
-                * if r.single { 1 } else { t!("pweight", 1) as u32 }
-                * if r.hits >= self.common * if r.single { 20 } else { 1 } {
-                    t!("penalty", 1) as u32
-                } else {
-                    1
-                }
-                * if r.place.1.is_some() {
-                    t!("mweight", 1) as u32
-                } else {
-                    1
-                }
-        });
-        let mut rarest = f64::from(hits.clone().min()?);
-        if t!("sum", 0) > 0 {
-            let e = t!("sum", 0) as i32;
-            rarest = hits
-                .map(|h| f64::from(h).powi(-e))
-                .sum::<f64>()
-                .powf(-1.0 / e as f64);
+        if prefix.features.is_empty() {
+            return None;
         }
-        let cost = f64::from(prefix.cost) + t!("base", 50) as f64;
-        let e = |x: usize| x as f64 / 10.0;
-        let score = rarest.powf(e(t!("erare", 10)))
-            * f64::from(1 + prefix.picks).powf(e(t!("epicks", 10)))
-            * cost.powf(e(t!("ecost", 15)));
-        Some(score.to_bits())
+
+        // The rarest feature counts most, but several rare features count more than one.
+        let mut rarity = 0.0;
+        for feature in &prefix.features {
+            let hits = self.records[feature].hits;
+            let penalty = if hits == self.common_hits {
+                COMMON_PENALTY
+            } else {
+                1.0
+            };
+            let hits = f64::from(hits) * penalty;
+            rarity += 1.0 / (hits * hits);
+        }
+
+        // Unlike `powf`, `sqrt` has the same result on every machine. The bits of positive numbers
+        // have the same order as the numbers.
+        let cost = f64::from(prefix.cost) + TAIL_COST;
+        let score = (f64::from(1 + prefix.picks) * cost * (cost / rarity).sqrt()).to_bits();
+        self.queue.push(Reverse((score, index)));
+        Some(score)
     }
 }
 
 impl Sink for Archive {
-    fn single(&mut self, s: bool) {
-        self.single = s
-    }
-    fn locate(&mut self, node: u8, sender: Option<u8>) {
-        self.place = (node, sender);
-    }
-
     fn add(&mut self, feature: Feature) -> bool {
-        if self.muted {
-            return false;
-        }
+        let current = &mut self.current;
         let next = self.prefixes.len() as u32;
         let record = self.records.entry(feature).or_insert(Record {
             hits: 0,
-            single: self.single,
-            cost: self.cost,
+            cost: current.cost,
             prefix: next,
-            place: self.place,
+            is_stored: false,
         });
 
-self.rarity += 1.0 / (1 + record.hits) as f32;        let is_new = record.hits == 0;
-        if is_new {
+        if record.hits == 0 {
             let was_used = std::mem::replace(&mut self.is_counter_used[feature.counter()], true);
             self.used_counters += usize::from(!was_used);
-            self.won.push(feature);
-        } else if self.cost < record.cost && record.prefix != next {
+            current.won.push(feature);
+        } else if current.cost < record.cost {
             let former = &mut self.prefixes[record.prefix as usize];
             former.owned -= 1;
             if former.owned == 0 {
+                // This frees the memory of the choices.
                 *former = Prefix::default();
             }
 
-            record.cost = self.cost;
+            record.cost = current.cost;
             record.prefix = next;
-            record.place = self.place;
-            self.won.push(feature);
+            current.won.push(feature);
         }
 
-        if is_new || self.is_complete {
-            self.reported.push(feature);
+        if current.is_complete || !record.is_stored {
+            current.reported.push(feature);
         }
-        let common = self.common * if record.single { 20 } else { 1 };
-        record.hits = common.min(record.hits + 1);
-        record.hits == common
+        record.hits = self.common_hits.min(record.hits.saturating_add(1));
+        record.is_stored && record.hits == self.common_hits
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Adds an execution of `length` choices that ends with one feature. Returns whether the
+    /// feature is common.
+    fn reach(archive: &mut Archive, feature: u64, length: u32) -> bool {
+        let mut is_common = false;
+        archive.begin(false);
+        archive.add_prefix(&vec![Choice::Heal; length as usize], length, |sink| {
+            is_common = sink.add(Feature::from_hash(feature));
+        });
+        is_common
+    }
+
+    fn picks(archive: &mut Archive, count: usize) -> Vec<usize> {
+        (0..count).map(|_| archive.pick().len()).collect()
+    }
+
+    #[test]
+    fn only_the_cheapest_prefix_of_a_feature_is_continued() {
+        let mut archive = Archive::new();
+        for length in [9, 4, 6] {
+            reach(&mut archive, 1, length);
+        }
+        assert_eq!(picks(&mut archive, 10), [4; 10]);
+    }
+
+    #[test]
+    fn rare_features_come_first_but_others_get_their_turn() {
+        let mut archive = Archive::new();
+        for _ in 0..4 {
+            reach(&mut archive, 1, 2);
+        }
+        reach(&mut archive, 2, 3);
+        assert_eq!(picks(&mut archive, 5), [3, 3, 3, 2, 3]);
+    }
+
+    #[test]
+    fn a_feature_stays_new_until_an_execution_passes() {
+        let mut archive = Archive::new();
+        for _ in 0..2 * MIN_COMMON_HITS {
+            assert!(!reach(&mut archive, 1, 1));
+            assert_eq!(archive.reported().len(), 1);
+        }
+
+        archive.mark_stored();
+        assert!(reach(&mut archive, 1, 1));
+        assert_eq!(archive.reported(), []);
+    }
+
+    #[test]
+    fn a_long_run_counts_common_features_again() {
+        let mut archive = Archive::new();
+        while !reach(&mut archive, 1, 1) {
+            archive.mark_stored();
+        }
+
+        assert!(!archive.raise_common_hits(1000));
+        assert!(archive.raise_common_hits(100_000));
+        assert!(!reach(&mut archive, 1, 1));
     }
 }

@@ -1,19 +1,39 @@
 //! Divides the effort of the search between its strategies.
 
-/// A way to make the next schedule.
+/// A way to begin the next schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Strategy {
+    /// Draws a new schedule.
+    New,
     /// Continues a prefix of the archive with a short tail.
     Archive,
-    /// Draws a new schedule by swarm testing.
-    Swarm,
-    /// Draws a new schedule with the novelty scheduler.
-    Novelty,
-    /// Runs a new schedule without the model, and checks it only if its events are new.
+    /// Runs a new schedule without the model, and checks the schedule only if its events are new.
     Unchecked,
-    /// Continues a random prefix of the input that the caller selected.
+    /// Continues a random prefix of the input that the caller selected. This lets the code coverage
+    /// of libFuzzer guide the search, too.
     Input,
-    Edit,
+}
+
+/// The share of each strategy, in per cent. The archive is the best strategy for most bugs, but new
+/// schedules are several times better for some bugs.
+const SHARES: [(Strategy, u64); 4] = [
+    (Strategy::New, 30),
+    (Strategy::Archive, 56),
+    (Strategy::Unchecked, 12),
+    (Strategy::Input, 2),
+];
+
+/// The parts of modelfuzz that see a choice or an event.
+#[derive(Clone, Copy, Debug)]
+pub enum Work {
+    /// The system repeats a prefix.
+    System,
+    /// The system runs, and the search looks for new patterns of events.
+    Patterns,
+    /// The system and the model run.
+    Model,
+    /// The system and the model run, and the search computes features.
+    Features,
 }
 
 /// The work that each strategy has done.
@@ -22,6 +42,10 @@ pub enum Strategy {
 #[derive(Debug)]
 pub struct Budget {
     accounts: Vec<Account>,
+    /// The index of the account that pays for the current execution.
+    current: usize,
+    /// Whether the system takes most of the time.
+    is_slow: bool,
 }
 
 #[derive(Debug)]
@@ -32,41 +56,74 @@ struct Account {
 }
 
 impl Budget {
-    /// Creates a budget for the strategies that `is_possible` accepts.
-    pub fn new(is_possible: impl Fn(Strategy) -> bool) -> Budget {
-        let shares = [
-            (Strategy::Swarm, t!("swarm", 12)),
-            (Strategy::Novelty, t!("novelty", 12)),
-            (Strategy::Archive, t!("archive", 55)),
-            (Strategy::Unchecked, t!("unchecked", 18)),
-            (Strategy::Input, t!("input", 3)),
-            (Strategy::Edit, t!("edit", 0)),
-        ];
+    pub fn new(has_coverage: bool, is_slow: bool) -> Budget {
         let mut accounts = Vec::new();
-        for (strategy, share) in shares {
-            if is_possible(strategy) && share > 0 {
+        for (strategy, share) in SHARES {
+            let is_useful = match strategy {
+                Strategy::Archive => has_coverage,
+                Strategy::Unchecked => !is_slow,
+                Strategy::New | Strategy::Input => true,
+            };
+            if is_useful {
                 accounts.push(Account {
                     strategy,
-                    share: share as u64,
+                    share,
                     spent: 0,
                 });
             }
         }
-        Budget { accounts }
+
+        Budget {
+            accounts,
+            current: 0,
+            is_slow,
+        }
     }
 
-    /// Returns the strategy that is furthest behind its share.
-    pub fn next(&self) -> Strategy {
-        let accounts = self.accounts.iter();
-        let poorest = accounts.min_by_key(|account| account.spent / account.share);
-        poorest.expect("new schedules are always possible").strategy
+    /// Selects the strategy that is furthest behind its share.
+    pub fn select(&mut self) -> Strategy {
+        let accounts = self.accounts.iter().enumerate();
+        let (index, account) = accounts
+            .min_by_key(|(_, account)| account.spent / account.share)
+            .expect("new schedules are always possible");
+
+        self.current = index;
+        account.strategy
     }
 
-    pub fn spend(&mut self, strategy: Strategy, work: u64) {
-        for account in &mut self.accounts {
-            if account.strategy == strategy {
-                account.spent += work;
+    /// Charges the selected strategy for a number of choices and events.
+    pub fn spend(&mut self, work: Work, steps: u32) {
+        let relative_time = match work {
+            _ if self.is_slow => 1,
+            Work::System => 1,
+            Work::Patterns => 2,
+            Work::Model => 3,
+            Work::Features => 6,
+        };
+        self.accounts[self.current].spent += relative_time * u64::from(steps);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shares_are_about_work_and_not_about_executions() {
+        let mut budget = Budget::new(true, false);
+        for _ in 0..10_000 {
+            match budget.select() {
+                Strategy::Archive => budget.spend(Work::Model, 20),
+                _ => budget.spend(Work::Features, 240),
             }
+        }
+
+        let total: u64 = budget.accounts.iter().map(|account| account.spent).sum();
+        for account in &budget.accounts {
+            assert!(
+                account.share.abs_diff(100 * account.spent / total) <= 1,
+                "{account:?}"
+            );
         }
     }
 }

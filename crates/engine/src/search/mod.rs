@@ -1,21 +1,59 @@
 //! The guided search: decides which schedule runs next.
+//!
+//! The search needs no libFuzzer:
+//!
+//! ```
+//! use modelfuzz_adapter::Target;
+//! use modelfuzz_adapter::schedule::Schedule;
+//! use modelfuzz_engine::execution::{Execution, SetUpError};
+//! use modelfuzz_engine::features::CoverageSource;
+//! use modelfuzz_engine::search::Search;
+//!
+//! fn find_failure(target: &dyn Target) -> Result<Option<Schedule>, SetUpError> {
+//!     let options = target.defaults();
+//!     let mut execution = Execution::new(target, &options)?;
+//!     let mut search = Search::new(target, &options, CoverageSource::Model, &mut execution);
+//!
+//!     for seed in 0..10_000 {
+//!         let mut plan = search.plan(&[], options.choices, seed);
+//!         if search.run(&mut execution, &mut plan, &mut |_, _| {}).is_err() {
+//!             return Ok(Some(plan.schedule().clone()));
+//!         }
+//!     }
+//!     Ok(None)
+//! }
+//! ```
+//!
+//! Each plan has a strategy, which selects the first choices, and a scheduler, which makes the
+//! other choices while the system runs. Most plans continue the cheapest known prefix of a rare
+//! [feature](crate::features).
 
 mod archive;
-mod budget; mod policy;
+mod budget;
+mod feedback;
+#[cfg(test)]
+mod tests;
 
-use modelfuzz_adapter::cluster::Applied;
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
-use modelfuzz_adapter::trace::Event;
 use modelfuzz_adapter::{Options, Target, unused};
 
-use crate::event_patterns::EventPatterns;
-use crate::execution::{ChooserObserver, Execution};
+use crate::execution::Execution;
 use crate::features::{CoverageSource, Extractor, Feature};
-use crate::observer::Observer;
 use crate::oracle::Failure;
-use crate::scheduler::{Chooser, NoveltyScheduler, Random, Swarm, choose_effective};
-use archive::Archive;
+use crate::scheduler::{Chooser, NoveltyScheduler, Rounds, Swarm};
 use budget::{Budget, Strategy};
+use feedback::{Feedback, Run, Tail};
+
+/// The number of tails that continue a prefix in a row. They share the work for the prefix.
+const TAILS_PER_PREFIX: usize = 4;
+
+/// The lengths of tails, in choices. Short tails try more prefixes, and long tails reach bugs whose
+/// last steps have no rare features.
+const TAIL_LENGTHS: [usize; 4] = [20, 28, 40, 100];
+
+/// The weights of swarm testing, rounds and the novelty scheduler in tails and in new schedules.
+const TAIL_SCHEDULERS: [u32; 3] = [50, 35, 15];
+const NEW_SCHEDULERS: [u32; 3] = [25, 50, 25];
 
 /// A function that receives each choice with its index before the system applies the choice. So the
 /// caller knows the schedule even if the system ends the process.
@@ -38,39 +76,32 @@ pub struct Statistics {
 #[derive(Debug)]
 pub struct Plan {
     schedule: Schedule,
-    /// The choices that the execution makes.
-    open: std::ops::Range<usize>,
+    /// The number of choices that are known before the execution.
+    decided: usize,
     strategy: Strategy,
     rng: Rng,
 }
 
 impl Plan {
-    /// Returns the schedule. Choices that the execution has not made yet are `heal`.
+    /// Returns the schedule. Choices that the execution has not made are `heal`.
     pub fn schedule(&self) -> &Schedule {
         &self.schedule
     }
 }
 
-/// A search for failures that is guided by [features](crate::features).
-#[derive(Debug)]
+/// A search for failures that is guided by features.
+///
+/// The search can go on after a failure. After a panic of the system, it needs a new [`Execution`].
 pub struct Search {
-    extractor: Extractor,
-    archive: Archive,
-    budget: Budget,
-    swarm: Swarm, policy: policy::Policy,
-    rounds: crate::scheduler::Rounds,
-    novelty: NoveltyScheduler,
-    random: Random,
-    patterns: EventPatterns,
+    feedback: Feedback,
+    schedulers: [Box<dyn Chooser>; 3],
     max_choices: usize,
-    is_slow: bool,
+    /// The prefix of the archive that the next `tails_left` plans continue.
     prefix: Vec<Choice>,
-    prefix_cost: u32,
-    place: (u8, Option<u8>),
     tails_left: usize,
     executions: u64,
-    checked: u64,
-    spent: [u64; 8],
+    /// The number of executions that the spec did not check.
+    unchecked: u64,
 }
 
 impl Search {
@@ -86,31 +117,24 @@ impl Search {
         {
             model.skip_views();
         }
+
         let nodes = execution.system().nodes();
-        let budget = Budget::new(|strategy| match strategy {
-            Strategy::Archive | Strategy::Edit => coverage != CoverageSource::None,
-            Strategy::Unchecked => !target.is_slow(),
-            _ => true,
-        });
+        let unused = unused(target, options);
+        let extractor = Extractor::new(coverage, execution.model(), nodes);
+        let budget = Budget::new(coverage != CoverageSource::None, target.is_slow());
 
         Search {
-            extractor: Extractor::new(coverage, execution.model(), nodes),
-            archive: Archive::new(t!("common", 100) as u32),
-            budget, policy: Default::default(),
-            rounds: crate::scheduler::Rounds::new(nodes, &unused(target, options)),
-            swarm: Swarm::new(nodes, &unused(target, options)),
-            novelty: NoveltyScheduler::new(target.optional_choices(options)),
-            random: Random::with_macros(10).with_optional(target.optional_choices(options)),
-            patterns: EventPatterns::default(),
+            feedback: Feedback::new(extractor, budget),
+            schedulers: [
+                Box::new(Swarm::new(nodes, &unused)),
+                Box::new(Rounds::new(nodes, &unused)),
+                Box::new(NoveltyScheduler::new(target.optional_choices(options))),
+            ],
             max_choices: options.choices,
-            is_slow: target.is_slow(),
             prefix: Vec::new(),
-            prefix_cost: 0,
-            place: (0, None),
             tails_left: 0,
             executions: 0,
-            checked: 0,
-            spent: [0; 8],
+            unchecked: 0,
         }
     }
 
@@ -119,60 +143,42 @@ impl Search {
     pub fn plan(&mut self, input: &[Choice], limit: usize, seed: u64) -> Plan {
         let mut rng = Rng::new(seed);
         let limit = limit.min(self.max_choices).max(1);
+        let tail = TAIL_LENGTHS[rng.below(TAIL_LENGTHS.len())];
+
         let strategy = if self.tails_left > 0 {
             Strategy::Archive
         } else {
-            self.budget.next()
+            self.feedback.budget.select()
         };
-        let mut tail = t!("tail", 20);
-        if rng.percent(t!("long", 0) as u8) {
-            tail *= 4
-        }
-        let mut choices = Vec::new();
-        let mut open = 0..limit.min(t!("fresh", 9999));
-        match strategy {
-            Strategy::Archive => {
-                if self.tails_left == 0 || self.prefix.len() >= limit {
-                    let (prefix, place) = self.archive.pick(limit).unwrap_or_default();
-                    self.prefix = prefix.to_vec();
-                    if rng.percent(t!("back", 0) as u8) {
-                        self.prefix
-                            .truncate(prefix.len() - rng.below(prefix.len().min(20)))
-                    }
-                    self.place = place;
-                    self.tails_left = t!("batch", 4);
-                }
-                self.tails_left -= 1;
-                choices.clone_from(&self.prefix);
-                open = choices.len()..limit.min(choices.len() + tail);
-            }
-            Strategy::Edit => {
-                choices = self.archive.pick(limit).unwrap_or_default().0.to_vec();
-                for _ in 0..rng.within(1, 3) {
-                    let at = rng.below(choices.len());
-                    let end = choices.len().min(at + [0, 1, 1, 2, 4][rng.below(5)]);
-                    let mut new = Vec::new();
-                    if end == at {
-                        self.random.draw(&mut new, &mut rng)
-                    }
-                    choices.splice(at..end, new);
-                }
-                choices.truncate(limit - 1);
-                open = choices.len()..limit.min(choices.len() + tail / 2);
-            }
-            Strategy::Input => {
-                choices.extend(&input[..rng.within(0, input.len().min(limit - 1))]);
-                open = choices.len()..limit.min(choices.len() + 2 * tail);
-            }
-            _ => {}
-        }
-        choices.resize(open.end, Choice::Heal);
+        let (prefix, tail) = match strategy {
+            Strategy::Archive => (self.next_prefix(), tail),
+            Strategy::Input => (&input[..rng.within(0, input.len())], tail),
+            Strategy::New | Strategy::Unchecked => (&[][..], limit),
+        };
+
+        // A long prefix loses its end, so that there is room for a tail.
+        let decided = prefix
+            .len()
+            .min(limit - limit.div_ceil(10).min(TAIL_LENGTHS[0]));
+        let mut choices = prefix[..decided].to_vec();
+        choices.resize(limit.min(decided + tail), Choice::Heal);
+
         Plan {
             schedule: Schedule(choices),
-            open,
+            decided,
             strategy,
             rng,
         }
+    }
+
+    fn next_prefix(&mut self) -> &[Choice] {
+        if self.tails_left == 0 {
+            self.prefix = self.feedback.archive.pick().to_vec();
+            self.tails_left = TAILS_PER_PREFIX;
+        }
+
+        self.tails_left -= 1;
+        &self.prefix
     }
 
     /// Runs a plan and completes its schedule.
@@ -186,171 +192,46 @@ impl Search {
         plan: &mut Plan,
         record: &mut Recorder<'_>,
     ) -> Result<(), Failure> {
-        self.executions += 1;
-        self.spent[plan.strategy as usize] += 1;
-        if self.executions.is_power_of_two() && self.executions >= 1 << t!("grow", 16) {
-            self.archive.common *= 2;
-            self.extractor.forget_common();
-        }
-        self.archive.begin(false);
-        let result = self.run_plan(execution, plan, record);
-        self.archive.end(&plan.schedule.0);
-        if result.is_err() && t!("dump", 0) > 0 {
-            println!(
-                "found by {:?} {:?} {:?}",
-                plan.strategy, plan.open, self.spent
-            );
-        }
-        result
-    }
+        self.begin(execution, false);
 
-    fn run_plan(
-        &mut self,
-        execution: &mut Execution,
-        plan: &mut Plan,
-        record: &mut Recorder<'_>,
-    ) -> Result<(), Failure> {
-        let strategy = plan.strategy;
-        let rng = &mut plan.rng;
-        let choices = &mut plan.schedule.0;
-        let (with_model, with_features) = if self.is_slow { (1, 1) } else { (3, 6) };
-        let mut open = plan.open.clone();
-        let mut first = Ok(());
-
-        let kind = match strategy {
-            Strategy::Novelty => 1, Strategy::Archive | Strategy::Swarm if t!("rate", 0) > 0 && rng.percent(t!("policy", 60) as u8) => 4,
-            Strategy::Unchecked => rng
-                .weighted([
-                    t!("uswarm", 1) as u32,
-                    t!("unovelty", 1) as u32,
-                    t!("urandom", 1) as u32,
-                    t!("urounds", 1) as u32,
-                ])
-                .expect("x"),
-            Strategy::Archive if rng.percent(t!("trandom", 0) as u8) => 2,
-            Strategy::Archive => 3 * usize::from(rng.percent(t!("trounds", 50) as u8)),
-            _ => 3 * usize::from(rng.percent(t!("rounds", 50) as u8)),
-        };
-        let mut plain = Plain(&self.random, Vec::new());
-
-        if strategy == Strategy::Unchecked {
-            let chooser: &mut dyn Chooser = match kind {
-                0 => &mut self.swarm,
-                1 => &mut self.novelty, 4 => &mut self.policy,
-                3 => &mut self.rounds,
-                _ => &mut plain,
-            };
-            let mut filter = Filter(&mut self.patterns, false);
-            let mut cost = Cost(0);
-            first = execution.without_model(|execution| {
-                let observer = &mut (&mut filter, &mut cost);
-                chooser.begin(choices.len(), rng);
-                execution.begin(&mut (&mut ChooserObserver(chooser), &mut *observer))?;
-                for index in open.clone() {
-                    choose(execution, chooser, index, choices, rng, record, observer)?;
-                }
-                execution.end(choices.len(), observer)
-            });
-            self.budget.spend(strategy, 2 * u64::from(cost.0));
-            if first.is_ok() && !filter.1 {
-                return Ok(());
-            }
-            open = choices.len()..choices.len();
-        }
-
-        self.checked += u64::from(execution.model().is_some());
-        self.extractor.begin(false);
-        let mut cost = Cost(0);
-        let mut start = 0;
-        match kind {
-            0 => self.swarm.begin(open.len(), rng),
-            3 => self.rounds.begin(0, rng),
-            4 => self.policy.begin(0, rng), 1 => self.novelty.begin(open.len(), rng),
-            _ => {}
-        }
-        if strategy == Strategy::Archive {
-            start = open.start;
-            if execution.resume(&choices[..start], self.extractor.watches_messages()) {
-                self.extractor.restore();
-                cost.0 = self.prefix_cost;
-                if !execution.has_snapshot() { self.budget.spend(strategy, u64::from(cost.0)); }
-            } else {
-                execution.begin_prefix(&mut self.extractor)?;
-                for index in 0..start {
-                    execution.apply(
-                        index,
-                        choices[index],
-                        &mut (&mut self.extractor, &mut cost),
-                    )?;
-                    if t!("former", 0) > 0 {
-                        self.extractor.read_scalars(execution.model_state());
-                    }
-                }
-                execution.end_prefix(&choices[..start]);
-                self.extractor.save();
-                self.prefix_cost = cost.0;
-                self.budget.spend(strategy, with_model * u64::from(cost.0));
-            }
-            self.archive.cost = cost.0 + self.extractor.backlog();
-            self.archive.muted = t!("selfhit", 1) == 0;
-            self.extractor
-                .report(execution.model_state(), &mut self.archive);
-            self.archive.end_choice(start);
-            self.archive.muted = false;
-        } else if kind == 1 {
-            execution.begin(&mut (&mut ChooserObserver(&mut self.novelty), &mut self.extractor))?;
+        let weights = if plan.decided > 0 {
+            TAIL_SCHEDULERS
         } else {
-            execution.begin(&mut self.extractor)?;
-        }
-        let before = cost.0; if kind == 0 && start > 5 && rng.percent(t!("inherit", 0) as u8) { self.swarm.inherit(&choices[..start]) }
-        let mut switch = usize::MAX;
-        if strategy == Strategy::Archive && rng.percent(t!("local", 0) as u8) {
-            let wait = rng.percent(t!("wait", 50) as u8);
-            self.swarm.focus(self.place.0.into(), !wait);
-            switch = if wait {
-                start + open.len() * 2 / 3
-            } else {
-                start + open.len() / 3
-            };
-        }
-        let featured = strategy == Strategy::Archive
-            || strategy == Strategy::Edit
-            || rng.percent(t!("featured", 100) as u8);
+            NEW_SCHEDULERS
+        };
+        let drawn = plan
+            .rng
+            .weighted(weights)
+            .expect("the weights are positive");
+        let chooser = &mut *self.schedulers[drawn];
+        chooser.begin(plan.schedule.0.len() - plan.decided, &mut plan.rng);
 
-        for index in start..choices.len() {
-            if index == switch {
-                let waited = self.swarm.spared.count_ones() == 1;
-                self.swarm.begin(0, rng);
-                if waited {
-                    self.swarm.focus(self.place.0.into(), true)
+        let run = &mut Run {
+            execution,
+            choices: &mut plan.schedule.0,
+            tail: Some(Tail {
+                start: plan.decided,
+                chooser,
+                rng: &mut plan.rng,
+            }),
+            record,
+        };
+        match plan.strategy {
+            Strategy::New | Strategy::Input => self.feedback.run(run),
+            Strategy::Archive => self.feedback.run_after_prefix(run, plan.decided),
+            Strategy::Unchecked => {
+                let is_new = self.feedback.run_without_model(run);
+                if let Ok(false) = is_new {
+                    self.unchecked += u64::from(run.execution.model().is_some());
+                    return Ok(());
                 }
-            }
-            let observer = &mut (&mut self.extractor, &mut cost);
-            if open.contains(&index) {
-                let chooser: &mut dyn Chooser = match kind {
-                    0 => &mut self.swarm,
-                    1 => &mut self.novelty, 4 => &mut self.policy,
-                    3 => &mut self.rounds,
-                    _ => &mut plain,
-                };
-                choose(execution, chooser, index, choices, rng, record, observer)?;
-            } else {
-                record(index, choices[index]);
-                execution.apply(index, choices[index], observer)?;
-            }
-            if featured && (choices.len() - 1 - index) % t!("every", 1) == 0 {
-                self.archive.cost = cost.0 + self.extractor.backlog();
-                self.extractor
-                    .report(execution.model_state(), &mut self.archive);
-                self.archive.end_choice(index + 1); let rarity = std::mem::take(&mut self.archive.rarity); if kind == 4 { self.policy.look(self.extractor.holding.iter().map(|s| s.iter().collect()).collect(), rarity) }
+
+                // The model may explain a failure better. The first failure still counts if the
+                // system does not repeat it.
+                run.tail = None;
+                self.feedback.run(run).and(is_new.map(drop))
             }
         }
-        self.budget.spend(
-            strategy,
-            if featured { with_features } else { with_model } * u64::from(cost.0 - before),
-        );
-        execution.end(choices.len(), &mut ())?;
-        first
     }
 
     /// Runs a schedule of a corpus, so that the search can continue from its states.
@@ -364,99 +245,37 @@ impl Search {
         schedule: &Schedule,
         record: &mut Recorder<'_>,
     ) -> Result<(), Failure> {
+        self.begin(execution, true);
+
+        let mut choices = schedule.0.clone();
+        choices.truncate(self.max_choices);
+        self.feedback.run(&mut Run {
+            execution,
+            choices: &mut choices,
+            tail: None,
+            record,
+        })
+    }
+
+    fn begin(&mut self, execution: &Execution, is_from_corpus: bool) {
         self.executions += 1;
-        self.checked += u64::from(execution.model().is_some());
-        self.archive.begin(true);
-        self.extractor.begin(true);
-        let choices = &schedule.0[..schedule.0.len().min(self.max_choices)];
-        let mut run = || {
-            let mut cost = Cost(0);
-            execution.begin(&mut self.extractor)?;
-            for (index, choice) in choices.iter().enumerate() {
-                record(index, *choice);
-                execution.apply(index, *choice, &mut (&mut self.extractor, &mut cost))?;
-                self.archive.cost = cost.0 + self.extractor.backlog();
-                self.extractor
-                    .report(execution.model_state(), &mut self.archive);
-                self.archive.end_choice(index + 1);
-            }
-            execution.end(choices.len(), &mut ())
-        };
-        let result = run();
-        self.archive.end(choices);
-        result
+        self.unchecked += u64::from(execution.model().is_none());
+        self.feedback.begin(self.executions, is_from_corpus);
     }
 
     /// Returns the features of the last schedule: all features after [`Search::add`], and the new
-    /// features after [`Search::run`].
+    /// features after [`Search::run`]. A corpus should keep each schedule that has new features.
     pub fn features(&self) -> &[Feature] {
-        self.archive.reported()
+        self.feedback.archive.reported()
     }
 
     /// Returns the progress since the search was created.
     pub fn statistics(&self) -> Statistics {
         Statistics {
             executions: self.executions,
-            checked: self.checked,
-            features: self.archive.features(),
-            counters: self.archive.used_counters(),
+            checked: self.executions - self.unchecked,
+            features: self.feedback.archive.features(),
+            counters: self.feedback.archive.used_counters(),
         }
-    }
-}
-
-fn choose(
-    execution: &mut Execution,
-    chooser: &mut dyn Chooser,
-    index: usize,
-    choices: &mut [Choice],
-    rng: &mut Rng,
-    record: &mut Recorder<'_>,
-    observer: &mut dyn Observer,
-) -> Result<(), Failure> {
-    let (choice, applied) = choose_effective(chooser, |chooser| {
-        let choice = chooser.next(execution.system(), rng);
-        choices[index] = choice;
-        record(index, choice);
-        (choice, execution.apply_unchecked(choice))
-    });
-    if let Applied::Done(resolved) = applied
-        && t!("edit", 0) > 0
-    {
-        choices[index] = resolved;
-    }
-    execution.check(
-        index,
-        choice,
-        &applied,
-        &mut (&mut ChooserObserver(chooser), observer),
-    )
-}
-
-struct Plain<'a>(&'a Random, Vec<Choice>);
-impl Chooser for Plain<'_> {
-    fn begin(&mut self, _: usize, _: &mut Rng) {}
-    fn next(&mut self, _: &dyn modelfuzz_adapter::cluster::System, rng: &mut Rng) -> Choice {
-        if self.1.is_empty() {
-            self.0.draw(&mut self.1, rng);
-            self.1.reverse();
-        }
-        self.1.pop().expect("x")
-    }
-}
-
-struct Filter<'a>(&'a mut EventPatterns, bool);
-impl Observer for Filter<'_> {
-    fn event(&mut self, event: &Event) {
-        self.1 |= self.0.add(event);
-    }
-}
-
-struct Cost(u32);
-impl Observer for Cost {
-    fn choice(&mut self, _: usize, _: Choice, _: &Applied) {
-        self.0 += 1;
-    }
-    fn event(&mut self, _: &Event) {
-        self.0 += 1;
     }
 }

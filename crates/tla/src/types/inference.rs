@@ -162,7 +162,7 @@ impl<'a> Inference<'a> {
             Kind::Path(path) => self.path(path),
             Kind::Except(except) => self.except(except),
             Kind::Pick(_, _, pair) | Kind::Arith(Arith::Add | Arith::Subtract, pair) => {
-                self.ordered(&**pair)
+                self.common(&**pair)
             }
             Kind::Unary(operator, operand) => self.unary(*operator, operand)?,
             Kind::Binary(operator, pair) => self.binary(*operator, pair),
@@ -219,14 +219,11 @@ impl<'a> Inference<'a> {
     /// Visits an expression whose own type is new, such as a condition or a constant.
     fn constrain_operands(&mut self, expr: &Expr) {
         match &expr.kind {
-            Kind::Equal(pair) | Kind::SubsetEq(pair) => {
+            Kind::Equal(pair) | Kind::Compare(_, pair) | Kind::SubsetEq(pair) => {
                 self.common(&**pair);
             }
-            Kind::Compare(_, pair) => {
-                self.ordered(&**pair);
-            }
             Kind::InInterval(numbers) => {
-                self.ordered(&**numbers);
+                self.common(&**numbers);
             }
             Kind::In(pair) => {
                 let element = self.part(&pair[1], Part::Item);
@@ -279,7 +276,7 @@ impl<'a> Inference<'a> {
     fn binary(&mut self, operator: Binary, pair: &[Expr; 2]) -> Type {
         match operator {
             Binary::Interval => {
-                let number = self.ordered(pair);
+                let number = self.common(pair);
                 self.with_parts(&[(Part::Item, number)])
             }
             Binary::Append => {
@@ -303,15 +300,11 @@ impl<'a> Inference<'a> {
     fn standard(&mut self, name: &str, operands: &[Expr]) -> Option<Type> {
         Some(match (name, operands) {
             ("SubSeq", [sequence, bounds @ ..]) => {
-                let index = self.ordered(bounds);
+                let index = self.common(bounds);
                 let result = self.with_parts(&[(Part::Key, index)]);
                 self.expect(sequence, result)
             }
-            ("Max" | "Min", [set]) => {
-                let number = self.part(set, Part::Item);
-                self.types.use_order(number)
-            }
-            ("Last", [sequence]) => self.part(sequence, Part::Item),
+            ("Max" | "Min" | "Last", [items]) => self.part(items, Part::Item),
             ("Front" | "Reverse" | "Range" | "ToSet" | "SetToSeq", [items]) => self.expr(items),
             ("IsPrefix" | "IsStrictPrefix" | "IsSuffix", _) => {
                 self.common(operands);
@@ -474,12 +467,6 @@ impl<'a> Inference<'a> {
             self.expect(expr, common);
         }
         common
-    }
-
-    /// Gives all numbers the same ordered type, and returns the type.
-    fn ordered(&mut self, numbers: &[Expr]) -> Type {
-        let common = self.common(numbers);
-        self.types.use_order(common)
     }
 
     fn part(&mut self, whole: &Expr, part: Part) -> Type {

@@ -44,13 +44,11 @@ pub struct Types {
 struct Entry {
     parent: Type,
     parts: Vec<(Part, Type)>,
-    is_ordered: bool,
 }
 
 impl Type {
-    /// Returns a number that is different for each type of a spec.
     #[inline]
-    pub fn index(self) -> usize {
+    fn index(self) -> usize {
         self.0 as usize
     }
 }
@@ -87,13 +85,6 @@ impl Types {
         Some(self.root(*found))
     }
 
-    /// Returns whether the spec orders numbers of this type or calculates with them. Other numbers
-    /// only identify something, such as a request.
-    #[inline]
-    pub fn is_ordered(&self, number: Type) -> bool {
-        self.entries[self.root(number).index()].is_ordered
-    }
-
     /// Returns whether the spec uses values of this type as tuples, and never as sequences.
     #[inline]
     pub fn is_tuple(&self, whole: Type) -> bool {
@@ -113,7 +104,6 @@ impl Types {
         self.entries.push(Entry {
             parent: new,
             parts: Vec::new(),
-            is_ordered: false,
         });
         new
     }
@@ -141,13 +131,6 @@ impl Types {
         new
     }
 
-    /// Records that the spec orders numbers of a type, and returns the type.
-    fn use_order(&mut self, number: Type) -> Type {
-        let root = self.root(number);
-        self.entries[root.index()].is_ordered = true;
-        root
-    }
-
     /// Makes two types and their parts equal. Returns the common type.
     fn unify(&mut self, one: Type, other: Type) -> Type {
         let mut pending = vec![(one, other)];
@@ -161,12 +144,10 @@ impl Types {
             let root = Type(one.0.min(other.0));
             let merged = &mut self.entries[one.index().max(other.index())];
             merged.parent = root;
-            let is_ordered = merged.is_ordered;
 
             for (part, member) in std::mem::take(&mut merged.parts) {
                 pending.push((self.use_part(root, part), member));
             }
-            self.entries[root.index()].is_ordered |= is_ordered;
         }
         one
     }

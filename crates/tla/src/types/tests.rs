@@ -63,13 +63,6 @@ fn other_numbers_have_different_types() {
 }
 
 #[test]
-fn numbers_are_ordered_only_if_the_spec_orders_them() {
-    let types = infer("s.x < 3 /\\ a = s.x /\\ b = s.y");
-    assert!(types.is_ordered(types.variable(0)));
-    assert!(!types.is_ordered(types.variable(1)));
-}
-
-#[test]
 fn a_tuple_that_grows_is_a_sequence() {
     let types = infer("a' = <<s.x, s.y>> /\\ b' = Append(<<s.v, s.w>>, 1)");
     assert!(types.is_tuple(types.variable(0)));

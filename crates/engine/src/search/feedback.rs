@@ -1,0 +1,237 @@
+//! Runs the schedules of the search, and records their features and their cost.
+
+use modelfuzz_adapter::cluster::Movement;
+use modelfuzz_adapter::schedule::{Choice, Rng};
+use modelfuzz_adapter::trace::Event;
+
+use super::Recorder;
+use super::archive::Archive;
+use super::budget::{Budget, Work};
+use crate::event_patterns::EventPatterns;
+use crate::execution::Execution;
+use crate::features::Extractor;
+use crate::observer::Observer;
+use crate::oracle::Failure;
+use crate::scheduler::{Chooser, choose_effective};
+
+/// The cost of starting a system, in choices and events.
+const START_COST: u32 = 10;
+
+/// Everything that the search learns from executions.
+#[derive(Debug)]
+pub struct Feedback {
+    pub archive: Archive,
+    pub budget: Budget,
+    extractor: Extractor,
+    patterns: EventPatterns,
+    /// The number of choices and events in the prefix of the checkpoint.
+    prefix_cost: u32,
+    /// Whether the current schedule comes from a corpus.
+    is_from_corpus: bool,
+}
+
+/// A schedule with the execution that runs it.
+pub struct Run<'a> {
+    pub execution: &'a mut Execution,
+    pub choices: &'a mut [Choice],
+    pub tail: Option<Tail<'a>>,
+    pub record: &'a mut Recorder<'a>,
+}
+
+/// The choices that a scheduler makes during the execution.
+pub struct Tail<'a> {
+    /// The index of the first of these choices.
+    pub start: usize,
+    pub chooser: &'a mut dyn Chooser,
+    pub rng: &'a mut Rng,
+}
+
+impl Feedback {
+    pub fn new(extractor: Extractor, budget: Budget) -> Feedback {
+        Feedback {
+            archive: Archive::new(),
+            budget,
+            extractor,
+            patterns: EventPatterns::default(),
+            prefix_cost: 0,
+            is_from_corpus: false,
+        }
+    }
+
+    /// Prepares the execution with this number.
+    pub fn begin(&mut self, number: u64, is_from_corpus: bool) {
+        // libFuzzer needs all features of an input to merge corpora.
+        self.archive.begin(is_from_corpus);
+        if self.archive.raise_common_hits(number) {
+            self.extractor.forget_common();
+        }
+        self.extractor.begin(is_from_corpus);
+
+        self.is_from_corpus = is_from_corpus;
+        self.spend(Work::Model, START_COST);
+    }
+
+    /// Runs a schedule and adds the features after each choice to the archive.
+    pub fn run(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
+        run.begin(&mut self.extractor)?;
+        self.run_from(run, 0, 0)
+    }
+
+    /// Runs a schedule whose first `length` choices have no new features.
+    pub fn run_after_prefix(&mut self, run: &mut Run<'_>, length: usize) -> Result<(), Failure> {
+        let watches_messages = self.extractor.watches_messages();
+        if run
+            .execution
+            .resume(&run.choices[..length], watches_messages)
+        {
+            self.extractor.restore();
+            if !run.execution.has_snapshot() {
+                self.spend(Work::System, self.prefix_cost);
+            }
+        } else {
+            self.run_prefix(run, length)?;
+        }
+
+        // The features at the end of the prefix become less rare with each tail.
+        if length > 0 {
+            self.add_features(run, length, self.prefix_cost);
+        }
+        self.run_from(run, length, self.prefix_cost)
+    }
+
+    /// Runs a schedule without the model. Returns whether its events have a new pattern.
+    pub fn run_without_model(&mut self, run: &mut Run<'_>) -> Result<bool, Failure> {
+        let mut observer = PatternObserver {
+            patterns: &mut self.patterns,
+            is_new: false,
+        };
+        let budget = &mut self.budget;
+
+        run.observed(&mut observer, |execution, observer| {
+            execution.begin_without_model(observer)
+        })?;
+        for index in 0..run.choices.len() {
+            budget.spend(Work::Patterns, run.step(index, &mut observer)?);
+        }
+
+        run.execution.end(run.choices.len(), &mut observer)?;
+        Ok(observer.is_new)
+    }
+
+    fn run_prefix(&mut self, run: &mut Run<'_>, length: usize) -> Result<(), Failure> {
+        run.execution.begin_prefix(&mut self.extractor)?;
+
+        self.prefix_cost = 0;
+        for index in 0..length {
+            self.prefix_cost += run.step(index, &mut self.extractor)?;
+        }
+        self.spend(Work::Model, self.prefix_cost);
+
+        run.execution.end_prefix(&run.choices[..length]);
+        self.extractor.save();
+        Ok(())
+    }
+
+    /// Runs the choices from `start` on. The earlier choices had this `cost`.
+    fn run_from(&mut self, run: &mut Run<'_>, start: usize, mut cost: u32) -> Result<(), Failure> {
+        for index in start..run.choices.len() {
+            let steps = run.step(index, &mut self.extractor)?;
+            self.spend(Work::Features, steps);
+
+            cost += steps;
+            self.add_features(run, index + 1, cost);
+        }
+
+        run.execution.end(run.choices.len(), &mut ())?;
+        self.archive.mark_stored();
+        Ok(())
+    }
+
+    /// Adds the features of the state after `length` choices.
+    fn add_features(&mut self, run: &Run<'_>, length: usize, cost: u32) {
+        let state = run.execution.model_state();
+        self.archive
+            .add_prefix(&run.choices[..length], cost, |sink| {
+                self.extractor.report(state, sink);
+            });
+    }
+
+    fn spend(&mut self, work: Work, steps: u32) {
+        if !self.is_from_corpus {
+            self.budget.spend(work, steps);
+        }
+    }
+}
+
+impl Run<'_> {
+    fn begin(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
+        self.observed(observer, |execution, observer| execution.begin(observer))
+    }
+
+    /// Applies and checks one choice. Returns its cost, which is 1 plus the number of its events.
+    fn step(&mut self, index: usize, observer: &mut dyn Observer) -> Result<u32, Failure> {
+        let (choice, applied) = match &mut self.tail {
+            Some(tail) if index >= tail.start => choose_effective(tail.chooser, |chooser| {
+                let choice = chooser.next(self.execution.system(), tail.rng);
+                self.choices[index] = choice;
+                (self.record)(index, choice);
+                (choice, self.execution.apply_unchecked(choice))
+            }),
+            _ => {
+                let choice = self.choices[index];
+                (self.record)(index, choice);
+                (choice, self.execution.apply_unchecked(choice))
+            }
+        };
+
+        let cost = 1 + self.execution.unchecked_events() as u32;
+        self.observed(observer, |execution, observer| {
+            execution.check(index, choice, &applied, observer)
+        })?;
+        Ok(cost)
+    }
+
+    /// Calls the execution with an observer that also informs the scheduler.
+    fn observed(
+        &mut self,
+        observer: &mut dyn Observer,
+        call: impl FnOnce(&mut Execution, &mut dyn Observer) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        match &mut self.tail {
+            Some(tail) => call(
+                self.execution,
+                &mut (&mut ChooserObserver(tail.chooser), observer),
+            ),
+            None => call(self.execution, observer),
+        }
+    }
+}
+
+/// An observer that notices events with new patterns.
+struct PatternObserver<'a> {
+    patterns: &'a mut EventPatterns,
+    is_new: bool,
+}
+
+impl Observer for PatternObserver<'_> {
+    fn event(&mut self, event: &Event) {
+        self.is_new |= self.patterns.add(event);
+    }
+}
+
+/// An observer that passes events and movements on to a chooser.
+struct ChooserObserver<'a>(&'a mut dyn Chooser);
+
+impl Observer for ChooserObserver<'_> {
+    fn watches_messages(&self) -> bool {
+        self.0.watches_messages()
+    }
+
+    fn movement(&mut self, movement: &Movement) {
+        self.0.movement(movement);
+    }
+
+    fn event(&mut self, event: &Event) {
+        self.0.event(event);
+    }
+}
