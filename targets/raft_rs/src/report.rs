@@ -131,8 +131,11 @@ impl Report<'_> {
         if self.leader_committed() {
             emit(self.advanced());
         }
-        self.left_by_itself(&mut emit);
         self.sent(explained, &mut emit);
+
+        // The crate ends a joint consensus when it learns that entries are applied. It has created
+        // its messages before, from the shorter log.
+        self.left_by_itself(&mut emit);
 
         for read in &self.outcome.reads {
             emit(self.read_done(read));

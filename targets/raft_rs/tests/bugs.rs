@@ -1,4 +1,4 @@
-//! Schedules that show known bugs of the crate and injected bugs.
+//! Schedules that show known bugs of the crate, former bugs of the adapter and injected bugs.
 
 #![allow(clippy::unwrap_used, reason = "tests panic to fail")]
 
@@ -43,6 +43,23 @@ fn an_old_heartbeat_response_confirms_a_read() {
         Some("linearizability: a read contradicts earlier results")
     );
     assert_eq!(class(schedule, &[]), None);
+}
+
+/// The adapter must report the transfer before the entry that ends the joint consensus.
+#[test]
+fn one_response_completes_a_transfer_and_ends_a_joint_consensus() {
+    // n3 becomes the leader during a joint consensus. The third write asks for a transfer to n2,
+    // which then acknowledges the first entry of n3.
+    let schedule = "timeout n2; deliver n2->n1; deliver n1->n2; deliver n2->n1; deliver n1->n2; \
+                    deliver n2->n1; deliver n2->n3 3; timeout n1; deliver n1->n2 2; \
+                    deliver n2->n1; timeout n1; deliver n2->n1; deliver n1->n3 3; \
+                    deliver n3->n1 3; deliver n1->n2 3; deliver n1->n3; write n1 2; \
+                    deliver n3->n1; deliver n1->n3 2; deliver n3->n1 2; deliver n1->n3 2; \
+                    timeout n3; deliver n3->n2 4; deliver n2->n3; deliver n3->n2; deliver n2->n3; \
+                    timeout n3; deliver n3->n2 2; deliver n2->n3 2; deliver n3->n2 2; write n3; \
+                    deliver n2->n3 2";
+    let parts = ["pre-vote=on", "transfer=on", "membership=joint"];
+    assert_eq!(class(schedule, &parts), None);
 }
 
 /// Checks that a schedule fails with an injected bug, and only then.
