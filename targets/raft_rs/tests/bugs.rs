@@ -58,7 +58,12 @@ fn one_response_completes_a_transfer_and_ends_a_joint_consensus() {
                     timeout n3; deliver n3->n2 4; deliver n2->n3; deliver n3->n2; deliver n2->n3; \
                     timeout n3; deliver n3->n2 2; deliver n2->n3 2; deliver n3->n2 2; write n3; \
                     deliver n2->n3 2";
-    let parts = ["pre-vote=on", "transfer=on", "membership=joint"];
+    let parts = [
+        "pre-vote=on",
+        "transfer=on",
+        "snapshots=on",
+        "membership=joint",
+    ];
     assert_eq!(class(schedule, &parts), None);
 }
 
