@@ -24,8 +24,6 @@ mod relations;
 mod scalar;
 mod source;
 mod state;
-#[cfg(test)]
-mod tests;
 mod traffic;
 
 pub use counters::{COUNTERS, Counters, Feature, SIZE};

@@ -1,1 +1,120 @@
+use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_adapter::{SpecFiles, TargetError};
 
+use super::*;
+
+const SPEC: &str = r"---- MODULE Sum ----
+EXTENDS Naturals
+VARIABLES sum, read
+Init == sum = 0 /\ read = 0
+Add(amount, total) == total = sum + amount /\ sum' = total /\ UNCHANGED read
+Read == read' = sum /\ UNCHANGED sum
+Next == Add(1, sum + 1) \/ Read
+====";
+
+/// A correct system that adds an amount for each write.
+#[derive(Clone, Default)]
+struct Sum {
+    total: i64,
+    amount: i64,
+    /// The change of the amount after each reset. Only 0 is deterministic.
+    drift: i64,
+}
+
+impl System for Sum {
+    fn nodes(&self) -> u8 {
+        1
+    }
+
+    fn reset(&mut self, _: &mut Trace) {
+        self.total = 0;
+        self.amount = self.amount.max(1) + self.drift;
+    }
+
+    fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
+        match choice {
+            Choice::Write { .. } => {
+                self.total += self.amount;
+                let event = Event::new("Add").with("amount", Value::Int(self.amount));
+                trace.push(event.with("total", Value::Int(self.total)));
+            }
+            Choice::Read { .. } => trace.push(Event::new("Read")),
+            _ => return Applied::Skipped,
+        }
+        Applied::Done(choice)
+    }
+}
+
+impl Target for Sum {
+    fn name(&self) -> &'static str {
+        "sum"
+    }
+
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
+        Ok(SpecFiles {
+            files: vec![
+                ("Sum.tla".into(), SPEC.into()),
+                ("Sum.cfg".into(), "INIT Init NEXT Next".into()),
+            ],
+            root: "Sum.tla".into(),
+            config: "Sum.cfg".into(),
+        })
+    }
+
+    fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
+        Ok(Box::new(self.clone()))
+    }
+}
+
+/// Runs some plans, and expects that none fails.
+fn search(target: &Sum, plans: u64) -> (Search, Execution) {
+    let options = target.defaults();
+    let mut execution = Execution::new(target, &options).unwrap();
+    let mut search = Search::new(target, &options, CoverageSource::Model, &mut execution);
+
+    for seed in 0..plans {
+        let mut plan = search.plan(&[], 20, seed);
+        search
+            .run(&mut execution, &mut plan, &mut |_, _| {})
+            .unwrap();
+    }
+    (search, execution)
+}
+
+/// Returns the features of a schedule in a search that has run some plans before.
+fn features(schedule: &str, plans: u64) -> Vec<Feature> {
+    let (mut search, mut execution) = search(&Sum::default(), plans);
+    search
+        .add(&mut execution, &schedule.parse().unwrap(), &mut |_, _| {})
+        .unwrap();
+
+    let mut features = search.features().to_vec();
+    features.sort();
+    features
+}
+
+#[test]
+fn features_depend_on_the_order_of_numbers_and_not_on_their_size() {
+    let equal = features("write n1 1\nread n1", 0);
+    assert_eq!(features("write n1 1\nwrite n1 1\nread n1", 0), equal);
+    assert!(features("write n1 1\nread n1\nwrite n1 1", 0).len() > equal.len());
+}
+
+#[test]
+fn the_features_of_a_schedule_do_not_depend_on_earlier_executions() {
+    let schedule = "write n1 1\nread n1\nwrite n1 1";
+    assert_eq!(features(schedule, 300), features(schedule, 0));
+}
+
+#[test]
+fn a_checkpoint_causes_no_failure_in_a_system_that_is_not_deterministic() {
+    let (search, _) = search(
+        &Sum {
+            drift: 1,
+            ..Sum::default()
+        },
+        100,
+    );
+    assert_eq!(search.statistics().executions, 100);
+}
