@@ -327,7 +327,8 @@ def read_log(path: Path) -> tuple[list[list[int]], list[str], list[int]]:
         elif "sample" in entry:
             sample = []
             for index, name in enumerate(SAMPLE):
-                old, new = before[index], entry["sample"][name]
+                # Only the logs of the earlier search count states, transitions and coverage keys.
+                old, new = before[index], entry["sample"].get(name, 0)
                 sample.append(old + new if index < EFFORT_FIELDS else max(old, new))
             samples.append(sample)
         elif "reached" in entry:
