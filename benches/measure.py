@@ -338,28 +338,6 @@ def measure_random_runs(args: argparse.Namespace, runs: int) -> str:
     return table(["system", "options", "executions", "failures"], rows)
 
 
-def measure_guidance(args: argparse.Namespace, runs: int) -> str:
-    # A comparison resumes from its folder, so each commit needs its own folder.
-    folder = PROJECT / "target/guidance" / f"{commit()}-{runs}"
-    run(["benches/guidance.sh", runs, *args.only], env={**os.environ, "RESULTS": str(folder)})
-    return summarise_comparisons(folder)
-
-
-def summarise_comparisons(folder: Path) -> str:
-    """Returns the tables that count executions, from the reports of benches/compare.py."""
-    parts = []
-    for report in sorted(folder.glob("*/comparison.md")):
-        title, *sections = report.read_text(encoding="utf-8").split("\n## ")
-        parts.append(f"### {title.removeprefix('# ').strip()}")
-        for section in sections:
-            if re.match(r"Contenders|Executions until|Coverage after .* executions", section):
-                parts.append(f"#### {section.strip()}")
-
-    if not parts:
-        raise MeasurementError(f"{folder} has no comparisons")
-    return "\n\n".join(parts)
-
-
 def measure_known_bugs(args: argparse.Namespace, runs: int) -> str:
     command = [sys.executable, "benches/known_bugs/find.py", f"--trials={runs}", *args.only]
     # A missed bug and an inconclusive control are results, too.
@@ -377,7 +355,6 @@ SECTIONS = {
     "check": (measure_check, 3),
     "tests": (measure_tests, 1),
     "first-run": (measure_first_run, 1),
-    "guidance": (measure_guidance, 20),
     "known-bugs": (measure_known_bugs, 3),
     "injected-bugs": (measure_injected_bugs, 10),
     "random-runs": (measure_random_runs, 1),

@@ -1,1 +1,1 @@
-"""Compares configurations of the fuzzer by repeated trials. `benches/compare.py` is the command."""
+"""Compares configurations of the fuzzer by repeated trials. `benches/search.py` is the command."""

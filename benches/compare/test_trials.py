@@ -1,19 +1,14 @@
 """Runs trials with a shell in place of a fuzz binary, and a comparison with the target `canary`."""
 
 import json
-import os
 import sys
 from pathlib import Path
 
-import measure
 import pytest
 
-from compare import cli, known_bugs
-from compare.store import Store
-from compare.target import PROJECT, TargetError
+from compare import known_bugs
+from compare.target import TargetError
 from compare.trial import Budget, Result, Trial, read_log
-
-CANARY = Path(os.environ.get("CANARY", PROJECT / "target/debug/canary"))
 
 
 def run_shell(script: str, classes: list[str], seconds: int = 60) -> Result:
@@ -103,28 +98,6 @@ def test_the_log_of_two_processes(tmp_path):
     assert (actions, states) == (["A"], [1, 2])
 
 
-def test_a_store_keeps_trials_and_files(tmp_path):
-    (tmp_path / "mine").write_text("text")
-    with pytest.raises(TargetError, match="has files, but no trials.jsonl"):
-        Store(tmp_path)
-
-    budget, folder = Budget(runs=5), tmp_path / "new"
-    store = Store(folder)
-    with pytest.raises(TargetError, match="another process"):
-        Store(folder)
-
-    store.add("a", None, 1, ["--nodes=3"], budget, Result(executions=5))
-    store.close()
-    with open(folder / "trials.jsonl", "a", encoding="utf-8") as file:
-        file.write('{"contender": "a", "bu')
-
-    store = Store(folder)
-    assert store.find("a", None, 1, ["--nodes=3"], budget)["executions"] == 5
-    assert store.find("a", None, 2, ["--nodes=3"], budget) is None
-    with pytest.raises(TargetError, match="has trials of `a` with options"):
-        store.find("a", None, 2, ["--nodes=5"], budget)
-
-
 def test_the_table_of_known_bugs_is_complete():
     bugs = known_bugs.read()
     assert bugs
@@ -134,32 +107,3 @@ def test_the_table_of_known_bugs_is_complete():
 
     with pytest.raises(TargetError, match="no such known bug: `B0`"):
         known_bugs.read(["B0"])
-
-
-def test_comparing_configurations_of_the_canary(tmp_path, capsys):
-    assert CANARY.exists(), "run `cargo build -p modelfuzz-fuzz --bin canary`, or set CANARY"
-
-    arguments = ["canary", f"--binary={CANARY}", f"--out={tmp_path / 'out'}", "--jobs=2"]
-    arguments += ["--contender=guided:", "--contender=random: random"]
-    arguments += ["--runs=200", "--inject=none,panic"]
-    assert cli.main([*arguments, "--trials", "2"]) == 0
-
-    trials = [json.loads(line) for line in (tmp_path / "out/trials.jsonl").read_text().splitlines()]
-    assert len(trials) == 8
-    for trial in trials:
-        if trial["bug"]:
-            assert trial["executions"] == 200 or "panic" in trial["found"], trial
-        else:
-            assert trial["executions"] == 200 and "Add" in trial["actions"], trial
-            assert trial["samples"][-1][3] == len(trial["states"]) > 100, trial
-
-    output = capsys.readouterr()
-    assert output.err.startswith("8 trials to run, 2 at a time\n")
-    assert "| panic | guided | 2/2 |" in output.out
-    assert "## Coverage after 200 executions" in output.out
-    assert (tmp_path / "out/states.svg").exists()
-    assert "| panic | guided | 2/2 |" in measure.summarise_comparisons(tmp_path)
-
-    # Another run only adds what is missing.
-    assert cli.main([*arguments, "--trials", "3", "--minimise"]) == 0
-    assert capsys.readouterr().err.startswith("4 trials to run")
