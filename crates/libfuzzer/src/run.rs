@@ -218,6 +218,12 @@ fn prepare(
         warn_about_left_out_choices(target, settings);
     }
 
+    // The system may add handlers that call these handlers. For example, the runtime of Go programs
+    // handles SIGILL to report a panic. So the system must start after this call.
+    let failed =
+        |error| CommandError::Internal(format!("could not install signal handlers: {error}"));
+    signals::install().map_err(failed)?;
+
     let driver = Driver::new(target, line, variable(DEBUG_PATH_VARIABLE), log)?;
     driver::install(driver, line.folders.clone());
 
@@ -226,9 +232,6 @@ fn prepare(
 
     report::install(target, settings, line.artifacts.clone());
     report::install_panic_hook();
-    let failed =
-        |error| CommandError::Internal(format!("could not install signal handlers: {error}"));
-    signals::install().map_err(failed)?;
     #[cfg(not(any(fuzzing, sanitized)))]
     crate::sanitizer::install(line);
 
