@@ -152,14 +152,13 @@ fn random_schedules_cover_all_actions() {
 fn coverage_shows_the_log_of_a_fuzz_run() {
     let folder = Folder::new();
     folder.create("corpus");
-    // One schedule has all relations of the canary. With views, the corpus has several schedules.
     let output = folder.canary(
-        "-runs=100 -seed=1 -verbosity=0 --coverage=view --log=log.ndjson corpus",
+        "-runs=100 -seed=1 -verbosity=0 --log=log.ndjson corpus",
         SUCCESS,
     );
     let features = output.statistics().features;
     folder
-        .canary("coverage corpus --coverage=view", SUCCESS)
+        .canary("coverage corpus", SUCCESS)
         .prints(&format!("The schedules reach {features} features."));
 
     folder.canary(

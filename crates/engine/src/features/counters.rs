@@ -2,21 +2,24 @@
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
-/// The number of counters. libFuzzer cannot distinguish more, because it has room for 2^21 features
-/// and reserves eight for each counter.
-pub const SIZE: usize = 1 << 18;
+/// The number of features that libFuzzer distinguishes.
+const FEATURES: usize = 1 << 21;
+
+/// The number of counters. With more counters, fewer features of one execution share a counter. But
+/// libFuzzer clears all counters before each execution.
+pub const SIZE: usize = 1 << 19;
 
 /// The values of a counter that libFuzzer distinguishes.
 const BUCKETS: [u8; 8] = [1, 2, 3, 4, 8, 16, 32, 128];
 
-/// A feature as libFuzzer sees it: a counter with one of eight values.
+/// A feature as libFuzzer sees it: a counter with one of four values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Feature(u32);
 
 impl Feature {
     /// Returns the feature of a hash, which is the lowest 21 bits of the hash.
     pub fn from_hash(hash: u64) -> Feature {
-        Feature((hash % (SIZE * BUCKETS.len()) as u64) as u32)
+        Feature((hash % FEATURES as u64) as u32)
     }
 
     /// Returns the index of the counter, which is below [`SIZE`].
@@ -24,8 +27,12 @@ impl Feature {
         self.0 as usize % SIZE
     }
 
+    /// Returns the value of the counter.
+    ///
+    /// libFuzzer numbers a feature as `(8 * counter + bucket) % FEATURES`, so the two halves of the
+    /// counters overlap. The first half uses the even buckets, and the second half the odd buckets.
     fn value(self) -> u8 {
-        BUCKETS[self.0 as usize / SIZE]
+        BUCKETS[self.0 as usize / (SIZE / 2)]
     }
 }
 
@@ -78,14 +85,24 @@ mod tests {
     use super::*;
 
     #[test]
+    fn libfuzzer_distinguishes_all_features() {
+        let mut is_used = vec![false; FEATURES];
+        for feature in (0..FEATURES as u64).map(Feature::from_hash) {
+            let bucket = BUCKETS.binary_search(&feature.value()).unwrap();
+            is_used[(8 * feature.counter() + bucket) % FEATURES] = true;
+        }
+        assert!(!is_used.contains(&false));
+    }
+
+    #[test]
     fn the_order_of_features_in_one_counter_does_not_matter() {
         let small = Feature::from_hash(5);
-        let large = Feature::from_hash(5 + 7 * SIZE as u64);
+        let large = Feature::from_hash(5 + 3 * SIZE as u64);
 
         for features in [[small, large], [large, small]] {
             let counters = Counters::new();
             counters.set(&features);
-            assert_eq!(counters.0[5].load(Ordering::Relaxed), 128);
+            assert_eq!(counters.0[5].load(Ordering::Relaxed), 32);
         }
     }
 }

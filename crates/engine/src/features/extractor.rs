@@ -4,7 +4,7 @@ use modelfuzz_adapter::cluster::{Applied, Movement};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::Event;
-use modelfuzz_tla::hash::Map;
+use modelfuzz_tla::hash::{Map, stable64};
 use modelfuzz_tla::types::Types;
 
 use super::pairs::{RelationSet, Round, Table};
@@ -39,8 +39,8 @@ pub(crate) struct Extractor {
     saved: Traffic,
     /// The receiver of the messages that the current choice delivers.
     receiver: Option<NodeId>,
-    /// The views since the last report.
-    views: Vec<u64>,
+    /// The features since the last report that are not pairs: views, or the names of events.
+    hashes: Vec<u64>,
 
     /// The scalars of each node. The last group has the scalars that belong to no node.
     groups: Vec<Group>,
@@ -79,7 +79,7 @@ impl Extractor {
             traffic: Traffic::new(nodes),
             saved: Traffic::new(nodes),
             receiver: None,
-            views: Vec::new(),
+            hashes: Vec::new(),
             groups: vec![Group::default(); nodes + 1],
             previous: vec![Group::default(); nodes + 1],
             holding: vec![RelationSet::default(); nodes],
@@ -102,9 +102,9 @@ impl Extractor {
             number: self.round.number + 1,
             is_complete,
         };
-        self.traffic = Traffic::new(self.holding.len());
+        self.traffic.clear();
         self.receiver = None;
-        self.views.clear();
+        self.hashes.clear();
 
         if let Some(reader) = &mut self.reader {
             reader.begin();
@@ -126,7 +126,7 @@ impl Extractor {
     /// Saves the messages at the end of a prefix. The prefix itself has no new features.
     pub fn save(&mut self) {
         self.saved.clone_from(&self.traffic);
-        self.views.clear();
+        self.hashes.clear();
     }
 
     /// Continues at the end of the saved prefix.
@@ -136,8 +136,8 @@ impl Extractor {
 
     /// Reports the features of the current state, unless this execution has reported them before.
     pub fn report(&mut self, state: Option<ModelState<'_>>, sink: &mut dyn Sink) {
-        for view in self.views.drain(..) {
-            sink.add(Feature::from_hash(view));
+        for hash in self.hashes.drain(..) {
+            sink.add(Feature::from_hash(hash));
         }
         if !self.uses_relations() {
             return;
@@ -280,7 +280,13 @@ impl Observer for Extractor {
     }
 
     fn event(&mut self, event: &Event) {
-        if self.reader.is_some() || !self.uses_relations() {
+        if !self.uses_relations() {
+            return;
+        }
+
+        // A corpus needs each action, even if the action changes no relation.
+        self.hashes.push(stable64(event.name.as_bytes()));
+        if self.reader.is_some() {
             return;
         }
 
@@ -291,8 +297,8 @@ impl Observer for Extractor {
     }
 
     fn visit(&mut self, visit: Visit<'_>) {
-        if self.source == CoverageSource::View && self.views.last() != Some(&visit.to) {
-            self.views.push(visit.to);
+        if self.source == CoverageSource::View && self.hashes.last() != Some(&visit.to) {
+            self.hashes.push(visit.to);
         }
     }
 }

@@ -46,6 +46,11 @@ impl Traffic {
         }
     }
 
+    pub fn clear(&mut self) {
+        self.inboxes.iter_mut().flatten().for_each(Vec::clear);
+        self.remembered.iter_mut().for_each(Vec::clear);
+    }
+
     pub fn movement(&mut self, movement: &Movement, units: &mut Units) {
         let (from, to) = (movement.from.index(), movement.to.index());
         if from.max(to) >= self.inboxes.len() {

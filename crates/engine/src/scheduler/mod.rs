@@ -78,7 +78,7 @@ fn supported_kinds(unused: &[Kind]) -> Vec<Kind> {
 }
 
 /// Draws one of some values.
-fn one_of<T: Copy, const N: usize>(values: [T; N], rng: &mut Rng) -> T {
+pub(crate) fn one_of<T: Copy, const N: usize>(values: [T; N], rng: &mut Rng) -> T {
     values[rng.below(N)]
 }
 

@@ -40,7 +40,7 @@ use modelfuzz_adapter::{Options, Target, unused};
 use crate::execution::Execution;
 use crate::features::{CoverageSource, Extractor, Feature};
 use crate::oracle::Failure;
-use crate::scheduler::{Chooser, NoveltyScheduler, Rounds, Swarm};
+use crate::scheduler::{Chooser, NoveltyScheduler, Rounds, Swarm, one_of};
 use budget::{Budget, Strategy};
 use feedback::{Feedback, Run, Tail};
 
@@ -143,7 +143,7 @@ impl Search {
     pub fn plan(&mut self, input: &[Choice], limit: usize, seed: u64) -> Plan {
         let mut rng = Rng::new(seed);
         let limit = limit.min(self.max_choices).max(1);
-        let tail = TAIL_LENGTHS[rng.below(TAIL_LENGTHS.len())];
+        let tail = one_of(TAIL_LENGTHS, &mut rng);
 
         let strategy = if self.tails_left > 0 {
             Strategy::Archive
