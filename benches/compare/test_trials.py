@@ -1,4 +1,4 @@
-"""Runs trials with a shell in place of a fuzz binary, and a comparison with the target `canary`."""
+"""Runs trials with a shell in place of a fuzz binary."""
 
 import json
 import sys
@@ -80,22 +80,12 @@ def test_an_internal_error_is_not_a_bug():
 
 
 def test_the_log_of_two_processes(tmp_path):
-    sample = {
-        "executions": 5,
-        "millis": 10,
-        "cpu_millis": 10,
-        "states": 7,
-        "transitions": 8,
-        "features": 9,
-        "coverage_keys": 0,
-    }
-    lines = ["start", {"sample": sample}, "start", {"sample": {**sample, "states": 3}}]
-    text = "".join(json.dumps(line) + "\n" for line in lines)
-    (tmp_path / "log").write_text(text + '{"reached": {"actions": ["A"], "states": [2, 1]}}\n{"sam')
+    early = {"sample": {"executions": 1, "cpu_millis": 2}}
+    late = {"sample": {"executions": 5, "cpu_millis": 10}}
+    text = "".join(json.dumps(line) + "\n" for line in ["start", early, late, "start", early])
+    (tmp_path / "log").write_text(text + '{"sam')
 
-    samples, actions, states = read_log(tmp_path / "log")
-    assert samples == [[5, 10, 10, 7, 8, 9, 0], [10, 20, 20, 7, 8, 9, 0]]
-    assert (actions, states) == (["A"], [1, 2])
+    assert read_log(tmp_path / "log") == {"executions": 6, "cpu_millis": 12}
 
 
 def test_the_table_of_known_bugs_is_complete():

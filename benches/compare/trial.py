@@ -15,23 +15,6 @@ from pathlib import Path
 from . import cpu, target
 from .target import TargetError
 
-# The fields of a sample in the order in which trials store them.
-SAMPLE = (
-    "executions",
-    "millis",
-    "cpu_millis",
-    "states",
-    "transitions",
-    "features",
-    "coverage_keys",
-)
-
-# The first fields of a sample measure effort, and the others measure coverage.
-EFFORT_FIELDS = 3
-
-# A log has the smallest 1,024 hashes of the model states that the run visited.
-MAX_STATES = 1024
-
 # The trial stops after this many failures that are not the bug it looks for.
 MAX_OTHER_FAILURES = 1000
 
@@ -75,11 +58,6 @@ class Result:
     schedule: str | None = None
     # The number of choices that remain after minimising the schedule.
     minimised: int | None = None
-    # Coverage over time: a list of samples with the fields of `SAMPLE`.
-    samples: list[list[int]] = field(default_factory=list)
-    # The actions of the spec that the run took, and the hashes of a sample of model states.
-    actions: list[str] = field(default_factory=list)
-    states: list[int] = field(default_factory=list)
 
 
 @dataclass
@@ -146,12 +124,11 @@ class Trial:
             result.cpu_seconds = cpu.seconds_of_children() - cpu_start
             others += end.others
 
-            result.samples, result.actions, result.states = read_log(folder / "log")
             if end.executions is not None:
                 result.executions += end.executions
-            elif result.samples:
+            elif logged := read_log(folder / "log"):
                 # The process died before it printed its count, so the last sample must do.
-                result.executions = result.samples[-1][SAMPLE.index("executions")]
+                result.executions = logged["executions"]
 
             if end.found is None or (cpu_limit and result.cpu_seconds > cpu_limit):
                 break
@@ -175,7 +152,7 @@ class Trial:
         if cpu_limit:
             result.cpu_seconds = min(result.cpu_seconds, cpu_limit)
         else:
-            result.cpu_seconds = cpu_seconds(result)
+            result.cpu_seconds = cpu_seconds(result, read_log(folder / "log"))
         return result
 
     def _is_wanted(self, name: str) -> bool:
@@ -304,16 +281,9 @@ def read_schedule(failures: Path) -> str | None:
     return texts[-1].read_text(encoding="utf-8") if texts else None
 
 
-def read_log(path: Path) -> tuple[list[list[int]], list[str], list[int]]:
-    """Reads the samples, the actions and the states of a log.
-
-    A log may have the output of several processes that share a corpus. Each process counts from
-    zero, so its effort is added to the effort of the process before. Coverage is not added, because
-    a process visits the states of its corpus again.
-    """
-    samples = []
-    actions, states = set(), set()
-    before = [0] * len(SAMPLE)
+def read_log(path: Path) -> Counter:
+    """Returns the sum of the last samples of all processes in a log."""
+    total, last = Counter(), Counter()
 
     lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
     for line in filter(None, lines):
@@ -323,26 +293,17 @@ def read_log(path: Path) -> tuple[list[list[int]], list[str], list[int]]:
             continue  # A process that was killed may leave an incomplete line.
 
         if entry == "start":
-            before = samples[-1] if samples else before
+            total, last = total + last, Counter()
         elif "sample" in entry:
-            sample = []
-            for index, name in enumerate(SAMPLE):
-                # Only the logs of the earlier search count states, transitions and coverage keys.
-                old, new = before[index], entry["sample"].get(name, 0)
-                sample.append(old + new if index < EFFORT_FIELDS else max(old, new))
-            samples.append(sample)
-        elif "reached" in entry:
-            actions.update(entry["reached"]["actions"])
-            states.update(entry["reached"]["states"])
+            last = Counter(entry["sample"])
 
-    return samples, sorted(actions), sorted(states)[:MAX_STATES]
+    return total + last
 
 
-def cpu_seconds(result: Result) -> float:
+def cpu_seconds(result: Result, logged: Counter) -> float:
     """Returns the CPU time of a trial."""
-    if not result.samples:
+    if not logged:
         return result.seconds
 
     # After a crash, the last sample is up to a twelfth of the run old, so extrapolate.
-    last = dict(zip(SAMPLE, result.samples[-1], strict=True))
-    return last["cpu_millis"] / 1000 * max(1.0, result.executions / max(1, last["executions"]))
+    return logged["cpu_millis"] / 1000 * max(1.0, result.executions / max(1, logged["executions"]))
