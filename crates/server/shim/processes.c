@@ -40,6 +40,10 @@ void make_copy(const char *socket, const char *folder) {
     /* Earlier copies stay zombies until now, so that the controller can read their status. */
     while (kernel(SYS_wait4, -1L, 0L, WNOHANG | __WALL, 0L) > 0) {
     }
+
+    /* The copies of a snapshot outlive the snapshot. This process adopts them, because the first
+     * process of a container may never wait for them. */
+    kernel(SYS_prctl, PR_SET_CHILD_SUBREAPER, 1L, 0L, 0L, 0L);
     if (copy_process())
         return;
 

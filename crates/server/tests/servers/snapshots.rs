@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::thread::sleep;
 use std::time::Duration;
 
+use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_testkit::check_snapshots;
 
 use crate::schedules::{register, store, write_spec};
@@ -123,4 +124,31 @@ fn await_processes(program: &Path, count: usize) -> Vec<PathBuf> {
         sleep(Duration::from_millis(10));
     }
     panic!("expected {count} processes: {processes:?}");
+}
+
+#[test]
+fn the_copies_of_a_snapshot_are_not_left_to_the_first_process() {
+    let setup = register("");
+    let program = setup.path("register").canonicalize().unwrap();
+    let mut system = setup.start();
+
+    // The second snapshot is a copy of a copy of the first snapshot, and outlives both.
+    events(&mut *system, PREFIX);
+    assert!(system.save_snapshot());
+    for choice in PREFIX.parse::<Schedule>().unwrap().0 {
+        system.apply(choice, &mut Vec::new());
+    }
+    assert!(system.save_snapshot());
+
+    let processes = await_processes(&program, 3 * 4);
+    let this_process = Path::new("/proc/self").canonicalize().unwrap();
+    for process in &processes {
+        let status = fs::read_to_string(process.join("status")).unwrap();
+        let parent = status.lines().find_map(|line| line.strip_prefix("PPid:"));
+        let parent = Path::new("/proc").join(parent.unwrap().trim());
+        assert!(
+            parent == this_process || processes.contains(&parent),
+            "{status}"
+        );
+    }
 }
