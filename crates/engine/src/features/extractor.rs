@@ -134,7 +134,7 @@ impl Extractor {
         self.traffic.clone_from(&self.saved);
     }
 
-    /// Reports the features of the current state, unless this execution has reported them before.
+    /// Reports the features of the current state. An execution reports each pair only once.
     pub fn report(&mut self, state: Option<ModelState<'_>>, sink: &mut dyn Sink) {
         for hash in self.hashes.drain(..) {
             sink.add(Feature::from_hash(hash));

@@ -24,6 +24,8 @@ mod relations;
 mod scalar;
 mod source;
 mod state;
+#[cfg(test)]
+mod tests;
 mod traffic;
 
 pub use counters::{COUNTERS, Counters, Feature, SIZE};

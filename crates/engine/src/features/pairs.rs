@@ -177,3 +177,57 @@ fn bits(mut word: u64) -> impl Iterator<Item = usize> {
         Some(lowest)
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A sink that calls every feature common.
+    struct AllCommon(Vec<Feature>);
+
+    impl Sink for AllCommon {
+        fn add(&mut self, feature: Feature) -> bool {
+            self.0.push(feature);
+            true
+        }
+    }
+
+    fn pairs(table: &mut Table, relations: &[u64], number: u64, is_complete: bool) -> Vec<Feature> {
+        let mut set = RelationSet::default();
+        table.collect(0, relations, &mut set);
+
+        let mut sink = AllCommon(Vec::new());
+        table.report_pairs(
+            &set,
+            Round {
+                number,
+                is_complete,
+            },
+            &mut sink,
+        );
+        sink.0.sort();
+        sink.0
+    }
+
+    #[test]
+    fn each_pair_is_reported_once_in_any_order_of_discovery() {
+        for count in [1, 63, 64, 65, 130] {
+            let mut relations: Vec<u64> = (0..count).collect();
+            let forwards = pairs(&mut Table::default(), &relations, 1, false);
+            assert_eq!(forwards.len() as u64, count * (count + 1) / 2);
+
+            relations.reverse();
+            assert_eq!(pairs(&mut Table::default(), &relations, 1, false), forwards);
+        }
+    }
+
+    #[test]
+    fn only_a_complete_round_repeats_common_pairs() {
+        let table = &mut Table::default();
+        let first = pairs(table, &[1, 2], 1, false);
+
+        assert_eq!(pairs(table, &[1, 2], 2, false), []);
+        assert_eq!(pairs(table, &[1, 2], 3, true), first);
+        assert_eq!(pairs(table, &[1, 2], 3, true), []);
+    }
+}

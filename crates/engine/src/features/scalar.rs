@@ -182,3 +182,22 @@ pub fn mix(first: u64, second: u64) -> u64 {
         * u128::from(second.wrapping_mul(0xff51_afd7_ed55_8ccd) ^ 0xd6e8_feb8_6659_fd93);
     (product >> 64) as u64 ^ product as u64
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn roles_and_phases_have_labels_but_identifiers_do_not() {
+        for (one, other) in [("Leader", "Follower"), ("1a", "2a"), ("phase2a", "phase2b")] {
+            assert_ne!(label_of_text(one), label_of_text(other));
+        }
+        for (one, other) in [
+            ("key17", "key18"),
+            ("10.0.0.1", "10.0.0.2"),
+            ("SET a", "SET b"),
+        ] {
+            assert_eq!(label_of_text(one), label_of_text(other));
+        }
+    }
+}

@@ -17,7 +17,7 @@ pub enum CoverageSource {
     View,
     /// Pairs of relations in events and messages. The spec still checks the executions.
     Events,
-    /// No coverage. The search only draws new schedules.
+    /// No coverage. The search has no archive.
     None,
 }
 

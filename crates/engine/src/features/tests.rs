@@ -1,0 +1,179 @@
+//! Tests which states and messages have the same features.
+
+use std::collections::BTreeSet;
+
+use modelfuzz_adapter::cluster::{Moved, Movement};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz_adapter::{Options, SpecFiles};
+
+use super::*;
+use crate::model::Model;
+use crate::observer::Observer;
+
+/// `Next` relates `commit` to the indices of logs, and the field `mterm` to terms.
+const SPEC: &str = r"---- MODULE Logs ----
+EXTENDS Naturals, Sequences, TLC
+CONSTANTS n1, n2
+VARIABLES term, commit, log, other
+Init == /\ term = (n1 :> TERM1 @@ n2 :> TERM2)
+        /\ commit = (n1 :> COMMIT @@ n2 :> 0)
+        /\ log = (n1 :> LOG1 @@ n2 :> LOG2)
+        /\ other = OTHER
+Next == \E i \in {n1, n2}, m \in [mterm : 1..9] :
+        /\ term' = [term EXCEPT ![i] = m.mterm]
+        /\ commit' = [commit EXCEPT ![i] = Len(log[i])]
+        /\ log' = [log EXCEPT ![i] = Append(@, term[i])]
+        /\ UNCHANGED other
+====";
+
+const DEFAULTS: [(&str, &str); 6] = [
+    ("TERM1", "5"),
+    ("TERM2", "5"),
+    ("COMMIT", "0"),
+    ("LOG1", "<<>>"),
+    ("LOG2", "<<>>"),
+    ("OTHER", "0"),
+];
+
+impl Sink for BTreeSet<Feature> {
+    fn add(&mut self, feature: Feature) -> bool {
+        self.insert(feature);
+        false
+    }
+}
+
+/// Returns the features of the initial state with these values, after `observe` has run.
+fn features(
+    source: CoverageSource,
+    values: &[(&str, &str)],
+    observe: impl FnOnce(&mut Extractor),
+) -> BTreeSet<Feature> {
+    let mut spec = SPEC.to_owned();
+    for (name, value) in values.iter().chain(&DEFAULTS) {
+        spec = spec.replace(name, value);
+    }
+    let config = "INIT Init NEXT Next CONSTANTS n1 = n1 n2 = n2";
+    let files = SpecFiles {
+        files: vec![
+            ("Logs.tla".into(), spec.into()),
+            ("Logs.cfg".into(), config.into()),
+        ],
+        root: "Logs.tla".into(),
+        config: "Logs.cfg".into(),
+    };
+    let model = Model::load(&files, &[], &Options::default()).unwrap();
+
+    let mut extractor = Extractor::new(source, Some(&model), 2);
+    extractor.begin(true);
+    observe(&mut extractor);
+
+    let mut features = BTreeSet::new();
+    extractor.report(model.initial_state(), &mut features);
+    features
+}
+
+fn of_state(values: &[(&str, &str)]) -> BTreeSet<Feature> {
+    features(CoverageSource::Model, values, |_| {})
+}
+
+/// Returns the features after some movements of numbered messages from `n1` to `n2`.
+fn of_messages(movements: Vec<(u64, Moved)>) -> BTreeSet<Feature> {
+    features(CoverageSource::Model, &[], |extractor| {
+        for (message, what) in movements {
+            let (from, to) = (NodeId(0), NodeId(1));
+            extractor.movement(&Movement {
+                message,
+                from,
+                to,
+                what,
+            });
+        }
+    })
+}
+
+fn sent(term: i64) -> Moved {
+    let content = Value::record([("mterm", Value::Int(term))]);
+    Moved::Sent {
+        content,
+        waits: false,
+    }
+}
+
+#[test]
+fn the_names_of_nodes_do_not_matter() {
+    let first_is_ahead = of_state(&[("TERM1", "6")]);
+    assert_eq!(first_is_ahead, of_state(&[("TERM2", "9")]));
+    assert_ne!(first_is_ahead, of_state(&[]));
+}
+
+#[test]
+fn an_index_is_compared_with_lengths_but_not_with_terms() {
+    let with_commit = |index| of_state(&[("COMMIT", index), ("LOG1", "<<1, 1>>")]);
+    assert_ne!(with_commit("1"), with_commit("2"));
+    assert_eq!(with_commit("4"), with_commit("6"));
+}
+
+#[test]
+fn logs_that_contradict_each_other_have_other_features() {
+    let with_log = |log| of_state(&[("LOG1", "<<1, 3>>"), ("LOG2", log)]);
+    assert_ne!(with_log("<<1, 3>>"), with_log("<<2, 3>>"));
+}
+
+#[test]
+fn a_change_inside_each_kind_of_value_has_features() {
+    for (one, other) in [
+        ("[a |-> [b |-> TRUE]]", "[a |-> [b |-> FALSE]]"),
+        (r#"<<"open">>"#, r#"<<"closed">>"#),
+        ("{}", "{n1}"),
+        ("{[a |-> 0]}", "{[a |-> 1]}"),
+        ("[k \\in {} |-> 0]", "[k \\in {7} |-> 0]"),
+        ("[k \\in {7} |-> 0]", "[k \\in {7} |-> 1]"),
+        ("[i \\in {n1, n2} |-> i]", "[i \\in {n1, n2} |-> n1]"),
+    ] {
+        assert_ne!(
+            of_state(&[("OTHER", one)]),
+            of_state(&[("OTHER", other)]),
+            "{one}"
+        );
+    }
+}
+
+#[test]
+fn a_message_is_compared_with_its_receiver() {
+    let with_term = |term| of_messages(vec![(1, sent(term))]);
+    assert_eq!(with_term(3), with_term(4));
+    assert_ne!(with_term(4), with_term(5));
+}
+
+#[test]
+fn only_messages_in_flight_have_features() {
+    for end in [Moved::Delivered, Moved::Lost, Moved::Unsent] {
+        assert_eq!(
+            of_messages(vec![(1, sent(4)), (1, end.clone())]),
+            of_state(&[])
+        );
+
+        let copy_is_left = vec![(1, sent(4)), (2, Moved::Copied { of: 1 }), (1, end)];
+        assert_eq!(of_messages(copy_is_left), of_messages(vec![(1, sent(4))]));
+    }
+}
+
+#[test]
+fn an_action_is_a_feature_even_if_the_state_stays_the_same() {
+    let after_action = features(CoverageSource::Model, &[], |extractor| {
+        extractor.event(&Event::new("Ping"));
+    });
+    assert_eq!(after_action.len(), of_state(&[]).len() + 1);
+}
+
+#[test]
+fn the_coverage_of_events_ignores_the_state_of_the_spec() {
+    let of_event = |values, is_granted| {
+        features(CoverageSource::Events, values, |extractor| {
+            extractor.event(&Event::new("Vote").with("granted", Value::Bool(is_granted)));
+        })
+    };
+    assert_eq!(of_event(&[], true), of_event(&[("TERM1", "6")], true));
+    assert_ne!(of_event(&[], true), of_event(&[], false));
+}
