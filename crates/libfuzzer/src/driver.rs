@@ -89,8 +89,14 @@ impl Driver {
         let settings = &line.settings;
         let mut runner = Runner::without_panic_hook(target, &settings.options)?;
 
+        // libFuzzer passes this flag to the child process of a merge.
+        let mut search = runner.new_search(settings.coverage);
+        if line.is_on("merge_inner") {
+            search.report_all_features();
+        }
+
         Ok(Driver {
-            search: runner.new_search(settings.coverage),
+            search,
             runner,
             choices: settings.options.choices,
             debug_path: debug_path.map(PathBuf::from),
@@ -175,6 +181,12 @@ impl Driver {
         let mut log = ExecutionLog::default();
         let schedule = Schedule::from_bytes(input.bytes(), self.choices);
         let repeated = self.runner.run(&schedule, &mut log);
+        if let Ok(repeated) = &repeated
+            && let Some(warning) = repetition_warning(&failure, repeated.as_ref())
+        {
+            self.status.clear();
+            print_message(warning);
+        }
 
         let Some(causes) = &mut self.causes else {
             self.report_end();
@@ -182,9 +194,13 @@ impl Driver {
             report::store_input_and_exit()
         };
 
-        // The search may have run the schedule without the model. `replay` and `minimize` see the
-        // failure of the second execution.
-        let failure = repeated?.unwrap_or(failure);
+        // Without the model, a schedule can go on after a wrong step and panic. `replay` and
+        // `minimize` see the wrong step.
+        if let Some(repeated) = repeated?
+            && failure.class.oracle == CRASH
+        {
+            failure = repeated;
+        }
         let file = self.file.clone().with_schedule(schedule);
         causes
             .add(&failure, &file.with_execution(&log, Some(&failure)))
@@ -228,6 +244,17 @@ impl Driver {
         }
     }
 
+    /// Warns if a fuzz run ends before it has tried a new schedule.
+    fn warn_if_nothing_is_new(&mut self) {
+        if FOLDERS.get().is_some() && !self.loaded.is_empty() && !self.is_searching {
+            self.status.clear();
+            print_message(format_args!(
+                "modelfuzz: warning: the run only loaded its corpus, and tried no new schedule; \
+                 run longer, or prune the corpus with `modelfuzz merge`\n"
+            ));
+        }
+    }
+
     /// Logs and prints the final statistics.
     fn report_end(&mut self) {
         let statistics = self.search.statistics();
@@ -240,6 +267,22 @@ impl Driver {
             self.status.finish(statistics);
         }
     }
+}
+
+/// Returns a warning if the second execution of a schedule does not confirm its failure.
+fn repetition_warning(first: &Failure, second: Option<&Failure>) -> Option<String> {
+    let result = match second {
+        // The first execution may have run without the model, and panicked after a wrong step.
+        Some(second) if second.class == first.class || first.class.oracle == CRASH => return None,
+        Some(second) => format!("failed with `{}`", second.class),
+        None => "passed".to_owned(),
+    };
+
+    Some(format!(
+        "modelfuzz: warning: a schedule failed with `{}`, but its second execution {result}; run \
+         `modelfuzz check-target` to see whether the target is deterministic\n",
+        first.class
+    ))
 }
 
 /// Does the work that must not count towards libFuzzer's timeout.
@@ -279,6 +322,7 @@ pub(crate) extern "C" fn finish() {
         && let Ok(mut driver) = driver.try_borrow_mut()
     {
         driver.report_causes();
+        driver.warn_if_nothing_is_new();
         driver.report_end();
     }
 
@@ -337,5 +381,25 @@ fn write_as_text(path: &Path, schedule: &Schedule) {
             "modelfuzz: could not write {}: {error}\n",
             path.display()
         ));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_engine::oracle::wrong;
+
+    use super::*;
+
+    #[test]
+    fn a_failure_that_does_not_repeat_gets_a_warning() {
+        let (lost, stale) = (wrong("lost"), wrong("stale"));
+
+        assert_eq!(repetition_warning(&lost, Some(&lost)), None);
+        assert!(repetition_warning(&lost, None).unwrap().contains("passed"));
+        assert!(
+            repetition_warning(&lost, Some(&stale))
+                .unwrap()
+                .contains("stale")
+        );
     }
 }

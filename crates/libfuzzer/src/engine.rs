@@ -14,7 +14,6 @@ use std::process::ExitCode;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::schedule::{Choice, Rng, Schedule};
 use modelfuzz_cli::Exit;
-use modelfuzz_engine::scheduler::{Random, Scheduler};
 use modelfuzz_engine::search::Plan;
 
 use crate::{driver, input_recorder, signals};
@@ -58,16 +57,8 @@ unsafe extern "C" fn test_one_input(data: *const u8, size: usize) -> libc::c_int
 }
 
 thread_local! {
-    /// Whether an execution may replace choices in its input.
-    static MAY_REPLACE: Cell<bool> = const { Cell::new(false) };
-
     /// The plan for the next input, and the buffer to which the mutator wrote its schedule.
     static PLANNED: Cell<Option<(Plan, *mut u8)>> = const { Cell::new(None) };
-}
-
-/// Sets whether an execution may replace choices in its input.
-pub(crate) fn allow_replacing_choices(may_replace: bool) {
-    MAY_REPLACE.set(may_replace);
 }
 
 /// Mutates the first `size` bytes in place, to at most `max_size` bytes. `max_size` is less than
@@ -98,15 +89,11 @@ unsafe extern "C" fn LLVMFuzzerCustomMutator(
     let seed = u64::from(seed);
     let mutated = if max_size < size {
         shortened(input, limit, &mut Rng::new(seed)).to_bytes()
-    } else if MAY_REPLACE.get() {
+    } else {
         let plan = driver::plan(&input, limit, seed);
         let planned = plan.schedule().to_bytes();
         PLANNED.set(Some((plan, data)));
         planned
-    } else {
-        Random::choices()
-            .schedule(&mut Rng::new(seed), limit)
-            .to_bytes()
     };
 
     bytes[..mutated.len()].copy_from_slice(&mutated);
@@ -217,6 +204,8 @@ impl Input {
 
 #[cfg(test)]
 mod tests {
+    use modelfuzz_engine::scheduler::{Random, Scheduler};
+
     use super::*;
 
     #[test]

@@ -106,7 +106,14 @@ impl CommandLine {
             flags.insert(0, "-verbosity=0".into());
             flags.insert(0, project_files(root, target.name(), &mut corpora)?);
         }
+        // libFuzzer reads recent files again after a second, and counts them as runs. So the end of
+        // the run would depend on the clock. Jobs need these files to share their results.
+        if is_flag_on(&flags, "seed") && is_flag_on(&flags, "runs") && args.job_folder.is_none() {
+            flags.insert(0, "-reload=0".into());
+        }
         flags.extend(corpora.into_iter().map(OsString::from));
+
+        check_input_flags(&flags)?;
         check_shell_arguments(&flags)?;
         if args.keep_going {
             check_keep_going(&flags)?;
@@ -136,6 +143,11 @@ impl CommandLine {
         value.parse().ok()
     }
 
+    /// Returns whether a flag of libFuzzer has another number than 0.
+    pub(crate) fn is_on(&self, name: &str) -> bool {
+        self.number::<i64>(name).is_some_and(|number| number != 0)
+    }
+
     /// Returns whether libFuzzer prints no line for new inputs.
     pub(crate) fn is_quiet(&self) -> bool {
         self.number("verbosity") == Some(0)
@@ -160,6 +172,24 @@ fn check_view(args: &ExecutionArgs, settings: &Settings) -> Result<(), CommandEr
                 "'{option}' has no effect on this run; remove the option, or add '--coverage=view'"
             )));
         }
+    }
+    Ok(())
+}
+
+/// Rejects the flags with which libFuzzer would change the schedules of the search.
+fn check_input_flags(flags: &[OsString]) -> Result<(), CommandError> {
+    for name in ["only_ascii", "data_flow_trace", "collect_data_flow"] {
+        if is_flag_on(flags, name) {
+            return Err(CommandError::usage(format!(
+                "'-{name}' would change the schedules of the search; remove the flag"
+            )));
+        }
+    }
+
+    if flag_value(flags, "max_len") == Some("1") {
+        return Err(CommandError::usage(format!(
+            "invalid value '1' for '-max_len': a choice needs {CHOICE_BYTES} bytes"
+        )));
     }
     Ok(())
 }
@@ -337,6 +367,23 @@ mod tests {
             .map(|argument| argument.to_str().unwrap())
             .collect::<Vec<_>>()
             .join(" ")
+    }
+
+    #[test]
+    fn flags_that_would_stop_the_search_are_rejected() {
+        for flag in ["-only_ascii=1", "-data_flow_trace=traces", "-max_len=1"] {
+            assert!(parse(&format!("canary {flag}"), "").is_err(), "{flag}");
+        }
+        assert!(parse("canary -only_ascii=0 -max_len=2", "").is_ok());
+    }
+
+    #[test]
+    fn a_repeatable_run_reads_no_file_again_unless_it_is_a_job() {
+        let reload = |line| parse(line, "").unwrap().number::<u8>("reload");
+
+        assert_eq!(reload("canary -seed=1 -runs=9"), Some(0));
+        assert_eq!(reload("canary -seed=1 -runs=9 --job-folder=jobs"), None);
+        assert_eq!(reload("canary -runs=9"), None);
     }
 
     #[test]

@@ -69,16 +69,15 @@ fn dispatch(
     if line.jobs > 1 {
         return run_jobs(target, &line, arguments, console);
     }
-    prepare(target, &line, arguments)?;
+    prepare(target, &line)?;
     choose_seed(&mut line);
     Ok(engine::run(&line.arguments))
 }
 
 /// Chooses and prints a seed if libFuzzer would choose a seed without printing it.
 fn choose_seed(line: &mut CommandLine) {
-    let has_seed = line.number::<i64>("seed").is_some_and(|seed| seed != 0);
     // All child processes of libFuzzer would get the same seed.
-    if has_seed || !line.is_quiet() || line.folders.is_none() || line.has_children {
+    if line.is_on("seed") || !line.is_quiet() || line.folders.is_none() || line.has_children {
         return;
     }
 
@@ -191,11 +190,7 @@ fn reject_mistyped_command(name: &str) -> Result<(), CommandError> {
 }
 
 /// Installs everything that libFuzzer calls.
-fn prepare(
-    target: &'static dyn Target,
-    line: &CommandLine,
-    arguments: &[OsString],
-) -> Result<(), CommandError> {
+fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), CommandError> {
     let settings = &line.settings;
     let log = match &line.log {
         Some(path) => Some(Log::append(&path.to_string_lossy())?),
@@ -227,24 +222,12 @@ fn prepare(
     let driver = Driver::new(target, line, variable(DEBUG_PATH_VARIABLE), log)?;
     driver::install(driver, line.folders.clone());
 
-    let may_replace_choices = !arguments.iter().any(changes_inputs);
-    engine::allow_replacing_choices(may_replace_choices);
-
     report::install(target, settings, line.artifacts.clone());
     report::install_panic_hook();
     #[cfg(not(any(fuzzing, sanitized)))]
     crate::sanitizer::install(line);
 
     Ok(())
-}
-
-/// Returns whether libFuzzer changes mutated inputs because of this flag. An execution must not
-/// replace their choices then.
-fn changes_inputs(argument: &OsString) -> bool {
-    let flags = ["-only_ascii=", "-focus_function=", "-data_flow_trace="];
-    argument
-        .to_str()
-        .is_some_and(|argument| flags.iter().any(|flag| argument.starts_with(flag)))
 }
 
 fn warn_about_left_out_choices(target: &dyn Target, settings: &Settings) {

@@ -85,3 +85,14 @@ fn a_seed_repeats_a_run_although_libfuzzer_reads_files_again() {
     let reloaded = run("-max_total_time=1");
     assert_eq!(run(&format!("-reload=0 -runs={}", reloaded.0)), reloaded);
 }
+
+#[test]
+fn a_run_that_only_loads_its_corpus_says_so() {
+    let folder = Folder::new();
+    folder.create("corpus");
+
+    for (runs, must_warn) in [(20, false), (3, true), (0, false)] {
+        let output = folder.micro_raft(&format!("--choices=20 -runs={runs} corpus"), SUCCESS);
+        assert_eq!(output.stderr.contains("tried no new schedule"), must_warn);
+    }
+}

@@ -39,36 +39,44 @@ impl Execution {
 
     /// Starts an execution at the checkpoint after `prefix`. Returns false if this is not possible.
     /// The caller must then run the prefix.
-    pub(crate) fn resume(&mut self, prefix: &[Choice], watches_messages: bool) -> bool {
+    ///
+    /// # Errors
+    ///
+    /// Returns the failure if the system's own check fails this time.
+    pub(crate) fn resume(
+        &mut self,
+        prefix: &[Choice],
+        watches_messages: bool,
+    ) -> Result<bool, Failure> {
         let Some(checkpoint) = self.checkpoint.take_if(|known| known.choices == prefix) else {
-            return false;
+            return Ok(false);
         };
         if let (Some(model), Some(mark)) = (&mut self.model, &checkpoint.mark)
             && !model.rewind(mark)
         {
-            return false;
+            return Ok(false);
         }
         self.model_stopped = checkpoint.model_stopped;
 
         self.trace.clear();
         if checkpoint.has_snapshot {
             self.system.restore_snapshot();
-        } else if self.repeat(&checkpoint) {
+        } else if self.repeat(&checkpoint)? {
             self.system.watch_messages(watches_messages);
         } else {
-            return false;
+            return Ok(false);
         }
 
         self.oracles.begin(self.system.nodes());
         self.progress.begin();
         for event in &checkpoint.events {
             if self.check_observations(event).is_err() {
-                return false;
+                return Ok(false);
             }
         }
 
         self.checkpoint = Some(checkpoint);
-        true
+        Ok(true)
     }
 
     /// Returns whether the system saved a snapshot for the current checkpoint.
@@ -82,25 +90,31 @@ impl Execution {
     ///
     /// If a system is not deterministic, the saved states of the model do not fit it. The model
     /// would then reject correct steps.
-    fn repeat(&mut self, checkpoint: &Checkpoint) -> bool {
+    fn repeat(&mut self, checkpoint: &Checkpoint) -> Result<bool, Failure> {
         self.system.watch_messages(false);
         self.system.reset(&mut self.trace);
 
         let mut expected = checkpoint.events.iter();
-        let mut choices = checkpoint.choices.iter();
+        let mut choices = checkpoint.choices.iter().enumerate();
+        let mut last_index = None;
         loop {
             let is_same = self
                 .trace
                 .drain(..)
                 .all(|event| expected.next() == Some(&event));
-            if !is_same || self.system.check().is_err() {
-                return false;
+            self.check_system(&mut ()).map_err(|failure| Failure {
+                choice: last_index,
+                ..failure
+            })?;
+            if !is_same {
+                return Ok(false);
             }
 
-            let Some(choice) = choices.next() else {
-                return expected.next().is_none();
+            let Some((index, choice)) = choices.next() else {
+                return Ok(expected.next().is_none());
             };
             self.apply_unchecked(*choice);
+            last_index = Some(index);
         }
     }
 }

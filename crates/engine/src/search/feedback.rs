@@ -22,6 +22,8 @@ const START_COST: u32 = 10;
 pub struct Feedback {
     pub archive: Archive,
     pub budget: Budget,
+    /// Whether schedules from a corpus report all their features.
+    pub reports_all: bool,
     extractor: Extractor,
     patterns: EventPatterns,
     /// The number of choices and events in the prefix of the checkpoint.
@@ -51,6 +53,7 @@ impl Feedback {
         Feedback {
             archive: Archive::new(),
             budget,
+            reports_all: false,
             extractor,
             patterns: EventPatterns::default(),
             prefix_cost: 0,
@@ -60,12 +63,12 @@ impl Feedback {
 
     /// Prepares the execution with this number.
     pub fn begin(&mut self, number: u64, is_from_corpus: bool) {
-        // libFuzzer needs all features of an input to merge corpora.
-        self.archive.begin(is_from_corpus);
+        let is_complete = is_from_corpus && self.reports_all;
+        self.archive.begin(is_complete);
         if self.archive.raise_common_hits(number) {
             self.extractor.forget_common();
         }
-        self.extractor.begin(is_from_corpus);
+        self.extractor.begin(is_complete);
 
         self.is_from_corpus = is_from_corpus;
         self.spend(Work::Model, START_COST);
@@ -82,7 +85,7 @@ impl Feedback {
         let watches_messages = self.extractor.watches_messages();
         if run
             .execution
-            .resume(&run.choices[..length], watches_messages)
+            .resume(&run.choices[..length], watches_messages)?
         {
             self.extractor.restore();
             if !run.execution.has_snapshot() {

@@ -263,8 +263,14 @@ impl Search {
         self.feedback.begin(self.executions, is_from_corpus);
     }
 
-    /// Returns the features of the last schedule: all features after [`Search::add`], and the new
-    /// features after [`Search::run`]. A corpus should keep each schedule that has new features.
+    /// Lets [`Search::features`] return all features after [`Search::add`], which takes more time.
+    /// A merge of corpora needs them.
+    pub fn report_all_features(&mut self) {
+        self.feedback.reports_all = true;
+    }
+
+    /// Returns the new features of the last schedule. A feature may occur several times. A corpus
+    /// should keep each schedule that has new features.
     pub fn features(&self) -> &[Feature] {
         self.feedback.archive.reported()
     }

@@ -1,6 +1,6 @@
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::trace::{Event, Trace, Value};
-use modelfuzz_adapter::{SpecFiles, TargetError};
+use modelfuzz_adapter::{CheckError, SpecFiles, TargetError};
 
 use super::*;
 
@@ -20,6 +20,9 @@ struct Sum {
     amount: i64,
     /// The change of the amount after each reset. Only 0 is deterministic.
     drift: i64,
+    checks: u64,
+    /// The number of the only check that fails.
+    failing_check: Option<u64>,
 }
 
 impl System for Sum {
@@ -44,6 +47,14 @@ impl System for Sum {
         }
         Applied::Done(choice)
     }
+
+    fn check(&mut self) -> Result<(), CheckError> {
+        self.checks += 1;
+        if self.failing_check == Some(self.checks) {
+            return Err("this failure does not repeat".into());
+        }
+        Ok(())
+    }
 }
 
 impl Target for Sum {
@@ -67,30 +78,30 @@ impl Target for Sum {
     }
 }
 
-/// Runs some plans, and expects that none fails.
-fn search(target: &Sum, plans: u64) -> (Search, Execution) {
+/// Runs some plans, until the first failure.
+fn search(target: &Sum, plans: u64) -> Result<(Search, Execution), Failure> {
     let options = target.defaults();
     let mut execution = Execution::new(target, &options).unwrap();
     let mut search = Search::new(target, &options, CoverageSource::Model, &mut execution);
 
     for seed in 0..plans {
         let mut plan = search.plan(&[], 20, seed);
-        search
-            .run(&mut execution, &mut plan, &mut |_, _| {})
-            .unwrap();
+        search.run(&mut execution, &mut plan, &mut |_, _| {})?;
     }
-    (search, execution)
+    Ok((search, execution))
 }
 
 /// Returns the features of a schedule in a search that has run some plans before.
 fn features(schedule: &str, plans: u64) -> Vec<Feature> {
-    let (mut search, mut execution) = search(&Sum::default(), plans);
+    let (mut search, mut execution) = search(&Sum::default(), plans).unwrap();
+    search.report_all_features();
     search
         .add(&mut execution, &schedule.parse().unwrap(), &mut |_, _| {})
         .unwrap();
 
     let mut features = search.features().to_vec();
     features.sort();
+    features.dedup();
     features
 }
 
@@ -115,6 +126,18 @@ fn a_checkpoint_causes_no_failure_in_a_system_that_is_not_deterministic() {
             ..Sum::default()
         },
         100,
-    );
+    )
+    .unwrap();
     assert_eq!(search.statistics().executions, 100);
+}
+
+#[test]
+fn every_strategy_reports_a_failure_that_happens_only_once() {
+    for check in 1..200 {
+        let target = Sum {
+            failing_check: Some(check),
+            ..Sum::default()
+        };
+        assert!(search(&target, 20).is_err(), "check {check}");
+    }
 }
