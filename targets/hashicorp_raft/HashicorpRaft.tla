@@ -319,6 +319,15 @@ StoreSnapshot(i, m) ==
   /\ commitIndex' = Set(commitIndex, i, m.mlastIndex)
   /\ UNCHANGED <<termVars, roleVars, candidateVars, leaderVars, committed, networkVars, durable>>
 
+\* Server i stores entries of m that its snapshot already contains. The library keeps the end of its old log when it installs
+\* a snapshot, and a request can continue this log.
+StoreEntriesOfSnapshot(i, first, last, m) ==
+  /\ Fits(i, m)
+  /\ first \in (m.mprevLogIndex + 1)..last
+  /\ last <= Min(commitIndex[i], m.mprevLogIndex + Len(m.mentries))
+  /\ \A k \in first..last : log[i][k] = m.mentries[k - m.mprevLogIndex]
+  /\ UNCHANGED vars
+
 \* The answer counts like that to an AppendRequest with all entries of the snapshot.
 SnapshotResponse(m, success) ==
   [mtype    |-> "AppendResponse",

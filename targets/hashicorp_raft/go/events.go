@@ -44,9 +44,7 @@ func (n *node) voted(candidate int) {
 func (n *node) stored(logs []*raft.Log) {
 	n.committed()
 	if n.role != raft.Leader {
-		last := logs[len(logs)-1].Index
-		modelfuzz.Event("StoreEntries", "i", n.self(), "first", logs[0].Index, "last", last,
-			"m", n.links.handling)
+		n.storedFromRequest(logs[0].Index, logs[len(logs)-1].Index)
 		return
 	}
 
@@ -61,6 +59,20 @@ func (n *node) stored(logs []*raft.Log) {
 		default:
 			modelfuzz.Event("AppendNoOp", "i", n.self(), "index", log.Index, "term", log.Term)
 		}
+	}
+}
+
+// storedFromRequest reports that the node stored entries of a request. If its log ended before its
+// snapshot, the snapshot can already contain some of these entries.
+func (n *node) storedFromRequest(first, last uint64) {
+	snapshot := n.store.snapshots.index()
+	if first <= snapshot {
+		modelfuzz.Event("StoreEntriesOfSnapshot", "i", n.self(), "first", first,
+			"last", min(last, snapshot), "m", n.links.handling)
+	}
+	if last > snapshot {
+		modelfuzz.Event("StoreEntries", "i", n.self(), "first", max(first, snapshot+1),
+			"last", last, "m", n.links.handling)
 	}
 }
 

@@ -17,6 +17,9 @@ type parts struct {
 	// refusesOlder refuses a snapshot without all entries that the node has applied. raft installs
 	// it, so its state machine goes back.
 	refusesOlder bool
+	// keepsMembers refuses a snapshot if a later entry of the log changes the members. raft keeps
+	// the entry, but uses the members of the snapshot.
+	keepsMembers bool
 	// dropsTransfers drops a request to start an election if the node is already a candidate. raft
 	// accepts the request, and can then start an election without a majority.
 	dropsTransfers bool
@@ -34,6 +37,7 @@ func partsOf(options map[string]string) parts {
 		wholeVotes:       slices.Contains(ignored, "torn_vote"),
 		refusesConflicts: slices.Contains(ignored, "snapshot_conflict"),
 		refusesOlder:     slices.Contains(ignored, "older_snapshot"),
+		keepsMembers:     slices.Contains(ignored, "snapshot_members"),
 		dropsTransfers:   slices.Contains(ignored, "earlier_members"),
 	}
 }

@@ -168,6 +168,9 @@ func (s *store) storeSnapshot(meta *raft.SnapshotMeta, data []byte) error {
 	if installing && s.node.parts.refusesOlder && meta.Index < s.node.raft.AppliedIndex() {
 		return errors.New("the state machine is newer than the snapshot")
 	}
+	if installing && s.node.parts.keepsMembers && s.changesMembersAfter(meta.Index) {
+		return errors.New("the log has newer members than the snapshot")
+	}
 
 	s.write(buffer[:0].number(recordSnapshot).snapshot(meta, data))
 	s.snapshots.latest, s.snapshots.data = meta, data
@@ -182,6 +185,18 @@ func (s *store) storeSnapshot(meta *raft.SnapshotMeta, data []byte) error {
 func (s *store) conflicts(meta *raft.SnapshotMeta) bool {
 	var log raft.Log
 	return s.GetLog(meta.Index, &log) == nil && log.Term != meta.Term
+}
+
+// changesMembersAfter returns whether an entry after this index changes the members.
+func (s *store) changesMembersAfter(index uint64) bool {
+	last, _ := s.LastIndex()
+	for later := index + 1; later <= last; later++ {
+		var log raft.Log
+		if s.GetLog(later, &log) == nil && log.Type == raft.LogConfiguration {
+			return true
+		}
+	}
+	return false
 }
 
 // vote returns the vote in the current term, or Nil.

@@ -24,12 +24,13 @@ const CONFIG: (&str, &str) = ("Fuzz.cfg", include_str!("../Fuzz.cfg"));
 pub const IS_BUILT: bool = cfg!(go);
 
 /// The known bugs that `--ignore-bug` may name, and their names in the spec.
-const KNOWN_BUGS: [(&str, &str); 5] = [
+const KNOWN_BUGS: [(&str, &str); 6] = [
     ("torn_vote", "TornVote"),
     ("snapshot_conflict", "SnapshotConflict"),
     ("older_snapshot", "OlderSnapshot"),
     ("earlier_members", "EarlierMembers"),
     ("stale_read", "StaleRead"),
+    ("snapshot_members", "SnapshotMembers"),
 ];
 
 /// The option that replaces the included node program, and its help.

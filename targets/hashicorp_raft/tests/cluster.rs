@@ -9,7 +9,7 @@ use modelfuzz_testkit::{
 const GO: &str = "Go 1.26 or newer";
 
 const ALL_PARTS: [&str; 5] = [
-    "ignore-bug=torn_vote,snapshot_conflict,older_snapshot,earlier_members,stale_read",
+    "ignore-bug=torn_vote,snapshot_conflict,older_snapshot,earlier_members,stale_read,snapshot_members",
     "pre-vote=on",
     "transfer=on",
     "snapshots=on",
@@ -41,7 +41,13 @@ fn a_snapshot_equals_its_prefix() {
 /// `others` are the bugs that both runs ignore. FINDINGS.md describes the bugs.
 #[track_caller]
 fn check_bug(bug: &str, parts: &[&str], others: &str, expected: &str) {
-    let schedule = recorded_schedule(&HashicorpRaft, &format!("{bug}.txt"));
+    check_schedule(&format!("{bug}.txt"), bug, parts, others, expected);
+}
+
+/// Does the checks of [`check_bug`] with the schedule in `file`.
+#[track_caller]
+fn check_schedule(file: &str, bug: &str, parts: &[&str], others: &str, expected: &str) {
+    let schedule = recorded_schedule(&HashicorpRaft, file);
     let class = |ignored: String| {
         let mut options = options(&HashicorpRaft, parts);
         options.extra.insert("ignore-bug".to_owned(), ignored);
@@ -89,4 +95,31 @@ fn known_bugs_are_found() {
         "nothing",
         "conformance: StoreTerm needs",
     );
+}
+
+#[test]
+fn a_snapshot_that_replaces_newer_members_is_found() {
+    if !is_built(IS_BUILT, GO) {
+        return;
+    }
+
+    let others = "torn_vote,snapshot_conflict,older_snapshot,earlier_members,stale_read";
+    for (file, action) in [
+        ("snapshot_members.txt", "AdvanceCommit"),
+        ("snapshot_members_election.txt", "StoreTerm"),
+        ("snapshot_members_change.txt", "ChangeMembers"),
+    ] {
+        let expected = format!("conformance: {action} needs");
+        check_schedule(file, "snapshot_members", &ALL_PARTS, others, &expected);
+    }
+}
+
+#[test]
+fn a_follower_may_store_entries_that_its_snapshot_contains() {
+    if is_built(IS_BUILT, GO) {
+        let schedule = recorded_schedule(&HashicorpRaft, "entries_of_snapshot.txt");
+        let options = options(&HashicorpRaft, &ALL_PARTS);
+
+        assert_eq!(failure(&HashicorpRaft, &schedule, &options), None);
+    }
 }
