@@ -172,7 +172,8 @@ void node_receive(node *n, const rt_message *message) {
 
     rt_status before = status_of(n);
     struct raft_message handed = received(n, &m);
-    n->vouched = m.index + m.count;
+    /* The library refuses a request of an earlier term, and the patch must not change a refusal. */
+    n->vouched = m.term < before.term ? UINT64_MAX : m.index + m.count;
     n->receive(&n->io, &handed);
     if (m.kind == RT_APPEND_REQUEST)
         hold_reply(n, &m);

@@ -109,3 +109,17 @@ fn servers_apply_different_entries() {
         );
     }
 }
+
+/// A refusal that reads as a success names more entries than its request has.
+#[test]
+fn the_patch_changes_no_refusal() {
+    if is_built(IS_BUILT, "C-Raft") {
+        let changes = [
+            "nodes=5",
+            "choices=100",
+            "patch-bug=success_echoes_last_index",
+            "ignore-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success",
+        ];
+        assert_eq!(class("patched_refusal", &changes), None);
+    }
+}
