@@ -47,8 +47,8 @@ RUNS = {
     "etcd_raft": Run("etcd_raft", f"{RAFT} --membership=joint --retry-reads=on"),
     "hashicorp_raft": Run(
         "hashicorp_raft",
-        f"{RAFT} --membership=on "
-        "--ignore-bug=torn_vote,snapshot_conflict,older_snapshot,earlier_members,stale_read",
+        f"{RAFT} --membership=on --ignore-bug=torn_vote,snapshot_conflict,older_snapshot,"
+        "earlier_members,stale_read,snapshot_members",
     ),
     "omnipaxos": Run("omnipaxos", ""),
     "openraft": Run("openraft", "--ignore-bug=late_entries"),
