@@ -174,6 +174,13 @@ pub trait Target {
         .into())
     }
 
+    /// Returns whether a tick lets the whole cluster run and exchange messages.
+    ///
+    /// If so, the search draws more ticks, and lets crashes and partitions last longer.
+    fn ticks_deliver_messages(&self) -> bool {
+        false
+    }
+
     /// Returns whether the system takes longer than its model.
     ///
     /// If so, the search runs no schedule without the model, because that would save little time.

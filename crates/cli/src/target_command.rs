@@ -147,7 +147,7 @@ pub struct ScheduleSource {
     /// Seed of the random schedules
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub seed: u64,
-    /// Scheduler: random, swarm, rounds or novelty
+    /// Scheduler: random, swarm, rounds, outages or novelty
     #[arg(long, value_name = "NAME", default_value = "random")]
     pub scheduler: String,
 }

@@ -11,7 +11,7 @@ use modelfuzz_cli::{
 };
 use modelfuzz_engine::oracle::{Class, Failure};
 use modelfuzz_engine::scheduler::{
-    Chooser, NoveltyScheduler, Random, Rounds, Scheduler, Swarm, SystemScheduler, corpus,
+    Chooser, NoveltyScheduler, Outages, Random, Rounds, Scheduler, Swarm, SystemScheduler, corpus,
 };
 use modelfuzz_engine::search::Statistics;
 use modelfuzz_engine::state_counter::StateCounter;
@@ -107,12 +107,14 @@ fn create_scheduler(
         .system(options)
         .map_err(|error| CommandError::usage(error.to_string()))?;
     let chooser: Box<dyn Chooser> = match name {
+        "outages" => Box::new(Outages::new(&unused(target, options))),
         "rounds" => Box::new(Rounds::new(system.nodes(), &unused(target, options))),
         "swarm" => Box::new(Swarm::new(system.nodes(), &unused(target, options))),
         "novelty" => Box::new(NoveltyScheduler::new(optional)),
         _ => {
             return Err(CommandError::usage(format!(
-                "invalid value '{name}' for '--scheduler': expected random, swarm, rounds or novelty"
+                "invalid value '{name}' for '--scheduler': expected random, swarm, rounds, outages \
+                 or novelty"
             )));
         }
     };

@@ -97,6 +97,10 @@ impl Target for ScopedTarget<'_> {
         self.owner().run(|| self.0.script(options, schedule))
     }
 
+    fn ticks_deliver_messages(&self) -> bool {
+        self.owner().run(|| self.0.ticks_deliver_messages())
+    }
+
     fn is_slow(&self) -> bool {
         self.owner().run(|| self.0.is_slow())
     }

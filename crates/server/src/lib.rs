@@ -158,6 +158,10 @@ impl Target for Server {
         Ok(script::write(&file, nodes, schedule)?)
     }
 
+    fn ticks_deliver_messages(&self) -> bool {
+        true
+    }
+
     fn is_slow(&self) -> bool {
         true
     }

@@ -93,7 +93,7 @@ fn symmetry_merges_states() {
 fn schedulers_write_schedules_that_replay() {
     let folder = Folder::new();
     let options = "--inject=stale_append --no-model --oracles=agreement,quorum";
-    for scheduler in ["swarm", "novelty"] {
+    for scheduler in ["swarm", "rounds", "novelty"] {
         let arguments = format!(
             "random --scheduler={scheduler} --runs=3000 --max-failures=1 --out={scheduler} \
              {options}"

@@ -113,7 +113,8 @@ fn wrong_arguments_are_explained() {
         ("random --nodes=9", "toy has 3 or 4 nodes"),
         (
             "random --scheduler=pct",
-            "invalid value 'pct' for '--scheduler': expected random, swarm, rounds or novelty",
+            "invalid value 'pct' for '--scheduler': expected random, swarm, rounds, outages or \
+             novelty",
         ),
         ("triage a b", "unexpected argument 'b' found"),
         (

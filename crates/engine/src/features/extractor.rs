@@ -267,6 +267,10 @@ impl Observer for Extractor {
             Applied::Done(Choice::Deliver { link, .. }) => Some(NodeId(link.0 & 15)),
             _ => None,
         };
+
+        if let Applied::Done(choice) = applied {
+            self.traffic.choice(*choice);
+        }
     }
 
     fn watches_messages(&self) -> bool {

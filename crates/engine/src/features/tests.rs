@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use modelfuzz_adapter::cluster::{Moved, Movement};
+use modelfuzz_adapter::cluster::{Applied, Moved, Movement};
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_adapter::{Options, SpecFiles};
 
@@ -176,4 +177,15 @@ fn the_coverage_of_events_ignores_the_state_of_the_spec() {
     };
     assert_eq!(of_event(&[], true), of_event(&[("TERM1", "6")], true));
     assert_ne!(of_event(&[], true), of_event(&[], false));
+}
+
+#[test]
+fn a_failing_disk_is_paired_with_the_state_of_its_node() {
+    let after = |text: &str| {
+        let choice = text.parse::<Schedule>().unwrap().0[0];
+        features(CoverageSource::Model, &[("TERM1", "6")], |extractor| {
+            extractor.choice(0, choice, &Applied::Done(choice));
+        })
+    };
+    assert_ne!(after("disk n1 full"), after("disk n2 full"));
 }

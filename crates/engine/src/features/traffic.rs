@@ -7,6 +7,7 @@ use std::rc::Rc;
 
 use modelfuzz_adapter::cluster::{Moved, Movement};
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::{Event, Value};
 use modelfuzz_tla::hash::stable64;
 use modelfuzz_tla::types::Part;
@@ -89,6 +90,22 @@ impl Traffic {
                     link.remove(position);
                 }
             }
+        }
+    }
+
+    /// Remembers failing disks and late threads, because specs and messages do not show them.
+    pub fn choice(&mut self, choice: Choice) {
+        let (node, label) = match choice {
+            Choice::Disk { node, fault } => (node, fault as u64),
+            Choice::Late { node, .. } => (node, 0),
+            _ => return,
+        };
+
+        if let Some(remembered) = self.remembered.get_mut(usize::from(node.0)) {
+            remember(
+                remembered,
+                Place::root(choice.kind().word(), None).label(label),
+            );
         }
     }
 

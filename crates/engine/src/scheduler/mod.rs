@@ -7,6 +7,7 @@
 pub mod corpus;
 pub mod macros;
 mod novelty;
+mod outages;
 mod random;
 mod rounds;
 mod swarm;
@@ -16,6 +17,7 @@ mod toy;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 pub use novelty::NoveltyScheduler;
+pub use outages::Outages;
 pub use random::{Random, another, random_choice};
 pub use rounds::Rounds;
 pub use swarm::Swarm;
@@ -45,6 +47,12 @@ pub trait Chooser {
 
     /// Returns the next choice for the current state of the system.
     fn next(&mut self, system: &dyn System, rng: &mut Rng) -> Choice;
+
+    /// Returns how many ordinary choices take as long as one choice of this chooser. The search
+    /// shortens the schedules of the chooser by this factor.
+    fn relative_cost(&self) -> usize {
+        1
+    }
 
     /// Reports that the last choice had no effect. The next choice replaces it.
     fn skipped(&mut self) {}

@@ -40,7 +40,7 @@ use modelfuzz_adapter::{Options, Target, unused};
 use crate::execution::Execution;
 use crate::features::{CoverageSource, Extractor, Feature};
 use crate::oracle::Failure;
-use crate::scheduler::{Chooser, NoveltyScheduler, Rounds, Swarm, one_of};
+use crate::scheduler::{Chooser, NoveltyScheduler, Outages, Rounds, Swarm, one_of};
 use budget::{Budget, Strategy};
 use feedback::{Feedback, Run, Tail};
 
@@ -51,7 +51,7 @@ const TAILS_PER_PREFIX: usize = 4;
 /// last steps have no rare features.
 const TAIL_LENGTHS: [usize; 4] = [20, 28, 40, 100];
 
-/// The weights of swarm testing, rounds and the novelty scheduler in tails and in new schedules.
+/// The weights of swarm testing, of rounds or outages, and of the novelty scheduler.
 const TAIL_SCHEDULERS: [u32; 3] = [50, 35, 15];
 const NEW_SCHEDULERS: [u32; 3] = [25, 50, 25];
 
@@ -79,6 +79,8 @@ pub struct Plan {
     /// The number of choices that are known before the execution.
     decided: usize,
     strategy: Strategy,
+    /// The index of the scheduler that makes the other choices.
+    scheduler: usize,
     rng: Rng,
 }
 
@@ -127,7 +129,11 @@ impl Search {
             feedback: Feedback::new(extractor, budget),
             schedulers: [
                 Box::new(Swarm::new(nodes, &unused)),
-                Box::new(Rounds::new(nodes, &unused)),
+                if target.ticks_deliver_messages() {
+                    Box::new(Outages::new(&unused))
+                } else {
+                    Box::new(Rounds::new(nodes, &unused))
+                },
                 Box::new(NoveltyScheduler::new(target.optional_choices(options))),
             ],
             max_choices: options.choices,
@@ -161,12 +167,21 @@ impl Search {
             .len()
             .min(limit - limit.div_ceil(10).min(TAIL_LENGTHS[0]));
         let mut choices = prefix[..decided].to_vec();
+
+        let weights = if decided > 0 {
+            TAIL_SCHEDULERS
+        } else {
+            NEW_SCHEDULERS
+        };
+        let scheduler = rng.weighted(weights).expect("the weights are positive");
+        let tail = tail.div_ceil(self.schedulers[scheduler].relative_cost());
         choices.resize(limit.min(decided + tail), Choice::Heal);
 
         Plan {
             schedule: Schedule(choices),
             decided,
             strategy,
+            scheduler,
             rng,
         }
     }
@@ -194,16 +209,7 @@ impl Search {
     ) -> Result<(), Failure> {
         self.begin(execution, false);
 
-        let weights = if plan.decided > 0 {
-            TAIL_SCHEDULERS
-        } else {
-            NEW_SCHEDULERS
-        };
-        let drawn = plan
-            .rng
-            .weighted(weights)
-            .expect("the weights are positive");
-        let chooser = &mut *self.schedulers[drawn];
+        let chooser = &mut *self.schedulers[plan.scheduler];
         chooser.begin(plan.schedule.0.len() - plan.decided, &mut plan.rng);
 
         let run = &mut Run {

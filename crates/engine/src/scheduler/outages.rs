@@ -1,0 +1,100 @@
+//! Schedules with outages: faults begin or end, and then the whole cluster runs for a while.
+//!
+//! For example, the primary crashes, a client writes, and two seconds pass before the restart.
+//! Servers notice a failure only after such a time. The other schedulers repair most faults sooner.
+//! They also isolate nodes by leaving messages in the network, which has no effect if a tick
+//! [delivers these messages](modelfuzz_adapter::Target::ticks_deliver_messages).
+
+use super::{Chooser, one_of, supported_kinds};
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::schedule::{Choice, Kind, Rng};
+
+/// The maximum number of choices between two ticks.
+const MAX_CHOICES: usize = 5;
+
+/// A chooser that alternates between a few random choices and a tick.
+#[derive(Clone, Debug)]
+pub struct Outages {
+    /// The kinds of choice that the target supports.
+    kinds: Vec<Kind>,
+    /// The weight of each supported kind. Each execution draws them again, as in swarm testing.
+    weights: Vec<u32>,
+    choices_before_tick: usize,
+}
+
+impl Outages {
+    /// Creates a chooser for a target that has these [unused](modelfuzz_adapter::unused) kinds of
+    /// choice.
+    pub fn new(unused: &[Kind]) -> Outages {
+        Outages {
+            kinds: supported_kinds(unused),
+            weights: Vec::new(),
+            choices_before_tick: 0,
+        }
+    }
+}
+
+impl Chooser for Outages {
+    fn begin(&mut self, _: usize, rng: &mut Rng) {
+        self.choices_before_tick = rng.within(0, MAX_CHOICES);
+
+        self.weights.clear();
+        for kind in &self.kinds {
+            let weight = one_of([1, 2, 4], rng);
+            self.weights.push(match kind {
+                Kind::Tick => 0,
+                // Restarts outweigh crashes, so that a majority is usually up.
+                Kind::Restart => 8,
+                Kind::Heal => weight,
+                _ if rng.percent(25) => 0,
+                Kind::Crash | Kind::Deliver | Kind::Write | Kind::Read => 2 * weight,
+                _ => weight,
+            });
+        }
+    }
+
+    /// Returns a high cost, because a tick runs every node many times.
+    fn relative_cost(&self) -> usize {
+        4
+    }
+
+    fn next(&mut self, _: &dyn System, rng: &mut Rng) -> Choice {
+        let kind = if self.choices_before_tick == 0 {
+            self.choices_before_tick = rng.within(1, MAX_CHOICES);
+            Kind::Tick
+        } else {
+            self.choices_before_tick -= 1;
+            let drawn = rng.weighted(self.weights.iter().copied());
+            self.kinds[drawn.expect("`heal` always has a weight")]
+        };
+
+        Choice::from_parts(kind, rng.byte(), rng.byte())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scheduler::toy::Relay;
+
+    #[test]
+    fn time_passes_after_most_crashes_and_before_the_restart() {
+        let mut outages = Outages::new(&[]);
+        let rng = &mut Rng::new(1);
+
+        let mut kinds = Vec::new();
+        for _ in 0..50 {
+            outages.begin(100, rng);
+            kinds.extend((0..100).map(|_| outages.next(&Relay::new(3), rng).kind()));
+        }
+        kinds.retain(|kind| matches!(kind, Kind::Crash | Kind::Tick | Kind::Restart));
+
+        let after_crash = |kind| {
+            kinds
+                .windows(2)
+                .filter(|pair| *pair == [Kind::Crash, kind])
+                .count()
+        };
+        assert!(after_crash(Kind::Tick) > 2 * after_crash(Kind::Restart));
+    }
+}
