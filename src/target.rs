@@ -2,11 +2,9 @@
 //! work.
 
 use std::ffi::OsString;
-use std::fs;
-use std::path::PathBuf;
 
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
-use modelfuzz_cli::{CommandError, Console, Exit, FuzzArgs, TargetCommand, not_there};
+use modelfuzz_cli::{CommandError, Console, Exit, FuzzArgs, TargetCommand};
 
 use crate::Ended;
 use crate::project::{FuzzProject, run_program};
@@ -21,21 +19,6 @@ pub struct ForwardedArgs {
         allow_hyphen_values = true
     )]
     arguments: Vec<OsString>,
-}
-
-/// Arguments of `merge`.
-#[derive(Args, Clone, Debug)]
-pub struct MergeArgs {
-    /// Name of the target
-    target: String,
-    /// Folder for the merged corpus; created if it does not exist
-    into: PathBuf,
-    /// Corpora whose schedules are added if they reach something new
-    #[arg(required = true)]
-    from: Vec<PathBuf>,
-    /// Options of the target, and flags of libFuzzer
-    #[arg(last = true)]
-    options: Vec<OsString>,
 }
 
 /// Returns a command whose subcommands are those of the binary of a target.
@@ -144,36 +127,6 @@ fn split(
             "the name of a target is missing\n\nUsage: {usage}"
         ))),
     }
-}
-
-/// Adds schedules from several corpora to one, if they reach something that it does not reach.
-pub fn merge(args: &MergeArgs) -> Ended {
-    for folder in &args.from {
-        if !folder.is_dir() {
-            return Err(not_there(folder));
-        }
-        if args.into.exists() && fs::canonicalize(folder)? == fs::canonicalize(&args.into)? {
-            let message = format!(
-                "cannot merge {} into itself; name a new folder to prune a corpus",
-                folder.display()
-            );
-            return Err(CommandError::usage(message));
-        }
-    }
-
-    let binary = FuzzProject::find()?.build(&args.target)?;
-    fs::create_dir_all(&args.into).map_err(|error| {
-        let folder = args.into.display();
-        CommandError::usage(format!("could not create the folder {folder}: {error}"))
-    })?;
-
-    // libFuzzer's greedy merge keeps about half as many inputs as its older merge, for the same
-    // features.
-    let mut arguments = vec![OsString::from("-set_cover_merge=1")];
-    arguments.extend_from_slice(&args.options);
-    arguments.push(OsString::from(&args.into));
-    arguments.extend(args.from.iter().map(OsString::from));
-    run_program(&binary, arguments)
 }
 
 #[cfg(test)]

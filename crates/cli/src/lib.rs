@@ -36,7 +36,8 @@ pub use error::{CommandError, Exit, Outcome};
 pub use execution::{ExecutionArgs, InvalidNumber, MAX_CHOICES, positive};
 pub use files::{creatable, create, folder, is_descriptor, name, not_there, regular, writable};
 pub use target_command::{
-    CheckTargetArgs, CoverageArgs, FuzzArgs, MinimizeArgs, RandomArgs, ReplayArgs, ReplayFormat,
-    ReportFormat, ScheduleSource, SearchLimits, TargetCommand, TriageArgs, VerdictArgs,
+    CheckTargetArgs, CoverageArgs, FuzzArgs, MergeArgs, MinimizeArgs, RandomArgs, ReplayArgs,
+    ReplayFormat, ReportFormat, ScheduleSource, SearchLimits, TargetCommand, TriageArgs,
+    VerdictArgs,
 };
 pub use text::{printable, quoted, quoted_or, shell_command};

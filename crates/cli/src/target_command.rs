@@ -20,6 +20,8 @@ pub enum TargetCommand {
     Random(RandomArgs),
     /// Report which states and actions of the spec a corpus reaches
     Coverage(CoverageArgs),
+    /// Merge or prune corpora
+    Merge(MergeArgs),
     /// Check that a target is deterministic and fits its spec
     CheckTarget(CheckTargetArgs),
     /// Run schedules for a parent process
@@ -229,6 +231,22 @@ pub struct CoverageArgs {
     pub execution: ExecutionArgs,
 }
 
+/// Arguments of `merge`.
+#[derive(Args, Clone, Debug)]
+pub struct MergeArgs {
+    /// Folder for the merged corpus; created if it does not exist
+    pub into: String,
+    /// Corpora whose schedules are added if they have new features
+    #[arg(required = true)]
+    pub from: Vec<String>,
+    /// Add at most this number of schedules, those with the most new features
+    #[arg(long, value_name = "N", value_parser = positive)]
+    pub max_schedules: Option<u64>,
+    #[expect(missing_docs, reason = "clap would show the comment as help")]
+    #[command(flatten)]
+    pub execution: ExecutionArgs,
+}
+
 /// Arguments of `check-target`.
 #[derive(Args, Clone, Debug)]
 pub struct CheckTargetArgs {
@@ -263,6 +281,7 @@ impl TargetCommand {
             TargetCommand::Triage(args) => &mut args.execution,
             TargetCommand::Random(args) => &mut args.execution,
             TargetCommand::Coverage(args) => &mut args.execution,
+            TargetCommand::Merge(args) => &mut args.execution,
             TargetCommand::CheckTarget(args) => &mut args.execution,
             TargetCommand::Verdict(args) => &mut args.execution,
         }

@@ -35,6 +35,7 @@ mod child_process;
 mod coverage;
 mod execution_log;
 pub mod log;
+mod merge;
 mod minimize;
 mod options;
 mod random;
@@ -124,6 +125,7 @@ fn parse_and_execute(
         TargetCommand::Triage(args) => minimize::triage(target, &args, console),
         TargetCommand::Random(args) => random::run(target, &args, console),
         TargetCommand::Coverage(args) => coverage::run(target, &args, console),
+        TargetCommand::Merge(args) => merge::run(target, &args, console),
         TargetCommand::CheckTarget(args) => check_target::run(target, &args, console),
         TargetCommand::Verdict(args) => child_process::run_verdict(target, &args, console),
     }

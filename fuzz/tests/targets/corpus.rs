@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 
 use modelfuzz_commands::log;
 
-use crate::runner::{Folder, SUCCESS};
+use crate::runner::{FAILING_SCHEDULE, FAILURE, Folder, SUCCESS, USAGE, bytes};
 
 /// Runs `micro_raft` with short schedules and returns the number of features.
 #[track_caller]
@@ -30,7 +30,44 @@ fn a_new_process_has_the_features_of_the_last_run() {
 }
 
 #[test]
-fn merging_keeps_nearly_all_features() {
+fn merge_keeps_all_features_in_fewer_schedules() {
+    let folder = Folder::new();
+    folder.create("corpus");
+    let all = features(&folder, "-runs=100 -seed=1 corpus");
+
+    folder.micro_raft(
+        "merge --choices=20 --max-schedules=3 pruned corpus",
+        SUCCESS,
+    );
+    assert_eq!(folder.files("pruned").len(), 3);
+
+    folder.micro_raft("merge --choices=20 pruned corpus", SUCCESS);
+    assert_eq!(features(&folder, "-runs=0 pruned"), all);
+    assert!(folder.files("pruned").len() < folder.files("corpus").len());
+
+    folder
+        .micro_raft("merge --choices=20 pruned corpus", SUCCESS)
+        .prints("added 0 of");
+    folder
+        .micro_raft("merge corpus ./corpus", USAGE)
+        .reports("into itself");
+}
+
+#[test]
+fn merge_reports_a_schedule_that_fails() {
+    let folder = Folder::new();
+    folder.create("corpus");
+    folder.write("corpus/input", bytes(FAILING_SCHEDULE));
+
+    for bug in ["forbidden", "panic"] {
+        let output = folder.canary(&format!("merge --inject={bug} pruned corpus"), FAILURE);
+        output.reports("corpus/input fails");
+        assert!(folder.files("pruned").is_empty());
+    }
+}
+
+#[test]
+fn the_merges_of_libfuzzer_keep_nearly_all_features() {
     let folder = Folder::new();
     folder.create("corpus");
     let all = features(&folder, "-runs=100 -seed=1 corpus");
