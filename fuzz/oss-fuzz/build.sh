@@ -39,7 +39,6 @@ for source in fuzz/fuzz_targets/*.rs; do
   cp "$built/$name" "$OUT/"
   cp fuzz/oss-fuzz/target.options "$OUT/$name.options"
   [ ! -f "dictionaries/$name.dict" ] || cp "dictionaries/$name.dict" "$OUT/"
-  # The seeds are schedules, and the targets `tla_*` read text.
-  [[ $name == tla_* ]] || python3 -m zipfile -c "$OUT/${name}_seed_corpus.zip" corpus/seeds/*
+  [ ! -d "corpus/$name" ] || python3 -m zipfile -c "$OUT/${name}_seed_corpus.zip" "corpus/$name"/*
 done
 rm -f "$log"

@@ -274,8 +274,8 @@ fn check_shell_arguments(arguments: &[OsString]) -> Result<(), CommandError> {
 /// artifacts.
 ///
 /// libFuzzer adds new inputs to the first folder, so a folder that the user names replaces
-/// `fuzz/corpus/NAME`. The seeds in `corpus/NAME`, or else in `corpus/seeds`, are read unless the
-/// user names a file, which libFuzzer runs alone.
+/// `fuzz/corpus/NAME`. The seeds in `corpus/NAME` are read unless the user names a file, which
+/// libFuzzer runs alone.
 fn project_files(
     root: &Path,
     target: &str,
@@ -291,11 +291,7 @@ fn project_files(
         corpora.push(create_folder(root.join("fuzz/corpus").join(target))?);
     }
 
-    let mut seeds = root.join("corpus").join(target);
-    if !seeds.is_dir() {
-        // Every target can run every schedule, so targets can share their seeds.
-        seeds = root.join("corpus/seeds");
-    }
+    let seeds = root.join("corpus").join(target);
     if seeds.is_dir() && !runs_file {
         corpora.push(seeds);
     }
@@ -509,12 +505,6 @@ mod tests {
             path("fuzz/artifacts/canary/")
         );
         assert_eq!(line(""), format!("{prefix} {}", path("fuzz/corpus/canary")));
-
-        fs::create_dir_all(root.join("corpus/seeds")).unwrap();
-        assert_eq!(
-            line("mine"),
-            format!("{prefix} mine {}", path("corpus/seeds"))
-        );
 
         fs::create_dir_all(root.join("corpus/canary")).unwrap();
         assert_eq!(

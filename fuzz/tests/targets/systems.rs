@@ -22,7 +22,7 @@ const WITHOUT_SPEC: &str =
 /// Checks that no oracle rejects an execution, that the target is deterministic, and that its
 /// corpus is up to date. `options` ignore known bugs.
 fn check(target: &str, options: &str) {
-    check_corpus(target);
+    check_corpus(target, options);
     let folder = Folder::new();
 
     for command in [
@@ -45,26 +45,24 @@ fn check(target: &str, options: &str) {
     assert!(statistics.features > 200, "{statistics:?}");
 }
 
-/// Checks that `random --seeds` writes the corpus that is in the repository. This works without the
-/// system.
-fn check_corpus(target: &str) {
+/// Checks that the corpus of a target passes, and has more features than as many random schedules.
+fn check_corpus(target: &str, options: &str) {
     let folder = Folder::new();
+    let corpus = repository(&format!("corpus/{target}"));
+    std::os::unix::fs::symlink(corpus, folder.path().join("corpus")).unwrap();
+
+    let count = folder.files("corpus").len();
     folder.run(
         target,
-        "random --seeds=seeds --runs=100 --choices=60",
+        &format!("random --seeds=drawn --runs={count} --choices=240"),
         SUCCESS,
     );
-    let corpus = repository("corpus/seeds");
-    assert_eq!(
-        folder.files("seeds"),
-        folder.files(corpus.to_str().unwrap())
-    );
-    for name in folder.files("seeds") {
-        assert_eq!(
-            fs::read(folder.path().join("seeds").join(&name)).unwrap(),
-            fs::read(corpus.join(&name)).unwrap()
-        );
-    }
+
+    let [stored, drawn] = ["corpus", "drawn"].map(|name| {
+        let output = folder.run(target, &format!("-runs=0 {name} {options}"), SUCCESS);
+        output.statistics().features
+    });
+    assert!(stored > drawn, "{stored} and {drawn}: see corpus/README.md");
 }
 
 /// Returns the name of the oracle that finds an injected bug first in random schedules.
@@ -102,7 +100,6 @@ fn the_small_systems_pass_a_short_run() {
         #[cfg(feature = "two_phase_commit")]
         "two_phase_commit",
     ] {
-        check_corpus(target);
         folder.run(target, "random --runs=20 --oracles=all", SUCCESS);
     }
 }
