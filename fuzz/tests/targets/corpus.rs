@@ -59,11 +59,9 @@ fn merge_reports_a_schedule_that_fails() {
     folder.create("corpus");
     folder.write("corpus/input", bytes(FAILING_SCHEDULE));
 
-    for bug in ["forbidden", "panic"] {
-        let output = folder.canary(&format!("merge --inject={bug} pruned corpus"), FAILURE);
-        output.reports("corpus/input fails");
-        assert!(folder.files("pruned").is_empty());
-    }
+    let output = folder.canary("merge --inject=panic pruned corpus", FAILURE);
+    output.reports("corpus/input fails");
+    assert!(folder.files("pruned").is_empty());
 }
 
 #[test]

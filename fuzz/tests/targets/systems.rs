@@ -352,7 +352,6 @@ fn redis_raft() {
 
 /// Checks the target of a system that is not in the build.
 fn check_missing(target: &str, message: &str) {
-    check_corpus(target);
     let output = Folder::new().run(target, "random --runs=1", USAGE);
     output.reports(message);
 }

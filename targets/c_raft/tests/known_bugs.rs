@@ -116,7 +116,6 @@ fn the_patch_changes_no_refusal() {
     if is_built(IS_BUILT, "C-Raft") {
         let changes = [
             "nodes=5",
-            "choices=100",
             "patch-bug=success_echoes_last_index",
             "ignore-bug=old_term_committed,next_index_not_above_match,refusal_reads_as_success",
         ];

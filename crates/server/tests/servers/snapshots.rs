@@ -2,10 +2,10 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::thread::sleep;
 use std::time::Duration;
 
-use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_testkit::check_snapshots;
 
 use crate::schedules::{register, store, write_spec};
@@ -132,23 +132,27 @@ fn the_copies_of_a_snapshot_are_not_left_to_the_first_process() {
     let program = setup.path("register").canonicalize().unwrap();
     let mut system = setup.start();
 
-    // The second snapshot is a copy of a copy of the first snapshot, and outlives both.
     events(&mut *system, PREFIX);
+    let before = await_processes(&program, 3 * 3);
     assert!(system.save_snapshot());
-    for choice in PREFIX.parse::<Schedule>().unwrap().0 {
-        system.apply(choice, &mut Vec::new());
-    }
-    assert!(system.save_snapshot());
+    let after = await_processes(&program, 3 * 4);
+    let copy = after.iter().find(|one| !before.contains(one)).unwrap();
 
-    let processes = await_processes(&program, 3 * 4);
-    let this_process = Path::new("/proc/self").canonicalize().unwrap();
-    for process in &processes {
-        let status = fs::read_to_string(process.join("status")).unwrap();
-        let parent = status.lines().find_map(|line| line.strip_prefix("PPid:"));
-        let parent = Path::new("/proc").join(parent.unwrap().trim());
-        assert!(
-            parent == this_process || processes.contains(&parent),
-            "{status}"
-        );
+    // The process of the snapshot ends before its copy.
+    let snapshot = parent_id(copy);
+    let kill = Command::new("sh")
+        .args(["-c", &format!("kill -9 {snapshot}")])
+        .status();
+    assert!(kill.unwrap().success());
+    while parent_id(copy) == snapshot {
+        sleep(Duration::from_millis(10));
     }
+
+    assert!(before.contains(&Path::new("/proc").join(parent_id(copy))));
+}
+
+fn parent_id(process: &Path) -> String {
+    let status = fs::read_to_string(process.join("status")).unwrap();
+    let id = status.lines().find_map(|line| line.strip_prefix("PPid:"));
+    id.unwrap().trim().to_owned()
 }
