@@ -57,7 +57,7 @@ fn features(
     let config = "INIT Init NEXT Next CONSTANTS n1 = n1 n2 = n2";
     let files = SpecFiles {
         files: vec![
-            ("Logs.tla".into(), spec.into()),
+            ("Logs.tla".into(), spec),
             ("Logs.cfg".into(), config.into()),
         ],
         root: "Logs.tla".into(),
