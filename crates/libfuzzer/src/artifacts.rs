@@ -95,7 +95,7 @@ fn relative(path: &str) -> String {
 }
 
 /// Flags with which libFuzzer does not fuzz, unless their value is 0.
-const OTHER_MODES: [&str; 9] = [
+const OTHER_MODES: [&str; 8] = [
     "merge",
     "set_cover_merge",
     "merge_inner",
@@ -103,7 +103,6 @@ const OTHER_MODES: [&str; 9] = [
     "minimize_crash_internal_step",
     "cleanse_crash",
     "analyze_dict",
-    "collect_data_flow",
     "help",
 ];
 

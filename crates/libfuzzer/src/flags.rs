@@ -143,11 +143,6 @@ impl CommandLine {
         value.parse().ok()
     }
 
-    /// Returns whether a flag of libFuzzer has another number than 0.
-    pub(crate) fn is_on(&self, name: &str) -> bool {
-        self.number::<i64>(name).is_some_and(|number| number != 0)
-    }
-
     /// Returns whether libFuzzer prints no line for new inputs.
     pub(crate) fn is_quiet(&self) -> bool {
         self.number("verbosity") == Some(0)

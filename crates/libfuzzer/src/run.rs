@@ -76,8 +76,9 @@ fn dispatch(
 
 /// Chooses and prints a seed if libFuzzer would choose a seed without printing it.
 fn choose_seed(line: &mut CommandLine) {
+    let has_seed = line.number::<i64>("seed").is_some_and(|seed| seed != 0);
     // All child processes of libFuzzer would get the same seed.
-    if line.is_on("seed") || !line.is_quiet() || line.folders.is_none() || line.has_children {
+    if has_seed || !line.is_quiet() || line.folders.is_none() || line.has_children {
         return;
     }
 
