@@ -222,7 +222,7 @@ def measure_check(args: argparse.Namespace, runs: int) -> str:
     specs = [PROJECT / spec for spec in SPECS]
     if examples := os.environ.get("TLAPLUS_EXAMPLES"):
         specs.append(Path(examples).resolve() / "specifications/braf/BufferedRandomAccessFile.tla")
-    modelfuzz = (args.binaries or build("--package=modelfuzz")) / "modelfuzz"
+    modelfuzz = (args.binaries or build("--package=modelfuzz-program")) / "modelfuzz"
 
     rows = []
     for spec in specs:
