@@ -10,7 +10,7 @@ use std::fs;
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_cli::{CommandError, Console, Exit, MergeArgs, Outcome, Progress};
-use modelfuzz_engine::features::Feature;
+use modelfuzz_engine::features::{CoverageSource, Feature};
 use modelfuzz_engine::scheduler::corpus::file_name;
 use modelfuzz_tla::hash::Map;
 
@@ -20,6 +20,13 @@ use crate::{Runner, Settings};
 /// Copies schedules with new features to a corpus. Schedules that fail are reported and left out.
 pub(crate) fn run(target: &dyn Target, args: &MergeArgs, console: &mut Console<'_>) -> Outcome {
     let settings = Settings::from_args(target, &args.execution)?;
+    if settings.coverage == CoverageSource::None {
+        return Err(CommandError::usage(
+            "invalid value 'none' for '--coverage': without features, `merge` would keep no \
+             schedule; expected model, view or events",
+        ));
+    }
+
     let sources = source_files(args)?;
     let mut runner = Runner::new(target, &settings.options)?;
     let folder = create_folder(&args.into)?;

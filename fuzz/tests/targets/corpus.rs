@@ -54,6 +54,16 @@ fn merge_keeps_all_features_in_fewer_schedules() {
 }
 
 #[test]
+fn merge_needs_features() {
+    let folder = Folder::new();
+    folder.create("corpus");
+
+    let output = folder.canary("merge --coverage=none pruned corpus", USAGE);
+    output.reports("would keep no schedule");
+    assert!(!folder.path().join("pruned").exists());
+}
+
+#[test]
 fn merge_reports_a_schedule_that_fails() {
     let folder = Folder::new();
     folder.create("corpus");
