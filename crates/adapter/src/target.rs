@@ -183,7 +183,7 @@ pub trait Target {
 
     /// Returns whether the system takes longer than its model.
     ///
-    /// If so, the search runs no schedule without the model, because that would save little time.
+    /// If so, the search computes features for all schedules, because they take little of the time.
     fn is_slow(&self) -> bool {
         false
     }

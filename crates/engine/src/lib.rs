@@ -46,7 +46,6 @@
 //!
 //! The engine reads no clock and starts no thread, so a schedule always gives the same result.
 
-pub mod event_patterns;
 pub mod execution;
 pub mod features;
 pub mod minimize;

@@ -194,13 +194,7 @@ impl Driver {
             report::store_input_and_exit()
         };
 
-        // Without the model, a schedule can go on after a wrong step and panic. `replay` and
-        // `minimize` see the wrong step.
-        if let Some(repeated) = repeated?
-            && failure.class.oracle == CRASH
-        {
-            failure = repeated;
-        }
+        repeated?;
         let file = self.file.clone().with_schedule(schedule);
         causes
             .add(&failure, &file.with_execution(&log, Some(&failure)))
@@ -272,8 +266,7 @@ impl Driver {
 /// Returns a warning if the second execution of a schedule does not confirm its failure.
 fn repetition_warning(first: &Failure, second: Option<&Failure>) -> Option<String> {
     let result = match second {
-        // The first execution may have run without the model, and panicked after a wrong step.
-        Some(second) if second.class == first.class || first.class.oracle == CRASH => return None,
+        Some(second) if second.class == first.class => return None,
         Some(second) => format!("failed with `{}`", second.class),
         None => "passed".to_owned(),
     };

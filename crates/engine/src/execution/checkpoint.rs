@@ -22,7 +22,7 @@ impl Execution {
     /// Starts an execution whose first choices will get a checkpoint.
     pub(crate) fn begin_prefix(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
         self.recorded = Some(Trace::new());
-        self.reset(true, observer)
+        self.reset(observer)
     }
 
     /// Sets a checkpoint. `prefix` has the choices since [`Execution::begin_prefix`].

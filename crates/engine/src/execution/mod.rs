@@ -236,19 +236,10 @@ impl Execution {
     /// Resets everything and checks the events of the start.
     pub(crate) fn begin(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
         self.recorded = None;
-        self.reset(true, observer)
+        self.reset(observer)
     }
 
-    /// Starts an execution that only the oracles without a spec check.
-    pub(crate) fn begin_without_model(
-        &mut self,
-        observer: &mut dyn Observer,
-    ) -> Result<(), Failure> {
-        self.recorded = None;
-        self.reset(false, observer)
-    }
-
-    fn reset(&mut self, with_model: bool, observer: &mut dyn Observer) -> Result<(), Failure> {
+    fn reset(&mut self, observer: &mut dyn Observer) -> Result<(), Failure> {
         self.checkpoint = None;
         self.trace.clear();
         self.system.watch_messages(observer.watches_messages());
@@ -258,10 +249,8 @@ impl Execution {
         self.oracles.begin(self.system.nodes());
         self.progress.begin();
 
-        self.model_stopped = !with_model;
-        if let Some(model) = &mut self.model
-            && with_model
-        {
+        self.model_stopped = false;
+        if let Some(model) = &mut self.model {
             let begun = model.begin(observer);
             self.accept_model_failure(begun)?;
         }

@@ -1,7 +1,7 @@
 //! The novelty scheduler prefers choices that it has rarely made in a similar situation.
 
+use super::words::words;
 use super::{Chooser, Random, another};
-use crate::event_patterns::words;
 use modelfuzz_adapter::cluster::{Moved, Movement, Pending, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};

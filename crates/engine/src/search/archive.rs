@@ -74,6 +74,8 @@ struct Current {
     cost: u32,
     /// The features for which its choices so far are the cheapest prefix.
     won: Vec<Feature>,
+    /// The number of features that its last choice has reported.
+    hits: u32,
     /// Whether `reported` gets all features, instead of only those that no corpus has.
     is_complete: bool,
     reported: Vec<Feature>,
@@ -108,19 +110,20 @@ impl Archive {
     }
 
     /// Adds the features that `report` finds after the first choices of the execution. Keeps the
-    /// choices if they are the cheapest prefix for a feature.
+    /// choices if they are the cheapest prefix for a feature. Returns the number of the features.
     pub fn add_prefix(
         &mut self,
         choices: &[Choice],
         cost: u32,
         report: impl FnOnce(&mut dyn Sink),
-    ) {
+    ) -> u32 {
         self.current.cost = cost;
+        self.current.hits = 0;
         report(self);
 
         let current = &mut self.current;
         if current.won.is_empty() {
-            return;
+            return current.hits;
         }
 
         current.choices.extend(&choices[current.choices.len()..]);
@@ -132,6 +135,7 @@ impl Archive {
             owned: current.won.len() as u32,
             features: std::mem::take(&mut current.won),
         });
+        current.hits
     }
 
     /// Returns the features of the execution that no corpus has yet.
@@ -227,6 +231,8 @@ impl Archive {
 impl Sink for Archive {
     fn add(&mut self, feature: Feature) -> bool {
         let current = &mut self.current;
+        current.hits += 1;
+
         let next = self.prefixes.len() as u32;
         let record = self.records.entry(feature).or_insert(Record {
             hits: 0,
@@ -286,6 +292,21 @@ mod tests {
             reach(&mut archive, 1, length);
         }
         assert_eq!(picks(&mut archive, 10), [4; 10]);
+    }
+
+    #[test]
+    fn the_hits_of_a_choice_include_known_features() {
+        let mut archive = Archive::new();
+        archive.begin(false);
+
+        for features in [3, 2] {
+            let hits = archive.add_prefix(&[], 0, |sink| {
+                for hash in 0..features {
+                    sink.add(Feature::from_hash(hash));
+                }
+            });
+            assert_eq!(u64::from(hits), features);
+        }
     }
 
     #[test]

@@ -3,12 +3,13 @@
 /// A way to begin the next schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Strategy {
-    /// Draws a new schedule.
+    /// Draws a new schedule, whose features add prefixes to the archive.
     New,
+    /// Draws a new schedule and only checks it. Without features, an execution takes less than half
+    /// of the time.
+    CheckOnly,
     /// Continues a prefix of the archive with a short tail.
     Archive,
-    /// Runs a new schedule without the model, and checks the schedule only if its events are new.
-    Unchecked,
     /// Continues a random prefix of the input that the caller selected. This lets the code coverage
     /// of libFuzzer guide the search, too.
     Input,
@@ -17,28 +18,36 @@ pub enum Strategy {
 /// The share of each strategy, in per cent. The archive is the best strategy for most bugs, but new
 /// schedules are several times better for some bugs.
 const SHARES: [(Strategy, u64); 4] = [
-    (Strategy::New, 30),
+    (Strategy::New, 8),
+    (Strategy::CheckOnly, 34),
     (Strategy::Archive, 56),
-    (Strategy::Unchecked, 12),
     (Strategy::Input, 2),
 ];
 
-/// The parts of modelfuzz that see a choice or an event.
+/// The shares for a slow system. Its features take little of the time, so all schedules get them.
+const SLOW_SHARES: [(Strategy, u64); 3] = [
+    (Strategy::New, 42),
+    (Strategy::Archive, 56),
+    (Strategy::Input, 2),
+];
+
+/// A unit of work.
 #[derive(Clone, Copy, Debug)]
 pub enum Work {
-    /// The system repeats a prefix.
+    /// A choice or an event of a prefix that only the system repeats.
     System,
-    /// The system runs, and the search looks for new patterns of events.
-    Patterns,
-    /// The system and the model run.
+    /// A choice or an event that the model checks.
     Model,
-    /// The system and the model run, and the search computes features.
+    /// A choice or an event that the model checks, and whose features the search computes.
     Features,
+    /// A feature that the archive counts. At the start of a run, no feature is common, so this work
+    /// can take most of the time.
+    Hit,
 }
 
 /// The work that each strategy has done.
 ///
-/// The budget counts choices and events instead of time, so a seed repeats a run.
+/// The budget counts choices, events and hits instead of time, so a seed repeats a run.
 #[derive(Debug)]
 pub struct Budget {
     accounts: Vec<Account>,
@@ -57,14 +66,11 @@ struct Account {
 
 impl Budget {
     pub fn new(has_coverage: bool, is_slow: bool) -> Budget {
+        let shares: &[_] = if is_slow { &SLOW_SHARES } else { &SHARES };
+
         let mut accounts = Vec::new();
-        for (strategy, share) in SHARES {
-            let is_useful = match strategy {
-                Strategy::Archive => has_coverage,
-                Strategy::Unchecked => !is_slow,
-                Strategy::New | Strategy::Input => true,
-            };
-            if is_useful {
+        for &(strategy, share) in shares {
+            if has_coverage || strategy != Strategy::Archive {
                 accounts.push(Account {
                     strategy,
                     share,
@@ -91,16 +97,16 @@ impl Budget {
         account.strategy
     }
 
-    /// Charges the selected strategy for a number of choices and events.
-    pub fn spend(&mut self, work: Work, steps: u32) {
+    /// Charges the selected strategy for a number of units of work.
+    pub fn spend(&mut self, work: Work, count: u32) {
         let relative_time = match work {
-            _ if self.is_slow => 1,
-            Work::System => 1,
-            Work::Patterns => 2,
-            Work::Model => 3,
-            Work::Features => 6,
+            Work::Hit => 1,
+            _ if self.is_slow => 200,
+            Work::System => 10,
+            Work::Model => 25,
+            Work::Features => 60,
         };
-        self.accounts[self.current].spent += relative_time * u64::from(steps);
+        self.accounts[self.current].spent += relative_time * u64::from(count);
     }
 }
 

@@ -7,7 +7,6 @@ use modelfuzz_adapter::trace::Event;
 use super::Recorder;
 use super::archive::Archive;
 use super::budget::{Budget, Work};
-use crate::event_patterns::EventPatterns;
 use crate::execution::Execution;
 use crate::features::Extractor;
 use crate::observer::Observer;
@@ -25,7 +24,6 @@ pub struct Feedback {
     /// Whether schedules from a corpus report all their features.
     pub reports_all: bool,
     extractor: Extractor,
-    patterns: EventPatterns,
     /// The number of choices and events in the prefix of the checkpoint.
     prefix_cost: u32,
     /// Whether the current schedule comes from a corpus.
@@ -55,7 +53,6 @@ impl Feedback {
             budget,
             reports_all: false,
             extractor,
-            patterns: EventPatterns::default(),
             prefix_cost: 0,
             is_from_corpus: false,
         }
@@ -102,23 +99,15 @@ impl Feedback {
         self.run_from(run, length, self.prefix_cost)
     }
 
-    /// Runs a schedule without the model. Returns whether its events have a new pattern.
-    pub fn run_without_model(&mut self, run: &mut Run<'_>) -> Result<bool, Failure> {
-        let mut observer = PatternObserver {
-            patterns: &mut self.patterns,
-            is_new: false,
-        };
-        let budget = &mut self.budget;
-
-        run.observed(&mut observer, |execution, observer| {
-            execution.begin_without_model(observer)
-        })?;
+    /// Runs and checks a schedule, but computes no features.
+    pub fn run_without_features(&mut self, run: &mut Run<'_>) -> Result<(), Failure> {
+        run.begin(&mut ())?;
         for index in 0..run.choices.len() {
-            budget.spend(Work::Patterns, run.step(index, &mut observer)?);
+            let steps = run.step(index, &mut ())?;
+            self.spend(Work::Model, steps);
         }
 
-        run.execution.end(run.choices.len(), &mut observer)?;
-        Ok(observer.is_new)
+        run.execution.end(run.choices.len(), &mut ())
     }
 
     fn run_prefix(&mut self, run: &mut Run<'_>, length: usize) -> Result<(), Failure> {
@@ -153,15 +142,17 @@ impl Feedback {
     /// Adds the features of the state after `length` choices.
     fn add_features(&mut self, run: &Run<'_>, length: usize, cost: u32) {
         let state = run.execution.model_state();
-        self.archive
+        let hits = self
+            .archive
             .add_prefix(&run.choices[..length], cost, |sink| {
                 self.extractor.report(state, sink);
             });
+        self.spend(Work::Hit, hits);
     }
 
-    fn spend(&mut self, work: Work, steps: u32) {
+    fn spend(&mut self, work: Work, count: u32) {
         if !self.is_from_corpus {
-            self.budget.spend(work, steps);
+            self.budget.spend(work, count);
         }
     }
 }
@@ -207,18 +198,6 @@ impl Run<'_> {
             ),
             None => call(self.execution, observer),
         }
-    }
-}
-
-/// An observer that notices events with new patterns.
-struct PatternObserver<'a> {
-    patterns: &'a mut EventPatterns,
-    is_new: bool,
-}
-
-impl Observer for PatternObserver<'_> {
-    fn event(&mut self, event: &Event) {
-        self.is_new |= self.patterns.add(event);
     }
 }
 

@@ -102,8 +102,7 @@ pub struct Search {
     prefix: Vec<Choice>,
     tails_left: usize,
     executions: u64,
-    /// The number of executions that the spec did not check.
-    unchecked: u64,
+    checked: u64,
 }
 
 impl Search {
@@ -140,7 +139,7 @@ impl Search {
             prefix: Vec::new(),
             tails_left: 0,
             executions: 0,
-            unchecked: 0,
+            checked: 0,
         }
     }
 
@@ -159,7 +158,7 @@ impl Search {
         let (prefix, tail) = match strategy {
             Strategy::Archive => (self.next_prefix(), tail),
             Strategy::Input => (&input[..rng.within(0, input.len())], tail),
-            Strategy::New | Strategy::Unchecked => (&[][..], limit),
+            Strategy::New | Strategy::CheckOnly => (&[][..], limit),
         };
 
         // A long prefix loses its end, so that there is room for a tail.
@@ -225,18 +224,7 @@ impl Search {
         match plan.strategy {
             Strategy::New | Strategy::Input => self.feedback.run(run),
             Strategy::Archive => self.feedback.run_after_prefix(run, plan.decided),
-            Strategy::Unchecked => {
-                let is_new = self.feedback.run_without_model(run);
-                if let Ok(false) = is_new {
-                    self.unchecked += u64::from(run.execution.model().is_some());
-                    return Ok(());
-                }
-
-                // The model may explain a failure better. The first failure still counts if the
-                // system does not repeat it.
-                run.tail = None;
-                self.feedback.run(run).and(is_new.map(drop))
-            }
+            Strategy::CheckOnly => self.feedback.run_without_features(run),
         }
     }
 
@@ -265,7 +253,7 @@ impl Search {
 
     fn begin(&mut self, execution: &Execution, is_from_corpus: bool) {
         self.executions += 1;
-        self.unchecked += u64::from(execution.model().is_none());
+        self.checked += u64::from(execution.model().is_some());
         self.feedback.begin(self.executions, is_from_corpus);
     }
 
@@ -276,7 +264,8 @@ impl Search {
     }
 
     /// Returns the new features of the last schedule. A feature may occur several times. A corpus
-    /// should keep each schedule that has new features.
+    /// should keep each schedule that has new features. To save time, the search computes no
+    /// features for some plans, so their result is empty.
     pub fn features(&self) -> &[Feature] {
         self.feedback.archive.reported()
     }
@@ -285,7 +274,7 @@ impl Search {
     pub fn statistics(&self) -> Statistics {
         Statistics {
             executions: self.executions,
-            checked: self.executions - self.unchecked,
+            checked: self.checked,
             features: self.feedback.archive.features(),
             counters: self.feedback.archive.used_counters(),
         }

@@ -17,6 +17,9 @@ Next == Add(1, sum + 1) \/ Read
 #[derive(Clone, Default)]
 struct Sum {
     total: i64,
+    /// The total after a reset. The spec allows only 0.
+    start: i64,
+    is_slow: bool,
     amount: i64,
     /// The change of the amount after each reset. Only 0 is deterministic.
     drift: i64,
@@ -31,7 +34,7 @@ impl System for Sum {
     }
 
     fn reset(&mut self, _: &mut Trace) {
-        self.total = 0;
+        self.total = self.start;
         self.amount = self.amount.max(1) + self.drift;
     }
 
@@ -60,6 +63,10 @@ impl System for Sum {
 impl Target for Sum {
     fn name(&self) -> &'static str {
         "sum"
+    }
+
+    fn is_slow(&self) -> bool {
+        self.is_slow
     }
 
     fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
@@ -140,4 +147,46 @@ fn every_strategy_reports_a_failure_that_happens_only_once() {
         };
         assert!(search(&target, 20).is_err(), "check {check}");
     }
+}
+
+/// Returns the plans without features, among the next 100 plans of a search.
+fn plans_without_features(search: &mut Search, execution: &mut Execution) -> Vec<Plan> {
+    let mut plans = Vec::new();
+    for seed in 0..100 {
+        let mut plan = search.plan(&[], 20, seed);
+        search.run(execution, &mut plan, &mut |_, _| {}).unwrap();
+
+        if plan.strategy == Strategy::CheckOnly {
+            assert_eq!(search.features(), []);
+            plans.push(plan);
+        }
+    }
+    plans
+}
+
+#[test]
+fn the_spec_checks_schedules_without_features() {
+    let (mut search, mut execution) = search(&Sum::default(), 0).unwrap();
+    let plans = plans_without_features(&mut search, &mut execution);
+    assert_eq!(search.statistics().checked, 100);
+
+    let wrong = Sum {
+        start: 1,
+        ..Sum::default()
+    };
+    let mut execution = Execution::new(&wrong, &wrong.defaults()).unwrap();
+    let mut results = plans
+        .into_iter()
+        .map(|mut plan| search.run(&mut execution, &mut plan, &mut |_, _| {}));
+    assert!(results.any(|result| result.is_err()));
+}
+
+#[test]
+fn all_schedules_of_a_slow_system_have_features() {
+    let slow = Sum {
+        is_slow: true,
+        ..Sum::default()
+    };
+    let (mut search, mut execution) = search(&slow, 0).unwrap();
+    assert!(plans_without_features(&mut search, &mut execution).is_empty());
 }
