@@ -220,7 +220,8 @@ class Trial:
     def _replay_crash(self, folder: Path) -> str | None:
         """Returns the class of the first failure of the input that killed the process.
 
-        An execution without the model continues after a wrong step, and may crash because of it.
+        The baseline runs some schedules without the model. They continue after a wrong step, and
+        may crash because of it.
         """
         for path in (folder / "failures").glob("crash-*"):
             command = [str(self.binary), "replay", str(path), *self.replay_options]
