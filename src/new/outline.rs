@@ -1,5 +1,8 @@
 //! Reads a spec: its actions, variables and constants, and a configuration for fuzzing.
 
+#[cfg(test)]
+mod tests;
+
 use std::path::PathBuf;
 
 use modelfuzz_tla::ast::{Expr, ExprKind, Module};
