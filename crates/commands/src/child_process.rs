@@ -5,10 +5,8 @@
 //! the parent knows how far the child came.
 
 use std::fs::File;
-use std::io::{self, Read, Seek, Write};
+use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::ops::Range;
-use std::os::unix::fs::FileExt;
-use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
@@ -270,13 +268,13 @@ impl ChildRunner {
 
     fn run_child(&self, schedules: &[Schedule]) -> io::Result<EndedChild> {
         // With pipes, the child would block when a pipe is full.
-        let out = tempfile::tempfile()?;
+        let (out_writer, out) = output_file()?;
         let err = tempfile::tempfile()?;
         let mut child = Command::new(std::env::current_exe()?)
             .arg(COMMAND)
             .args(&self.options)
             .stdin(Stdio::piped())
-            .stdout(out.try_clone()?)
+            .stdout(out_writer)
             .stderr(err.try_clone()?)
             .spawn()?;
 
@@ -323,16 +321,24 @@ impl ChildRunner {
     }
 }
 
+/// Creates a temporary file, and returns a writer and a reader. Each has its own position, so
+/// reading does not disturb a process that writes.
+fn output_file() -> io::Result<(File, File)> {
+    let file = tempfile::NamedTempFile::new()?;
+    let reader = file.reopen()?;
+    Ok((file.into_file(), reader))
+}
+
 /// Returns whether the prefix of a message ends in this range of the output.
-fn has_message(out: &File, range: Range<u64>) -> io::Result<bool> {
+fn has_message(mut out: &File, range: Range<u64>) -> io::Result<bool> {
     for block in range.clone().step_by(BLOCK_SIZE) {
         // The prefix may start before the block.
         let start = block.saturating_sub(PREFIX.len() as u64 - 1);
         let end = range.end.min(block + BLOCK_SIZE as u64);
 
-        // The child shares the position in the file, so reading must not move the position.
         let mut bytes = vec![0; (end - start) as usize];
-        out.read_exact_at(&mut bytes, start)?;
+        out.seek(SeekFrom::Start(start))?;
+        out.read_exact(&mut bytes)?;
         if String::from_utf8_lossy(&bytes).contains(PREFIX) {
             return Ok(true);
         }
@@ -401,12 +407,24 @@ impl EndedChild {
             return "stack overflow".to_owned();
         }
 
-        match (status.signal(), status.code()) {
+        match (signal(status), status.code()) {
             (Some(signal), _) => format!("signal {signal}{}", signal_name(signal)),
             (None, Some(code)) => format!("the system ends the process with code {code}"),
             (None, None) => unreachable!("a process ends with a signal or a code"),
         }
     }
+}
+
+/// Returns the signal that ended a process.
+#[cfg(unix)]
+fn signal(status: ExitStatus) -> Option<i32> {
+    std::os::unix::process::ExitStatusExt::signal(&status)
+}
+
+/// Returns `None`, because Windows reports a crash with an exit code.
+#[cfg(not(unix))]
+fn signal(_: ExitStatus) -> Option<i32> {
+    None
 }
 
 /// Returns the name of a signal that has the same number on all systems.
@@ -515,11 +533,22 @@ mod tests {
     }
 
     #[test]
+    fn reading_the_output_does_not_move_the_writer() {
+        let (mut writer, reader) = output_file().unwrap();
+        write!(writer, "first").unwrap();
+        assert!(!has_message(&reader, 0..2).unwrap());
+
+        write!(writer, " second").unwrap();
+        assert_eq!(read_output(reader).unwrap(), "first second");
+    }
+
+    #[test]
+    #[cfg(unix)]
     fn a_process_that_prints_but_sends_no_message_is_killed() {
-        let out = tempfile::tempfile().unwrap();
+        let (writer, out) = output_file().unwrap();
         let mut child = Command::new("sh")
             .args(["-c", "for i in $(seq 200); do echo noise; sleep 0.05; done"])
-            .stdout(out.try_clone().unwrap())
+            .stdout(writer)
             .spawn()
             .unwrap();
 
