@@ -12,12 +12,12 @@ use std::path::Path;
 use echo::Echo;
 use modelfuzz_adapter::schedule::{Rng, Schedule};
 use modelfuzz_adapter::{Options, Target};
-use modelfuzz_commands::report::{
+use modelfuzz_engine::execution::Execution;
+use modelfuzz_engine::scheduler::{Random, Scheduler};
+use modelfuzz_report::{
     End, Explanation, Recording, Subject, TRACE_MODULE, html, itf, mermaid, ndjson, shiviz, text,
     trace_spec,
 };
-use modelfuzz_engine::execution::Execution;
-use modelfuzz_engine::scheduler::{Random, Scheduler};
 use modelfuzz_testkit::tlc;
 use page::{attribute, lines, pixels, rows, tags};
 

@@ -6,8 +6,8 @@ use std::path::Path;
 use std::process::Command;
 
 use modelfuzz_adapter::schedule::Rng;
-use modelfuzz_commands::report::{Explanation, html};
 use modelfuzz_engine::scheduler::{Random, Scheduler};
+use modelfuzz_report::{Explanation, html};
 use serde_json::Value;
 
 use crate::{EVERYTHING, explain, explain_with};

@@ -24,8 +24,10 @@ mod bug;
 mod console;
 mod document;
 mod error;
+#[cfg(feature = "arguments")]
 mod execution;
 mod files;
+#[cfg(feature = "arguments")]
 mod target_command;
 mod text;
 
@@ -33,8 +35,10 @@ pub use bug::{BUG_NOTICE, exit_on_panic, is_test_panic_requested, print_bug_noti
 pub use console::{Console, Progress, print_message};
 pub use document::{Block, Document, escape};
 pub use error::{CommandError, Exit, Outcome};
+#[cfg(feature = "arguments")]
 pub use execution::{ExecutionArgs, InvalidNumber, MAX_CHOICES, positive};
 pub use files::{creatable, create, folder, is_descriptor, name, not_there, regular, writable};
+#[cfg(feature = "arguments")]
 pub use target_command::{
     CheckTargetArgs, CoverageArgs, FuzzArgs, MergeArgs, MinimizeArgs, RandomArgs, ReplayArgs,
     ReplayFormat, ReportFormat, ScheduleSource, SearchLimits, TargetCommand, TriageArgs,

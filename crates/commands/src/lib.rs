@@ -19,7 +19,7 @@
 //! ```
 //!
 //! All commands execute schedules with a [`Runner`]. They store a failure as a [`ReproFile`], and
-//! print an execution with the module [`report`].
+//! print an execution with [`modelfuzz_report`].
 
 /// Appends a formatted line to a `String`. Unlike `writeln!`, the macro returns no `Result`.
 macro_rules! push_line {
@@ -33,15 +33,12 @@ macro_rules! push_line {
 mod check_target;
 mod child_process;
 mod coverage;
-mod execution_log;
 pub mod log;
 mod merge;
 mod minimize;
 mod options;
 mod random;
 mod replay;
-pub mod report;
-mod repro_file;
 mod runner;
 mod schedule_files;
 mod settings;
@@ -49,12 +46,11 @@ mod settings;
 mod toy;
 
 use clap::{Command, FromArgMatches, Subcommand};
-pub use execution_log::{ExecutionLog, LoggedStep};
 use modelfuzz_adapter::Target;
 use modelfuzz_cli::{CommandError, Console, Exit, Outcome, TargetCommand, shell_command};
+pub use modelfuzz_report::{ExecutionLog, LoggedStep, ReproFile};
 pub use options::{add_own_options, parse_options, with_own_options};
 pub use random::STARTED as STARTED_EXECUTIONS;
-pub use repro_file::{RecordedStep, ReproFile, ReproFileError};
 pub use runner::{CURRENT_EXECUTION, Runner};
 pub use schedule_files::{write_schedule, write_text_beside};
 pub use settings::Settings;

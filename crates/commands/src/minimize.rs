@@ -16,8 +16,8 @@ use modelfuzz_engine::oracle::Class;
 
 use super::Runner;
 use super::child_process::{ChildOutcome, ChildRunner};
-use super::repro_file::ReproFile;
 use super::schedule_files::{self as files, Input};
+use crate::ReproFile;
 use crate::Settings;
 
 /// Runs the command `minimize`.
@@ -205,7 +205,7 @@ impl Minimizer<'_> {
         in_child: bool,
     ) -> Result<ReproFile, CommandError> {
         if in_child {
-            let file = ReproFile::new(self.target, self.settings, &minimized.schedule);
+            let file = self.settings.repro_file(self.target, &minimized.schedule);
             return Ok(file.with_class(&minimized.class));
         }
         self.runner.repro_file(self.settings, &minimized.schedule)

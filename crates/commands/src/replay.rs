@@ -8,10 +8,9 @@ use modelfuzz_engine::oracle::Failure;
 use modelfuzz_tla::shorten;
 
 use super::Runner;
-use super::execution_log::ExecutionLog;
-use super::repro_file::ReproFile;
 use super::schedule_files::{self as files, Input};
-use crate::report::{
+use crate::ExecutionLog;
+use modelfuzz_report::{
     Explanation, Recording, Subject, TRACE_MODULE, html, itf, mermaid, ndjson, shiviz, text,
     trace_spec,
 };
@@ -126,7 +125,9 @@ fn print_steps(
     let Some(then) = &input.recorded else {
         return Ok((text, exit));
     };
-    let now = ReproFile::new(target, &input.settings, &input.schedule)
+    let now = input
+        .settings
+        .repro_file(target, &input.schedule)
         .with_execution(&first, failure.as_ref());
     for change in then.changes(&now) {
         writeln!(console.err, "note: {change}")?;

@@ -13,15 +13,15 @@ use modelfuzz_adapter::{Options, Owner, Target};
 use modelfuzz_cli::CommandError;
 use modelfuzz_engine::execution::{Execution, Observer, Visit};
 use modelfuzz_engine::features::CoverageSource;
-use modelfuzz_engine::minimize::FailedRun;
+use modelfuzz_engine::minimize::{AppliedChoices, FailedRun};
 use modelfuzz_engine::model::Model;
 use modelfuzz_engine::oracle::{Failure, panicked};
 use modelfuzz_engine::search::Search;
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::value::Symbol;
 
-use super::execution_log::ExecutionLog;
-use super::repro_file::ReproFile;
+use crate::ExecutionLog;
+use crate::ReproFile;
 use crate::Settings;
 
 /// The first panic, in any thread, since the last execution began.
@@ -175,24 +175,8 @@ impl<'a> Runner<'a> {
     /// Fails like [`Runner::run`].
     pub fn failed_run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
         let mut applied = AppliedChoices::default();
-        let Some(failure) = self.run(schedule, &mut applied)? else {
-            return Ok(None);
-        };
-
-        // The check for progress adds choices after the end of the schedule.
-        let end = failure
-            .choice
-            .map_or(0, |choice| choice + 1)
-            .min(schedule.0.len());
-        let mut done: Vec<Choice> = applied.0.iter().take(end).flatten().copied().collect();
-
-        // The observer does not see a choice that panics.
-        done.extend(schedule.0.iter().take(end).skip(applied.0.len()));
-
-        Ok(Some(FailedRun {
-            class: failure.class,
-            done,
-        }))
+        let failure = self.run(schedule, &mut applied)?;
+        Ok(failure.map(|failure| applied.failed_run(schedule, failure)))
     }
 
     /// Runs a schedule and returns it with its events and its failure, ready to be written to a
@@ -208,7 +192,9 @@ impl<'a> Runner<'a> {
     ) -> Result<ReproFile, CommandError> {
         let mut log = ExecutionLog::default();
         let failure = self.run(schedule, &mut log)?;
-        Ok(ReproFile::new(self.target, settings, schedule).with_execution(&log, failure.as_ref()))
+        Ok(settings
+            .repro_file(self.target, schedule)
+            .with_execution(&log, failure.as_ref()))
     }
 
     /// Returns a hash of the system after the last schedule, if the system provides one.
@@ -269,19 +255,6 @@ fn record_panic(info: &PanicHookInfo<'_>) {
 
 fn take_panic() -> Option<Failure> {
     PANIC.lock().unwrap_or_else(PoisonError::into_inner).take()
-}
-
-/// Records for each choice how the system applied it, or `None` if the choice had no effect.
-#[derive(Default)]
-struct AppliedChoices(Vec<Option<Choice>>);
-
-impl Observer for AppliedChoices {
-    fn choice(&mut self, _: usize, _: Choice, applied: &Applied) {
-        self.0.push(match applied {
-            Applied::Done(done) => Some(*done),
-            Applied::Skipped => None,
-        });
-    }
 }
 
 /// Stores the index of the current choice in a global variable, where handlers of panics and

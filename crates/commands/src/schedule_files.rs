@@ -15,7 +15,7 @@ use modelfuzz_engine::scheduler::corpus::file_name;
 
 use super::Runner;
 use super::options::add_recorded_options;
-use super::repro_file::ReproFile;
+use crate::ReproFile;
 use crate::Settings;
 
 /// The maximum size of a file with a schedule, in bytes.

@@ -3,9 +3,11 @@
 use std::fmt::Display;
 use std::str::FromStr;
 
+use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::{Options, Target};
 use modelfuzz_cli::{CommandError, ExecutionArgs};
 use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_report::ReproFile;
 use modelfuzz_tla::nearest;
 
 /// Settings for the executions of a target and for coverage.
@@ -48,6 +50,13 @@ impl Settings {
         let mut args = self.all_args();
         args.retain(|arg| !defaults.contains(arg));
         args
+    }
+
+    /// Returns the text file for a schedule that runs with these settings.
+    pub fn repro_file(&self, target: &dyn Target, schedule: &Schedule) -> ReproFile {
+        let mut file = ReproFile::new(target, &self.options, schedule);
+        file.options = self.to_args(target);
+        file
     }
 
     /// Returns all settings as sorted arguments.

@@ -103,7 +103,7 @@ impl Driver {
             log,
             status: Status::new(line.is_quiet()),
             causes: Causes::new(target, line),
-            file: ReproFile::new(target, settings, &Schedule::default()),
+            file: settings.repro_file(target, &Schedule::default()),
             loaded: Set::default(),
             is_searching: false,
             start: Instant::now(),

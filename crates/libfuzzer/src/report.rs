@@ -31,7 +31,7 @@ pub(crate) fn install(target: &dyn Target, settings: &Settings, artifacts: Artif
         target: target.name(),
         options: settings.to_args(target),
         choices: settings.options.choices,
-        file: ReproFile::new(target, settings, &Schedule::default()),
+        file: settings.repro_file(target, &Schedule::default()),
         artifacts,
     });
 }

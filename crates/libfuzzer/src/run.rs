@@ -208,7 +208,7 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
             print_message(message);
         }
 
-        let file = ReproFile::new(target, settings, &Schedule::default());
+        let file = settings.repro_file(target, &Schedule::default());
         let capacity = settings.options.choices.saturating_mul(CHOICE_BYTES);
         input_recorder::install(line.artifacts.clone(), capacity, file.text());
         warn_about_left_out_choices(target, settings);

@@ -1,5 +1,6 @@
 //! `coverage`: reports which states and actions of the spec a corpus reaches.
 
+mod plot;
 mod report;
 mod statistics;
 

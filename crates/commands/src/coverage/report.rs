@@ -8,10 +8,10 @@ use modelfuzz_cli::{Block, Document};
 use modelfuzz_engine::model::{Condition, Model};
 use serde::Serialize;
 
+use super::plot::{Curve, Plot};
 use super::statistics::{Counts, Estimate, SpecCoverage, Variable};
 use super::{Conditions, Inputs};
 use crate::log::Sample;
-use crate::report::{Curve, Plot};
 
 /// A coverage report. Its JSON form has the names of these fields.
 #[derive(Debug, Serialize)]

@@ -12,7 +12,10 @@
 //! It keeps a candidate if the candidate is smaller and shows a failure of the same class. The same
 //! schedule always gives the same result.
 
+mod applied_choices;
 mod causality;
+
+pub use applied_choices::AppliedChoices;
 
 use crate::oracle::Class;
 use modelfuzz_adapter::schedule::{Choice, Schedule, Unsynced};

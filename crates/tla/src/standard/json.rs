@@ -145,7 +145,7 @@ fn integer(number: &serde_json::Number) -> serde_json::Result<i64> {
     match number.as_f64() {
         // The bound is just below `i64::MAX`. The conversion cuts off the fraction, as TLC does.
         Some(real) if real.abs() < 9e18 => Ok(real as i64),
-        _ => Err(serde::de::Error::custom(format!(
+        _ => Err(serde_core::de::Error::custom(format!(
             "the number {number} does not fit into 64 bits"
         ))),
     }

@@ -7,8 +7,8 @@ use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_cli::escape;
 
 use super::Row;
-use crate::report::explanation::{Explanation, active_nodes, choice_node};
-use crate::report::recording::{End, Message};
+use crate::explanation::{Explanation, active_nodes, choice_node};
+use crate::recording::{End, Message};
 
 /// The distance between two lanes in pixels. The names of the lanes must fit.
 const DISTANCE: usize = 64;

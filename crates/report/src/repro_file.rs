@@ -26,12 +26,11 @@ use std::fmt;
 
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::schedule::text::TextError;
-use modelfuzz_adapter::{SpecFiles, Target};
+use modelfuzz_adapter::{Options, SpecFiles, Target};
 use modelfuzz_engine::oracle::{Class, Failure};
 use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
 
 use super::execution_log::{ExecutionLog, LoggedStep};
-use crate::Settings;
 
 /// The start of the first line. The number of the format follows.
 const MAGIC: &str = "# modelfuzz schedule, format ";
@@ -54,7 +53,8 @@ pub struct ReproFile {
     pub failure: Option<String>,
     /// The schedule.
     pub schedule: Schedule,
-    nodes: Option<String>,
+    /// The number of nodes, as text.
+    pub nodes: Option<String>,
     spec: Option<String>,
     config: Option<String>,
     /// The recorded start of the system, then one step for each executed choice. Empty if nothing
@@ -95,19 +95,19 @@ impl fmt::Display for ReproFileError {
 impl std::error::Error for ReproFileError {}
 
 impl ReproFile {
-    /// Creates the contents of a file for a schedule that has not been executed.
-    pub fn new(target: &dyn Target, settings: &Settings, schedule: &Schedule) -> ReproFile {
+    /// Creates the contents of a file for a schedule that has not been executed. The caller
+    /// adds [`ReproFile::options`] if the options are not the defaults of the target.
+    pub fn new(target: &dyn Target, options: &Options, schedule: &Schedule) -> ReproFile {
         let mut file = ReproFile {
             target: Some(target.name().to_owned()),
-            options: settings.to_args(target),
             schedule: schedule.clone(),
-            nodes: Some(settings.options.nodes.to_string()),
+            nodes: Some(options.nodes.to_string()),
             ..ReproFile::default()
         };
 
         // A missing spec is reported when the execution is set up.
-        if settings.options.model
-            && let Ok(files) = target.spec(&settings.options)
+        if options.model
+            && let Ok(files) = target.spec(options)
         {
             file.spec = Some(hash_files(&files, |name| name != files.config));
             file.config = Some(hash_files(&files, |name| name == files.config));
@@ -360,21 +360,40 @@ fn one_line(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use modelfuzz_adapter::cluster::Applied;
+    use modelfuzz_adapter::TargetError;
+    use modelfuzz_adapter::cluster::{Applied, System};
     use modelfuzz_adapter::schedule::{Choice, NodeRef};
     use modelfuzz_adapter::trace::Event;
     use modelfuzz_engine::execution::Observer;
 
     use super::*;
-    use crate::toy::Toy;
+
+    /// A target that has only a name and a spec.
+    struct Toy;
+
+    impl Target for Toy {
+        fn name(&self) -> &'static str {
+            "toy"
+        }
+
+        fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
+            Ok(SpecFiles::new([("T.tla", "")], "T.tla", ("T.cfg", "")))
+        }
+
+        fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
+            Err("the tests run no system".into())
+        }
+    }
 
     fn file(events: &[&'static str]) -> ReproFile {
         let choice = Choice::Write {
             node: NodeRef(0),
             count: 1,
         };
-        let mut settings = Settings::defaults(&Toy);
-        settings.options.nodes = 4;
+        let options = Options {
+            nodes: 4,
+            ..Options::default()
+        };
 
         let mut log = ExecutionLog::default();
         log.event(&Event::new("Start"));
@@ -388,8 +407,9 @@ mod tests {
             detail: "panic".to_owned(),
         };
         let failure = Failure::new(class, String::new(), String::new());
-        ReproFile::new(&Toy, &settings, &Schedule(vec![choice; 2]))
-            .with_execution(&log, Some(&failure))
+        let mut file = ReproFile::new(&Toy, &options, &Schedule(vec![choice; 2]));
+        file.options = vec!["--nodes=4".to_owned()];
+        file.with_execution(&log, Some(&failure))
     }
 
     #[test]

@@ -1,24 +1,35 @@
 //! Prints executions for people and for other tools.
 //!
 //! A [`Recording`] observes an execution. Together with the failure it becomes an [`Explanation`],
-//! which each format prints in its own file.
+//! which each format prints in its own file. A [`ReproFile`] stores the schedule of a failure.
 
+/// Appends a formatted line to a `String`. Unlike `writeln!`, the macro returns no `Result`.
+macro_rules! push_line {
+    ($text:expr, $($format:tt)+) => {{
+        let line = format!($($format)+);
+        $text.push_str(&line);
+        $text.push('\n');
+    }};
+}
+
+mod execution_log;
 mod explanation;
 mod html;
 mod mermaid;
 mod ndjson;
-mod plot;
 mod recording;
+mod repro_file;
 mod shiviz;
 mod text;
 mod trace_spec;
 
+pub use execution_log::{ExecutionLog, LoggedStep};
 pub use explanation::{Explanation, Subject};
 pub use html::html;
 pub use mermaid::mermaid;
 pub use ndjson::{VERSION as NDJSON_VERSION, ndjson};
-pub use plot::{Curve, Plot};
 pub use recording::{End, Message, RecordedEvent, Recording, SpecStep, Step};
+pub use repro_file::{RecordedStep, ReproFile, ReproFileError};
 pub use shiviz::shiviz;
 pub use text::{itf, text};
 pub use trace_spec::{MODULE as TRACE_MODULE, TraceSpecError, trace_spec};
