@@ -1,13 +1,12 @@
 //! `modelfuzz validate`: checks the logs of running systems against a spec.
 
+pub mod logs;
 mod output;
 #[cfg(test)]
 mod tests;
 mod trace_spec;
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::BufReader;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
@@ -16,11 +15,12 @@ use std::thread;
 use clap::{Args, ValueEnum, value_parser};
 use modelfuzz_cli::{CommandError, Console, Progress, creatable, create};
 use modelfuzz_tla::{LoadError, load_modules};
-use modelfuzz_validate::{Log, LogFormat, LogReport, Order, Settings, Validator};
+use modelfuzz_validate::{LogReport, Validator};
 
 use crate::Ended;
 use crate::check::unwritable;
 use crate::spec_source::SpecSource;
+use logs::{LogArgs, check_paths, open};
 use output::Results;
 
 /// Arguments of `validate`.
@@ -29,35 +29,8 @@ pub struct ValidateArgs {
     /// File of the root module: the spec, a mapping module or a trace spec
     #[arg(value_name = "SPEC.tla")]
     spec: PathBuf,
-    /// Logs to check, or `-` for standard input
-    #[arg(value_name = "LOG")]
-    logs: Vec<PathBuf>,
-    /// Configuration [default: SPEC.cfg]
-    #[arg(long, value_name = "FILE")]
-    config: Option<PathBuf>,
-    /// Folder with further modules
-    #[arg(long, value_name = "FOLDER")]
-    library: Option<PathBuf>,
-    /// Description of the log: its syntax, and names that differ from the spec
-    #[arg(long, value_name = "FILE.toml")]
-    log_format: Option<PathBuf>,
-    /// Skip events with this name; `*` stands for any text
-    #[arg(long, value_name = "EVENT")]
-    ignore: Vec<String>,
-    /// Merge the logs of several nodes in this order [default: each log is a run of its own]
-    #[arg(long, value_enum)]
-    order: Option<MergeOrder>,
-    /// Allow this number of steps without a line before each line
-    #[arg(long, value_name = "N", default_value_t = 0, value_parser = value_parser!(u16).range(..=100))]
-    unlogged: u16,
-    /// Stop if more states of the spec match the log
-    #[arg(
-        long,
-        value_name = "N",
-        default_value_t = 10_000,
-        hide_short_help = true
-    )]
-    max_matching_states: usize,
+    #[command(flatten)]
+    input: LogArgs,
     /// Set an environment variable that a trace spec reads
     #[arg(long, value_name = "NAME=VALUE")]
     env: Vec<String>,
@@ -85,14 +58,6 @@ enum Format {
     Html,
 }
 
-#[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
-enum MergeOrder {
-    /// By the time of each line
-    Time,
-    /// Any order in which messages are sent before they are received
-    Causal,
-}
-
 /// The stack size of a thread that checks a log, in bytes. The limits on evaluation keep it within
 /// half of this.
 const STACK_SIZE: usize = 4 << 20;
@@ -104,15 +69,15 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
         creatable(path).map_err(|error| unwritable(path, &error))?;
     }
 
-    let source = SpecSource::new(&args.spec, args.config.as_deref(), args.library.as_deref())?;
+    let source = args.input.source(&args.spec)?;
     let text = own_text(&source)?;
     if reads_log(&text) {
         return trace_spec::run(args, &source, &text, console);
     }
 
-    check_paths(&args.logs)?;
-    let log_format = log_format(args)?;
-    let mut validator = new_validator(args, &source, &log_format)?;
+    check_paths(&args.input.logs)?;
+    let log_format = args.input.format()?;
+    let mut validator = args.input.validator(source.load().map_err(invalid_spec)?, &log_format)?;
     for property in &validator.spec().config().properties {
         writeln!(
             console.err,
@@ -122,12 +87,12 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
     }
 
     let mut results = Results::new(args);
-    if args.logs.len() == 1 || args.order.is_some() {
+    if args.input.logs.len() == 1 || args.input.order.is_some() {
         results.add(check_single(args, &mut validator)?, console)?;
     } else {
         // Threads cannot share a spec, so each thread loads its own.
         let new_checker = || -> Result<Checker<'_>, CommandError> {
-            let mut validator = new_validator(args, &source, &log_format)?;
+            let mut validator = args.input.validator(source.load().map_err(invalid_spec)?, &log_format)?;
             Ok(Box::new(move |path| {
                 Ok(validator.check(vec![open(path)?], None, &mut |_| ()))
             }))
@@ -141,70 +106,19 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
     Ok(results.exit().into())
 }
 
-/// Checks that there are logs and that all of them exist, before any work starts.
-fn check_paths(logs: &[PathBuf]) -> Result<(), CommandError> {
-    if logs.is_empty() {
-        return Err(CommandError::usage(
-            "no log given\nhelp: name one or more files, or `-` for standard input",
-        ));
-    }
-
-    // A second reader would wait for the lock of the first reader for ever.
-    if logs.iter().filter(|log| is_stdin(log)).count() > 1 {
-        return Err(CommandError::usage(
-            "`-` is given more than once\nhelp: standard input can be only one log",
-        ));
-    }
-
-    for log in logs.iter().filter(|log| !is_stdin(log)) {
-        let metadata = log.metadata().map_err(|error| unreadable(log, &error))?;
-        if metadata.is_dir() {
-            let message = format!("{} is a folder, expected a file", log.display());
-            return Err(CommandError::usage(message));
-        }
-    }
-    Ok(())
-}
-
-fn is_stdin(path: &Path) -> bool {
-    path == Path::new("-")
-}
-
-fn unreadable(path: &Path, error: &std::io::Error) -> CommandError {
-    CommandError::usage(format!("could not read {}: {error}", path.display()))
-}
-
-fn invalid_spec(error: LoadError) -> CommandError {
+pub fn invalid_spec(error: LoadError) -> CommandError {
     CommandError::Usage(error.render())
-}
-
-fn new_validator(
-    args: &ValidateArgs,
-    source: &SpecSource,
-    format: &LogFormat,
-) -> Result<Validator, CommandError> {
-    let settings = Settings {
-        unlogged: args.unlogged.into(),
-        max_matching_states: args.max_matching_states,
-    };
-
-    let spec = source.load().map_err(invalid_spec)?;
-    Validator::new(spec, format, settings).map_err(invalid_spec)
 }
 
 /// Checks one log, or several logs that are merged.
 fn check_single(args: &ValidateArgs, validator: &mut Validator) -> Result<LogReport, CommandError> {
     let mut logs = Vec::new();
-    for path in &args.logs {
+    for path in &args.input.logs {
         logs.push(open(path)?);
     }
-    let order = args.order.map(|order| match order {
-        MergeOrder::Time => Order::Time,
-        MergeOrder::Causal => Order::Causal,
-    });
 
     let mut progress = Progress::new();
-    let report = validator.check(logs, order, &mut |events| {
+    let report = validator.check(logs, args.input.order(), &mut |events| {
         if progress.is_terminal() {
             progress.count(events, || format!("{events} events, no violation"));
         }
@@ -224,7 +138,7 @@ fn check_each<'c>(
     add: &mut dyn FnMut(LogReport) -> Result<(), CommandError>,
 ) -> Result<(), CommandError> {
     let cores = thread::available_parallelism().map_or(1, usize::from);
-    let jobs = args.jobs.map_or(cores, usize::from).min(args.logs.len());
+    let jobs = args.jobs.map_or(cores, usize::from).min(args.input.logs.len());
     let next = AtomicUsize::new(0);
 
     // Each worker takes the next log until none is left.
@@ -232,7 +146,7 @@ fn check_each<'c>(
         let mut check = new_checker()?;
         loop {
             let index = next.fetch_add(1, Ordering::Relaxed);
-            let Some(path) = args.logs.get(index) else {
+            let Some(path) = args.input.logs.get(index) else {
                 return Ok(());
             };
             if sender.send((index, check(path))).is_err() {
@@ -270,39 +184,6 @@ fn check_each<'c>(
         }
         Ok(())
     })
-}
-
-/// Opens a log.
-fn open(path: &Path) -> Result<Log<'static>, CommandError> {
-    if is_stdin(path) {
-        return Ok(Log {
-            name: "standard input".to_owned(),
-            text: Box::new(std::io::stdin().lock()),
-        });
-    }
-
-    let file = File::open(path).map_err(|error| unreadable(path, &error))?;
-    Ok(Log {
-        name: path.display().to_string(),
-        text: Box::new(BufReader::with_capacity(1 << 16, file)),
-    })
-}
-
-/// Reads the description of the logs.
-fn log_format(args: &ValidateArgs) -> Result<LogFormat, CommandError> {
-    let mut format = match &args.log_format {
-        None => LogFormat::default(),
-        Some(path) => {
-            let text = std::fs::read_to_string(path).map_err(|error| unreadable(path, &error))?;
-            LogFormat::parse(&text)
-                .map_err(|error| CommandError::usage(format!("{}: {error}", path.display())))?
-        }
-    };
-
-    for event in &args.ignore {
-        format.ignore(event);
-    }
-    Ok(format)
 }
 
 /// Operators with which a trace spec reads its log.

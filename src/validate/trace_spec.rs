@@ -23,7 +23,7 @@ pub(super) fn run(
     check_options(args, &source.root)?;
     let inputs = inputs(&args.env, &args.allow_read)?;
     let log_variable = log_variable(text, inputs.variables().unwrap_or_default())?;
-    if args.logs.is_empty() {
+    if args.input.logs.is_empty() {
         return Err(CommandError::usage(
             "no log given\nhelp: name one or more files",
         ));
@@ -67,10 +67,10 @@ pub(super) fn run(
 /// Rejects the options that have no effect with a trace spec.
 fn check_options(args: &ValidateArgs, spec: &str) -> Result<(), CommandError> {
     let options = [
-        ("--log-format", args.log_format.is_some()),
-        ("--ignore", !args.ignore.is_empty()),
-        ("--order", args.order.is_some()),
-        ("--unlogged", args.unlogged > 0),
+        ("--log-format", args.input.log_format.is_some()),
+        ("--ignore", !args.input.ignore.is_empty()),
+        ("--order", args.input.order.is_some()),
+        ("--unlogged", args.input.unlogged > 0),
     ];
 
     for (option, is_given) in options {

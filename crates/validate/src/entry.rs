@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use modelfuzz_adapter::trace::{Event, Text};
+use modelfuzz_adapter::trace::{Event, Text, Value};
 use modelfuzz_tla::level::Level;
 use modelfuzz_tla::{ExprId, Spec, nearest};
 use serde_json::Value as Json;
@@ -11,6 +11,7 @@ use serde_json::Value as Json;
 use crate::fields::Fields;
 use crate::format::LogFormat;
 use crate::lines::LineError;
+use crate::names::{NODE_PARAMETER, identifier, prefixed_operator};
 use crate::values::Values;
 
 /// The longest name in a proposed option. Errors cut long words, and could remove a quote.
@@ -34,6 +35,8 @@ pub(crate) struct Interpreter {
     pub values: Values,
     actions: BTreeMap<String, Vec<Parameter>>,
     observables: Vec<Observable>,
+    /// Whether events need no action. Such an event has all fields that can become arguments.
+    pub keeps_fields: bool,
 }
 
 /// A part of the state that a log can mention: a variable, or an operator without parameters.
@@ -72,6 +75,7 @@ impl Interpreter {
             format,
             actions,
             observables,
+            keeps_fields: false,
         }
     }
 
@@ -104,23 +108,34 @@ impl Interpreter {
             return Ok(None);
         }
 
-        let action = format.events.get(name).unwrap_or(name);
-        let Some(parameters) = self.actions.get(action) else {
-            if format.ignore_unknown {
-                return Ok(None);
-            }
-            return Err(self.unknown(name, action));
-        };
-
         // The node in the line wins over the node of the whole log.
         let logged = find(fields, &format.node);
         let node_name = logged
             .and_then(|node| self.values.node_name(node))
             .or(node.map(str::to_owned));
 
+        let renamed = format.events.get(name).unwrap_or(name);
+        if self.keeps_fields {
+            let node = node_name.as_ref().map(|node| self.values.node(node, logged));
+            return Ok(Some(Entry {
+                event: self.whole_event(renamed, fields, node),
+                node: node_name,
+                state: self.state(fields),
+            }));
+        }
+
+        let prefixed = self.actions.get_key_value(&prefixed_operator(renamed));
+        let Some((action, parameters)) = prefixed.or(self.actions.get_key_value(renamed)) else {
+            if format.ignore_unknown {
+                return Ok(None);
+            }
+            return Err(self.unknown(name, renamed));
+        };
+
         let mut event = Event::new(action.clone());
         for (position, parameter) in parameters.iter().enumerate() {
-            let found = find_first(fields, &parameter.fields);
+            let found = find_first(fields, &parameter.fields)
+                .or_else(|| find_by_identifier(fields, &parameter.name));
             let value = match (found, &node_name) {
                 (Some((field, value)), _) => self.values.argument(field, value)?,
                 // Most actions of a node have the node as their first parameter.
@@ -135,6 +150,33 @@ impl Interpreter {
             node: node_name,
             state: self.state(fields),
         }))
+    }
+
+    /// Returns an event with each field that can become an argument, under the name of a parameter
+    /// that gets the field.
+    fn whole_event(&self, name: &str, fields: &Fields, node: Option<Value>) -> Event {
+        let mut event = Event::new(name.to_owned());
+        for (field, value) in fields {
+            if *field == self.format.event || *field == self.format.time {
+                continue;
+            }
+
+            // Without the underscore, the parameter would get the field that has this new name.
+            let mut parameter = identifier(field);
+            if !self.format.aliases(&parameter).is_empty() {
+                parameter.push('_');
+            }
+
+            // Logs often have fields that TLA+ cannot express, such as a duration with a fraction.
+            if let Ok(value) = self.values.argument(field, value) {
+                event.fields.push((parameter.into(), value));
+            }
+        }
+
+        if let Some(node) = node {
+            event.fields.push((NODE_PARAMETER.into(), node));
+        }
+        event
     }
 
     /// Returns the parts of the state that the line mentions.
@@ -272,6 +314,19 @@ fn field_names(fields: &Fields) -> String {
 fn find_first<'a>(fields: &'a Fields, names: &'a [String]) -> Option<(&'a str, &'a Json)> {
     for name in names {
         if let Some(value) = find(fields, name) {
+            return Some((name, value));
+        }
+    }
+    None
+}
+
+/// Finds the field for a parameter that cannot have the name of the field. The parameter `log_`
+/// gets the field `log`, and `last_index` gets `last-index`.
+fn find_by_identifier<'a>(fields: &'a Fields, parameter: &str) -> Option<(&'a str, &'a Json)> {
+    for (name, value) in fields {
+        if let Some(rest) = parameter.strip_prefix(&identifier(name))
+            && rest.chars().all(|c| c == '_')
+        {
             return Some((name, value));
         }
     }

@@ -39,7 +39,9 @@ mod entry;
 mod event_reader;
 mod fields;
 mod format;
+mod line_reader;
 mod lines;
+mod names;
 mod report;
 mod source;
 #[cfg(test)]
@@ -51,7 +53,9 @@ mod values;
 
 pub use event_reader::EventReader;
 pub use format::{FormatError, LogFormat};
+pub use line_reader::{LineReader, LogLine};
 pub use lines::{InputError, LineError};
+pub use names::{NODE_PARAMETER, prefixed_operator};
 pub use report::{AcceptedLine, LogReport, Rejection, Verdict};
 pub use trace_spec::check_log;
 pub use validator::{Log, Order, Settings, Validator};

@@ -360,7 +360,7 @@ impl Follower<'_> {
 }
 
 /// Returns the differences between a state of the spec and the values in a line.
-fn compare_state(
+pub(crate) fn compare_state(
     interpreter: &Interpreter,
     entry: &Entry,
     spec: &Spec,

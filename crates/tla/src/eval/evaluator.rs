@@ -51,6 +51,7 @@ pub struct Evaluator {
     scratch: Scratch,
     limits: Limits,
     variables: usize,
+    action_steps: u64,
 }
 
 /// An action with its arguments and the state in which it runs.
@@ -79,7 +80,13 @@ impl Evaluator {
             scratch,
             limits,
             variables,
+            action_steps: 0,
         }
+    }
+
+    /// Returns the number of [steps](Limits::steps) that all evaluations of actions have taken.
+    pub fn action_steps(&self) -> u64 {
+        self.action_steps
     }
 
     /// Returns the lines that the spec has printed since the last call.
@@ -337,11 +344,13 @@ impl Evaluator {
             machine.explanation = Some(Box::new(Explanation::new(run.args.len())));
         }
 
-        machine.run(&entry.code, &mut |machine| {
+        let result = machine.run(&entry.code, &mut |machine| {
             let (name, span) = machine.name.unwrap_or((&entry.name, entry.span));
             let state = machine.successor(name, span)?;
             Ok(visit(name, state))
-        })?;
+        });
+        self.action_steps = self.action_steps.saturating_add(machine.steps_taken());
+        result?;
 
         Ok(machine.explanation)
     }

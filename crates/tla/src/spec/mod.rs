@@ -349,6 +349,12 @@ impl Spec {
         Interner::new(self.program.symbols.clone(), &self.program.shapes)
     }
 
+    /// Returns whether a name has a meaning in the root module, so that a module that extends the
+    /// root module cannot define the name.
+    pub fn has_name(&self, name: &str) -> bool {
+        self.tree.entity(name).is_some()
+    }
+
     /// Returns the definition of this name that the root module sees.
     pub fn definition(&self, name: &str) -> Option<Definition> {
         match self.tree.entity(name)? {

@@ -1,0 +1,188 @@
+//! Equations between the values in a line and the values in a step of the spec, such as
+//! `index = Len(log'[node])`.
+
+use modelfuzz_tla::Spec;
+use modelfuzz_tla::value::Value;
+
+use crate::events::selector;
+use crate::stepper::Step;
+use crate::text;
+
+/// The maximum number of keys in a term.
+const MAX_KEYS: usize = 2;
+
+/// An equation between a source of a line and a term.
+#[derive(Clone, Debug)]
+pub(crate) struct Equation {
+    pub source: usize,
+    term: Term,
+}
+
+/// A part of a step.
+#[derive(Clone, Debug)]
+struct Term {
+    root: Root,
+    keys: Vec<Key>,
+    /// The operator that counts the items of the part, if the term is this number.
+    size: Option<&'static str>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Root {
+    /// A variable after the step.
+    After(usize),
+    /// A variable before the step.
+    Before(usize),
+    /// An open parameter.
+    Open(usize),
+}
+
+#[derive(Clone, Debug)]
+enum Key {
+    /// A field of a record.
+    Field(Value),
+    /// The value of a source of the line.
+    Source(usize),
+}
+
+/// Returns the equations that hold for one of the steps, and the number of terms that were tried.
+/// `sources` are the sources that may have an equation.
+///
+/// The simplest equations of a source come first.
+pub(crate) fn find(
+    spec: &Spec,
+    steps: &[Step],
+    values: &[Value],
+    sources: &[usize],
+) -> (Vec<Equation>, usize) {
+    let terms = terms(spec, &steps[0], values);
+
+    let mut equations = Vec::new();
+    for term in &terms {
+        let results: Vec<Value> = steps
+            .iter()
+            .filter_map(|step| term.value(step, values))
+            .collect();
+
+        for &source in sources {
+            if results.contains(&values[source]) {
+                let term = term.clone();
+                equations.push(Equation { source, term });
+            }
+        }
+    }
+    (equations, terms.len())
+}
+
+/// Returns the terms that have a value in a step.
+fn terms(spec: &Spec, step: &Step, values: &[Value]) -> Vec<Term> {
+    let variables = 0..step.after.values().len();
+    let roots = (0..step.open.len())
+        .map(Root::Open)
+        .chain(variables.clone().map(Root::After))
+        .chain(variables.map(Root::Before));
+
+    let mut terms = Vec::new();
+    for root in roots {
+        terms.push(Term {
+            root,
+            keys: Vec::new(),
+            size: None,
+        });
+    }
+
+    // The loop also visits the terms that it adds.
+    let mut next = 0;
+    while let Some(term) = terms.get(next).cloned() {
+        next += 1;
+        let value = term.value(step, values).expect("the term has a value");
+
+        let size = match value {
+            Value::Seq(_) => Some("Len"),
+            Value::Set(_) => Some("Cardinality"),
+            _ => None,
+        };
+        if size.is_some_and(|operator| spec.has_name(operator)) {
+            terms.push(Term {
+                size,
+                ..term.clone()
+            });
+        }
+
+        if term.keys.len() < MAX_KEYS {
+            for key in keys(&value, values) {
+                let mut part = term.clone();
+                part.keys.push(key);
+                terms.push(part);
+            }
+        }
+    }
+
+    // An equation for a whole open parameter is the same as a form that gives the parameter.
+    terms.split_off(step.open.len())
+}
+
+/// Returns the keys that select a part of a value.
+fn keys(whole: &Value, values: &[Value]) -> Vec<Key> {
+    let mut keys = Vec::new();
+    for (source, value) in values.iter().enumerate() {
+        if whole.apply(value).is_some() {
+            keys.push(Key::Source(source));
+        }
+    }
+
+    if let Value::Record(record) = whole {
+        keys.extend(record.shape().domain().iter().cloned().map(Key::Field));
+    }
+    keys
+}
+
+impl Term {
+    fn value(&self, step: &Step, values: &[Value]) -> Option<Value> {
+        let mut value = match self.root {
+            Root::After(variable) => &step.after.values()[variable],
+            Root::Before(variable) => &step.before.values()[variable],
+            Root::Open(param) => &step.open[param],
+        };
+        for key in &self.keys {
+            value = match key {
+                Key::Field(name) => value.apply(name)?,
+                Key::Source(source) => value.apply(&values[*source])?,
+            };
+        }
+
+        match (self.size, value) {
+            (None, _) => Some(value.clone()),
+            (Some("Len"), Value::Seq(items)) => Some(Value::Int(items.len() as i64)),
+            (Some("Cardinality"), Value::Set(items)) => Some(Value::Int(items.len() as i64)),
+            _ => None,
+        }
+    }
+}
+
+impl Equation {
+    /// Returns whether the equation holds for a step and the values of a line.
+    pub fn holds(&self, step: &Step, values: &[Value]) -> bool {
+        self.term.value(step, values).as_ref() == Some(&values[self.source])
+    }
+
+    /// Returns the equation as TLA+, with the texts of the sources and of the open parameters.
+    pub fn render(&self, spec: &Spec, sources: &[String], open: &[String]) -> String {
+        let mut term = match self.term.root {
+            Root::After(variable) => format!("{}'", spec.variables()[variable]),
+            Root::Before(variable) => spec.variables()[variable].to_string(),
+            Root::Open(param) => text::operand(&open[param]),
+        };
+        for key in &self.term.keys {
+            term += &match key {
+                Key::Field(name) => selector(name),
+                Key::Source(source) => format!("[{}]", sources[*source]),
+            };
+        }
+        if let Some(operator) = self.term.size {
+            term = format!("{operator}({term})");
+        }
+
+        format!("{} = {term}", sources[self.source])
+    }
+}

@@ -1,0 +1,269 @@
+//! Groups the lines of logs by the names of their events, and lists the values in each line.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use modelfuzz_tla::hash::Map;
+use modelfuzz_tla::value::Value;
+use modelfuzz_validate::{LogLine, NODE_PARAMETER, prefixed_operator};
+
+use crate::text;
+
+/// The items of an array are separate values if all lines have the same number, up to this number.
+const MAX_ITEMS: usize = 4;
+
+/// The maximum number of nested objects and arrays whose parts are separate values.
+const MAX_DEPTH: usize = 3;
+
+/// The number of sources of one kind after which objects and arrays are no longer split.
+const MAX_SOURCES: usize = 60;
+
+/// The events of all logs.
+pub(crate) struct Events {
+    pub kinds: Vec<Kind>,
+    pub runs: Vec<Vec<Line>>,
+    /// All values of a source in the lines of all kinds, by the text of the source.
+    values: BTreeMap<String, Vec<Value>>,
+}
+
+/// The events with one name.
+pub(crate) struct Kind {
+    pub name: String,
+    pub lines: usize,
+    /// The values that all of these lines have.
+    pub sources: Vec<Source>,
+    /// The indices of the sources that have no parts.
+    pub leaves: Vec<usize>,
+}
+
+/// A field of a line, or a part of a field.
+#[derive(Clone)]
+pub(crate) struct Source {
+    pub field: String,
+    /// The keys that lead from the field to the part.
+    pub path: Vec<Value>,
+    /// Whether the value is the set of the items of an array.
+    pub is_set: bool,
+    /// The parts of the value, as indices of [`Kind::leaves`].
+    pub leaves: Range<usize>,
+}
+
+/// A line with the values of its sources.
+pub(crate) struct Line {
+    pub logged: LogLine,
+    pub kind: usize,
+    pub values: Vec<Value>,
+    /// The information in each leaf, in bits. A rare value has more bits than a common value.
+    pub bits: Vec<f64>,
+    /// For each source, a different value from another line, if there is one.
+    pub mutated: Vec<Option<Value>>,
+}
+
+impl Events {
+    pub fn new(runs: Vec<Vec<LogLine>>) -> Events {
+        // Events with the same operator are one kind, as `vote-sent` and `vote sent` are.
+        let mut indices = BTreeMap::new();
+        let mut groups: Vec<Vec<&LogLine>> = Vec::new();
+        for line in runs.iter().flatten() {
+            let index = *indices
+                .entry(prefixed_operator(&line.event))
+                .or_insert(groups.len());
+            groups.resize(groups.len().max(index + 1), Vec::new());
+            groups[index].push(line);
+        }
+
+        let mut events = Events {
+            kinds: groups.iter().map(|lines| Kind::new(lines)).collect(),
+            runs: Vec::new(),
+            values: BTreeMap::new(),
+        };
+        for run in runs {
+            let mut lines = Vec::new();
+            for logged in run {
+                lines.push(events.line(indices[&prefixed_operator(&logged.event)], logged));
+            }
+            events.runs.push(lines);
+        }
+
+        events.compare_lines();
+        events
+    }
+
+    fn line(&mut self, kind: usize, logged: LogLine) -> Line {
+        let mut values = Vec::new();
+        for source in &self.kinds[kind].sources {
+            let value = source.value(&logged).expect("each line has the source");
+            let all = self.values.entry(source.key()).or_default();
+            all.push(value.clone());
+            values.push(value);
+        }
+
+        Line {
+            logged,
+            kind,
+            values,
+            bits: Vec::new(),
+            mutated: Vec::new(),
+        }
+    }
+
+    /// Sets the parts of each line that depend on the other lines.
+    fn compare_lines(&mut self) {
+        let mut counts: Map<(&str, &Value), usize> = Map::default();
+        for (key, values) in &self.values {
+            for value in values {
+                *counts.entry((key, value)).or_default() += 1;
+            }
+        }
+
+        for (number, line) in self.runs.iter_mut().flatten().enumerate() {
+            let kind = &self.kinds[line.kind];
+            for (index, (source, value)) in kind.sources.iter().zip(&line.values).enumerate() {
+                let key = source.key();
+                let all = &self.values[&key];
+                if kind.leaves.contains(&index) {
+                    line.bits.push(bits(all.len(), counts[&(&*key, value)]));
+                }
+
+                // A large prime spreads the positions over all lines.
+                let positions = (1..=16).map(|attempt| (number + attempt) as u64 * 2_654_435_761);
+                let mut others = positions.map(|p| &all[(p % all.len() as u64) as usize]);
+                line.mutated.push(others.find(|other| *other != value).cloned());
+            }
+        }
+    }
+}
+
+/// Returns the information in a choice of `part` out of `whole` cases.
+pub(crate) fn bits(whole: usize, part: usize) -> f64 {
+    // The last digits of a logarithm differ between platforms, and must not decide a tie.
+    ((whole as f64 / part as f64).log2() * 64.0).round() / 64.0
+}
+
+impl Kind {
+    fn new(lines: &[&LogLine]) -> Kind {
+        let mut kind = Kind {
+            name: lines[0].event.clone(),
+            lines: lines.len(),
+            sources: Vec::new(),
+            leaves: Vec::new(),
+        };
+
+        let mut known: Vec<Vec<Value>> = Vec::new();
+        for (field, _) in &lines[0].fields {
+            let source = Source {
+                field: field.clone(),
+                path: Vec::new(),
+                is_set: false,
+                leaves: 0..0,
+            };
+            let Some(values) = source.values(lines) else {
+                continue;
+            };
+
+            // The node comes last. It is needed only if no field has the same values.
+            let is_repeated = field == NODE_PARAMETER && known.contains(&values);
+            if text::is_name(field) && !is_repeated {
+                kind.add(source, lines);
+                known.push(values);
+            }
+        }
+        kind
+    }
+
+    /// Adds a source and its parts, if all lines have the source.
+    fn add(&mut self, source: Source, lines: &[&LogLine]) {
+        let Some(values) = source.values(lines) else {
+            return;
+        };
+        let index = self.sources.len();
+        let first_leaf = self.leaves.len();
+        self.sources.push(source.clone());
+
+        if source.path.len() < MAX_DEPTH && index < MAX_SOURCES {
+            for key in keys(&values) {
+                let mut part = source.clone();
+                part.path.push(key);
+                self.add(part, lines);
+            }
+        }
+        if self.leaves.len() == first_leaf {
+            self.leaves.push(index);
+        }
+        self.sources[index].leaves = first_leaf..self.leaves.len();
+
+        // JSON has no sets, so an array may mean a set.
+        if values.iter().all(|value| matches!(value, Value::Seq(_))) {
+            self.sources.push(Source {
+                is_set: true,
+                ..self.sources[index].clone()
+            });
+        }
+    }
+}
+
+/// Returns the keys of the parts that the values may have in common.
+fn keys(values: &[Value]) -> Vec<Value> {
+    let has_length = |length| values.iter().all(|value| value.parts_count() == length);
+
+    match &values[0] {
+        Value::Record(record) => record.shape().domain().as_slice().to_vec(),
+        Value::Seq(items) if items.len() <= MAX_ITEMS && has_length(items.len()) => {
+            items.domain().as_slice().to_vec()
+        }
+        _ => Vec::new(),
+    }
+}
+
+impl Source {
+    fn value(&self, line: &LogLine) -> Option<Value> {
+        let (_, field) = line.fields.iter().find(|(name, _)| *name == self.field)?;
+        let value = self.path.iter().try_fold(field, Value::apply)?;
+
+        if self.is_set {
+            Some(Value::set(value.range()?.to_vec()))
+        } else {
+            Some(value.clone())
+        }
+    }
+
+    fn values(&self, lines: &[&LogLine]) -> Option<Vec<Value>> {
+        lines.iter().map(|line| self.value(line)).collect()
+    }
+
+    /// Returns a text that is equal for the same source of different kinds.
+    fn key(&self) -> String {
+        format!("{} {:?} {}", self.field, self.path, self.is_set)
+    }
+
+    /// Returns the field with the keys, such as `message.term`.
+    pub fn part(&self) -> String {
+        self.field.clone() + &self.path.iter().map(selector).collect::<String>()
+    }
+
+    /// Returns the innermost name in the source, such as `term` for `message.term`.
+    pub fn name(&self) -> &str {
+        match self.path.last() {
+            Some(Value::Str(name)) => name.as_str(),
+            _ => &self.field,
+        }
+    }
+
+    /// Returns the source as TLA+. `parameter` gets the field, and `index` is an unused name.
+    pub fn render(&self, parameter: &str, index: &str) -> String {
+        let text = self.part().replacen(&self.field, parameter, 1);
+        if self.is_set {
+            format!("{{{text}[{index}] : {index} \\in DOMAIN {text}}}")
+        } else {
+            text
+        }
+    }
+}
+
+/// Returns the text that selects a part of a value, such as `.term` or `[1]`.
+pub(crate) fn selector(key: &Value) -> String {
+    match key {
+        Value::Str(name) if text::is_name(name.as_str()) => format!(".{name}"),
+        _ => format!("[{key}]"),
+    }
+}

@@ -1,0 +1,208 @@
+//! Proposes a module that maps the events in logs to the actions of a TLA+ spec.
+//!
+//! ```
+//! use modelfuzz_map::{Settings, SpecFiles, propose};
+//! use modelfuzz_tla::loader::Memory;
+//! use modelfuzz_validate::{Log, LogFormat};
+//!
+//! let module = r"
+//! ---- MODULE Counter ----
+//! EXTENDS Naturals
+//! VARIABLE count
+//! Init == count = 0
+//! Raise(n) == n = count + 1 /\ count' = n
+//! Next == \E n \in 1..9 : Raise(n)
+//! ====";
+//! let files = [("Counter.tla", module), ("Counter.cfg", "INIT Init NEXT Next")];
+//! let loader = Memory::new(files.map(|(name, text)| (name.into(), text.into())).to_vec());
+//! let files = SpecFiles { loader: &loader, root: "Counter.tla", config: "Counter.cfg" };
+//!
+//! let text = r#"{"event": "tick", "thread": 1, "value": 1}
+//! {"event": "tick", "thread": 1, "value": 2}"#;
+//! let log = Log { name: "counter.log".to_owned(), text: Box::new(text.as_bytes()) };
+//!
+//! let proposal = propose(&files, &LogFormat::default(), vec![vec![log]], Settings::default())?;
+//! assert_eq!(proposal.operators[0].actions, [("Raise(value)".to_owned(), 2)]);
+//! # Ok::<(), modelfuzz_map::MapError>(())
+//! ```
+//!
+//! The spec does not know the event `tick`. The search finds that `tick` is the action `Raise`, and
+//! that the field `value` is its parameter. [`Proposal::module`] returns a module that says so, and
+//! that [`modelfuzz_validate::Validator`] can check.
+
+mod calls;
+mod candidate;
+mod equations;
+mod events;
+mod files;
+mod forms;
+mod hypothesis;
+mod names;
+mod operator;
+mod search;
+mod stepper;
+#[cfg(test)]
+mod tests;
+mod text;
+
+use std::fmt;
+
+use modelfuzz_tla::{Evaluator, LoadError, Spec, State, load_modules};
+use modelfuzz_validate::{InputError, LineReader, Log, LogFormat};
+
+use events::Events;
+use search::Search;
+use stepper::Stepper;
+
+pub use files::SpecFiles;
+pub use operator::Operator;
+pub use text::is_name;
+
+/// The maximum number of events that the search reads.
+const MAX_LINES: usize = 20_000;
+
+/// The maximum number of initial states that the search computes.
+const MAX_INITIAL_STATES: usize = 10_000;
+
+/// The settings of the search.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Settings {
+    /// The maximum number of steps that the system may take before each line without logging them.
+    pub unlogged: usize,
+    /// The work after which the search stops. The unit is about one step of the evaluator.
+    pub max_work: u64,
+}
+
+impl Default for Settings {
+    fn default() -> Settings {
+        Settings {
+            unlogged: 0,
+            max_work: 1_000_000_000,
+        }
+    }
+}
+
+/// A reason why there is no proposal.
+#[derive(Debug)]
+pub enum MapError {
+    /// The spec has an error.
+    Spec(LoadError),
+    /// A log has an error, or it has no events.
+    Log(InputError),
+    /// The next-state relation calls no action with a name.
+    NoActions,
+}
+
+impl fmt::Display for MapError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            MapError::Spec(error) => error.fmt(f),
+            MapError::Log(error) => error.fmt(f),
+            MapError::NoActions => f.write_str(
+                "found no action in the next-state relation\n\
+                 help: define an operator for each kind of step, as in `Next == Send \\/ Receive`",
+            ),
+        }
+    }
+}
+
+impl std::error::Error for MapError {}
+
+/// The result of the search. It may be wrong or incomplete, so check it with the validator.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Proposal {
+    /// The operators, in the order of the first lines of their events.
+    pub operators: Vec<Operator>,
+    /// The number of lines after which the search reached a limit, if it did.
+    pub stopped_after: Option<usize>,
+}
+
+impl Proposal {
+    /// Returns the text of a mapping module with this name.
+    pub fn module(&self, files: &SpecFiles<'_>, name: &str) -> String {
+        let mut body = String::new();
+        for operator in &self.operators {
+            let Some(definition) = &operator.definition else {
+                continue;
+            };
+
+            body.push('\n');
+            if operator.actions.is_empty() {
+                body += "\\* No action explains these events. This operator only skips them.\n";
+            }
+            for tie in &operator.ties {
+                body += &format!("\\* This fits the logs as well: {tie}\n");
+            }
+            body += &format!("{definition}\n");
+        }
+        files.extension(name, &body)
+    }
+}
+
+/// Searches for the operators that explain the logs. Each run has one log, or several logs that
+/// are merged by time.
+///
+/// # Errors
+///
+/// Fails if the spec or a log has an error, or if a log has no events.
+pub fn propose(
+    files: &SpecFiles<'_>,
+    format: &LogFormat,
+    runs: Vec<Vec<Log<'_>>>,
+    settings: Settings,
+) -> Result<Proposal, MapError> {
+    let mut spec = Spec::load(files.loader, files.root, files.config).map_err(MapError::Spec)?;
+    let initial = initial_states(&spec).map_err(MapError::Spec)?;
+
+    let reader = LineReader::new(&mut spec, format);
+    let mut lines = Vec::new();
+    let mut count = 0;
+    for logs in runs {
+        let run = reader.read(&spec, logs, MAX_LINES - count);
+        let run = run.map_err(MapError::Log)?;
+        count += run.len();
+        lines.push(run);
+    }
+    let events = Events::new(lines);
+
+    let modules = load_modules(files.loader, files.root).map_err(|(sources, diagnostics)| {
+        MapError::Spec(LoadError {
+            sources,
+            diagnostics,
+        })
+    })?;
+    let forms = forms::all(calls::find(&spec, &modules.modules), &spec);
+    let mut stepper = Stepper::new(files, spec, reader, forms).map_err(MapError::Spec)?;
+    if stepper.forms.iter().all(|form| form.is_stuttering) {
+        return Err(MapError::NoActions);
+    }
+
+    let mut search = Search {
+        stepper: &mut stepper,
+        events: &events,
+        initial,
+        unlogged: settings.unlogged,
+        max_work: settings.max_work,
+    };
+    let (beam, seen) = search.run();
+
+    Ok(Proposal {
+        operators: operator::all(&stepper.spec, &stepper.forms, &events, beam),
+        stopped_after: (seen < count || count == MAX_LINES).then_some(seen),
+    })
+}
+
+fn initial_states(spec: &Spec) -> Result<Vec<State>, LoadError> {
+    let mut states = Vec::new();
+    let mut add = |state| {
+        states.push(state);
+        states.len() < MAX_INITIAL_STATES
+    };
+
+    let result = Evaluator::new(spec).visit_initial_states(spec, &mut add);
+    result.map_err(|error| LoadError {
+        sources: spec.sources().clone(),
+        diagnostics: vec![error.to_diagnostic()],
+    })?;
+    Ok(states)
+}

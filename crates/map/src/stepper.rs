@@ -1,0 +1,258 @@
+//! Evaluates the forms of actions, and counts the work.
+//!
+//! The forms are guesses, and many guesses apply an operator to a value of the wrong type. So an
+//! evaluation that fails counts as a step that is not possible.
+
+use modelfuzz_tla::hash::Set;
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{ActionId, EvalError, Evaluator, Limits, LoadError, Spec, State};
+use modelfuzz_validate::{LineReader, LogLine};
+
+use crate::SpecFiles;
+use crate::forms::Form;
+use crate::text;
+
+/// The name of the generated module that defines the forms.
+const MODULE: &str = "ModelfuzzForms";
+
+/// The start of the names of the parameters in this module.
+const PARAMETER: &str = "modelfuzzArg";
+
+/// The maximum number of steps of the evaluator for one form in one state.
+const MAX_STEPS: u64 = 300_000;
+
+/// The work for an evaluation, in addition to its steps.
+const WORK_PER_EVALUATION: u64 = 50;
+
+/// The maximum number of evaluations that search for the arguments of one form in one state.
+const MAX_TRIALS: usize = 3000;
+
+/// A step of a form.
+pub(crate) struct Step {
+    pub before: State,
+    pub after: State,
+    /// The values of the open parameters.
+    pub open: Vec<Value>,
+}
+
+/// An evaluator for the forms of a spec.
+pub(crate) struct Stepper {
+    pub spec: Spec,
+    pub forms: Vec<Form>,
+    reader: LineReader,
+    evaluator: Evaluator,
+    /// The spec with an operator for each form, and with a last variable that gets the values of
+    /// the open parameters.
+    extended: Spec,
+    extended_evaluator: Evaluator,
+    operators: Vec<ActionId>,
+    other_work: u64,
+}
+
+impl Stepper {
+    /// Compiles the forms. Leaves out the forms that do not compile, for example because they use
+    /// a `LOCAL` definition.
+    pub fn new(
+        files: &SpecFiles<'_>,
+        spec: Spec,
+        reader: LineReader,
+        all_forms: Vec<Form>,
+    ) -> Result<Stepper, LoadError> {
+        let (mut extended, loaded) = load_forms(files, all_forms)?;
+
+        let mut forms = Vec::new();
+        let mut operators = Vec::new();
+        for (index, form) in loaded.into_iter().enumerate() {
+            if let Ok(operator) = extended.action(&format!("{MODULE}{index}")) {
+                forms.push(form);
+                operators.push(operator);
+            }
+        }
+
+        let limits = Limits {
+            steps: MAX_STEPS,
+            ..Limits::default()
+        };
+        Ok(Stepper {
+            evaluator: Evaluator::with_limits(&spec, limits),
+            extended_evaluator: Evaluator::with_limits(&extended, limits),
+            spec,
+            forms,
+            reader,
+            extended,
+            operators,
+            other_work: 0,
+        })
+    }
+
+    /// Returns the work so far. The unit is a step of the evaluator.
+    pub fn work(&self) -> u64 {
+        self.evaluator.action_steps() + self.extended_evaluator.action_steps() + self.other_work
+    }
+
+    /// Counts work that the evaluator does not see.
+    pub fn add_work(&mut self, work: usize) {
+        self.other_work += work as u64;
+    }
+
+    /// Returns the successors of a state by the next-state relation.
+    pub fn successors(&mut self, state: &State) -> Vec<State> {
+        let mut successors = Vec::new();
+        let mut add = |_: &str, successor| successors.push(successor);
+
+        // The successors before an error are still successors. The validator reports the error.
+        let _ = self.evaluator.successors(&self.spec, state, &mut add);
+        successors
+    }
+
+    /// Returns the steps of a form that lead to the values of the variables in a line.
+    pub fn steps(&mut self, form: usize, args: &[Value], line: &LogLine, from: &State) -> Vec<Step> {
+        let args: Vec<Value> = args.iter().map(wrap).collect();
+
+        let mut steps = Vec::new();
+        for state in self.evaluate(form, &args, from).unwrap_or_default() {
+            let (open, values) = state.values().split_last().expect("a variable was added");
+            let after = State::new(values.to_vec());
+
+            if self.reader.matches(line, &self.spec, &mut self.evaluator, &after) {
+                steps.push(Step {
+                    before: from.clone(),
+                    after,
+                    open: open.range().expect("the values are a tuple").to_vec(),
+                });
+            }
+        }
+        steps
+    }
+
+    /// Returns each way to take the given parameters of a form from `values` so that the form
+    /// allows a step. A way has an index of `values` for each given parameter.
+    ///
+    /// There are too many ways to try them all. But TLA+ evaluates an argument only when it is
+    /// needed. So the search starts without any value, and chooses a value when the evaluation asks
+    /// for it. A false condition then excludes all values for the other parameters at once.
+    pub fn arguments(&mut self, form: usize, values: &[Value], from: &State) -> Vec<Vec<usize>> {
+        let missing = Value::seq(Vec::new());
+        let wrapped: Vec<Value> = values.iter().map(wrap).collect();
+
+        let mut complete = Vec::new();
+        let mut partial = vec![vec![None; self.forms[form].given.len()]];
+
+        for _ in 0..MAX_TRIALS {
+            let Some(chosen) = partial.pop() else { break };
+            let arg = |index: &Option<usize>| index.map_or(&missing, |i| &wrapped[i]).clone();
+            let args: Vec<Value> = chosen.iter().map(arg).collect();
+
+            let needed = match self.evaluate(form, &args, from) {
+                Ok(successors) if successors.is_empty() => continue,
+                // This step does not need the other parameters, but a later step may need them.
+                Ok(_) => chosen.iter().position(Option::is_none),
+                Err(error) => match self.missing_parameter(&error) {
+                    Some(param) => Some(param),
+                    None => continue,
+                },
+            };
+
+            let Some(param) = needed else {
+                complete.push(chosen.into_iter().flatten().collect());
+                continue;
+            };
+            for index in (0..values.len()).rev() {
+                if !chosen.contains(&Some(index)) {
+                    let mut extended = chosen.clone();
+                    extended[param] = Some(index);
+                    partial.push(extended);
+                }
+            }
+        }
+
+        complete
+    }
+
+    /// Returns the given parameter whose missing value caused an error.
+    fn missing_parameter(&self, error: &EvalError) -> Option<usize> {
+        let text = self.extended.sources().text(error.span);
+        text.strip_prefix(PARAMETER)?.strip_suffix("[1]")?.parse().ok()
+    }
+
+    fn evaluate(&mut self, form: usize, args: &[Value], from: &State) -> Result<Vec<State>, EvalError> {
+        let mut values = from.values().to_vec();
+        values.push(Value::Bool(false));
+
+        let mut successors = Vec::new();
+        let result = self.extended_evaluator.step(
+            &self.extended,
+            self.operators[form],
+            &State::new(values),
+            args,
+            &mut successors,
+        );
+
+        // The evaluator compares each successor with the earlier successors.
+        let count = successors.len() as u64;
+        self.other_work += WORK_PER_EVALUATION * (1 + count) + count * count / 4;
+        result.map(|()| successors)
+    }
+}
+
+/// Puts an argument into a tuple. The empty tuple is a missing argument.
+fn wrap(value: &Value) -> Value {
+    Value::seq(vec![value.clone()])
+}
+
+/// Loads a module with an operator for each form. Returns the forms that the module has.
+fn load_forms(files: &SpecFiles<'_>, forms: Vec<Form>) -> Result<(Spec, Vec<Form>), LoadError> {
+    // Several calls of an action can have the same form.
+    let mut known = Set::default();
+    let mut defined = Vec::new();
+    for form in forms {
+        let definition = definition(&form);
+        if known.insert(definition.clone()) {
+            defined.push((form, definition));
+        }
+    }
+
+    loop {
+        let mut body = format!("VARIABLE {PARAMETER}s\n");
+        for (index, (_, definition)) in defined.iter().enumerate() {
+            body += &format!("{MODULE}{index}{definition}\n");
+        }
+
+        let error = match files.load_extension(MODULE, &files.extension(MODULE, &body)) {
+            Ok(spec) => return Ok((spec, defined.into_iter().map(|(form, _)| form).collect())),
+            Err(error) => error,
+        };
+
+        let wrong = wrong_lines(&error);
+        let count = defined.len();
+        defined.retain(|(_, definition)| !wrong.iter().any(|line| line.ends_with(definition)));
+        if defined.len() == count {
+            return Err(error);
+        }
+    }
+}
+
+/// Returns the definition of the operator for a form, without the name of the operator.
+fn definition(form: &Form) -> String {
+    let params: Vec<String> = (0..form.given.len())
+        .map(|index| format!("{PARAMETER}{index}"))
+        .collect();
+    let values: Vec<String> = params.iter().map(|param| format!("{param}[1]")).collect();
+
+    let body = form.render(&values, &|open| {
+        vec![format!("{PARAMETER}s' = <<{}>>", open.join(", "))]
+    });
+    format!("{} == {body}", text::call("", &params))
+}
+
+/// Returns the text of each line with an error.
+fn wrong_lines(error: &LoadError) -> Vec<&str> {
+    let mut lines = Vec::new();
+    for span in error.diagnostics.iter().filter_map(|error| error.span) {
+        if let Some(file) = error.sources.file(span.file) {
+            let (number, _) = file.position(span.start);
+            lines.extend(file.text.lines().nth(number - 1));
+        }
+    }
+    lines
+}

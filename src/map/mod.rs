@@ -1,0 +1,242 @@
+//! `modelfuzz map`: proposes a mapping module for the logs of a system.
+
+#[cfg(test)]
+mod tests;
+
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use modelfuzz_cli::{CommandError, Console, Exit, creatable, create, folder, printable, shell_command};
+use modelfuzz_map::{MapError, Operator, Proposal, Settings, SpecFiles, is_name, propose};
+use modelfuzz_tla::shorten;
+use modelfuzz_validate::{Log, LogReport, Order, Verdict};
+
+use crate::Ended;
+use crate::check::unwritable;
+use crate::spec_source::default_config;
+use crate::validate::invalid_spec;
+use crate::validate::logs::{LogArgs, check_paths, open, unreadable};
+
+/// The unit of `--effort`, in steps of the evaluator.
+const WORK_PER_EFFORT: u64 = 100_000_000;
+
+/// The maximum number of ties that the report shows for one event. The module has all of them.
+const MAX_TIES: usize = 3;
+
+/// Arguments of `map`.
+#[derive(Args, Clone, Debug)]
+#[command(after_help = "\
+Exit codes: 0 each event has an action and the validator accepts all logs, 1 some lines are not \
+explained, 2 wrong arguments or input.")]
+pub struct MapArgs {
+    /// File of the root module of the spec
+    #[arg(value_name = "SPEC.tla")]
+    spec: PathBuf,
+    #[command(flatten)]
+    input: LogArgs,
+    /// Write the module to this new file instead of standard output
+    #[arg(long, value_name = "FILE.tla")]
+    out: Option<PathBuf>,
+    /// Limit of the search, in units of 100 million steps of the evaluator
+    #[arg(long, value_name = "N", default_value_t = Settings::default().max_work / WORK_PER_EFFORT, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
+    effort: u64,
+}
+
+/// The name and the text of a log. The command reads each log twice, but standard input can be read
+/// only once.
+type Text = (String, Vec<u8>);
+
+/// Runs the command.
+pub fn run(args: &MapArgs, console: &mut Console<'_>) -> Ended {
+    let input = &args.input;
+    let source = input.source(&args.spec)?;
+    let files = SpecFiles {
+        loader: &source.loader,
+        root: &source.root,
+        config: &source.config,
+    };
+
+    // The search can take long, so wrong arguments are reported first.
+    let name = module_name(args, &files)?;
+    let format = input.format()?;
+    let runs = read_runs(input)?;
+
+    let settings = Settings {
+        unlogged: input.unlogged.into(),
+        max_work: args.effort * WORK_PER_EFFORT,
+    };
+    let logs = runs.iter().map(|run| logs_of(run)).collect();
+    let proposal = propose(&files, &format, logs, settings).map_err(|error| match error {
+        MapError::Spec(error) => invalid_spec(error),
+        other => CommandError::usage(other.to_string()),
+    })?;
+
+    // The verdict comes from the validator and from the text of the module, not from the search.
+    let module = proposal.module(&files, &name);
+    let spec = files.load_extension(&name, &module).map_err(|error| {
+        CommandError::Internal(format!("the proposed module does not load\n{error}"))
+    })?;
+    let mut validator = input.validator(spec, &format)?;
+    let reports: Vec<LogReport> = runs
+        .iter()
+        .map(|run| validator.check(logs_of(run), input.order(), &mut |_| ()))
+        .collect();
+
+    let report = printable(&describe(&proposal, &reports));
+    match &args.out {
+        Some(path) => {
+            create(path, module.as_bytes()).map_err(|error| unwritable(path, &error))?;
+            let command = validate_command(args, path);
+            writeln!(console.out, "{report}check other logs with: {command} LOG")?;
+        }
+        None => {
+            console.out.write_all(printable(&module).as_bytes())?;
+            console.err.write_all(report.as_bytes())?;
+        }
+    }
+
+    let has_actions = proposal.operators.iter().all(|one| !one.actions.is_empty());
+    let is_accepted = reports.iter().all(|one| one.verdict == Verdict::Accepted);
+    let exit = if has_actions && is_accepted { Exit::Success } else { Exit::Failure };
+    Ok(exit.into())
+}
+
+/// Returns the name of the new module, and checks that its file can be created.
+fn module_name(args: &MapArgs, files: &SpecFiles<'_>) -> Result<String, CommandError> {
+    let Some(path) = &args.out else {
+        let mut name = format!("{}Mapping", files.module());
+        while files.loader.load(&format!("{name}.tla")).is_some() {
+            name.push('_');
+        }
+        return Ok(name);
+    };
+    creatable(path).map_err(|error| unwritable(path, &error))?;
+
+    // The new module would hide another module with its name.
+    let file = modelfuzz_cli::name(path);
+    let is_taken = |name: &str| files.loader.load(&file).is_some() || modelfuzz_tla::is_standard(name);
+    match file.strip_suffix(".tla") {
+        Some(name) if is_name(name) && !is_taken(name) => Ok(name.to_owned()),
+        _ => Err(CommandError::usage(format!(
+            "invalid value '{}' for '--out': expected the name of a new module, such as {}Mapping.tla",
+            path.display(),
+            files.module()
+        ))),
+    }
+}
+
+/// Reads all logs, and groups them by their runs.
+fn read_runs(input: &LogArgs) -> Result<Vec<Vec<Text>>, CommandError> {
+    check_paths(&input.logs)?;
+    if input.order() == Some(Order::Causal) {
+        return Err(CommandError::usage(
+            "invalid value 'causal' for '--order': `map` must know the order of the lines\n\
+             help: use --order=time, with the logs of nodes that ran on one machine",
+        ));
+    }
+
+    let mut texts = Vec::new();
+    for path in &input.logs {
+        let mut log = open(path)?;
+        let mut bytes = Vec::new();
+        log.text.read_to_end(&mut bytes).map_err(|error| unreadable(path, &error))?;
+        texts.push((log.name, bytes));
+    }
+
+    match input.order() {
+        Some(_) => Ok(vec![texts]),
+        None => Ok(texts.into_iter().map(|text| vec![text]).collect()),
+    }
+}
+
+fn logs_of(run: &[Text]) -> Vec<Log<'_>> {
+    let mut logs = Vec::new();
+    for (name, bytes) in run {
+        logs.push(Log {
+            name: name.clone(),
+            text: Box::new(bytes.as_slice()),
+        });
+    }
+    logs
+}
+
+/// Returns the action of each event, and the verdict for each log.
+fn describe(proposal: &Proposal, reports: &[LogReport]) -> String {
+    let mut text: String = proposal.operators.iter().map(describe_operator).collect();
+
+    if let Some(lines) = proposal.stopped_after {
+        text += &format!(
+            "note: the search reached a limit after {lines} lines; --effort raises the limit for its work\n"
+        );
+    }
+
+    for report in reports {
+        text += &format!("{}: {}\n", report.log, report.summary());
+    }
+
+    // One explanation is enough, because the logs often fail for the same reason.
+    let rejection = reports.iter().find_map(|report| match &report.verdict {
+        Verdict::Rejected(rejection) => Some(rejection),
+        _ => None,
+    });
+    if let Some(rejection) = rejection {
+        text += &rejection.to_string();
+    }
+
+    if proposal.operators.iter().any(|one| one.actions.is_empty()) {
+        text += "help: if an event is no step of the spec, skip it with --ignore=EVENT\n";
+    }
+    text
+}
+
+fn describe_operator(operator: &Operator) -> String {
+    let actions = match operator.actions.as_slice() {
+        [] => "not explained".to_owned(),
+        [(action, _)] => action.clone(),
+        several => {
+            let texts = several.iter().map(|(action, lines)| format!("{action} for {lines}"));
+            texts.collect::<Vec<_>>().join(", or ")
+        }
+    };
+
+    let plural = if operator.lines == 1 { "" } else { "s" };
+    let event = shorten(&operator.event).replace('\n', " ");
+    let mut text = format!("{event} ({} line{plural}): {actions}\n", operator.lines);
+
+    for tie in operator.ties.iter().take(MAX_TIES) {
+        text += &format!("    fits as well: {tie}\n");
+    }
+    if operator.ties.len() > MAX_TIES {
+        text += &format!("    and {} more in the module\n", operator.ties.len() - MAX_TIES);
+    }
+    text
+}
+
+/// Returns the command that checks logs with the module in the file `out`.
+fn validate_command(args: &MapArgs, out: &Path) -> String {
+    let input = &args.input;
+    let config = input.config.clone().unwrap_or_else(|| default_config(&args.spec));
+    let mut options = vec![format!("--config={}", config.display())];
+
+    // `validate` finds modules beside the new module, beside the configuration, and in a library.
+    let spec_folder = folder(&args.spec);
+    if let Some(library) = &input.library {
+        options.push(format!("--library={}", library.display()));
+    } else if spec_folder != folder(out) && spec_folder != folder(&config) {
+        options.push(format!("--library={}", spec_folder.display()));
+    }
+
+    if let Some(path) = &input.log_format {
+        options.push(format!("--log-format={}", path.display()));
+    }
+    options.extend(input.ignore.iter().map(|event| format!("--ignore={event}")));
+    if input.order.is_some() {
+        options.push("--order=time".to_owned());
+    }
+    if input.unlogged > 0 {
+        options.push(format!("--unlogged={}", input.unlogged));
+    }
+
+    shell_command(&["validate", &out.to_string_lossy()], &options)
+}

@@ -1,0 +1,146 @@
+//! The logs that the user names on the command line, and the options for reading them.
+
+use std::fs::File;
+use std::io::BufReader;
+use std::path::{Path, PathBuf};
+
+use clap::{Args, ValueEnum, value_parser};
+use modelfuzz_cli::CommandError;
+use modelfuzz_tla::Spec;
+use modelfuzz_validate::{Log, LogFormat, Order, Settings, Validator};
+
+use super::invalid_spec;
+use crate::spec_source::SpecSource;
+
+/// Arguments that `validate` and `map` share.
+#[derive(Args, Clone, Debug)]
+pub struct LogArgs {
+    /// Logs to check, or `-` for standard input
+    #[arg(value_name = "LOG")]
+    pub logs: Vec<PathBuf>,
+    /// Configuration [default: SPEC.cfg]
+    #[arg(long, value_name = "FILE")]
+    pub config: Option<PathBuf>,
+    /// Folder with further modules
+    #[arg(long, value_name = "FOLDER")]
+    pub library: Option<PathBuf>,
+    /// Description of the log: its syntax, and names that differ from the spec
+    #[arg(long, value_name = "FILE.toml")]
+    pub log_format: Option<PathBuf>,
+    /// Skip events with this name; `*` stands for any text
+    #[arg(long, value_name = "EVENT")]
+    pub ignore: Vec<String>,
+    /// Merge the logs of several nodes in this order [default: each log is a run of its own]
+    #[arg(long, value_enum)]
+    pub order: Option<MergeOrder>,
+    /// Allow this number of steps without a line before each line
+    #[arg(long, value_name = "N", default_value_t = 0, value_parser = value_parser!(u16).range(..=100))]
+    pub unlogged: u16,
+    /// Stop if more states of the spec match the log
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 10_000,
+        hide_short_help = true
+    )]
+    pub max_matching_states: usize,
+}
+
+#[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MergeOrder {
+    /// By the time of each line
+    Time,
+    /// Any order in which messages are sent before they are received
+    Causal,
+}
+
+impl LogArgs {
+    /// Finds the files of a spec.
+    pub fn source(&self, spec: &Path) -> Result<SpecSource, CommandError> {
+        SpecSource::new(spec, self.config.as_deref(), self.library.as_deref())
+    }
+
+    /// Reads the description of the logs.
+    pub fn format(&self) -> Result<LogFormat, CommandError> {
+        let mut format = match &self.log_format {
+            None => LogFormat::default(),
+            Some(path) => {
+                let text = std::fs::read_to_string(path).map_err(|error| unreadable(path, &error))?;
+                LogFormat::parse(&text)
+                    .map_err(|error| CommandError::usage(format!("{}: {error}", path.display())))?
+            }
+        };
+
+        for event in &self.ignore {
+            format.ignore(event);
+        }
+        Ok(format)
+    }
+
+    /// Returns the order in which the logs are merged, if they belong to one run.
+    pub fn order(&self) -> Option<Order> {
+        self.order.map(|order| match order {
+            MergeOrder::Time => Order::Time,
+            MergeOrder::Causal => Order::Causal,
+        })
+    }
+
+    /// Creates a validator with these options.
+    pub fn validator(&self, spec: Spec, format: &LogFormat) -> Result<Validator, CommandError> {
+        let settings = Settings {
+            unlogged: self.unlogged.into(),
+            max_matching_states: self.max_matching_states,
+        };
+        Validator::new(spec, format, settings).map_err(invalid_spec)
+    }
+}
+
+/// Checks that there are logs and that all of them exist, before any work starts.
+pub fn check_paths(logs: &[PathBuf]) -> Result<(), CommandError> {
+    if logs.is_empty() {
+        return Err(CommandError::usage(
+            "no log given\nhelp: name one or more files, or `-` for standard input",
+        ));
+    }
+
+    // A second reader would wait for the lock of the first reader for ever.
+    if logs.iter().filter(|log| is_stdin(log)).count() > 1 {
+        return Err(CommandError::usage(
+            "`-` is given more than once\nhelp: standard input can be only one log",
+        ));
+    }
+
+    for log in logs.iter().filter(|log| !is_stdin(log)) {
+        let metadata = log.metadata().map_err(|error| unreadable(log, &error))?;
+        if metadata.is_dir() {
+            let message = format!("{} is a folder, expected a file", log.display());
+            return Err(CommandError::usage(message));
+        }
+    }
+    Ok(())
+}
+
+pub fn is_stdin(path: &Path) -> bool {
+    path == Path::new("-")
+}
+
+pub fn unreadable(path: &Path, error: &std::io::Error) -> CommandError {
+    CommandError::usage(format!("could not read {}: {error}", path.display()))
+}
+
+/// Opens a log.
+pub fn open(path: &Path) -> Result<Log<'static>, CommandError> {
+    if is_stdin(path) {
+        return Ok(Log {
+            name: "standard input".to_owned(),
+            text: Box::new(std::io::stdin().lock()),
+        });
+    }
+
+    let file = File::open(path).map_err(|error| unreadable(path, &error))?;
+    Ok(Log {
+        name: path.display().to_string(),
+        text: Box::new(BufReader::with_capacity(1 << 16, file)),
+    })
+}
+
