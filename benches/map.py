@@ -1,0 +1,249 @@
+#!/usr/bin/env python3
+"""Measures how many events `modelfuzz map` maps correctly: python3 benches/map.py --help.
+
+The script renames the events and fields of logs, runs `map` on every other log, and compares the
+result with the true mapping. docs/measurements.md explains the columns of the table.
+"""
+
+import argparse
+import json
+import random
+import re
+import resource
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+
+# An action with the field for each parameter. `None` is a parameter that no field gives.
+Call = tuple[str, list[str | None]]
+
+
+@dataclass
+class System:
+    """A spec, the logs of a system, and the true mapping."""
+
+    name: str
+    spec: list[str]
+    logs: list[list[dict]]
+    # Returns the actions that a line may be. The list is empty if the line is no step of the spec.
+    truth: Callable[[dict], list[Call]]
+    # The fields inside of other fields whose arrays are sets. `map` cannot find these out.
+    sets: list[str] = field(default_factory=list)
+    # Further lines for the description of the logs.
+    description: str = ""
+
+
+def run(*command: str | Path, stdin: str = "") -> subprocess.CompletedProcess:
+    return subprocess.run(command, input=stdin, capture_output=True, text=True, cwd=ROOT)
+
+
+def by_name(folder: Path, without_action: list[str]) -> Callable[[dict], list[Call]]:
+    """Returns the mapping in which events and fields have the names of actions and parameters."""
+    text = "".join(path.read_text() for path in folder.glob("*.tla"))
+    params = dict(re.findall(r"^(\w+)\((.*?)\) ==", text, re.MULTILINE))
+
+    def truth(line: dict) -> list[Call]:
+        name = line["event"]
+        return [] if name in without_action else [(name, params[name].split(", "))]
+
+    return truth
+
+
+def lock_server() -> System:
+    folder = ROOT / "docs/logs"
+    rng = random.Random(1)
+    requests = [f"{c} {verb}\n" for c in ("c1", "c2") for verb in ("acquire", "release", "expire")]
+
+    logs = []
+    for _ in range(10):
+        stdin = "".join(rng.choices(requests, k=200))
+        output = run(sys.executable, folder / "lock_server.py", stdin=stdin).stdout
+        logs.append([json.loads(line) for line in output.splitlines()])
+    return System("lock server", [str(folder / "Lock.tla")], logs, by_name(folder, []))
+
+
+def target(binaries: Path, name: str, module: str) -> System:
+    """Returns a target with the events of its corpus."""
+    logs = []
+    for schedule in sorted((ROOT / "corpus" / name).iterdir()):
+        replay = run(binaries / name, "replay", "--format=ndjson", schedule)
+        replay.check_returncode()
+
+        lines = replay.stdout.splitlines()
+        lines = [json.loads(line, object_hook=lambda o: o.get("#set", o)) for line in lines]
+        logs.append([{"event": o["name"], **o["fields"]} for o in lines if o["kind"] == "event"])
+
+    folder = ROOT / "targets" / name
+    spec = [f"{folder}/{module}.tla", f"--config={folder}/Fuzz.cfg", "--library=specs/raft"]
+    truth = by_name(folder, ["DropMessage", "DuplicateMessage", "Ignored", "Asked"])
+    return System(name, spec, logs, truth, sets=["members", "mmembers"])
+
+
+class Renaming:
+    """Gives random names to events and fields. The fields of a line get a random order."""
+
+    def __init__(self, seed: int, nested: bool) -> None:
+        self.numbers = random.Random(seed).sample(range(100, 1000), 900)
+        self.nested = nested
+        self.new: dict[tuple[str, str], str] = {}
+
+    def name(self, prefix: str, old: str) -> str:
+        if (prefix, old) not in self.new:
+            self.new[prefix, old] = f"{prefix}{self.numbers.pop()}"
+        return self.new[prefix, old]
+
+    def inner_name(self, old: str) -> str:
+        return self.name("g", old) if self.nested else old
+
+    def path(self, old: str) -> str:
+        """Renames a part of a line, such as `message.term` or `args[1]`."""
+        old = re.sub(r"(?<=\.)\w+", lambda match: self.inner_name(match[0]), old)
+        return re.sub(r"^\w+", lambda match: self.name("f", match[0]), old)
+
+    def value(self, value: object) -> object:
+        if isinstance(value, list):
+            return [self.value(item) for item in value]
+        if isinstance(value, dict):
+            return {self.inner_name(key): self.value(part) for key, part in value.items()}
+        return value
+
+    def line(self, line: dict) -> str:
+        fields = {self.name("f", k): self.value(v) for k, v in line.items() if k != "event"}
+        return json.dumps({"event": self.name("e", line["event"]), **fields}, sort_keys=True)
+
+
+def parse_report(report: str) -> tuple[dict[str, list[Call]], dict[str, list[Call]]]:
+    """Returns the proposed actions of each event, and the actions that fit as well."""
+    proposed: dict[str, list[Call]] = {}
+    ties: dict[str, list[Call]] = {}
+
+    def parse_call(text: str) -> Call:
+        name, _, args = re.sub(r" for \d+$", "", text).partition("(")
+        return name, args.removesuffix(")").split(", ") if args else []
+
+    for line in report.splitlines():
+        if match := re.fullmatch(r"(e\d+) \(\d+ lines?\): (.*)", line):
+            event, actions = match.groups()
+            texts = [] if actions == "not explained" else actions.split(", or ")
+            proposed[event] = [parse_call(text) for text in texts]
+            ties[event] = []
+        elif tie := re.fullmatch(r" +fits as well: (.*)", line):
+            ties[event].append(parse_call(tie[1]))
+    return proposed, ties
+
+
+def is_same(proposed: Call, true: Call, renaming: Renaming) -> bool:
+    """Checks the action, and each argument that the true mapping takes from the line."""
+    if proposed[0] != true[0]:
+        return False
+
+    for found, expected in zip(proposed[1], true[1], strict=True):
+        if expected is not None and found != renaming.path(expected):
+            return False
+    return True
+
+
+def measure(system: System, args: argparse.Namespace, folder: Path) -> list[str]:
+    """Returns the row of a system."""
+    renaming = Renaming(args.seed, args.nested)
+    paths = []
+    for number, log in enumerate(system.logs):
+        paths.append(folder / f"{number}.log")
+        paths[-1].write_text("".join(renaming.line(line) + "\n" for line in log))
+
+    types = "".join(f'types.{renaming.inner_name(name)} = "set"\n' for name in system.sets)
+    (folder / "log.toml").write_text(types + system.description)
+    options = [*system.spec[1:], f"--log-format={folder}/log.toml"]
+
+    program = args.binaries / "modelfuzz"
+    before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime
+    result = run(program, "map", system.spec[0], *paths[::2], *options, f"--out={folder}/M.tla")
+    seconds = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime - before
+    if result.returncode not in (0, 1):
+        sys.exit(result.stderr)
+
+    # The last line of the report has the command for other logs.
+    command = result.stdout.splitlines()[-1].split("modelfuzz ")[1].split()[:-1]
+    accepted = [run(program, *command, path).returncode == 0 for path in paths[1::2]]
+
+    lines = [line for log in system.logs[::2] for line in log]
+    counts = count_correct(system, lines, result.stdout, renaming)
+    if args.verbose:
+        old = {new: name for (_, name), new in renaming.new.items()}
+        text = result.stdout + (folder / "M.tla").read_text()
+        print(re.sub(r"[efg]\d{3}", lambda m: old.get(m[0], m[0]), text), file=sys.stderr)
+
+    return [
+        system.name,
+        f"{len(lines)}",
+        f"{len({line['event'] for line in lines})}",
+        *(f"{100 * count / len(lines):.1f}%" for count in counts),
+        f"{sum(accepted)} of {len(accepted)}",
+        f"{seconds:.1f}",
+    ]
+
+
+def count_correct(system: System, lines: list[dict], report: str, renaming: Renaming) -> list[int]:
+    """Counts the lines that are correct, that are correct or tied, and that have a true action."""
+    proposed, ties = parse_report(report)
+
+    true_actions: dict[str, set[str]] = {}
+    for line in lines:
+        names = true_actions.setdefault(line["event"], set())
+        names.update(name for name, _ in system.truth(line))
+
+    correct = tied = same_action = 0
+    for line in lines:
+        event = renaming.name("e", line["event"])
+        true = system.truth(line)
+        calls = proposed[event]
+
+        # A further action would let the operator accept wrong lines.
+        names = {name for name, _ in calls}
+        has_action = names <= true_actions[line["event"]]
+        has_action &= not true or any(name in names for name, _ in true)
+        has_args = not true or any(is_same(a, b, renaming) for a in calls for b in true)
+        is_tied = any(is_same(a, b, renaming) for a in ties[event] for b in true)
+
+        correct += has_action and has_args
+        tied += (has_action and has_args) or is_tied
+        same_action += has_action
+    return [correct, tied, same_action]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("systems", nargs="*", help="lock, two_phase_commit or micro_raft")
+    parser.add_argument(
+        "--binaries",
+        type=Path,
+        default=ROOT / "target/release",
+        help="folder with the built programs modelfuzz, two_phase_commit and micro_raft",
+    )
+    parser.add_argument("--seed", type=int, default=1, help="seed of the new names")
+    parser.add_argument("--nested", action="store_true", help="also rename the fields in fields")
+    parser.add_argument("--verbose", action="store_true", help="print modules with the old names")
+    args = parser.parse_args()
+    args.binaries = args.binaries.resolve()
+
+    systems = {
+        "lock": lock_server,
+        "two_phase_commit": lambda: target(args.binaries, "two_phase_commit", "TwoPhaseCommit"),
+        "micro_raft": lambda: target(args.binaries, "micro_raft", "MicroRaft"),
+    }
+
+    head = ["system", "events", "names", "correct", "correct or tied", "right action"]
+    head += ["other logs accepted", "CPU-seconds"]
+    print(f"| {' | '.join(head)} |\n|{' --- |' * len(head)}")
+    for name in args.systems or systems:
+        with tempfile.TemporaryDirectory() as folder:
+            print(f"| {' | '.join(measure(systems[name](), args, Path(folder)))} |", flush=True)
+
+
+if __name__ == "__main__":
+    main()
