@@ -5,7 +5,6 @@ use std::path::Path;
 use std::sync::Mutex;
 
 use modelfuzz_cli::{CommandError, Console, print_message, regular};
-use modelfuzz_tla::checker::next_actions;
 use modelfuzz_validate::{LogReport, check_log};
 
 use super::output::Results;
@@ -42,7 +41,7 @@ pub(super) fn run(
         actions
             .lock()
             .expect("no worker has panicked")
-            .extend(next_actions(&spec));
+            .extend(spec.action_names());
         Ok(check_log(&spec, log, &|line| {
             print_message(format_args!("{line}\n"))
         }))

@@ -22,6 +22,16 @@ pub struct Ident {
     pub span: Span,
 }
 
+impl Ident {
+    /// Creates a name that has no place in a file.
+    pub fn new(name: &str) -> Ident {
+        Ident {
+            name: Rc::from(name),
+            span: Span::default(),
+        }
+    }
+}
+
 /// A module.
 #[derive(Clone, Debug)]
 pub struct Module {
@@ -144,6 +154,23 @@ impl Expr {
             span,
             has_bullets: false,
         }
+    }
+
+    /// Creates a name without arguments. It has no place in a file.
+    pub fn name(name: &str) -> Expr {
+        Expr::apply(name, Vec::new())
+    }
+
+    /// Creates a call of the operator with this canonical name. It has no place in a file.
+    pub fn apply(name: &str, args: Vec<Expr>) -> Expr {
+        ExprKind::apply(Ident::new(name), args).into()
+    }
+}
+
+impl From<ExprKind> for Expr {
+    /// Creates an expression that has no place in a file.
+    fn from(kind: ExprKind) -> Expr {
+        Expr::new(kind, Span::default())
     }
 }
 

@@ -96,6 +96,7 @@ mod tests;
 pub mod types;
 pub mod value;
 
+pub use compile::{Context, NextAction, Occurrence};
 pub use difference::{Comparison, changes, state_changes};
 pub use eval::{EvalError, Evaluator, FailedCondition, Interrupt, Limits, SearchStats};
 pub use modelfuzz_syntax::{ast, cfg, diagnostic, hash, level, loader, pretty, source};
@@ -103,8 +104,8 @@ pub use modelfuzz_syntax::{
     is_standard, load_modules, nearest, parse_config, parse_expression, parse_module, shorten,
 };
 pub use spec::{
-    ActionId, Definition, Definitions, ExprId, LoadError, Possible, Spec, UncheckedParameter,
-    check_modules,
+    ActionId, Declarations, Definition, Definitions, ExprId, LoadError, Possible, Spec,
+    UncheckedParameter, check_modules,
 };
 pub use state::State;
 

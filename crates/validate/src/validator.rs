@@ -81,7 +81,7 @@ impl Validator {
         settings: Settings,
     ) -> Result<Validator, LoadError> {
         let interpreter = Interpreter::new(&mut spec, Rc::new(format.clone()));
-        let actions = modelfuzz_tla::checker::next_actions(&spec);
+        let actions = spec.action_names();
         let variables = spec.variables().to_vec();
 
         let options = Options {

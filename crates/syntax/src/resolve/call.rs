@@ -22,7 +22,7 @@ impl Resolver {
     /// Resolves a name, or an operator with its arguments.
     pub(super) fn apply(&mut self, op: &OpName, args: &[ast::Expr], span: Span) -> ExprKind {
         if op.path.is_empty()
-            && let Some(builtin) = builtin(&op.name.name, args.len())
+            && let Some(builtin) = Builtin::find(&op.name.name, args.len())
         {
             return ExprKind::Builtin(builtin, self.exprs(args));
         }
@@ -140,7 +140,7 @@ impl Resolver {
 
     fn named_operator(&mut self, op: &OpName, arity: usize, span: Span) -> Operator {
         if op.path.is_empty()
-            && let Some(builtin) = builtin(&op.name.name, arity)
+            && let Some(builtin) = Builtin::find(&op.name.name, arity)
         {
             return Operator::Named(Callee::Builtin(builtin), span);
         }
@@ -321,35 +321,4 @@ fn may_be_operator(arg: &ast::Expr) -> bool {
         ast::ExprKind::Apply { args, .. } => args.is_empty(),
         _ => false,
     }
-}
-
-/// Returns the built-in operator with this canonical name and number of operands.
-fn builtin(name: &str, operands: usize) -> Option<Builtin> {
-    Some(match (name, operands) {
-        ("~", 1) => Builtin::Not,
-        ("SUBSET", 1) => Builtin::Powerset,
-        ("UNION", 1) => Builtin::BigUnion,
-        ("DOMAIN", 1) => Builtin::Domain,
-        ("'", 1) => Builtin::Prime,
-        ("UNCHANGED", 1) => Builtin::Unchanged,
-        ("ENABLED", 1) => Builtin::Enabled,
-        ("[]", 1) => Builtin::Always,
-        ("<>", 1) => Builtin::Eventually,
-        ("=", 2) => Builtin::Equal,
-        ("/=", 2) => Builtin::Unequal,
-        (r"\in", 2) => Builtin::In,
-        (r"\notin", 2) => Builtin::NotIn,
-        (r"/\", 2) => Builtin::And,
-        (r"\/", 2) => Builtin::Or,
-        ("=>", 2) => Builtin::Implies,
-        ("<=>", 2) => Builtin::Equivalent,
-        (r"\subseteq", 2) => Builtin::SubsetEq,
-        (r"\cup", 2) => Builtin::Union,
-        (r"\cap", 2) => Builtin::Intersection,
-        (r"\", 2) => Builtin::Difference,
-        ("~>", 2) => Builtin::LeadsTo,
-        ("-+->", 2) => Builtin::Guarantees,
-        (r"\cdot", 2) => Builtin::Compose,
-        _ => return None,
-    })
 }

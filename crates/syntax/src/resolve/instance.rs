@@ -54,10 +54,17 @@ impl Resolver {
         self.unknown_substitutions(&decls, def);
         self.scopes.pop();
 
+        let mut members = Vec::new();
+        if def.name.is_some() {
+            let exports = self.module(module).exports().into_iter();
+            members.extend(exports.map(|member| (member.name, member.entity)));
+        }
+
         self.out.instances.push(Instance {
             module,
             params,
             with,
+            members,
             local,
             span: def.span,
         });

@@ -157,6 +157,8 @@ pub struct Instance {
     pub params: Vec<Param>,
     /// The substitution of each constant and variable of the module.
     pub with: Vec<(DeclId, Arg)>,
+    /// The names that the module exports. Empty for an `INSTANCE` without a name.
+    pub members: Vec<(Rc<str>, Entity)>,
     /// The bound name of an instance in a `LET`, which depends on the names around it.
     pub local: Option<LocalId>,
     /// The place of the whole definition.
@@ -317,6 +319,49 @@ pub enum Builtin {
     LeadsTo,
     /// `-+->`.
     Guarantees,
+}
+
+/// The canonical name and the number of operands of each built-in operator.
+const BUILTINS: [(&str, usize, Builtin); 24] = [
+    ("~", 1, Builtin::Not),
+    ("SUBSET", 1, Builtin::Powerset),
+    ("UNION", 1, Builtin::BigUnion),
+    ("DOMAIN", 1, Builtin::Domain),
+    ("'", 1, Builtin::Prime),
+    ("UNCHANGED", 1, Builtin::Unchanged),
+    ("ENABLED", 1, Builtin::Enabled),
+    ("[]", 1, Builtin::Always),
+    ("<>", 1, Builtin::Eventually),
+    ("=", 2, Builtin::Equal),
+    ("/=", 2, Builtin::Unequal),
+    (r"\in", 2, Builtin::In),
+    (r"\notin", 2, Builtin::NotIn),
+    (r"/\", 2, Builtin::And),
+    (r"\/", 2, Builtin::Or),
+    ("=>", 2, Builtin::Implies),
+    ("<=>", 2, Builtin::Equivalent),
+    (r"\subseteq", 2, Builtin::SubsetEq),
+    (r"\cup", 2, Builtin::Union),
+    (r"\cap", 2, Builtin::Intersection),
+    (r"\", 2, Builtin::Difference),
+    ("~>", 2, Builtin::LeadsTo),
+    ("-+->", 2, Builtin::Guarantees),
+    (r"\cdot", 2, Builtin::Compose),
+];
+
+impl Builtin {
+    /// Returns the operator with this canonical name and number of operands.
+    pub(crate) fn find(name: &str, operands: usize) -> Option<Builtin> {
+        let mut all = BUILTINS.iter();
+        let (.., builtin) = all.find(|(known, arity, _)| *known == name && *arity == operands)?;
+        Some(*builtin)
+    }
+
+    /// Returns the canonical name.
+    pub fn name(self) -> &'static str {
+        let found = BUILTINS.iter().find(|(.., builtin)| *builtin == self);
+        found.expect("each built-in operator has a name").0
+    }
 }
 
 /// The form of an expression, with its parts.

@@ -2,7 +2,6 @@
 
 use std::sync::Mutex;
 
-use crate::compile::ir::Action;
 use crate::hash::Map;
 use crate::spec::Spec;
 
@@ -36,7 +35,7 @@ impl ActionNames {
     /// never occur.
     pub(super) fn from_spec(spec: &Spec) -> ActionNames {
         let mut names = vec![INIT.to_owned()];
-        names.extend(next_actions(spec));
+        names.extend(spec.action_names());
         names.truncate(MAX_ACTIONS - 1);
         ActionNames {
             names: Mutex::new(names),
@@ -68,47 +67,6 @@ impl ActionNames {
             });
         }
         coverage
-    }
-}
-
-/// Returns the names of the actions in the next-state relation, in order. If it has no named parts,
-/// returns its own name.
-pub fn next_actions(spec: &Spec) -> Vec<String> {
-    let Some(next) = spec.next() else {
-        return Vec::new();
-    };
-    let entry = &spec.program().actions[next.0 as usize];
-
-    let mut names = Vec::new();
-    collect_names(&entry.code, &mut names);
-    if names.is_empty() {
-        names.push(entry.name.to_string());
-    }
-    names
-}
-
-/// Collects the names of the innermost named parts of an action, in order and without duplicates.
-fn collect_names(action: &Action, names: &mut Vec<String>) {
-    match action {
-        Action::Named(named) => {
-            let (name, _, body) = &**named;
-            let before = names.len();
-            collect_names(body, names);
-            if names.len() == before && !names.iter().any(|known| **known == **name) {
-                names.push(name.to_string());
-            }
-        }
-        Action::And(parts) | Action::Or(parts) => {
-            for part in parts {
-                collect_names(part, names);
-            }
-        }
-        Action::Exists(_, body) | Action::Let(_, body) => collect_names(body, names),
-        Action::If(parts) => {
-            collect_names(&parts.1, names);
-            collect_names(&parts.2, names);
-        }
-        _ => {}
     }
 }
 

@@ -41,7 +41,7 @@ use coverage::ActionNames;
 use search::Search;
 use symmetry::Symmetry;
 
-pub use coverage::{Coverage, next_actions};
+pub use coverage::Coverage;
 pub use simulation::{Simulation, simulate};
 pub use steps::{Step, visit_steps};
 pub use trace::{LastState, LineCounter, TraceResult, TraceVerdict, check_trace};

@@ -248,7 +248,11 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    fn bound_assigns(&mut self, binding: Option<Rc<Binding<'t>>>, seen: &mut Vec<DefId>) -> bool {
+    pub(super) fn bound_assigns(
+        &mut self,
+        binding: Option<Rc<Binding<'t>>>,
+        seen: &mut Vec<DefId>,
+    ) -> bool {
         match binding.as_deref() {
             Some(Binding::Lazy(suspended)) => self.assigns(suspended.expr, &suspended.env, seen),
             Some(Binding::Operator { lambda, env }) => self.assigns(&lambda.body, env, seen),
@@ -300,7 +304,7 @@ impl<'t> Compiler<'t> {
         }
     }
 
-    fn def_assigns(&mut self, id: DefId, env: &Env<'t>, seen: &mut Vec<DefId>) -> bool {
+    pub(super) fn def_assigns(&mut self, id: DefId, env: &Env<'t>, seen: &mut Vec<DefId>) -> bool {
         // In an instance, the answer depends on the substitutions, so it cannot be cached.
         let plain = env.is_empty();
         if plain && let Some(known) = self.known_assigns.get(&id) {

@@ -9,6 +9,7 @@
 //! their variables would need stack on every level.
 
 mod action;
+mod alternatives;
 mod assignment;
 mod binders;
 mod calls;
@@ -20,9 +21,11 @@ mod formula;
 mod info;
 pub mod ir;
 mod names;
+mod next_actions;
 mod operators;
 mod property;
 mod replacement;
+mod root_syntax;
 mod specification;
 mod temporal;
 
@@ -40,7 +43,9 @@ use env::{Env, Frame, Substitution};
 use info::{Code, Ids, Info};
 use ir::{Entry, Expr, ExprId, InlinedCall, Kind, Program, Site, SiteInfo, UnitId, VarId};
 
+pub use alternatives::Relation;
 pub use formula::{Condition, Fairness, Formula};
+pub use next_actions::{Context, NextAction, Occurrence};
 pub use property::Properties;
 
 /// The depth up to which calls are inlined. Deeper calls become units, which are compiled later.

@@ -352,11 +352,11 @@ pub(super) fn same_instance<'t>(
 }
 
 /// A part of a definition, with its environment.
-struct Selected<'t> {
-    piece: Piece<'t>,
-    env: Env<'t>,
+pub(super) struct Selected<'t> {
+    pub piece: Piece<'t>,
+    pub env: Env<'t>,
     /// The new bindings of this environment.
-    fresh: Vec<Rc<Binding<'t>>>,
+    pub fresh: Vec<Rc<Binding<'t>>>,
 }
 
 /// Parts of definitions.
@@ -394,7 +394,12 @@ impl<'t> Compiler<'t> {
     }
 
     /// Follows the selectors of a part such as `Inv!2`, and binds the names on the way.
-    fn select_part(&mut self, part: &'t Part, env: &Env<'t>, span: Span) -> Result<Selected<'t>> {
+    pub(super) fn select_part(
+        &mut self,
+        part: &'t Part,
+        env: &Env<'t>,
+        span: Span,
+    ) -> Result<Selected<'t>> {
         let Callee::Def(id, path) = &part.callee else {
             unreachable!("a part of something that is not a definition");
         };

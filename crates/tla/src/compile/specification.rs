@@ -104,6 +104,21 @@ impl<'t> Compiler<'t> {
         Ok(Formula::And(formulas?))
     }
 
+    /// Returns the next-state relation of a specification that has compiled without errors. New
+    /// bindings are added to `fresh`.
+    pub(super) fn next_state_relation(
+        &mut self,
+        def: DefId,
+        path: &'t Path,
+        fresh: &mut Vec<Rc<Binding<'t>>>,
+    ) -> FormulaPart<'t> {
+        let parts = self.specification_parts(def, path);
+        let parts = parts.expect("the specification has compiled");
+
+        fresh.extend(parts.fresh);
+        parts.next.expect("a specification has a relation")
+    }
+
     fn specification_parts(
         &mut self,
         def: DefId,

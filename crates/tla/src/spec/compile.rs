@@ -243,15 +243,19 @@ impl Spec {
             return None;
         }
 
-        // The compiled code is dropped after this evaluation.
-        let mut program = Program {
+        let mut program = self.temporary_program();
+        let mut constants = self.constants.clone();
+        Compiler::new(&self.tree, &self.settings, &mut program, &mut constants).constant(def, &path)
+    }
+
+    /// Returns an empty program for code that is dropped after its use.
+    pub(super) fn temporary_program(&self) -> Program {
+        Program {
             variables: self.program.variables.clone(),
             inputs: self.program.inputs.clone(),
             symbols: self.program.symbols.clone(),
             ..Program::default()
-        };
-        let mut constants = self.constants.clone();
-        Compiler::new(&self.tree, &self.settings, &mut program, &mut constants).constant(def, &path)
+        }
     }
 }
 

@@ -18,12 +18,15 @@ use crate::standard::{self, json};
 use crate::value::{Interner, Shape, Symbol, Value};
 use configure::{Configured, configure};
 
+mod actions;
 mod analysis;
 mod compile;
 mod configure;
+mod declarations;
 
 pub use super::compile::ir::{ActionId, ExprId};
 pub use analysis::{Definitions, UncheckedParameter};
+pub use declarations::Declarations;
 
 /// A spec with its configuration: loaded, resolved and compiled.
 pub struct Spec {
@@ -347,6 +350,11 @@ impl Spec {
     /// the values of the spec.
     pub fn interner(&self) -> Interner {
         Interner::new(self.program.symbols.clone(), &self.program.shapes)
+    }
+
+    /// Returns whether the root module sees this name. No other definition may then have the name.
+    pub fn has_name(&self, name: &str) -> bool {
+        self.tree.entity(name).is_some()
     }
 
     /// Returns the definition of this name that the root module sees.

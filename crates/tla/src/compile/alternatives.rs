@@ -1,0 +1,348 @@
+//! Splits the next-state relation into its alternatives, and finds the action of each.
+//!
+//! As in TLC, an action is a definition that the relation reaches through `\/`, `\E`, `LET` and
+//! other definitions, and that reaches no further definition in this way.
+
+use std::rc::Rc;
+
+use crate::resolve::tree::{Binder, Builtin, Callee, DefId, Expr, ExprKind, Path, Quantifier};
+use crate::source::Span;
+
+use super::Compiler;
+use super::env::{Binding, Env};
+use super::expr::release_bindings;
+use super::replacement::Meaning;
+
+/// The definition that contains the next-state relation.
+#[derive(Clone, Copy)]
+pub enum Relation<'t> {
+    /// The definition after `NEXT`.
+    Next(DefId, &'t Path),
+    /// The definition after `SPECIFICATION`.
+    Specification(DefId, &'t Path),
+}
+
+/// One alternative of the next-state relation.
+pub(super) struct Alternative<'t> {
+    /// The innermost definition around the step. `None` if the specification contains the step.
+    pub owner: Option<Rc<Application<'t>>>,
+    pub step: Step<'t>,
+    /// The parts of the relation around the step, from the innermost to the outermost.
+    pub around: Vec<Around<'t>>,
+    /// Whether the step is inside of a conjunction, an `IF` or a `CASE`. TLC does not look there.
+    is_nested: bool,
+    /// Whether the alternative has no name and changes no variable.
+    is_stuttering: bool,
+}
+
+/// A definition with its arguments.
+pub(super) struct Application<'t> {
+    pub def: DefId,
+    /// The instances that lead to the definition.
+    pub env: Env<'t>,
+    pub args: Vec<Rc<Binding<'t>>>,
+    pub span: Span,
+}
+
+/// The innermost part of an alternative.
+pub(super) enum Step<'t> {
+    /// The whole definition of the owner, which is therefore an action.
+    Owner,
+    /// An expression without a name.
+    Expr(&'t Expr, Env<'t>),
+    /// The part `UNCHANGED v` of `[A]_v`.
+    Unchanged(&'t Expr, Env<'t>),
+}
+
+/// A part of the relation that surrounds a step.
+#[derive(Clone)]
+pub(super) enum Around<'t> {
+    /// One bound of `\E`: the environment of its set, and the bindings of its names.
+    Exists(&'t Binder, Env<'t>, Vec<Rc<Binding<'t>>>),
+    /// A conjunction, and the position of the step in it.
+    Conjunction(&'t [Expr], usize, Env<'t>),
+    /// A condition of `IF` or `CASE`, and the value that it must have.
+    Condition(&'t Expr, bool, Env<'t>),
+}
+
+impl<'t> Alternative<'t> {
+    fn new(step: Step<'t>, is_stuttering: bool) -> Alternative<'t> {
+        Alternative {
+            owner: None,
+            step,
+            around: Vec::new(),
+            is_nested: false,
+            is_stuttering,
+        }
+    }
+
+    fn is_named(&self) -> bool {
+        matches!(self.step, Step::Owner)
+    }
+}
+
+impl<'t> Compiler<'t> {
+    /// Returns the names of the actions of a relation, in order and without duplicates.
+    pub fn action_names(mut self, relation: Relation<'t>) -> Vec<String> {
+        let mut fresh = Vec::new();
+        let mut names = Vec::new();
+
+        for alternative in self.alternatives(relation, false, &mut fresh) {
+            if let (Step::Owner, Some(owner)) = (&alternative.step, &alternative.owner) {
+                let name = self.definition(owner.def).name.to_string();
+                if !names.contains(&name) {
+                    names.push(name);
+                }
+            }
+        }
+
+        release_bindings(&fresh);
+        names
+    }
+
+    /// Returns the alternatives of a relation that has compiled without errors.
+    ///
+    /// With `finds_nested`, the parts that have no name are searched for further actions, such as
+    /// `Elect(i)` in `leader = Nil /\ Elect(i)`. New bindings are added to `fresh`.
+    pub(super) fn alternatives(
+        &mut self,
+        relation: Relation<'t>,
+        finds_nested: bool,
+        fresh: &mut Vec<Rc<Binding<'t>>>,
+    ) -> Vec<Alternative<'t>> {
+        let mut splitter = Splitter {
+            compiler: self,
+            finds_nested,
+            fresh,
+        };
+
+        let mut alternatives = splitter.relation(relation);
+        alternatives.retain(|alternative| !alternative.is_stuttering);
+        alternatives
+    }
+}
+
+struct Splitter<'c, 't> {
+    compiler: &'c mut Compiler<'t>,
+    finds_nested: bool,
+    fresh: &'c mut Vec<Rc<Binding<'t>>>,
+}
+
+impl<'t> Splitter<'_, 't> {
+    fn relation(&mut self, relation: Relation<'t>) -> Vec<Alternative<'t>> {
+        match relation {
+            Relation::Next(def, path) => {
+                let root = Env::default();
+                let application = Application {
+                    def,
+                    env: self.compiler.enter_instances(path, &root, self.fresh),
+                    args: Vec::new(),
+                    span: self.compiler.definition(def).span,
+                };
+                self.definition(application, true)
+            }
+            Relation::Specification(def, path) => {
+                let (next, env) = self.compiler.next_state_relation(def, path, self.fresh);
+                self.split(next, &env, true)
+            }
+        }
+    }
+
+    /// Returns the alternatives of an expression. `is_whole` says whether the expression is the
+    /// whole relation.
+    fn split(&mut self, expr: &'t Expr, env: &Env<'t>, is_whole: bool) -> Vec<Alternative<'t>> {
+        match &*expr.kind {
+            ExprKind::Or(parts) | ExprKind::Builtin(Builtin::Or, parts) => {
+                let mut found = Vec::new();
+                for part in parts {
+                    found.extend(self.split(part, env, false));
+                }
+                found
+            }
+            ExprKind::Quantifier(Quantifier::Exists, binders, body)
+                if binders.iter().all(|binder| binder.set.is_some()) =>
+            {
+                self.exists(binders, body, env)
+            }
+            ExprKind::Let(defs, body) => {
+                let (inner, bound) = self.compiler.let_bindings(defs, env);
+                self.fresh.extend(bound);
+                self.split(body, &inner, is_whole)
+            }
+            ExprKind::Square(action, subscript) => {
+                let mut found = self.split(action, env, false);
+                let unchanged = Step::Unchanged(subscript, env.clone());
+                found.push(Alternative::new(unchanged, true));
+                found
+            }
+            ExprKind::Call(Callee::Def(def, path), args) => {
+                let application = Application {
+                    def: *def,
+                    args: self.compiler.bind_args(args, env, self.fresh),
+                    env: self.compiler.enter_instances(path, env, self.fresh),
+                    span: expr.span,
+                };
+                self.definition(application, is_whole)
+            }
+            _ => self.unnamed(expr, env),
+        }
+    }
+
+    fn exists(
+        &mut self,
+        binders: &'t [Binder],
+        body: &'t Expr,
+        env: &Env<'t>,
+    ) -> Vec<Alternative<'t>> {
+        let mut inner = env.clone();
+        let mut bounds = Vec::new();
+        for binder in binders {
+            let mut bindings = Vec::new();
+            for local in binder.locals() {
+                let (_, binding) = self.compiler.new_slot();
+                inner = inner.with(*local, binding.clone());
+                bindings.push(binding);
+            }
+            bounds.push(Around::Exists(binder, env.clone(), bindings));
+        }
+
+        let mut found = self.split(body, &inner, false);
+        for alternative in &mut found {
+            alternative.around.extend(bounds.iter().rev().cloned());
+        }
+        found
+    }
+
+    /// Returns the alternatives of a definition, or the definition itself if it is an action.
+    fn definition(&mut self, call: Application<'t>, is_whole: bool) -> Vec<Alternative<'t>> {
+        let mut found = Vec::new();
+        if let Meaning::Definition(def, env) =
+            self.compiler.meaning(call.def, call.env.clone(), call.span)
+            && let Some(body) = self.compiler.plain_body(def)
+        {
+            let params = &self.compiler.definition(def).params;
+            let env = self.compiler.bind_params(params, &env, &call.args);
+            found = self.split(body, &env, is_whole);
+        }
+
+        // An action usually applies other operators in its conjuncts. These are no actions.
+        let is_inner_action =
+            |inner: &Alternative<'_>| inner.is_named() && (is_whole || !inner.is_nested);
+        if !found.iter().any(is_inner_action) {
+            found = vec![Alternative::new(Step::Owner, false)];
+        }
+
+        let call = Rc::new(call);
+        for alternative in &mut found {
+            alternative.owner.get_or_insert_with(|| call.clone());
+        }
+        found
+    }
+
+    /// Returns the alternatives of an expression that TLC does not split.
+    fn unnamed(&mut self, expr: &'t Expr, env: &Env<'t>) -> Vec<Alternative<'t>> {
+        if !self.finds_nested {
+            return Vec::new();
+        }
+
+        let mut found = match &*expr.kind {
+            ExprKind::And(parts) | ExprKind::Builtin(Builtin::And, parts) => {
+                self.conjunction(parts, env)
+            }
+            ExprKind::If(condition, then, otherwise) => {
+                self.cases(&[(condition, then)], Some(otherwise), env)
+            }
+            ExprKind::Case(arms, other) => {
+                let arms: Vec<_> = arms.iter().map(|(guard, value)| (guard, value)).collect();
+                self.cases(&arms, other.as_ref(), env)
+            }
+            _ => Vec::new(),
+        };
+
+        if !found.iter().any(Alternative::is_named) {
+            let is_stuttering = !self.changes_variables(expr, env);
+            return vec![Alternative::new(
+                Step::Expr(expr, env.clone()),
+                is_stuttering,
+            )];
+        }
+
+        for alternative in &mut found {
+            alternative.is_nested = true;
+        }
+        found
+    }
+
+    /// Returns the alternatives of the conjunct that decides which action is taken. Returns none if
+    /// no conjunct stands out.
+    fn conjunction(&mut self, parts: &'t [Expr], env: &Env<'t>) -> Vec<Alternative<'t>> {
+        let mut changing = Vec::new();
+        for (position, part) in parts.iter().enumerate() {
+            if self.changes_variables(part, env) {
+                changing.push((position, self.split(part, env, false)));
+            }
+        }
+
+        // In `x' = 1 /\ Send(m)`, `Send` is only a part of the step. In `(A \/ B) /\ steps' = 1`,
+        // the second conjunct is an addition to `A` and to `B`.
+        let has_additions = changing.len() > 1;
+        changing.retain(|(_, found)| {
+            let has_choice = found.len() > 1 || found.iter().any(|one| !one.around.is_empty());
+            found.iter().any(Alternative::is_named) && (has_choice || !has_additions)
+        });
+        let Ok([(position, mut found)]) = <[_; 1]>::try_from(changing) else {
+            return Vec::new();
+        };
+
+        for alternative in &mut found {
+            let conjunction = Around::Conjunction(parts, position, env.clone());
+            alternative.around.push(conjunction);
+            alternative.is_stuttering &= !has_additions;
+        }
+        found
+    }
+
+    /// Returns the alternatives of `IF` or `CASE`. The first true condition selects the arm.
+    fn cases(
+        &mut self,
+        arms: &[(&'t Expr, &'t Expr)],
+        other: Option<&'t Expr>,
+        env: &Env<'t>,
+    ) -> Vec<Alternative<'t>> {
+        let guarded = arms.iter().map(|(guard, value)| (Some(*guard), *value));
+        let all = guarded.chain(other.map(|value| (None, value)));
+
+        let mut found = Vec::new();
+        for (position, (guard, value)) in all.enumerate() {
+            let mut conditions = Vec::new();
+            conditions.extend(guard.map(|guard| Around::Condition(guard, true, env.clone())));
+            for (earlier, _) in arms[..position].iter().rev() {
+                conditions.push(Around::Condition(earlier, false, env.clone()));
+            }
+
+            for mut alternative in self.split(value, env, false) {
+                alternative.around.extend(conditions.iter().cloned());
+                found.push(alternative);
+            }
+        }
+        found
+    }
+
+    /// Checks whether an expression may assign a variable by other means than `UNCHANGED`.
+    fn changes_variables(&mut self, expr: &'t Expr, env: &Env<'t>) -> bool {
+        if !self.compiler.assigns(expr, env, &mut Vec::new()) {
+            return false;
+        }
+
+        match &*expr.kind {
+            ExprKind::Builtin(Builtin::Unchanged, _) => false,
+            ExprKind::And(parts) | ExprKind::Builtin(Builtin::And, parts) => {
+                parts.iter().any(|part| self.changes_variables(part, env))
+            }
+            _ => match self.compiler.expand_name(expr, env, self.fresh) {
+                Some((body, inner)) => self.changes_variables(body, &inner),
+                None => true,
+            },
+        }
+    }
+}

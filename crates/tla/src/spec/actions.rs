@@ -1,0 +1,81 @@
+//! The actions of the next-state relation.
+
+use super::Spec;
+use super::configure::find_def;
+use crate::compile::{Compiler, NextAction, Relation};
+
+impl Spec {
+    /// Returns the names of the actions in the next-state relation, in order. These are the names
+    /// that TLC gives to steps. If the relation has no named parts, returns its own name.
+    pub fn action_names(&self) -> Vec<String> {
+        let Some(next) = self.next else {
+            return Vec::new();
+        };
+
+        let names = self.with_relation(|compiler, relation| compiler.action_names(relation));
+        if names.is_empty() {
+            return vec![self.action_place(next).1.to_string()];
+        }
+        names
+    }
+
+    /// Returns the actions of the next-state relation, in order, with their parameters and with
+    /// the conditions around them.
+    ///
+    /// ```
+    /// use modelfuzz_tla::loader::Memory;
+    /// use modelfuzz_tla::{Spec, pretty};
+    ///
+    /// let module = r"---- MODULE Net ----
+    /// VARIABLES messages, last
+    /// Init == messages = {[to |-> 1]} /\ last = 0
+    /// Receive(i, m) == last' = i /\ messages' = messages \ {m}
+    /// Next == \E x \in messages : Receive(x.to, x)
+    /// ====";
+    /// let files = [("Net.tla", module), ("Net.cfg", "INIT Init NEXT Next")];
+    /// let files = files.map(|(name, text)| (name.to_owned(), text.to_owned()));
+    /// let spec = Spec::load(&Memory::new(files.to_vec()), "Net.tla", "Net.cfg")?;
+    ///
+    /// let receive = &spec.next_actions()[0];
+    /// assert_eq!(receive.parameters, ["i".into(), "m".into()]);
+    /// assert_eq!(pretty::expression(&receive.occurrences[0].step), "Receive(m.to, m)");
+    /// # Ok::<(), modelfuzz_tla::LoadError>(())
+    /// ```
+    ///
+    /// The result has the actions of [`Spec::action_names`], and also covers the steps to which TLC
+    /// gives the name of a definition that lists actions, such as `Next`:
+    ///
+    /// - `leader = Nil /\ Elect(i)` and `IF leader = Nil THEN Elect(i) ELSE ...` are steps of
+    ///   `Elect`.
+    /// - Other steps without a name belong to the definition that contains them, unless they change
+    ///   no variable.
+    ///
+    /// A definition without primed variables is left out.
+    pub fn next_actions(&self) -> Vec<NextAction> {
+        if self.next.is_none() {
+            return Vec::new();
+        }
+        self.with_relation(|compiler, relation| compiler.next_actions(relation))
+    }
+
+    /// Calls `work` with the next-state relation, which must exist.
+    fn with_relation<T>(&self, work: impl for<'t> FnOnce(Compiler<'t>, Relation<'t>) -> T) -> T {
+        let find = |name| find_def(&self.tree, name).expect("the relation has compiled");
+        let relation = match (&self.config.next, &self.config.specification) {
+            (Some(next), _) => {
+                let (def, path) = find(next);
+                Relation::Next(def, path)
+            }
+            (None, Some(specification)) => {
+                let (def, path) = find(specification);
+                Relation::Specification(def, path)
+            }
+            (None, None) => unreachable!("the configuration names a relation"),
+        };
+
+        let mut program = self.temporary_program();
+        let mut constants = self.constants.clone();
+        let compiler = Compiler::new(&self.tree, &self.settings, &mut program, &mut constants);
+        work(compiler, relation)
+    }
+}

@@ -1,0 +1,58 @@
+//! The names of a spec that has no configuration yet.
+
+use std::rc::Rc;
+
+use crate::ast::Module;
+use crate::diagnostic::Diagnostic;
+use crate::resolve::resolve;
+use crate::resolve::tree::{Body, Entity, ExprKind};
+use crate::standard;
+
+/// The names of the root module that a configuration can refer to.
+#[derive(Clone, Debug, Default)]
+pub struct Declarations {
+    /// The constants that need a value, in order, without operators such as `Op(_)`.
+    pub constants: Vec<Rc<str>>,
+    /// The definitions without parameters, in order, except those of standard modules.
+    pub definitions: Vec<Rc<str>>,
+    /// The definitions such as `Nil == CHOOSE v : v \notin Value`. They cannot be evaluated, so a
+    /// configuration must replace them.
+    pub unbounded_choices: Vec<Rc<str>>,
+}
+
+impl Declarations {
+    /// Finds the names of the last module. Each module must follow the modules that it refers to.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of all names.
+    pub fn of(modules: &[Module]) -> Result<Declarations, Vec<Diagnostic>> {
+        let tree = resolve(modules, standard::signatures())?;
+        let mut found = Declarations::default();
+
+        for id in &tree.root_decls {
+            let decl = tree.decl(*id);
+            if !decl.variable && decl.arity == 0 {
+                found.constants.push(decl.name.clone());
+            }
+        }
+
+        for (name, entity) in &tree.visible {
+            let Entity::Def(id, _) = entity else {
+                continue;
+            };
+            let def = tree.def(*id);
+            if def.standard || !def.params.is_empty() {
+                continue;
+            }
+
+            found.definitions.push(name.clone());
+            if let Body::Expr(body) = &def.body
+                && matches!(&*body.kind, ExprKind::Choose(binder, _) if binder.set.is_none())
+            {
+                found.unbounded_choices.push(name.clone());
+            }
+        }
+        Ok(found)
+    }
+}
