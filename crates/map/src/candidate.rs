@@ -284,7 +284,6 @@ fn prior(form: &Form, sources: &[usize], kind: &Kind) -> f64 {
     }
 
     let mut bits = ACTION_NAME_BITS * similarity(&kind.name, &form.call.action) - 0.5;
-    bits -= 2.0 * f64::from(form.call.is_choice);
     bits -= 0.5 * (form.open.len() + form.left_out.len()) as f64;
 
     for (&param, &source) in form.given.iter().zip(sources) {

@@ -9,7 +9,7 @@ use std::rc::Rc;
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::level::Level;
 
-use crate::calls::{Call, Scope};
+use crate::calls::{self, Call, Scope, placeholder};
 use crate::text::{self, Replacements};
 
 /// An event can give each subset of this number of parameters. If an action has more parameters,
@@ -35,10 +35,10 @@ pub(crate) struct Form {
 }
 
 /// Returns the stuttering step, followed by the forms of the calls.
-pub(crate) fn all(calls: Vec<Call>, spec: &Spec) -> Vec<Form> {
+pub(crate) fn all(spec: &Spec) -> Vec<Form> {
     let mut forms = vec![stuttering(spec)];
 
-    for call in calls {
+    for call in calls::all(spec) {
         let call = Rc::new(call);
         for given in subsets(call.args.len()) {
             let form = Form {
@@ -65,11 +65,11 @@ pub(crate) fn all(calls: Vec<Call>, spec: &Spec) -> Vec<Form> {
 fn stuttering(spec: &Spec) -> Form {
     let variables: Vec<&str> = spec.variables().iter().map(|name| name.as_str()).collect();
     let call = Call {
-        action: format!("UNCHANGED <<{}>>", variables.join(", ")),
+        action: String::new(),
+        step: format!("UNCHANGED <<{}>>", variables.join(", ")),
         params: Vec::new(),
         args: Vec::new(),
         scopes: Vec::new(),
-        is_choice: false,
     };
 
     Form {
@@ -131,8 +131,7 @@ impl Form {
         let mut replacements = Replacements::new();
         for (&param, value) in self.given.iter().zip(values) {
             let arg = &call.args[param];
-            let binds = |scope: &Scope| matches!(scope, Scope::Exists { pattern, .. } if pattern == arg);
-            if call.scopes.iter().any(binds) {
+            if call.binds(arg) {
                 replacements.push((arg.clone(), value.clone()));
             }
         }
@@ -144,7 +143,10 @@ impl Form {
         }
 
         let open: Vec<String> = self.open.iter().map(|&param| args[param].clone()).collect();
-        let mut body = text::call(&call.action, &args);
+        let mut arguments = replacements.clone();
+        arguments.extend(args.into_iter().enumerate().map(|(param, arg)| (placeholder(param), arg)));
+
+        let mut body = text::replace(&text::conjunct(&call.step), &arguments);
         for condition in conditions(&open) {
             body = format!("{body} /\\ {condition}");
         }
@@ -153,9 +155,9 @@ impl Form {
         for (index, scope) in call.scopes.iter().enumerate().rev() {
             body = match scope {
                 _ if self.left_out.contains(&index) => body,
-                Scope::Before(other) => format!("{} /\\ {body}", text::conjunct(&replace(other))),
-                Scope::After(other) => format!("{body} /\\ {}", text::conjunct(&replace(other))),
-                Scope::Exists { pattern, set } if replace(pattern) != *pattern => {
+                Scope::Before(other) => format!("{} /\\ {body}", replace(other)),
+                Scope::After(other) => format!("{body} /\\ {}", replace(other)),
+                Scope::Exists { pattern, set } if replacements.iter().any(|(name, _)| name == pattern) => {
                     let condition = format!("{} \\in {}", replace(pattern), replace(set));
                     format!("{} /\\ {body}", text::conjunct(&condition))
                 }

@@ -47,7 +47,7 @@ mod text;
 
 use std::fmt;
 
-use modelfuzz_tla::{Evaluator, LoadError, Spec, State, load_modules};
+use modelfuzz_tla::{Evaluator, LoadError, Spec, State};
 use modelfuzz_validate::{InputError, LineReader, Log, LogFormat};
 
 use events::Events;
@@ -165,13 +165,7 @@ pub fn propose(
     }
     let events = Events::new(lines);
 
-    let modules = load_modules(files.loader, files.root).map_err(|(sources, diagnostics)| {
-        MapError::Spec(LoadError {
-            sources,
-            diagnostics,
-        })
-    })?;
-    let forms = forms::all(calls::find(&spec, &modules.modules), &spec);
+    let forms = forms::all(&spec);
     let mut stepper = Stepper::new(files, spec, reader, forms).map_err(MapError::Spec)?;
     if stepper.forms.iter().all(|form| form.is_stuttering) {
         return Err(MapError::NoActions);

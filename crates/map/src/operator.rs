@@ -102,9 +102,7 @@ impl Writer<'_> {
             let used = selected.candidate.used_leaves(self.kind, evidence);
 
             for other in &selected.alternative.candidates {
-                // A choice between actions fits whenever one of its actions fits.
-                let is_implied = self.forms[other.form].call.is_choice
-                    || best.iter().any(|b| b.candidate.includes(other, self.forms));
+                let is_implied = best.iter().any(|b| b.candidate.includes(other, self.forms));
 
                 let summary = self.summary(other);
                 if !is_implied

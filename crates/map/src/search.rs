@@ -10,7 +10,7 @@ use std::rc::Rc;
 use modelfuzz_tla::State;
 
 use crate::candidate::{Candidate, Evidence};
-use crate::events::{Events, Line};
+use crate::events::{Events, Kind, Line};
 use crate::forms::Form;
 use crate::hypothesis::{Alternative, Hypothesis};
 use crate::stepper::Stepper;
@@ -214,23 +214,25 @@ impl Search<'_> {
 
         let mut results = Vec::new();
         for (candidates, after) in groups.into_values() {
-            results.push((self.prune(candidates, evidence.clone()), after));
+            results.push((self.prune(kind, candidates, evidence.clone()), after));
         }
         results
     }
 
     /// Returns an alternative with the best candidates.
-    fn prune(&self, mut candidates: Vec<Candidate>, evidence: Evidence) -> Alternative {
+    fn prune(&self, kind: &Kind, mut candidates: Vec<Candidate>, evidence: Evidence) -> Alternative {
         let forms = &self.stepper.forms;
         candidates.sort_by(|a, b| b.score().total_cmp(&a.score()));
 
-        // The stuttering step stays, in case no action explains all lines.
+        // The stuttering step stays, in case no action explains all lines. A candidate that uses as
+        // many values as the best one stays, because the report names it as a tie.
         let limit = candidates[0].score() - MAX_LAG;
+        let used = candidates[0].used_leaves(kind, &evidence);
         let mut rank = 0;
         candidates.retain(|candidate| {
             rank += 1;
-            forms[candidate.form].is_stuttering
-                || (rank <= MAX_CANDIDATES && candidate.score() >= limit)
+            let is_good = candidate.score() >= limit || candidate.used_leaves(kind, &evidence) >= used;
+            forms[candidate.form].is_stuttering || (is_good && rank <= MAX_CANDIDATES)
         });
 
         if evidence.lines == TRUSTED_LINES {

@@ -28,12 +28,14 @@ pub(crate) fn replace(text: &str, replacements: &Replacements) -> String {
         let Some((_, value)) = replacements.iter().rfind(|(other, _)| other == name) else {
             continue;
         };
-        if name == text {
-            return value.clone();
-        }
+
+        // An argument needs no parentheses.
+        let (before, after) = (&text[..place.start], &text[place.end..]);
+        let is_argument = (before.is_empty() || before.ends_with('(') || before.ends_with(", "))
+            && (after.is_empty() || after.starts_with([',', ')']));
 
         result += &text[copied..place.start];
-        result += &operand(value);
+        result += &if is_argument { value.clone() } else { operand(value) };
         copied = place.end;
     }
 

@@ -18,12 +18,15 @@ use crate::standard::{self, json};
 use crate::value::{Interner, Shape, Symbol, Value};
 use configure::{Configured, configure};
 
+mod actions;
 mod analysis;
 mod compile;
 mod configure;
+mod declarations;
 
 pub use super::compile::ir::{ActionId, ExprId};
 pub use analysis::{Definitions, UncheckedParameter};
+pub use declarations::Declarations;
 
 /// A spec with its configuration: loaded, resolved and compiled.
 pub struct Spec {
@@ -349,8 +352,7 @@ impl Spec {
         Interner::new(self.program.symbols.clone(), &self.program.shapes)
     }
 
-    /// Returns whether a name has a meaning in the root module, so that a module that extends the
-    /// root module cannot define the name.
+    /// Returns whether the root module sees this name. No other definition may then have the name.
     pub fn has_name(&self, name: &str) -> bool {
         self.tree.entity(name).is_some()
     }
