@@ -100,10 +100,10 @@ class Renaming:
     def inner_name(self, old: str) -> str:
         return self.name("g", old) if self.nested else old
 
-    def path(self, old: str) -> str:
-        """Renames a part of a line, such as `message.term` or `args[1]`."""
-        old = re.sub(r"(?<=\.)\w+", lambda match: self.inner_name(match[0]), old)
-        return re.sub(r"^\w+", lambda match: self.name("f", match[0]), old)
+    def restore(self, text: str) -> str:
+        """Replaces the new names in a text by the old names."""
+        old = {new: name for (_, name), new in self.new.items()}
+        return re.sub(r"[efg]\d{3}", lambda match: old.get(match[0], match[0]), text)
 
     def value(self, value: object) -> object:
         if isinstance(value, list):
@@ -127,7 +127,7 @@ def parse_report(report: str) -> tuple[dict[str, list[Call]], dict[str, list[Cal
         return name, args.removesuffix(")").split(", ") if args else []
 
     for line in report.splitlines():
-        if match := re.fullmatch(r"(e\d+) \(\d+ lines?\): (.*)", line):
+        if match := re.fullmatch(r"(\S+) \(\d+ lines?\): (.*)", line):
             event, actions = match.groups()
             texts = [] if actions == "not explained" else actions.split(", or ")
             proposed[event] = [parse_call(text) for text in texts]
@@ -137,13 +137,27 @@ def parse_report(report: str) -> tuple[dict[str, list[Call]], dict[str, list[Cal
     return proposed, ties
 
 
-def is_same(proposed: Call, true: Call, renaming: Renaming) -> bool:
-    """Checks the action, and each argument that the true mapping takes from the line."""
+def look_up(line: dict, path: str) -> object:
+    """Returns a part of a line, such as `message.term` or `args[1]`."""
+    value = line
+    for key in re.findall(r"\w+", path):
+        value = value[int(key) - 1] if isinstance(value, list) else value[key]
+    return value
+
+
+def is_same(proposed: Call, true: Call, lines: list[dict]) -> bool:
+    """Checks the action, and each argument that the true mapping takes from the line.
+
+    Another field is as good as the true field if both have the same value in all `lines`.
+    """
     if proposed[0] != true[0]:
         return False
 
     for found, expected in zip(proposed[1], true[1], strict=True):
-        if expected is not None and found != renaming.path(expected):
+        try:
+            if expected and any(look_up(line, found) != look_up(line, expected) for line in lines):
+                return False
+        except KeyError:
             return False
     return True
 
@@ -172,11 +186,9 @@ def measure(system: System, args: argparse.Namespace, folder: Path) -> list[str]
     accepted = [run(program, *command, path).returncode == 0 for path in paths[1::2]]
 
     lines = [line for log in system.logs[::2] for line in log]
-    counts = count_correct(system, lines, result.stdout, renaming)
+    counts = count_correct(system, lines, renaming.restore(result.stdout))
     if args.verbose:
-        old = {new: name for (_, name), new in renaming.new.items()}
-        text = result.stdout + (folder / "M.tla").read_text()
-        print(re.sub(r"[efg]\d{3}", lambda m: old.get(m[0], m[0]), text), file=sys.stderr)
+        print(renaming.restore(result.stdout + (folder / "M.tla").read_text()), file=sys.stderr)
 
     return [
         system.name,
@@ -188,31 +200,33 @@ def measure(system: System, args: argparse.Namespace, folder: Path) -> list[str]
     ]
 
 
-def count_correct(system: System, lines: list[dict], report: str, renaming: Renaming) -> list[int]:
+def count_correct(system: System, lines: list[dict], report: str) -> list[int]:
     """Counts the lines that are correct, that are correct or tied, and that have a true action."""
     proposed, ties = parse_report(report)
 
+    # All lines with the same event and the same true actions have the same result.
+    groups: dict[tuple[str, str], list[dict]] = {}
     true_actions: dict[str, set[str]] = {}
     for line in lines:
-        names = true_actions.setdefault(line["event"], set())
-        names.update(name for name, _ in system.truth(line))
+        true = system.truth(line)
+        groups.setdefault((line["event"], repr(true)), []).append(line)
+        true_actions.setdefault(line["event"], set()).update(name for name, _ in true)
 
     correct = tied = same_action = 0
-    for line in lines:
-        event = renaming.name("e", line["event"])
-        true = system.truth(line)
+    for (event, _), group in groups.items():
+        true = system.truth(group[0])
         calls = proposed[event]
 
         # A further action would let the operator accept wrong lines.
         names = {name for name, _ in calls}
-        has_action = names <= true_actions[line["event"]]
+        has_action = names <= true_actions[event]
         has_action &= not true or any(name in names for name, _ in true)
-        has_args = not true or any(is_same(a, b, renaming) for a in calls for b in true)
-        is_tied = any(is_same(a, b, renaming) for a in ties[event] for b in true)
+        has_args = not true or any(is_same(a, b, group) for a in calls for b in true)
+        is_tied = any(is_same(a, b, group) for a in ties[event] for b in true)
 
-        correct += has_action and has_args
-        tied += (has_action and has_args) or is_tied
-        same_action += has_action
+        correct += len(group) * (has_action and has_args)
+        tied += len(group) * ((has_action and has_args) or is_tied)
+        same_action += len(group) * has_action
     return [correct, tied, same_action]
 
 

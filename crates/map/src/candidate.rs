@@ -41,7 +41,7 @@ pub(crate) struct Candidate {
     /// The equations that held for all lines.
     pub equations: Rc<[Equation]>,
     /// The number of lines that changed the state.
-    pub changes: usize,
+    changes: usize,
     /// The bits for the names and for the simplicity of the form.
     pub prior: f64,
     /// The bits for the lines.
@@ -178,7 +178,7 @@ impl Candidate {
         kind: &Kind,
         line: &Line,
         evidence: &Evidence,
-        steps: &[Step],
+        steps: &[Rc<Step>],
     ) -> Vec<(Candidate, Vec<State>)> {
         let mut masks: Vec<Vec<bool>> = Vec::new();
         for step in steps {
@@ -258,8 +258,15 @@ impl Candidate {
         reliable
     }
 
+    /// Returns whether the candidate is as precise as another candidate for the same lines: it uses
+    /// as many values of the lines, and leaves as few parameters open.
+    pub fn is_as_precise(&self, other: &Candidate, forms: &[Form], kind: &Kind, evidence: &Evidence) -> bool {
+        forms[self.form].open.len() <= forms[other.form].open.len()
+            && self.used_leaves(kind, evidence) >= other.used_leaves(kind, evidence)
+    }
+
     /// Returns the number of leaves that give a parameter or have a reliable equation.
-    pub fn used_leaves(&self, kind: &Kind, evidence: &Evidence) -> usize {
+    fn used_leaves(&self, kind: &Kind, evidence: &Evidence) -> usize {
         let given = (0..kind.leaves.len()).filter(|&leaf| self.gives(kind, leaf));
         given.count() + self.reliable_equations(kind, evidence).len()
     }

@@ -1,6 +1,8 @@
 //! Equations between the values in a line and the values in a step of the spec, such as
 //! `index = Len(log'[node])`.
 
+use std::rc::Rc;
+
 use modelfuzz_tla::Spec;
 use modelfuzz_tla::value::Value;
 
@@ -51,7 +53,7 @@ enum Key {
 /// The simplest equations of a source come first.
 pub(crate) fn find(
     spec: &Spec,
-    steps: &[Step],
+    steps: &[Rc<Step>],
     values: &[Value],
     sources: &[usize],
 ) -> (Vec<Equation>, usize) {

@@ -78,7 +78,7 @@ impl Hypothesis {
                 }
 
                 if used.contains(&&*forms[candidate.form].call.action) {
-                    score -= REPEATED_ACTION_BITS + CHANGE_BITS * candidate.changes as f64;
+                    score -= REPEATED_ACTION_BITS + CHANGE_BITS * best.alternative.evidence.lines as f64;
                 }
                 if score > best.score {
                     (best.candidate, best.score) = (candidate, score);

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use modelfuzz_tla::Spec;
 use modelfuzz_validate::{NODE_PARAMETER, prefixed_operator};
 
+use crate::calls::placeholder;
 use crate::candidate::Candidate;
 use crate::events::{Events, Kind};
 use crate::forms::Form;
@@ -90,23 +91,26 @@ impl Writer<'_> {
         for (&param, &source) in form.given.iter().zip(candidate.sources.iter()) {
             args[param] = self.kind.sources[source].part();
         }
-        text::call(&form.call.action, &args)
+
+        if args.is_empty() || !text::mentions(&form.call.step, &placeholder(0)) {
+            return text::call(&form.call.action, &args);
+        }
+        let arguments = args.into_iter().enumerate().map(|(param, arg)| (placeholder(param), arg));
+        text::replace(&form.call.step, &arguments.collect())
     }
 
-    /// Returns the other candidates that explain the same lines, and that use as many values of the
-    /// lines. `tied` has the candidates of all hypotheses that fit as well as the best one.
+    /// Returns the other candidates that explain the same lines, and that are as precise.
+    /// `tied` has the candidates of all hypotheses that fit as well as the best one.
     fn ties(&self, best: &[&Selected<'_>], tied: &[&Selected<'_>]) -> Vec<String> {
         let mut ties = Vec::new();
         for selected in tied {
             let evidence = &selected.alternative.evidence;
-            let used = selected.candidate.used_leaves(self.kind, evidence);
-
             for other in &selected.alternative.candidates {
                 let is_implied = best.iter().any(|b| b.candidate.includes(other, self.forms));
 
                 let summary = self.summary(other);
                 if !is_implied
-                    && other.used_leaves(self.kind, evidence) >= used
+                    && other.is_as_precise(selected.candidate, self.forms, self.kind, evidence)
                     && !ties.contains(&summary)
                 {
                     ties.push(summary);

@@ -71,6 +71,7 @@ impl Search<'_> {
             }
 
             for line in run {
+                self.stepper.begin_line();
                 let mut children = Vec::new();
                 for (rank, hypothesis) in beam.iter().enumerate() {
                     children.extend(self.follow(hypothesis, line, rank < MAX_EXTENDED));
@@ -224,14 +225,13 @@ impl Search<'_> {
         let forms = &self.stepper.forms;
         candidates.sort_by(|a, b| b.score().total_cmp(&a.score()));
 
-        // The stuttering step stays, in case no action explains all lines. A candidate that uses as
-        // many values as the best one stays, because the report names it as a tie.
-        let limit = candidates[0].score() - MAX_LAG;
-        let used = candidates[0].used_leaves(kind, &evidence);
+        // The stuttering step stays, in case no action explains all lines. A candidate that is as
+        // precise as the best one stays, because the report names it as a tie.
+        let best = candidates[0].clone();
         let mut rank = 0;
         candidates.retain(|candidate| {
             rank += 1;
-            let is_good = candidate.score() >= limit || candidate.used_leaves(kind, &evidence) >= used;
+            let is_good = candidate.score() >= best.score() - MAX_LAG || candidate.is_as_precise(&best, forms, kind, &evidence);
             forms[candidate.form].is_stuttering || (is_good && rank <= MAX_CANDIDATES)
         });
 

@@ -3,7 +3,9 @@
 //! The forms are guesses, and many guesses apply an operator to a value of the wrong type. So an
 //! evaluation that fails counts as a step that is not possible.
 
-use modelfuzz_tla::hash::Set;
+use std::rc::Rc;
+
+use modelfuzz_tla::hash::{Map, Set};
 use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{ActionId, EvalError, Evaluator, Limits, LoadError, Spec, State};
 use modelfuzz_validate::{LineReader, LogLine};
@@ -47,6 +49,9 @@ pub(crate) struct Stepper {
     extended_evaluator: Evaluator,
     operators: Vec<ActionId>,
     other_work: u64,
+    /// The results for the current line. Many hypotheses have the same states.
+    known_steps: Map<(usize, Vec<Value>, State), Vec<Rc<Step>>>,
+    known_arguments: Map<(usize, State), Vec<Vec<usize>>>,
 }
 
 impl Stepper {
@@ -82,7 +87,15 @@ impl Stepper {
             extended,
             operators,
             other_work: 0,
+            known_steps: Map::default(),
+            known_arguments: Map::default(),
         })
+    }
+
+    /// Forgets the results for the last line. Call this before each line.
+    pub fn begin_line(&mut self) {
+        self.known_steps = Map::default();
+        self.known_arguments = Map::default();
     }
 
     /// Returns the work so far. The unit is a step of the evaluator.
@@ -106,22 +119,29 @@ impl Stepper {
     }
 
     /// Returns the steps of a form that lead to the values of the variables in a line.
-    pub fn steps(&mut self, form: usize, args: &[Value], line: &LogLine, from: &State) -> Vec<Step> {
-        let args: Vec<Value> = args.iter().map(wrap).collect();
+    pub fn steps(&mut self, form: usize, args: &[Value], line: &LogLine, from: &State) -> Vec<Rc<Step>> {
+        self.other_work += WORK_PER_EVALUATION;
+        let key = (form, args.to_vec(), from.clone());
+        if let Some(steps) = self.known_steps.get(&key) {
+            return steps.clone();
+        }
 
+        let args: Vec<Value> = args.iter().map(wrap).collect();
         let mut steps = Vec::new();
         for state in self.evaluate(form, &args, from).unwrap_or_default() {
             let (open, values) = state.values().split_last().expect("a variable was added");
             let after = State::new(values.to_vec());
 
             if self.reader.matches(line, &self.spec, &mut self.evaluator, &after) {
-                steps.push(Step {
+                steps.push(Rc::new(Step {
                     before: from.clone(),
                     after,
                     open: open.range().expect("the values are a tuple").to_vec(),
-                });
+                }));
             }
         }
+
+        self.known_steps.insert(key, steps.clone());
         steps
     }
 
@@ -132,10 +152,15 @@ impl Stepper {
     /// needed. So the search starts without any value, and chooses a value when the evaluation asks
     /// for it. A false condition then excludes all values for the other parameters at once.
     pub fn arguments(&mut self, form: usize, values: &[Value], from: &State) -> Vec<Vec<usize>> {
+        let key = (form, from.clone());
+        if let Some(complete) = self.known_arguments.get(&key) {
+            return complete.clone();
+        }
+
         let missing = Value::seq(Vec::new());
         let wrapped: Vec<Value> = values.iter().map(wrap).collect();
 
-        let mut complete = Vec::new();
+        let mut complete: Vec<Vec<usize>> = Vec::new();
         let mut partial = vec![vec![None; self.forms[form].given.len()]];
 
         for _ in 0..MAX_TRIALS {
@@ -166,6 +191,7 @@ impl Stepper {
             }
         }
 
+        self.known_arguments.insert(key, complete.clone());
         complete
     }
 
