@@ -123,6 +123,10 @@ def parse_report(report: str) -> tuple[dict[str, list[Call]], dict[str, list[Cal
     ties: dict[str, list[Call]] = {}
 
     def parse_call(text: str) -> Call:
+        # `ClientRequest` of micro_raft only calls `Extend`, so TLC and `map` use the inner name.
+        request = r"Extend\((\S+), \[term .*, request \|-> (\S+), members .*\]\)"
+        text = re.sub(request, r"ClientRequest(\1, \2)", text)
+
         name, _, args = re.sub(r" for \d+$", "", text).partition("(")
         return name, args.removesuffix(")").split(", ") if args else []
 
@@ -150,7 +154,7 @@ def is_same(proposed: Call, true: Call, lines: list[dict]) -> bool:
 
     Another field is as good as the true field if both have the same value in all `lines`.
     """
-    if proposed[0] != true[0]:
+    if proposed[0] != true[0] or len(proposed[1]) != len(true[1]):
         return False
 
     for found, expected in zip(proposed[1], true[1], strict=True):

@@ -7,7 +7,9 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use modelfuzz_cli::{CommandError, Console, Exit, creatable, create, folder, printable, shell_command};
+use modelfuzz_cli::{
+    CommandError, Console, Exit, creatable, create, folder, printable, shell_command,
+};
 use modelfuzz_map::{MapError, Operator, Proposal, Settings, SpecFiles, is_name, propose};
 use modelfuzz_tla::shorten;
 use modelfuzz_validate::{Log, LogReport, Order, Verdict};
@@ -98,7 +100,11 @@ pub fn run(args: &MapArgs, console: &mut Console<'_>) -> Ended {
 
     let has_actions = proposal.operators.iter().all(|one| !one.actions.is_empty());
     let is_accepted = reports.iter().all(|one| one.verdict == Verdict::Accepted);
-    let exit = if has_actions && is_accepted { Exit::Success } else { Exit::Failure };
+    let exit = if has_actions && is_accepted {
+        Exit::Success
+    } else {
+        Exit::Failure
+    };
     Ok(exit.into())
 }
 
@@ -115,7 +121,8 @@ fn module_name(args: &MapArgs, files: &SpecFiles<'_>) -> Result<String, CommandE
 
     // The new module would hide another module with its name.
     let file = modelfuzz_cli::name(path);
-    let is_taken = |name: &str| files.loader.load(&file).is_some() || modelfuzz_tla::is_standard(name);
+    let is_taken =
+        |name: &str| files.loader.load(&file).is_some() || modelfuzz_tla::is_standard(name);
     match file.strip_suffix(".tla") {
         Some(name) if is_name(name) && !is_taken(name) => Ok(name.to_owned()),
         _ => Err(CommandError::usage(format!(
@@ -140,7 +147,9 @@ fn read_runs(input: &LogArgs) -> Result<Vec<Vec<Text>>, CommandError> {
     for path in &input.logs {
         let mut log = open(path)?;
         let mut bytes = Vec::new();
-        log.text.read_to_end(&mut bytes).map_err(|error| unreadable(path, &error))?;
+        log.text
+            .read_to_end(&mut bytes)
+            .map_err(|error| unreadable(path, &error))?;
         texts.push((log.name, bytes));
     }
 
@@ -165,12 +174,6 @@ fn logs_of(run: &[Text]) -> Vec<Log<'_>> {
 fn describe(proposal: &Proposal, reports: &[LogReport]) -> String {
     let mut text: String = proposal.operators.iter().map(describe_operator).collect();
 
-    if let Some(lines) = proposal.stopped_after {
-        text += &format!(
-            "note: the search reached a limit after {lines} lines; --effort raises the limit for its work\n"
-        );
-    }
-
     for report in reports {
         text += &format!("{}: {}\n", report.log, report.summary());
     }
@@ -187,6 +190,9 @@ fn describe(proposal: &Proposal, reports: &[LogReport]) -> String {
     if proposal.operators.iter().any(|one| one.actions.is_empty()) {
         text += "help: if an event is no step of the spec, skip it with --ignore=EVENT\n";
     }
+    if proposal.reached_limit {
+        text += "note: the search reached its limit; a higher --effort may find a better mapping\n";
+    }
     text
 }
 
@@ -195,7 +201,9 @@ fn describe_operator(operator: &Operator) -> String {
         [] => "not explained".to_owned(),
         [(action, _)] => action.clone(),
         several => {
-            let texts = several.iter().map(|(action, lines)| format!("{action} for {lines}"));
+            let texts = several
+                .iter()
+                .map(|(action, lines)| format!("{action} for {lines}"));
             texts.collect::<Vec<_>>().join(", or ")
         }
     };
@@ -208,7 +216,10 @@ fn describe_operator(operator: &Operator) -> String {
         text += &format!("    fits as well: {tie}\n");
     }
     if operator.ties.len() > MAX_TIES {
-        text += &format!("    and {} more in the module\n", operator.ties.len() - MAX_TIES);
+        text += &format!(
+            "    and {} more in the module\n",
+            operator.ties.len() - MAX_TIES
+        );
     }
     text
 }
@@ -216,7 +227,10 @@ fn describe_operator(operator: &Operator) -> String {
 /// Returns the command that checks logs with the module in the file `out`.
 fn validate_command(args: &MapArgs, out: &Path) -> String {
     let input = &args.input;
-    let config = input.config.clone().unwrap_or_else(|| default_config(&args.spec));
+    let config = input
+        .config
+        .clone()
+        .unwrap_or_else(|| default_config(&args.spec));
     let mut options = vec![format!("--config={}", config.display())];
 
     // `validate` finds modules beside the new module, beside the configuration, and in a library.

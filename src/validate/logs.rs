@@ -65,7 +65,8 @@ impl LogArgs {
         let mut format = match &self.log_format {
             None => LogFormat::default(),
             Some(path) => {
-                let text = std::fs::read_to_string(path).map_err(|error| unreadable(path, &error))?;
+                let text =
+                    std::fs::read_to_string(path).map_err(|error| unreadable(path, &error))?;
                 LogFormat::parse(&text)
                     .map_err(|error| CommandError::usage(format!("{}: {error}", path.display())))?
             }
@@ -143,4 +144,3 @@ pub fn open(path: &Path) -> Result<Log<'static>, CommandError> {
         text: Box::new(BufReader::with_capacity(1 << 16, file)),
     })
 }
-

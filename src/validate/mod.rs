@@ -77,7 +77,9 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
 
     check_paths(&args.input.logs)?;
     let log_format = args.input.format()?;
-    let mut validator = args.input.validator(source.load().map_err(invalid_spec)?, &log_format)?;
+    let mut validator = args
+        .input
+        .validator(source.load().map_err(invalid_spec)?, &log_format)?;
     for property in &validator.spec().config().properties {
         writeln!(
             console.err,
@@ -92,7 +94,9 @@ pub fn run(args: &ValidateArgs, console: &mut Console<'_>) -> Ended {
     } else {
         // Threads cannot share a spec, so each thread loads its own.
         let new_checker = || -> Result<Checker<'_>, CommandError> {
-            let mut validator = args.input.validator(source.load().map_err(invalid_spec)?, &log_format)?;
+            let mut validator = args
+                .input
+                .validator(source.load().map_err(invalid_spec)?, &log_format)?;
             Ok(Box::new(move |path| {
                 Ok(validator.check(vec![open(path)?], None, &mut |_| ()))
             }))
@@ -138,7 +142,10 @@ fn check_each<'c>(
     add: &mut dyn FnMut(LogReport) -> Result<(), CommandError>,
 ) -> Result<(), CommandError> {
     let cores = thread::available_parallelism().map_or(1, usize::from);
-    let jobs = args.jobs.map_or(cores, usize::from).min(args.input.logs.len());
+    let jobs = args
+        .jobs
+        .map_or(cores, usize::from)
+        .min(args.input.logs.len());
     let next = AtomicUsize::new(0);
 
     // Each worker takes the next log until none is left.

@@ -43,7 +43,8 @@ impl<'a> Results<'a> {
         console: &mut Console<'_>,
     ) -> Result<(), CommandError> {
         // An error of a single log is printed at the end.
-        let is_error = self.args.input.logs.len() == 1 && matches!(report.verdict, Verdict::Invalid(_));
+        let is_error =
+            self.args.input.logs.len() == 1 && matches!(report.verdict, Verdict::Invalid(_));
         if self.args.format == Format::Text && !is_error {
             self.text += &format!("{}: {}\n", report.log, report.summary());
             if self.args.out.is_none() {

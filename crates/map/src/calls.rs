@@ -12,7 +12,9 @@ pub(crate) struct Call {
     pub action: String,
     pub params: Vec<String>,
     pub args: Vec<String>,
-    /// The step, with a [`placeholder`] for each argument of the call.
+    /// Whether the step is a call of the action, and not a step without a name inside of it.
+    pub has_name: bool,
+    /// The step. A [`placeholder`] can stand for an argument.
     pub step: String,
     /// The expressions around the step, outermost first.
     pub scopes: Vec<Scope>,
@@ -39,7 +41,10 @@ pub(crate) fn all(spec: &Spec) -> Vec<Call> {
     let mut calls = Vec::new();
     for action in spec.next_actions() {
         for occurrence in &action.occurrences {
-            calls.push(Call::new(&action, occurrence));
+            let call = Call::new(&action, occurrence);
+            let inner = call.with_quantified_names(occurrence);
+            calls.push(call);
+            calls.extend(inner);
         }
     }
     calls
@@ -51,6 +56,7 @@ impl Call {
             action: action.name.to_string(),
             params: Vec::new(),
             args: Vec::new(),
+            has_name: !action.is_remainder,
             step: expression(&occurrence.step),
             scopes: occurrence.context.iter().flat_map(scopes).collect(),
         };
@@ -59,7 +65,7 @@ impl Call {
         let mut head = occurrence.step.clone();
         let mut step_args = Vec::new();
         if let ExprKind::Apply { args, .. } = &mut *head.kind
-            && !action.is_remainder
+            && call.has_name
         {
             step_args = args.drain(..).map(|arg| expression(&arg)).collect();
         }
@@ -82,9 +88,33 @@ impl Call {
         call
     }
 
+    /// Returns the call with the quantified names as its parameters, if one of them is only a part
+    /// of an argument. In `\E v \in Value : Append([value |-> v])`, an event may give only `v`.
+    fn with_quantified_names(&self, occurrence: &Occurrence) -> Option<Call> {
+        let step = expression(&occurrence.step);
+
+        let mut names = Vec::new();
+        for name in text::names(&step) {
+            if self.binds(name) && !names.iter().any(|known| known == name) {
+                names.push(name.to_owned());
+            }
+        }
+
+        names
+            .iter()
+            .any(|name| !self.args.contains(name))
+            .then(|| Call {
+                params: names.clone(),
+                args: names.clone(),
+                step: step.clone(),
+                ..self.clone()
+            })
+    }
+
     /// Returns whether a quantifier around the step binds this name alone.
     pub fn binds(&self, name: &str) -> bool {
-        let binds = |scope: &Scope| matches!(scope, Scope::Exists { pattern, .. } if pattern == name);
+        let binds =
+            |scope: &Scope| matches!(scope, Scope::Exists { pattern, .. } if pattern == name);
         self.scopes.iter().any(binds)
     }
 }
@@ -106,7 +136,9 @@ fn scopes(context: &Context) -> Vec<Scope> {
         Context::Conjuncts { before, after } => {
             let text = |conjunct: &Expr| text::conjunct(&expression(conjunct));
             let before = before.iter().map(text).map(Scope::Before);
-            before.chain(after.iter().rev().map(text).map(Scope::After)).collect()
+            before
+                .chain(after.iter().rev().map(text).map(Scope::After))
+                .collect()
         }
     }
 }

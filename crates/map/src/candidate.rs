@@ -15,11 +15,15 @@ use crate::names::similarity;
 use crate::stepper::{Step, Stepper};
 
 /// The bits for a line that changes the state.
-pub(crate) const CHANGE_BITS: f64 = 2.0;
+const CHANGE_BITS: f64 = 0.5;
 
-/// The bits that an equation must predict before it counts fully. With fewer bits, one of the many
-/// terms is likely to match by accident.
-const EQUATION_BITS: f64 = 4.0;
+/// The cost of a line for a form with open parameters. Some step of such a form is nearly always
+/// possible, so the form must not gain from a change of the state alone.
+const OPEN_BITS: f64 = 0.75;
+
+/// The bits that a leaf must have before its prediction counts fully. With fewer bits, one of the
+/// many terms and arguments is likely to match by accident.
+const ACCIDENT_BITS: f64 = 4.0;
 
 /// The bits for an action that has the same name as the event.
 const ACTION_NAME_BITS: f64 = 8.0;
@@ -109,7 +113,11 @@ impl Candidate {
         evidence: &Evidence,
         states: &[State],
     ) -> Vec<(Candidate, Vec<State>)> {
-        let args: Vec<Value> = self.sources.iter().map(|&s| line.values[s].clone()).collect();
+        let args: Vec<Value> = self
+            .sources
+            .iter()
+            .map(|&s| line.values[s].clone())
+            .collect();
         let mut steps = Vec::new();
         let mut enabled = 0;
         for state in states {
@@ -123,6 +131,9 @@ impl Candidate {
 
         let mut next = self.clone();
         next.choice_bits += bits(steps.len(), enabled);
+        if !stepper.forms[self.form].open.is_empty() {
+            next.choice_bits += OPEN_BITS;
+        }
         if evidence.lines <= MUTATED_LINES {
             next.mutate(stepper, line, &args, &steps[0].before);
         }
@@ -231,7 +242,7 @@ impl Candidate {
         let mut predicted = vec![0.0_f64; kind.leaves.len()];
 
         for (&source, mutations) in self.sources.iter().zip(&self.mutations) {
-            let share = f64::from(mutations.rejected) / f64::from(mutations.tried + 1);
+            let share = f64::from(mutations.rejected) / f64::from(mutations.tried.max(1));
             for leaf in kind.sources[source].leaves.clone() {
                 predicted[leaf] = predicted[leaf].max(share * evidence.bits[leaf]);
             }
@@ -239,18 +250,18 @@ impl Candidate {
 
         for (equation, _) in self.equations.iter().zip(mask).filter(|(_, kept)| **kept) {
             let leaf = kind.sources[equation.source].leaves.start;
-            let bits = evidence.bits[leaf];
-            predicted[leaf] = (bits - EQUATION_BITS).max(bits / 8.0);
+            predicted[leaf] = evidence.bits[leaf];
         }
 
-        predicted.iter().sum()
+        let discount = |bits: &f64| (bits - ACCIDENT_BITS).max(bits / 8.0);
+        predicted.iter().map(discount).sum()
     }
 
     /// Returns the simplest equation for each leaf whose equations are unlikely to be an accident.
     pub fn reliable_equations(&self, kind: &Kind, evidence: &Evidence) -> Vec<&Equation> {
         let mut reliable = Vec::new();
         for (leaf, &bits) in evidence.bits.iter().enumerate() {
-            if bits > 2.0 * EQUATION_BITS {
+            if bits > 2.0 * ACCIDENT_BITS {
                 let mut equations = self.equations.iter();
                 reliable.extend(equations.find(|e| kind.sources[e.source].leaves.start == leaf));
             }
@@ -260,7 +271,13 @@ impl Candidate {
 
     /// Returns whether the candidate is as precise as another candidate for the same lines: it uses
     /// as many values of the lines, and leaves as few parameters open.
-    pub fn is_as_precise(&self, other: &Candidate, forms: &[Form], kind: &Kind, evidence: &Evidence) -> bool {
+    pub fn is_as_precise(
+        &self,
+        other: &Candidate,
+        forms: &[Form],
+        kind: &Kind,
+        evidence: &Evidence,
+    ) -> bool {
         forms[self.form].open.len() <= forms[other.form].open.len()
             && self.used_leaves(kind, evidence) >= other.used_leaves(kind, evidence)
     }
@@ -273,14 +290,16 @@ impl Candidate {
 
     /// Returns whether the candidate has the action and all arguments of another candidate.
     pub fn includes(&self, other: &Candidate, forms: &[Form]) -> bool {
-        let (own_form, other_form) = (&forms[self.form], &forms[other.form]);
-        let mut arguments = other_form.given.iter().zip(other.sources.iter());
+        let is_own = |argument| self.arguments(forms).any(|own| own == argument);
+        forms[self.form].call.action == forms[other.form].call.action
+            && other.arguments(forms).all(is_own)
+    }
 
-        own_form.call.action == other_form.call.action
-            && arguments.all(|pair| {
-                let mut own = own_form.given.iter().zip(self.sources.iter());
-                own.any(|own| own == pair)
-            })
+    /// Returns the name and the source of each given parameter.
+    fn arguments<'a>(&'a self, forms: &'a [Form]) -> impl Iterator<Item = (&'a String, &'a usize)> {
+        let form = &forms[self.form];
+        let names = form.given.iter().map(|&param| &form.call.params[param]);
+        names.zip(self.sources.iter())
     }
 }
 

@@ -1,6 +1,6 @@
 //! Groups the lines of logs by the names of their events, and lists the values in each line.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
 use modelfuzz_tla::hash::Map;
@@ -21,7 +21,9 @@ const MAX_SOURCES: usize = 60;
 /// The events of all logs.
 pub(crate) struct Events {
     pub kinds: Vec<Kind>,
-    pub runs: Vec<Vec<Line>>,
+    pub runs: usize,
+    /// The lines of all runs, in the order in which the search follows them.
+    pub lines: Vec<Line>,
     /// All values of a source in the lines of all kinds, by the text of the source.
     values: BTreeMap<String, Vec<Value>>,
 }
@@ -51,6 +53,7 @@ pub(crate) struct Source {
 /// A line with the values of its sources.
 pub(crate) struct Line {
     pub logged: LogLine,
+    pub run: usize,
     pub kind: usize,
     pub values: Vec<Value>,
     /// The information in each leaf, in bits. A rare value has more bits than a common value.
@@ -74,22 +77,27 @@ impl Events {
 
         let mut events = Events {
             kinds: groups.iter().map(|lines| Kind::new(lines)).collect(),
-            runs: Vec::new(),
+            runs: runs.len(),
+            lines: Vec::new(),
             values: BTreeMap::new(),
         };
-        for run in runs {
-            let mut lines = Vec::new();
-            for logged in run {
-                lines.push(events.line(indices[&prefixed_operator(&logged.event)], logged));
+
+        let mut queues = Vec::new();
+        for (run, lines) in runs.into_iter().enumerate() {
+            let mut queue = VecDeque::new();
+            for logged in lines {
+                let kind = indices[&prefixed_operator(&logged.event)];
+                queue.push_back(events.line(run, kind, logged));
             }
-            events.runs.push(lines);
+            queues.push(queue);
         }
 
+        events.lines = interleave(queues, events.kinds.len());
         events.compare_lines();
         events
     }
 
-    fn line(&mut self, kind: usize, logged: LogLine) -> Line {
+    fn line(&mut self, run: usize, kind: usize, logged: LogLine) -> Line {
         let mut values = Vec::new();
         for source in &self.kinds[kind].sources {
             let value = source.value(&logged).expect("each line has the source");
@@ -100,6 +108,7 @@ impl Events {
 
         Line {
             logged,
+            run,
             kind,
             values,
             bits: Vec::new(),
@@ -116,7 +125,7 @@ impl Events {
             }
         }
 
-        for (number, line) in self.runs.iter_mut().flatten().enumerate() {
+        for (number, line) in self.lines.iter_mut().enumerate() {
             let kind = &self.kinds[line.kind];
             for (index, (source, value)) in kind.sources.iter().zip(&line.values).enumerate() {
                 let key = source.key();
@@ -128,10 +137,41 @@ impl Events {
                 // A large prime spreads the positions over all lines.
                 let positions = (1..=16).map(|attempt| (number + attempt) as u64 * 2_654_435_761);
                 let mut others = positions.map(|p| &all[(p % all.len() as u64) as usize]);
-                line.mutated.push(others.find(|other| *other != value).cloned());
+                line.mutated
+                    .push(others.find(|other| *other != value).cloned());
             }
         }
     }
+}
+
+/// Merges the lines of all runs. A run waits at a new kind of event until all runs wait.
+///
+/// So the search sees the first lines of a kind in many runs, one after the other. These lines
+/// refute most wrong actions before the next kind multiplies the number of hypotheses.
+fn interleave(mut queues: Vec<VecDeque<Line>>, kinds: usize) -> Vec<Line> {
+    let mut is_known = vec![false; kinds];
+    let mut lines = Vec::new();
+
+    while !queues.is_empty() {
+        let count = lines.len();
+        for queue in &mut queues {
+            if queue.front().is_some_and(|line| is_known[line.kind]) {
+                lines.extend(queue.pop_front());
+            }
+        }
+        queues.retain(|queue| !queue.is_empty());
+
+        if lines.len() == count {
+            let mut waiting = vec![0; kinds];
+            for queue in &queues {
+                waiting[queue[0].kind] += 1;
+            }
+            if let Some(kind) = (0..kinds).rev().max_by_key(|&kind| waiting[kind]) {
+                is_known[kind] = true;
+            }
+        }
+    }
+    lines
 }
 
 /// Returns the information in a choice of `part` out of `whole` cases.

@@ -69,6 +69,7 @@ fn stuttering(spec: &Spec) -> Form {
         step: format!("UNCHANGED <<{}>>", variables.join(", ")),
         params: Vec::new(),
         args: Vec::new(),
+        has_name: false,
         scopes: Vec::new(),
     };
 
@@ -144,7 +145,11 @@ impl Form {
 
         let open: Vec<String> = self.open.iter().map(|&param| args[param].clone()).collect();
         let mut arguments = replacements.clone();
-        arguments.extend(args.into_iter().enumerate().map(|(param, arg)| (placeholder(param), arg)));
+        arguments.extend(
+            args.into_iter()
+                .enumerate()
+                .map(|(param, arg)| (placeholder(param), arg)),
+        );
 
         let mut body = text::replace(&text::conjunct(&call.step), &arguments);
         for condition in conditions(&open) {
@@ -157,7 +162,9 @@ impl Form {
                 _ if self.left_out.contains(&index) => body,
                 Scope::Before(other) => format!("{} /\\ {body}", replace(other)),
                 Scope::After(other) => format!("{body} /\\ {}", replace(other)),
-                Scope::Exists { pattern, set } if replacements.iter().any(|(name, _)| name == pattern) => {
+                Scope::Exists { pattern, set }
+                    if replacements.iter().any(|(name, _)| name == pattern) =>
+                {
                     let condition = format!("{} \\in {}", replace(pattern), replace(set));
                     format!("{} /\\ {body}", text::conjunct(&condition))
                 }

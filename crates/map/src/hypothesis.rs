@@ -4,19 +4,19 @@ use std::rc::Rc;
 
 use modelfuzz_tla::State;
 
-use crate::candidate::{CHANGE_BITS, Candidate, Evidence};
+use crate::candidate::{Candidate, Evidence};
 use crate::events::bits;
 use crate::forms::Form;
 
 /// The cost of a further alternative for a kind of event, in bits.
-const ALTERNATIVE_BITS: f64 = 16.0;
+const ALTERNATIVE_BITS: f64 = 24.0;
 
-/// The cost of an action that another kind of event already has, in bits.
-const REPEATED_ACTION_BITS: f64 = 4.0;
+/// The cost of each line of an action that another kind of event already has, in bits.
+const REPEATED_ACTION_BITS: f64 = 2.0;
 
 /// The cost of a line that a hypothesis cannot explain, in bits. The hypothesis also misses the
 /// bits of the later lines of the run.
-const UNEXPLAINED_BITS: f64 = 16.0;
+const UNEXPLAINED_BITS: f64 = 32.0;
 
 /// One disjunct of the operator for a kind of event.
 ///
@@ -34,12 +34,14 @@ pub(crate) struct Alternative {
 pub(crate) struct Hypothesis {
     /// The alternatives for each kind of event.
     pub kinds: Vec<Vec<Rc<Alternative>>>,
-    /// The states that match the current run, ordered by their fingerprints. There are none after
-    /// a line that the hypothesis cannot explain.
-    pub states: Vec<State>,
+    /// For each run, the states that match its lines so far, ordered by their fingerprints. There
+    /// are none after a line that the hypothesis cannot explain.
+    pub states: Vec<Rc<[State]>>,
     /// The number of runs with such a line.
     pub unexplained: usize,
     pub score: f64,
+    /// The kind and the form of each selected candidate.
+    pub forms: Vec<(usize, usize)>,
 }
 
 /// The candidate that a hypothesis prefers for an alternative.
@@ -78,7 +80,7 @@ impl Hypothesis {
                 }
 
                 if used.contains(&&*forms[candidate.form].call.action) {
-                    score -= REPEATED_ACTION_BITS + CHANGE_BITS * best.alternative.evidence.lines as f64;
+                    score -= REPEATED_ACTION_BITS * best.alternative.evidence.lines as f64;
                 }
                 if score > best.score {
                     (best.candidate, best.score) = (candidate, score);
@@ -93,9 +95,24 @@ impl Hypothesis {
         selected
     }
 
+    /// Returns whether each line so far is a step of an action.
+    pub fn is_complete(&self, forms: &[Form]) -> bool {
+        self.unexplained == 0
+            && self
+                .forms
+                .iter()
+                .all(|&(_, form)| !forms[form].is_stuttering)
+    }
+
     /// Computes the score again.
     pub fn rate(&mut self, forms: &[Form]) {
-        let mut score: f64 = self.select(forms).iter().map(|best| best.score).sum();
+        let selected = self.select(forms);
+        let mut score: f64 = selected.iter().map(|best| best.score).sum();
+        self.forms = selected
+            .iter()
+            .map(|best| (best.kind, best.candidate.form))
+            .collect();
+
         score -= UNEXPLAINED_BITS * self.unexplained as f64;
 
         for alternatives in self.kinds.iter().filter(|all| all.len() > 1) {

@@ -51,7 +51,6 @@ use modelfuzz_tla::{Evaluator, LoadError, Spec, State};
 use modelfuzz_validate::{InputError, LineReader, Log, LogFormat};
 
 use events::Events;
-use search::Search;
 use stepper::Stepper;
 
 pub use files::SpecFiles;
@@ -113,8 +112,8 @@ impl std::error::Error for MapError {}
 pub struct Proposal {
     /// The operators, in the order of the first lines of their events.
     pub operators: Vec<Operator>,
-    /// The number of lines after which the search reached a limit, if it did.
-    pub stopped_after: Option<usize>,
+    /// Whether the search used up [`Settings::max_work`]. More work may give a better proposal.
+    pub reached_limit: bool,
 }
 
 impl Proposal {
@@ -171,18 +170,11 @@ pub fn propose(
         return Err(MapError::NoActions);
     }
 
-    let mut search = Search {
-        stepper: &mut stepper,
-        events: &events,
-        initial,
-        unlogged: settings.unlogged,
-        max_work: settings.max_work,
-    };
-    let (beam, seen) = search.run();
+    let (beam, reached_limit) = search::run(&mut stepper, &events, initial, settings);
 
     Ok(Proposal {
         operators: operator::all(&stepper.spec, &stepper.forms, &events, beam),
-        stopped_after: (seen < count || count == MAX_LINES).then_some(seen),
+        reached_limit,
     })
 }
 

@@ -34,7 +34,12 @@ pub struct Operator {
 }
 
 /// Returns the operator for each kind of event. `beam` starts with the best hypothesis.
-pub(crate) fn all(spec: &Spec, forms: &[Form], events: &Events, mut beam: Vec<Hypothesis>) -> Vec<Operator> {
+pub(crate) fn all(
+    spec: &Spec,
+    forms: &[Form],
+    events: &Events,
+    mut beam: Vec<Hypothesis>,
+) -> Vec<Operator> {
     let limit = beam[0].score - TIE_BITS;
     let unexplained = beam[0].unexplained;
     beam.retain(|hypothesis| hypothesis.score >= limit && hypothesis.unexplained == unexplained);
@@ -87,16 +92,23 @@ impl Writer<'_> {
             return "no action".to_owned();
         }
 
-        let mut args = vec!["_".to_owned(); form.call.args.len()];
+        let call = &form.call;
+        let mut values = vec!["_".to_owned(); call.args.len()];
         for (&param, &source) in form.given.iter().zip(candidate.sources.iter()) {
-            args[param] = self.kind.sources[source].part();
+            values[param] = self.kind.sources[source].part();
+        }
+        if !call.has_name {
+            return format!("a part of {}", text::call(&call.action, &values));
         }
 
-        if args.is_empty() || !text::mentions(&form.call.step, &placeholder(0)) {
-            return text::call(&form.call.action, &args);
+        let mut replacements = Vec::new();
+        for (param, (arg, value)) in call.args.iter().zip(values).enumerate() {
+            if call.binds(arg) {
+                replacements.push((arg.clone(), value.clone()));
+            }
+            replacements.push((placeholder(param), value));
         }
-        let arguments = args.into_iter().enumerate().map(|(param, arg)| (placeholder(param), arg));
-        text::replace(&form.call.step, &arguments.collect())
+        text::replace(&call.step, &replacements)
     }
 
     /// Returns the other candidates that explain the same lines, and that are as precise.
@@ -133,13 +145,15 @@ impl Writer<'_> {
         fields.sort_by_key(|field| *field != NODE_PARAMETER);
 
         let event = &self.kind.name;
-        let is_taken = |name: &str| {
-            self.spec.has_name(name) || text::mentions(&draft, name)
-        };
+        let is_taken = |name: &str| self.spec.has_name(name) || text::mentions(&draft, name);
         let parameter = |field: &str| {
-            text::unused(field, &|name| is_taken(name) || (name != field && fields.contains(&name)))
+            text::unused(field, &|name| {
+                is_taken(name) || (name != field && fields.contains(&name))
+            })
         };
-        let index = text::unused("k", &|name| is_taken(name) || fields.iter().any(|f| parameter(f) == name));
+        let index = text::unused("k", &|name| {
+            is_taken(name) || fields.iter().any(|f| parameter(f) == name)
+        });
 
         let params: Vec<String> = fields.iter().map(|field| parameter(field)).collect();
         let head = text::call(&prefixed_operator(event), &params);
@@ -147,21 +161,42 @@ impl Writer<'_> {
     }
 
     /// Returns the body of the operator, with a line for each alternative.
-    fn body(&self, alternatives: &[&Selected<'_>], parameter: &dyn Fn(&str) -> String, index: &str) -> String {
+    fn body(
+        &self,
+        alternatives: &[&Selected<'_>],
+        parameter: &dyn Fn(&str) -> String,
+        index: &str,
+    ) -> String {
         let mut sources = Vec::new();
         for source in &self.kind.sources {
             sources.push(source.render(&parameter(&source.field), index));
         }
 
         let mut body = String::new();
-        for Selected { candidate, alternative, .. } in alternatives {
-            let values: Vec<String> = candidate.sources.iter().map(|&s| sources[s].clone()).collect();
+        for Selected {
+            candidate,
+            alternative,
+            ..
+        } in alternatives
+        {
+            let values: Vec<String> = candidate
+                .sources
+                .iter()
+                .map(|&s| sources[s].clone())
+                .collect();
             let equations = candidate.reliable_equations(self.kind, &alternative.evidence);
             let conditions = |open: &[String]| {
-                equations.iter().map(|e| e.render(self.spec, &sources, open)).collect()
+                equations
+                    .iter()
+                    .map(|e| e.render(self.spec, &sources, open))
+                    .collect()
             };
 
-            body += if alternatives.len() > 1 { "\n  \\/ " } else { "\n  " };
+            body += if alternatives.len() > 1 {
+                "\n  \\/ "
+            } else {
+                "\n  "
+            };
             body += &self.forms[candidate.form].render(&values, &conditions);
         }
         body

@@ -4,11 +4,12 @@
 //! lead to the same states. A wrong hypothesis falls behind later, when the spec no longer allows
 //! the lines, or when its states do not match the values in the lines.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use modelfuzz_tla::State;
 
+use crate::Settings;
 use crate::candidate::{Candidate, Evidence};
 use crate::events::{Events, Kind, Line};
 use crate::forms::Form;
@@ -16,10 +17,17 @@ use crate::hypothesis::{Alternative, Hypothesis};
 use crate::stepper::Stepper;
 
 /// The maximum number of hypotheses.
-const MAX_HYPOTHESES: usize = 64;
+const MAX_HYPOTHESES: usize = 128;
 
-/// The maximum number of hypotheses with the same states.
-const MAX_WITH_SAME_STATES: usize = 8;
+/// The number of hypotheses that follow a line even if its share of the work is used up.
+const MIN_HYPOTHESES: usize = 4;
+
+/// The numbers of shares into which the remaining work is divided for one line.
+const SHARES: u64 = 512;
+const SHARES_FOR_NEW_KINDS: u64 = 64;
+
+/// The maximum number of hypotheses that only combine the forms of better hypotheses.
+const MAX_COMBINATIONS: usize = 32;
 
 /// The maximum number of states of one hypothesis.
 const MAX_STATES: usize = 128;
@@ -28,7 +36,10 @@ const MAX_STATES: usize = 128;
 const SAMPLED_STATES: usize = 4;
 
 /// The maximum number of candidates of an alternative.
-const MAX_CANDIDATES: usize = 200;
+const MAX_CANDIDATES: usize = 1000;
+
+/// The maximum number of these candidates that have open parameters. They take much longer.
+const MAX_OPEN_CANDIDATES: usize = 30;
 
 /// The maximum number of alternatives for a kind of event.
 const MAX_ALTERNATIVES: usize = 4;
@@ -43,61 +54,135 @@ const MAX_LAG: f64 = 100.0;
 /// leave the parameter open are slow, and are dropped then.
 const TRUSTED_LINES: usize = 16;
 
-/// The state of the search.
-pub(crate) struct Search<'a> {
-    pub stepper: &'a mut Stepper,
-    pub events: &'a Events,
-    pub initial: Vec<State>,
-    /// The maximum number of steps without a line before each line.
-    pub unlogged: usize,
-    pub max_work: u64,
+/// The operators that a pass of the search considers. Each stage includes the earlier stages.
+#[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
+enum Stage {
+    /// One action, with all arguments from the line.
+    Given,
+    /// One action that may have open parameters.
+    Open,
+    /// Several alternatives.
+    Alternatives,
 }
 
-impl Search<'_> {
-    /// Returns the hypotheses, the best one first, and the number of lines that they have seen.
-    pub fn run(&mut self) -> (Vec<Hypothesis>, usize) {
-        let initial = normalize(self.initial.clone());
-        let mut beam = vec![Hypothesis {
-            kinds: vec![Vec::new(); self.events.kinds.len()],
-            states: Vec::new(),
-            unexplained: 0,
-            score: 0.0,
-        }];
+/// Returns the hypotheses of the best pass, the best one first, and whether a pass used up its work.
+///
+/// Complex operators explain many lines by accident, and can push a simple and correct hypothesis
+/// out of the beam. So each stage has a pass of its own.
+pub(crate) fn run(
+    stepper: &mut Stepper,
+    events: &Events,
+    initial: Vec<State>,
+    settings: Settings,
+) -> (Vec<Hypothesis>, bool) {
+    let start = Hypothesis {
+        kinds: vec![Vec::new(); events.kinds.len()],
+        states: vec![normalize(initial).into(); events.runs],
+        unexplained: 0,
+        score: f64::NEG_INFINITY,
+        forms: Vec::new(),
+    };
+    let mut best = vec![start.clone()];
+    let mut best_scores = Vec::new();
+    let mut reached_limit = false;
 
-        let mut seen = 0;
-        for run in &self.events.runs {
-            for hypothesis in &mut beam {
-                hypothesis.states.clone_from(&initial);
+    for stage in [Stage::Given, Stage::Open, Stage::Alternatives] {
+        let left = settings.max_work.saturating_sub(stepper.work());
+        let allowed = if stage == Stage::Alternatives {
+            left
+        } else {
+            left / 2
+        };
+
+        let mut pass = Pass {
+            max_work: stepper.work() + allowed,
+            stepper,
+            events,
+            stage,
+            unlogged: settings.unlogged,
+        };
+        let outcome = pass.run(start.clone(), &best_scores);
+        reached_limit |= pass.is_over();
+
+        if let Some((beam, scores)) = outcome
+            && beam[0].score > best[0].score
+        {
+            (best, best_scores) = (beam, scores);
+        }
+        if best_scores.len() == events.lines.len() && best[0].is_complete(&stepper.forms) {
+            break;
+        }
+    }
+    (best, reached_limit)
+}
+
+/// One pass over the lines.
+struct Pass<'a> {
+    stepper: &'a mut Stepper,
+    events: &'a Events,
+    stage: Stage,
+    /// The maximum number of steps without a line before each line.
+    unlogged: usize,
+    max_work: u64,
+}
+
+impl Pass<'_> {
+    /// Follows the lines until the work is used up. Returns the beam, and the best score after each
+    /// line. Returns `None` if these scores fall far behind `rival`.
+    fn run(&mut self, start: Hypothesis, rival: &[f64]) -> Option<(Vec<Hypothesis>, Vec<f64>)> {
+        let mut beam = vec![start];
+        let mut scores = Vec::new();
+
+        for (index, line) in self.events.lines.iter().enumerate() {
+            let children = self.follow_all(&beam, line);
+            if self.is_over() {
+                // The results for this line are incomplete.
+                break;
             }
 
-            for line in run {
-                self.stepper.begin_line();
-                let mut children = Vec::new();
-                for (rank, hypothesis) in beam.iter().enumerate() {
-                    children.extend(self.follow(hypothesis, line, rank < MAX_EXTENDED));
-                }
-
-                // The results for this line are incomplete.
-                if self.is_over() {
-                    return (beam, seen);
-                }
-                beam = self.keep_best(children);
-                seen += 1;
+            beam = keep_best(children);
+            scores.push(beam[0].score);
+            if rival
+                .get(index)
+                .is_some_and(|score| beam[0].score < score - MAX_LAG)
+            {
+                return None;
             }
         }
-        (beam, seen)
+        Some((beam, scores))
     }
 
     fn is_over(&self) -> bool {
         self.stepper.work() >= self.max_work
     }
 
+    /// Returns the hypotheses that continue the beam with a line.
+    ///
+    /// A line gets a share of the remaining work. The worse hypotheses are dropped when the share
+    /// is used up, so that the search reaches the later lines.
+    fn follow_all(&mut self, beam: &[Hypothesis], line: &Line) -> Vec<Hypothesis> {
+        let start = self.stepper.work();
+        let is_new = beam[0].kinds[line.kind].is_empty();
+        let shares = if is_new { SHARES_FOR_NEW_KINDS } else { SHARES };
+        let limit = start + self.max_work.saturating_sub(start) / shares;
+
+        self.stepper.begin_line();
+        let mut children = Vec::new();
+        for (rank, hypothesis) in beam.iter().enumerate() {
+            if rank >= MIN_HYPOTHESES && self.stepper.work() > limit {
+                break;
+            }
+            children.extend(self.follow(hypothesis, line, rank < MAX_EXTENDED));
+        }
+        children
+    }
+
     /// Returns the hypotheses that continue a hypothesis with a line. There is at least one.
     fn follow(&mut self, parent: &Hypothesis, line: &Line, may_extend: bool) -> Vec<Hypothesis> {
-        if parent.states.is_empty() {
+        if parent.states[line.run].is_empty() {
             return vec![parent.clone()];
         }
-        let states = self.add_unlogged_steps(&parent.states);
+        let states = self.add_unlogged_steps(&parent.states[line.run]);
         let alternatives = &parent.kinds[line.kind];
 
         let mut children = Vec::new();
@@ -111,19 +196,21 @@ impl Search<'_> {
 
                 let mut child = parent.clone();
                 child.kinds[line.kind][index] = Rc::new(next);
-                child.states = states;
+                child.states[line.run] = states.into();
                 children.push(child);
             }
         }
 
-        let may_extend = may_extend && alternatives.len() < MAX_ALTERNATIVES;
+        let may_extend = may_extend
+            && self.stage == Stage::Alternatives
+            && alternatives.len() < MAX_ALTERNATIVES;
         if alternatives.is_empty() || (!is_explained && may_extend) {
             children.extend(self.add_alternative(parent, line, &states));
         }
 
         if !is_explained {
             let mut child = parent.clone();
-            child.states.clear();
+            child.states[line.run] = Rc::from([]);
             child.unexplained += 1;
             children.push(child);
         }
@@ -131,7 +218,8 @@ impl Search<'_> {
         for child in &mut children {
             child.rate(&self.stepper.forms);
         }
-        self.stepper.add_work(children.len() * parent.kinds.len() * 10);
+        self.stepper
+            .add_work(children.len() * (parent.kinds.len() + parent.states.len()) * 10);
         children
     }
 
@@ -152,7 +240,12 @@ impl Search<'_> {
     }
 
     /// Returns the hypotheses that explain a line with a new alternative.
-    fn add_alternative(&mut self, parent: &Hypothesis, line: &Line, states: &[State]) -> Vec<Hypothesis> {
+    fn add_alternative(
+        &mut self,
+        parent: &Hypothesis,
+        line: &Line,
+        states: &[State],
+    ) -> Vec<Hypothesis> {
         // An operator such as `Release(c) \/ UNCHANGED vars` would accept every bug. So the
         // stuttering step is never one of several alternatives.
         let mut parent = parent.clone();
@@ -167,16 +260,22 @@ impl Search<'_> {
 
         let mut new = Alternative::default();
         for form in 0..self.stepper.forms.len() {
-            if self.is_over() || (self.stepper.forms[form].is_stuttering && !is_first) {
+            let is_open = !self.stepper.forms[form].open.is_empty();
+            let is_excluded = (is_open && self.stage == Stage::Given)
+                || (self.stepper.forms[form].is_stuttering && !is_first);
+            if is_excluded || self.is_over() {
                 continue;
             }
 
             let mut found = Vec::new();
             for state in states.iter().take(SAMPLED_STATES) {
-                found.extend(self.stepper.arguments(form, &line.values, state));
+                found.extend(self.stepper.arguments(form, line, state));
             }
             found.sort();
             found.dedup();
+            if is_open {
+                found.truncate(MAX_OPEN_CANDIDATES);
+            }
 
             let kind = &self.events.kinds[line.kind];
             for sources in found {
@@ -189,14 +288,19 @@ impl Search<'_> {
         for (alternative, states) in self.split(&new, line, states) {
             let mut child = parent.clone();
             child.kinds[line.kind].push(Rc::new(alternative));
-            child.states = states;
+            child.states[line.run] = states.into();
             children.push(child);
         }
         children
     }
 
     /// Follows a line with all candidates, and groups them by the states after the line.
-    fn split(&mut self, alternative: &Alternative, line: &Line, states: &[State]) -> Vec<(Alternative, Vec<State>)> {
+    fn split(
+        &mut self,
+        alternative: &Alternative,
+        line: &Line,
+        states: &[State],
+    ) -> Vec<(Alternative, Vec<State>)> {
         let kind = &self.events.kinds[line.kind];
         let evidence = alternative.evidence.with(line);
 
@@ -209,7 +313,11 @@ impl Search<'_> {
             for (next, after) in candidate.follow(self.stepper, kind, line, &evidence, states) {
                 let after = normalize(after);
                 let key = after.iter().map(State::fingerprint).collect();
-                groups.entry(key).or_insert((Vec::new(), after)).0.push(next);
+                groups
+                    .entry(key)
+                    .or_insert((Vec::new(), after))
+                    .0
+                    .push(next);
             }
         }
 
@@ -221,18 +329,29 @@ impl Search<'_> {
     }
 
     /// Returns an alternative with the best candidates.
-    fn prune(&self, kind: &Kind, mut candidates: Vec<Candidate>, evidence: Evidence) -> Alternative {
+    fn prune(
+        &self,
+        kind: &Kind,
+        mut candidates: Vec<Candidate>,
+        evidence: Evidence,
+    ) -> Alternative {
         let forms = &self.stepper.forms;
         candidates.sort_by(|a, b| b.score().total_cmp(&a.score()));
 
         // The stuttering step stays, in case no action explains all lines. A candidate that is as
         // precise as the best one stays, because the report names it as a tie.
         let best = candidates[0].clone();
-        let mut rank = 0;
+        let (mut all, mut open) = (0, 0);
         candidates.retain(|candidate| {
-            rank += 1;
-            let is_good = candidate.score() >= best.score() - MAX_LAG || candidate.is_as_precise(&best, forms, kind, &evidence);
-            forms[candidate.form].is_stuttering || (is_good && rank <= MAX_CANDIDATES)
+            let form = &forms[candidate.form];
+            all += 1;
+            open += usize::from(!form.open.is_empty());
+
+            let has_room =
+                all <= MAX_CANDIDATES && (form.open.is_empty() || open <= MAX_OPEN_CANDIDATES);
+            let is_good = candidate.score() >= best.score() - MAX_LAG
+                || candidate.is_as_precise(&best, forms, kind, &evidence);
+            form.is_stuttering || (is_good && has_room)
         });
 
         if evidence.lines == TRUSTED_LINES {
@@ -243,37 +362,44 @@ impl Search<'_> {
             evidence,
         }
     }
+}
 
-    fn keep_best(&self, mut children: Vec<Hypothesis>) -> Vec<Hypothesis> {
-        children.sort_by(|a, b| b.score.total_cmp(&a.score));
-        let limit = children[0].score - MAX_LAG;
+/// Returns the next beam, the most promising hypothesis first.
+///
+/// A few open questions have so many combinations of answers that they would fill the beam. So a
+/// hypothesis comes early if no better hypothesis has all of its forms.
+fn keep_best(mut children: Vec<Hypothesis>) -> Vec<Hypothesis> {
+    children.sort_by(|a, b| b.score.total_cmp(&a.score));
+    let limit = children[0].score - MAX_LAG;
+    children.retain(|child| child.score >= limit);
 
-        // The beam becomes narrower as the budget shrinks, so that the search reaches more lines.
-        let left = 1.0 - self.stepper.work() as f64 / self.max_work as f64;
-        let width = 2 + (MAX_HYPOTHESES as f64 * left * left) as usize;
+    let mut known = BTreeSet::new();
+    let mut beam = Vec::new();
+    let mut others = Vec::new();
+    for child in children {
+        let count = known.len();
+        known.extend(child.forms.iter().copied());
 
-        let mut beam: Vec<Hypothesis> = Vec::new();
-        let mut states = 0;
-        for child in children {
-            if child.score < limit || beam.len() >= width || states > 4 * MAX_STATES {
-                break;
-            }
-
-            let same = beam.iter().filter(|other| other.states == child.states);
-            if same.count() < MAX_WITH_SAME_STATES {
-                states += child.states.len();
-                beam.push(child);
-            }
+        if known.len() > count || beam.len() < MIN_HYPOTHESES {
+            beam.push(child);
+        } else {
+            others.push(child);
         }
-        beam
     }
+
+    others.truncate(MAX_COMBINATIONS);
+    beam.extend(others);
+    beam.truncate(MAX_HYPOTHESES);
+    beam
 }
 
 /// Removes each candidate that leaves a parameter open, if another candidate gives the parameter.
 pub(crate) fn prefer_given(candidates: &mut Vec<Candidate>, forms: &[Form]) {
     let all = candidates.clone();
     candidates.retain(|candidate| {
-        let mut longer = all.iter().filter(|c| c.sources.len() > candidate.sources.len());
+        let mut longer = all
+            .iter()
+            .filter(|c| c.sources.len() > candidate.sources.len());
         !longer.any(|other| other.includes(candidate, forms))
     });
 }

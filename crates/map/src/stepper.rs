@@ -11,6 +11,7 @@ use modelfuzz_tla::{ActionId, EvalError, Evaluator, Limits, LoadError, Spec, Sta
 use modelfuzz_validate::{LineReader, LogLine};
 
 use crate::SpecFiles;
+use crate::events::Line;
 use crate::forms::Form;
 use crate::text;
 
@@ -119,7 +120,13 @@ impl Stepper {
     }
 
     /// Returns the steps of a form that lead to the values of the variables in a line.
-    pub fn steps(&mut self, form: usize, args: &[Value], line: &LogLine, from: &State) -> Vec<Rc<Step>> {
+    pub fn steps(
+        &mut self,
+        form: usize,
+        args: &[Value],
+        line: &LogLine,
+        from: &State,
+    ) -> Vec<Rc<Step>> {
         self.other_work += WORK_PER_EVALUATION;
         let key = (form, args.to_vec(), from.clone());
         if let Some(steps) = self.known_steps.get(&key) {
@@ -132,7 +139,10 @@ impl Stepper {
             let (open, values) = state.values().split_last().expect("a variable was added");
             let after = State::new(values.to_vec());
 
-            if self.reader.matches(line, &self.spec, &mut self.evaluator, &after) {
+            if self
+                .reader
+                .matches(line, &self.spec, &mut self.evaluator, &after)
+            {
                 steps.push(Rc::new(Step {
                     before: from.clone(),
                     after,
@@ -145,18 +155,63 @@ impl Stepper {
         steps
     }
 
-    /// Returns each way to take the given parameters of a form from `values` so that the form
-    /// allows a step. A way has an index of `values` for each given parameter.
+    /// Returns each way to take the given parameters of a form from a line so that the form
+    /// allows a step. A way has the index of a source for each given parameter.
+    pub fn arguments(&mut self, form: usize, line: &Line, from: &State) -> Vec<Vec<usize>> {
+        let key = (form, from.clone());
+        if let Some(ways) = self.known_arguments.get(&key) {
+            return ways.clone();
+        }
+
+        // The first method is faster, but it finds only the arguments that the relation has.
+        let own = &self.forms[form];
+        let is_open = |other: &Form| other.given.is_empty() && Rc::ptr_eq(&other.call, &own.call);
+        let ways = match self.forms.iter().position(is_open) {
+            Some(open) if own.left_out.is_empty() && !own.open.is_empty() => {
+                self.match_arguments(form, open, line, from)
+            }
+            _ => self.try_arguments(form, &line.values, from),
+        };
+
+        self.known_arguments.insert(key, ways.clone());
+        ways
+    }
+
+    /// Looks up the arguments of the steps of a form that leaves all parameters open.
+    fn match_arguments(
+        &mut self,
+        form: usize,
+        open: usize,
+        line: &Line,
+        from: &State,
+    ) -> Vec<Vec<usize>> {
+        let mut all = Vec::new();
+        for step in self.steps(open, &[], &line.logged, from) {
+            let mut ways = vec![Vec::new()];
+            for &param in &self.forms[form].given {
+                let mut longer = Vec::new();
+                for (index, value) in line.values.iter().enumerate() {
+                    if *value == step.open[param] {
+                        let unused = ways.iter().filter(|way| !way.contains(&index));
+                        longer.extend(unused.map(|way| [way.as_slice(), &[index]].concat()));
+                    }
+                }
+                longer.truncate(MAX_TRIALS);
+                ways = longer;
+            }
+
+            self.other_work += WORK_PER_EVALUATION * (1 + ways.len() as u64);
+            all.extend(ways);
+        }
+        all
+    }
+
+    /// Tries the values as arguments.
     ///
     /// There are too many ways to try them all. But TLA+ evaluates an argument only when it is
     /// needed. So the search starts without any value, and chooses a value when the evaluation asks
     /// for it. A false condition then excludes all values for the other parameters at once.
-    pub fn arguments(&mut self, form: usize, values: &[Value], from: &State) -> Vec<Vec<usize>> {
-        let key = (form, from.clone());
-        if let Some(complete) = self.known_arguments.get(&key) {
-            return complete.clone();
-        }
-
+    fn try_arguments(&mut self, form: usize, values: &[Value], from: &State) -> Vec<Vec<usize>> {
         let missing = Value::seq(Vec::new());
         let wrapped: Vec<Value> = values.iter().map(wrap).collect();
 
@@ -191,17 +246,24 @@ impl Stepper {
             }
         }
 
-        self.known_arguments.insert(key, complete.clone());
         complete
     }
 
     /// Returns the given parameter whose missing value caused an error.
     fn missing_parameter(&self, error: &EvalError) -> Option<usize> {
         let text = self.extended.sources().text(error.span);
-        text.strip_prefix(PARAMETER)?.strip_suffix("[1]")?.parse().ok()
+        text.strip_prefix(PARAMETER)?
+            .strip_suffix("[1]")?
+            .parse()
+            .ok()
     }
 
-    fn evaluate(&mut self, form: usize, args: &[Value], from: &State) -> Result<Vec<State>, EvalError> {
+    fn evaluate(
+        &mut self,
+        form: usize,
+        args: &[Value],
+        from: &State,
+    ) -> Result<Vec<State>, EvalError> {
         let mut values = from.values().to_vec();
         values.push(Value::Bool(false));
 

@@ -35,7 +35,11 @@ pub(crate) fn replace(text: &str, replacements: &Replacements) -> String {
             && (after.is_empty() || after.starts_with([',', ')']));
 
         result += &text[copied..place.start];
-        result += &if is_argument { value.clone() } else { operand(value) };
+        result += &if is_argument {
+            value.clone()
+        } else {
+            operand(value)
+        };
         copied = place.end;
     }
 
@@ -53,7 +57,9 @@ pub(crate) fn operand(text: &str) -> String {
 
 /// Returns an expression in a form that can be an operand of `/\`.
 pub(crate) fn conjunct(text: &str) -> String {
-    let weaker = ["\\/", "=>", "\\E ", "\\A ", "CHOOSE ", "IF ", "CASE ", "LET "];
+    let weaker = [
+        "\\/", "=>", "\\E ", "\\A ", "CHOOSE ", "IF ", "CASE ", "LET ",
+    ];
     if weaker.iter().any(|operator| text.contains(operator)) {
         format!("({text})")
     } else {
@@ -141,7 +147,10 @@ mod tests {
             ("i", "j + 1"),
             ("log[i].i", "log[(j + 1)].i"),
             ("1..i", "1..(j + 1)"),
-            (r#"[i |-> "\"i", k |-> i]"#, r#"[i |-> "\"i", k |-> (j + 1)]"#),
+            (
+                r#"[i |-> "\"i", k |-> i]"#,
+                r#"[i |-> "\"i", k |-> (j + 1)]"#,
+            ),
             (r"[k \in S |-> i]", r"[k \in S |-> (j + 1)]"),
             (r"[k \in i |-> 1]", r"[k \in (j + 1) |-> 1]"),
             ("[i : in]", "[i : in]"),

@@ -116,7 +116,9 @@ impl Interpreter {
 
         let renamed = format.events.get(name).unwrap_or(name);
         if self.keeps_fields {
-            let node = node_name.as_ref().map(|node| self.values.node(node, logged));
+            let node = node_name
+                .as_ref()
+                .map(|node| self.values.node(node, logged));
             return Ok(Some(Entry {
                 event: self.whole_event(renamed, fields, node),
                 node: node_name,
