@@ -24,7 +24,11 @@ pub(crate) struct Call {
 #[derive(Clone, Debug)]
 pub(crate) enum Scope {
     /// `\E pattern \in set : ...`
-    Exists { pattern: String, set: String },
+    Exists {
+        pattern: String,
+        set: String,
+        is_interval: bool,
+    },
     /// `conjunct /\ ...`
     Before(String),
     /// `... /\ conjunct`
@@ -131,7 +135,14 @@ fn scopes(context: &Context) -> Vec<Scope> {
 
             // The forms of a quantifier without a set fail to load, and are left out then.
             let set = bound.set.as_ref().map(expression).unwrap_or_default();
-            vec![Scope::Exists { pattern, set }]
+            let is_interval = bound.set.as_ref().is_some_and(
+                |set| matches!(&*set.kind, ExprKind::Apply { op, .. } if &*op.name.name == ".."),
+            );
+            vec![Scope::Exists {
+                pattern,
+                set,
+                is_interval,
+            }]
         }
         Context::Conjuncts { before, after } => {
             let text = |conjunct: &Expr| text::conjunct(&expression(conjunct));

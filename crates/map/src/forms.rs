@@ -27,8 +27,8 @@ pub(crate) struct Form {
     pub given: Vec<usize>,
     /// The indices of the other parameters.
     pub open: Vec<usize>,
-    /// The scopes that the form leaves out. They take a given parameter from a constant set, and
-    /// such a set often only keeps the model checker's search small.
+    /// The scopes that the form leaves out. They take a given parameter from an interval or from a
+    /// constant set. These sets often only keep the model checker's search small.
     pub left_out: Vec<usize>,
     /// Whether the step changes nothing and is always possible.
     pub is_stuttering: bool,
@@ -51,7 +51,7 @@ pub(crate) fn all(spec: &Spec) -> Vec<Form> {
                 is_stuttering: false,
             };
 
-            let left_out = form.constant_scopes(spec);
+            let left_out = form.bounding_scopes(spec);
             forms.push(form.clone());
             if !left_out.is_empty() {
                 forms.push(Form { left_out, ..form });
@@ -99,8 +99,8 @@ fn subsets(params: usize) -> Vec<Vec<usize>> {
 }
 
 impl Form {
-    /// Returns the scopes that take a given parameter from a set that does not depend on the state.
-    fn constant_scopes(&self, spec: &Spec) -> Vec<usize> {
+    /// Returns the scopes that take a given parameter from an interval or from a constant set.
+    fn bounding_scopes(&self, spec: &Spec) -> Vec<usize> {
         let reads_state = |name: &str| match spec.definition(name) {
             Some(definition) => definition.level > Level::Constant,
             None => spec.variables().iter().any(|other| other.as_str() == name),
@@ -108,14 +108,29 @@ impl Form {
 
         let mut scopes = Vec::new();
         for (index, scope) in self.call.scopes.iter().enumerate() {
-            if let Scope::Exists { pattern, set } = scope
+            if let Scope::Exists {
+                pattern,
+                set,
+                is_interval,
+            } = scope
                 && self.given.iter().any(|&p| self.call.args[p] == *pattern)
-                && !text::names(set).any(reads_state)
+                && (*is_interval || !text::names(set).any(reads_state))
             {
                 scopes.push(index);
             }
         }
         scopes
+    }
+
+    /// Returns the conditions that the form leaves out, such as `v \in Value`.
+    pub fn left_out_conditions(&self) -> Vec<String> {
+        let mut conditions = Vec::new();
+        for &index in &self.left_out {
+            if let Scope::Exists { pattern, set, .. } = &self.call.scopes[index] {
+                conditions.push(format!("{pattern} \\in {set}"));
+            }
+        }
+        conditions
     }
 
     /// Returns the form as TLA+, with `values` for the given parameters.
@@ -162,13 +177,13 @@ impl Form {
                 _ if self.left_out.contains(&index) => body,
                 Scope::Before(other) => format!("{} /\\ {body}", replace(other)),
                 Scope::After(other) => format!("{body} /\\ {}", replace(other)),
-                Scope::Exists { pattern, set }
+                Scope::Exists { pattern, set, .. }
                     if replacements.iter().any(|(name, _)| name == pattern) =>
                 {
                     let condition = format!("{} \\in {}", replace(pattern), replace(set));
                     format!("{} /\\ {body}", text::conjunct(&condition))
                 }
-                Scope::Exists { pattern, set }
+                Scope::Exists { pattern, set, .. }
                     if text::names(pattern).any(|name| text::mentions(&body, name)) =>
                 {
                     format!("\\E {pattern} \\in {} : {body}", replace(set))

@@ -132,6 +132,9 @@ impl Proposal {
             for tie in &operator.ties {
                 body += &format!("\\* This fits the logs as well: {tie}\n");
             }
+            for condition in &operator.left_out {
+                body += &format!("\\* Left out to fit the logs: {condition}\n");
+            }
             body += &format!("{definition}\n");
         }
         files.extension(name, &body)

@@ -28,6 +28,8 @@ pub struct Operator {
     pub actions: Vec<(String, usize)>,
     /// Other actions or arguments that fit the logs as well.
     pub ties: Vec<String>,
+    /// The conditions of the next-state relation that the operator leaves out, such as `v \in 1..3`.
+    pub left_out: Vec<String>,
     /// The definition in TLA+. If no action was found, this is a step that changes nothing, or
     /// `None` if even that step does not fit.
     pub definition: Option<String>,
@@ -59,7 +61,9 @@ pub(crate) fn all(
         let tied: Vec<_> = selections.iter().flatten().filter(is_own).collect();
 
         let mut actions = Vec::new();
+        let mut left_out = Vec::new();
         for selected in &best {
+            left_out.extend(forms[selected.candidate.form].left_out_conditions());
             if !forms[selected.candidate.form].is_stuttering {
                 let lines = selected.alternative.evidence.lines;
                 actions.push((writer.summary(selected.candidate), lines));
@@ -70,6 +74,7 @@ pub(crate) fn all(
             event: kind.name.clone(),
             lines: kind.lines,
             actions,
+            left_out,
             ties: writer.ties(&best, &tied),
             definition: (!best.is_empty()).then(|| writer.definition(&best)),
         });

@@ -30,6 +30,9 @@ const WORK_PER_EVALUATION: u64 = 50;
 /// The maximum number of evaluations that search for the arguments of one form in one state.
 const MAX_TRIALS: usize = 3000;
 
+/// The number of ways to take these arguments from a line after which the search stops.
+const MAX_WAYS: usize = 2000;
+
 /// A step of a form.
 pub(crate) struct Step {
     pub before: State,
@@ -166,62 +169,68 @@ impl Stepper {
         // The first method is faster, but it finds only the arguments that the relation has.
         let own = &self.forms[form];
         let is_open = |other: &Form| other.given.is_empty() && Rc::ptr_eq(&other.call, &own.call);
-        let ways = match self.forms.iter().position(is_open) {
+        let found = match self.forms.iter().position(is_open) {
             Some(open) if own.left_out.is_empty() && !own.open.is_empty() => {
-                self.match_arguments(form, open, line, from)
+                self.arguments_of_relation(form, open, line, from)
             }
             _ => self.try_arguments(form, &line.values, from),
         };
 
+        let mut ways = Vec::new();
+        for args in &found {
+            if ways.len() < MAX_WAYS {
+                ways.extend(sources_of(args, &line.values));
+            }
+        }
+
+        self.other_work += WORK_PER_EVALUATION * (found.len() + ways.len()) as u64;
         self.known_arguments.insert(key, ways.clone());
         ways
     }
 
-    /// Looks up the arguments of the steps of a form that leaves all parameters open.
-    fn match_arguments(
+    /// Returns the arguments for a form that the next-state relation has. `open` is the form of the
+    /// same call that leaves all parameters open.
+    fn arguments_of_relation(
         &mut self,
         form: usize,
         open: usize,
         line: &Line,
         from: &State,
-    ) -> Vec<Vec<usize>> {
-        let mut all = Vec::new();
+    ) -> Vec<Vec<Value>> {
+        let mut found = Vec::new();
         for step in self.steps(open, &[], &line.logged, from) {
-            let mut ways = vec![Vec::new()];
-            for &param in &self.forms[form].given {
-                let mut longer = Vec::new();
-                for (index, value) in line.values.iter().enumerate() {
-                    if *value == step.open[param] {
-                        let unused = ways.iter().filter(|way| !way.contains(&index));
-                        longer.extend(unused.map(|way| [way.as_slice(), &[index]].concat()));
-                    }
-                }
-                longer.truncate(MAX_TRIALS);
-                ways = longer;
+            let given = self.forms[form].given.iter();
+            let args = given.map(|&param| step.open[param].clone()).collect();
+            if !found.contains(&args) {
+                found.push(args);
             }
-
-            self.other_work += WORK_PER_EVALUATION * (1 + ways.len() as u64);
-            all.extend(ways);
         }
-        all
+        found
     }
 
-    /// Tries the values as arguments.
+    /// Returns the combinations of values with which a form allows a step.
     ///
-    /// There are too many ways to try them all. But TLA+ evaluates an argument only when it is
-    /// needed. So the search starts without any value, and chooses a value when the evaluation asks
-    /// for it. A false condition then excludes all values for the other parameters at once.
-    fn try_arguments(&mut self, form: usize, values: &[Value], from: &State) -> Vec<Vec<usize>> {
-        let missing = Value::seq(Vec::new());
-        let wrapped: Vec<Value> = values.iter().map(wrap).collect();
+    /// There are too many combinations to try them all. But TLA+ evaluates an argument only when it
+    /// is needed. So the search starts without any value, and chooses a value when the evaluation
+    /// asks for it. A false condition then excludes all values for the other parameters at once.
+    fn try_arguments(&mut self, form: usize, values: &[Value], from: &State) -> Vec<Vec<Value>> {
+        let mut distinct = Vec::new();
+        for value in values {
+            if !distinct.contains(&value) {
+                distinct.push(value);
+            }
+        }
 
-        let mut complete: Vec<Vec<usize>> = Vec::new();
+        let missing = Value::seq(Vec::new());
+        let mut complete = Vec::new();
         let mut partial = vec![vec![None; self.forms[form].given.len()]];
 
         for _ in 0..MAX_TRIALS {
             let Some(chosen) = partial.pop() else { break };
-            let arg = |index: &Option<usize>| index.map_or(&missing, |i| &wrapped[i]).clone();
-            let args: Vec<Value> = chosen.iter().map(arg).collect();
+            let args: Vec<Value> = chosen
+                .iter()
+                .map(|value| value.map_or(missing.clone(), wrap))
+                .collect();
 
             let needed = match self.evaluate(form, &args, from) {
                 Ok(successors) if successors.is_empty() => continue,
@@ -234,15 +243,13 @@ impl Stepper {
             };
 
             let Some(param) = needed else {
-                complete.push(chosen.into_iter().flatten().collect());
+                complete.push(chosen.into_iter().flatten().cloned().collect());
                 continue;
             };
-            for index in (0..values.len()).rev() {
-                if !chosen.contains(&Some(index)) {
-                    let mut extended = chosen.clone();
-                    extended[param] = Some(index);
-                    partial.push(extended);
-                }
+            for &value in &distinct {
+                let mut extended = chosen.clone();
+                extended[param] = Some(value);
+                partial.push(extended);
             }
         }
 
@@ -281,6 +288,22 @@ impl Stepper {
         self.other_work += WORK_PER_EVALUATION * (1 + count) + count * count / 4;
         result.map(|()| successors)
     }
+}
+
+/// Returns the ways to take the arguments from different positions of `values`.
+fn sources_of(args: &[Value], values: &[Value]) -> Vec<Vec<usize>> {
+    let mut ways = vec![Vec::new()];
+    for arg in args {
+        let mut longer = Vec::new();
+        for index in (0..values.len()).filter(|&index| values[index] == *arg) {
+            let unused = ways.iter().filter(|way| !way.contains(&index));
+            longer.extend(unused.map(|way| [way.as_slice(), &[index]].concat()));
+        }
+
+        longer.truncate(MAX_WAYS);
+        ways = longer;
+    }
+    ways
 }
 
 /// Puts an argument into a tuple. The empty tuple is a missing argument.
