@@ -162,16 +162,30 @@ impl Pass<'_> {
     /// is used up, so that the search reaches the later lines.
     fn follow_all(&mut self, beam: &[Hypothesis], line: &Line) -> Vec<Hypothesis> {
         let start = self.stepper.work();
-        let is_new = beam[0].kinds[line.kind].is_empty();
-        let shares = if is_new { SHARES_FOR_NEW_KINDS } else { SHARES };
+        let alternatives = beam[0].kinds[line.kind].iter();
+        let lines: usize = alternatives.map(|one| one.evidence.lines).sum();
+        let shares = if lines < TRUSTED_LINES {
+            SHARES_FOR_NEW_KINDS
+        } else {
+            SHARES
+        };
         let limit = start + self.max_work.saturating_sub(start) / shares;
 
         self.stepper.begin_line();
         let mut children = Vec::new();
+        let mut skipped_kinds = BTreeSet::new();
+
         for (rank, hypothesis) in beam.iter().enumerate() {
-            if rank >= MIN_HYPOTHESES && self.stepper.work() > limit {
-                break;
+            // An action can explain the first lines of an event that is no step of the spec. So the
+            // best hypothesis that skips the event always stays.
+            let mut is_needed = rank < MIN_HYPOTHESES;
+            for &(kind, form) in &hypothesis.forms {
+                is_needed |= self.stepper.forms[form].is_stuttering && skipped_kinds.insert(kind);
             }
+            if !is_needed && self.stepper.work() > limit {
+                continue;
+            }
+
             children.extend(self.follow(hypothesis, line, rank < MAX_EXTENDED));
         }
         children
