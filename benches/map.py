@@ -19,6 +19,9 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 
+SYSTEMS = """lock, two_phase_commit, micro_raft, TwoPhase=CHECKOUT, EWD998=CHECKOUT or etcd=CHECKOUT
+[default: the first three]"""
+
 # An action with the field for each parameter. `None` is a parameter that no field gives.
 Call = tuple[str, list[str | None]]
 
@@ -34,8 +37,8 @@ class System:
     truth: Callable[[dict], list[Call]]
     # The fields inside of other fields whose arrays are sets. `map` cannot find these out.
     sets: list[str] = field(default_factory=list)
-    # Further lines for the description of the logs.
-    description: str = ""
+    # A pattern and its replacement, for actions to which `map` and `truth` give different names.
+    synonym: tuple[str, str] | None = None
 
 
 def run(*command: str | Path, stdin: str = "") -> subprocess.CompletedProcess:
@@ -81,7 +84,141 @@ def target(binaries: Path, name: str, module: str) -> System:
     folder = ROOT / "targets" / name
     spec = [f"{folder}/{module}.tla", f"--config={folder}/Fuzz.cfg", "--library=specs/raft"]
     truth = by_name(folder, ["DropMessage", "DuplicateMessage", "Ignored", "Asked"])
-    return System(name, spec, logs, truth, sets=["members", "mmembers"])
+
+    # `ClientRequest` of micro_raft only calls `Extend`, so TLC and `map` use the inner name.
+    request = r"Extend\((\S+), \[term [^|]*\|-> \S+, request \|-> (\S+), members [^]]*\]\)"
+    synonym = (request, r"ClientRequest(\1, \2)")
+    return System(name, spec, logs, truth, ["members", "mmembers"], synonym)
+
+
+def read_log(path: Path) -> list[dict]:
+    return [json.loads(line) for line in path.read_text().splitlines()]
+
+
+def write_model(folder: Path, library: Path, module: str, text: str, config: str) -> list[str]:
+    """Writes a module that extends a foreign spec. Returns the arguments that name the spec."""
+    (folder / "Model.tla").write_text(f"---- MODULE Model ----\nEXTENDS {module}\n{text}\n====\n")
+    (folder / "Model.cfg").write_text(config)
+    return [f"{folder}/Model.tla", f"--library={library.resolve()}"]
+
+
+def tla_set(strings: list[str]) -> str:
+    return "{" + ", ".join(json.dumps(string) for string in strings) + "}"
+
+
+def two_phase(checkout: Path, folder: Path) -> System:
+    """Returns the longest run in a checkout of lbinria/TwoPhase."""
+    log = read_log(checkout / "BenchMarks/trace.ndjson.16RM.VEA")
+    managers = read_log(checkout / "BenchMarks/conf.16RM.ndjson")[0]["RM"]
+    config = f"CONSTANT RM = {tla_set(managers)} INIT TPInit NEXT TPNext"
+
+    def truth(line: dict) -> list[Call]:
+        if line["event"] == "TMRcvPrepared":
+            return [("TMRcvPrepared", ["tmPrepared[1].args[1]"])]
+        return [(line["event"], ["event_args[1]"] if line.get("event_args") else [])]
+
+    spec = write_model(folder, checkout / "spec", "TwoPhase", "", config)
+    return System("TwoPhase", spec, [log], truth)
+
+
+def ewd998(checkout: Path, folder: Path) -> System:
+    """Returns the log of the implementation of EWD998 in a checkout of tlaplus/Examples."""
+    library = checkout / "specifications/ewd998"
+    header, *log = read_log(library / "EWD998ChanTrace.ndjson")
+
+    # The lines have vector clocks. Their sums give an order in which causes come first.
+    log.sort(key=lambda line: sum(line["pkt"]["vc"].values()))
+
+    # All nodes of the implementation start active and white.
+    text = 'Start == Init /\\ \\A i \\in Node : active[i] /\\ color[i] = "white"'
+    config = f"CONSTANT N = {header['N']} INIT Start NEXT Next"
+
+    def truth(line: dict) -> list[Call]:
+        match line["event"], line["pkt"].get("msg", {}).get("type"):
+            case "d", _:
+                return [("Deactivate", ["node"])]
+            case ">", "tok":
+                return [("PassToken", ["node"]) if line["node"] else ("InitiateProbe", [])]
+            case ">", "pl":
+                return [("SendMsg", ["node"])]
+            case "<", "pl":
+                return [("RecvMsg", ["node"])]
+        return []
+
+    return System("EWD998", write_model(folder, library, "EWD998Chan", text, config), [log], truth)
+
+
+def etcd(checkout: Path, folder: Path) -> System:
+    """Returns the example log in a checkout of etcd-io/raft."""
+    lines = [o["event"] for o in read_log(checkout / "tla/example.ndjson") if o["tag"] == "trace"]
+
+    # The first lines of each node create its initial state, and are no steps.
+    log, running, initial = [], set(), {}
+    for line in lines:
+        line["event"] = line.pop("name")
+        if line["event"] not in ("InitState", "BecomeFollower", "ApplyConfChange"):
+            running.add(line["nid"])
+        if line["nid"] in running:
+            log.append(line)
+        else:
+            initial[line["nid"]] = line
+
+    # The first members start in term 1, with a committed entry for each member. Others join later.
+    first = tla_set([node for node, line in initial.items() if line["log"]])
+    text = r"""
+Has(i) == i \in InitServer
+Size(i) == IF Has(i) THEN Cardinality(InitServer) ELSE 0
+First == [term |-> 1, type |-> ConfigEntry, value |-> [newconf |-> InitServer, learners |-> {}]]
+Servers == /\ currentTerm = [i \in Server |-> IF Has(i) THEN 1 ELSE 0]
+           /\ state = [i \in Server |-> Follower]
+           /\ votedFor = [i \in Server |-> Nil]
+Logs == /\ log = [i \in Server |-> [k \in 1..Size(i) |-> First]]
+        /\ commitIndex = [i \in Server |-> Size(i)]
+Members(i) == [jointConfig |-> <<IF Has(i) THEN InitServer ELSE {}, {}>>, learners |-> {}]
+Configs == config = [i \in Server |-> Members(i)] /\ reconfigCount = 0"""
+
+    config = f'CONSTANTS Server = {tla_set(list(initial))} InitServer = {first} Nil = "0"\n'
+    config += "".join(f'{role} = "State{role}"\n' for role in ("Follower", "Candidate", "Leader"))
+    names = [a + b for a in ("RequestVote", "AppendEntries") for b in ("Request", "Response")]
+    config += "".join(f'{name} = "{name}"\n' for name in [*names, "ValueEntry", "ConfigEntry"])
+    config += "InitServerVars <- Servers InitLogVars <- Logs InitConfigVars <- Configs\n"
+    config += "INIT Init NEXT NextDynamic"
+
+    # The trace spec says only that a line is one of the actions in `Receive`.
+    names = "UpdateTerm|DropStale|Handle|Reject|Accept|ReturnTo|(No)?Conflict|AppendEntriesAlready"
+    synonym = (rf"\b({names})\w*\(.*?\)(?=$| for )", "Receive")
+    spec = write_model(folder, checkout / "tla", "etcdraft", text, config)
+    return System("etcd-io/raft", spec, [log], etcd_truth, synonym=synonym)
+
+
+def etcd_truth(line: dict) -> list[Call]:
+    event, message = line["event"], line.get("msg", {})
+    to_itself = message.get("from") == message.get("to")
+
+    if event.startswith("Receive"):
+        return [("Receive", [])]
+    if event == "SendAppendEntriesRequest" and message["type"] == "MsgApp":
+        return [("AppendEntries", ["nid", "msg.to", None])]
+    if event == "SendAppendEntriesRequest":
+        return [("Heartbeat", ["nid", "msg.to"])]
+    if event == "SendAppendEntriesResponse":
+        return [("AppendEntriesToSelf", ["nid"])] if to_itself else []
+    if event.startswith("SendRequestVote"):
+        is_step = to_itself or event.endswith("Request")
+        return [("RequestVote", ["nid", "msg.to"])] if is_step else []
+    if event == "ChangeConf":
+        return [(name, ["nid", None]) for name in ("AddNewServer", "AddLearner", "DeleteServer")]
+    if event == "Replicate":
+        return [("ClientRequest", ["nid", None])]
+
+    actions = {
+        "ApplyConfChange": "ApplySimpleConfChange",
+        "BecomeCandidate": "Timeout",
+        "BecomeFollower": "StepDownToFollower",
+        "Commit": "AdvanceCommitIndex",
+        "InitState": "Restart",
+    }
+    return [(actions.get(event, event), ["nid"])]
 
 
 class Renaming:
@@ -123,10 +260,6 @@ def parse_report(report: str) -> tuple[dict[str, list[Call]], dict[str, list[Cal
     ties: dict[str, list[Call]] = {}
 
     def parse_call(text: str) -> Call:
-        # `ClientRequest` of micro_raft only calls `Extend`, so TLC and `map` use the inner name.
-        request = r"Extend\((\S+), \[term .*, request \|-> (\S+), members .*\]\)"
-        text = re.sub(request, r"ClientRequest(\1, \2)", text)
-
         name, _, args = re.sub(r" for \d+$", "", text).partition("(")
         return name, args.removesuffix(")").split(", ") if args else []
 
@@ -175,7 +308,7 @@ def measure(system: System, args: argparse.Namespace, folder: Path) -> list[str]
         paths[-1].write_text("".join(renaming.line(line) + "\n" for line in log))
 
     types = "".join(f'types.{renaming.inner_name(name)} = "set"\n' for name in system.sets)
-    (folder / "log.toml").write_text(types + system.description)
+    (folder / "log.toml").write_text(types)
     options = [*system.spec[1:], f"--log-format={folder}/log.toml"]
 
     program = args.binaries / "modelfuzz"
@@ -199,13 +332,15 @@ def measure(system: System, args: argparse.Namespace, folder: Path) -> list[str]
         f"{len(lines)}",
         f"{len({line['event'] for line in lines})}",
         *(f"{100 * count / len(lines):.1f}%" for count in counts),
-        f"{sum(accepted)} of {len(accepted)}",
+        f"{sum(accepted)} of {len(accepted)}" if accepted else "",
         f"{seconds:.1f}",
     ]
 
 
 def count_correct(system: System, lines: list[dict], report: str) -> list[int]:
     """Counts the lines that are correct, that are correct or tied, and that have a true action."""
+    if system.synonym:
+        report = re.sub(*system.synonym, report, flags=re.MULTILINE)
     proposed, ties = parse_report(report)
 
     # All lines with the same event and the same true actions have the same result.
@@ -234,9 +369,26 @@ def count_correct(system: System, lines: list[dict], report: str) -> list[int]:
     return [correct, tied, same_action]
 
 
+def load(name: str, binaries: Path, folder: Path) -> System:
+    match name.split("=", 1):
+        case ["lock"]:
+            return lock_server()
+        case ["two_phase_commit"]:
+            return target(binaries, name, "TwoPhaseCommit")
+        case ["micro_raft"]:
+            return target(binaries, name, "MicroRaft")
+        case ["TwoPhase", checkout]:
+            return two_phase(Path(checkout), folder)
+        case ["EWD998", checkout]:
+            return ewd998(Path(checkout), folder)
+        case ["etcd", checkout]:
+            return etcd(Path(checkout), folder)
+    sys.exit(f"invalid system '{name}': expected {SYSTEMS}")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("systems", nargs="*", help="lock, two_phase_commit or micro_raft")
+    parser.add_argument("systems", nargs="*", metavar="SYSTEM", help=SYSTEMS)
     parser.add_argument(
         "--binaries",
         type=Path,
@@ -249,18 +401,13 @@ def main() -> None:
     args = parser.parse_args()
     args.binaries = args.binaries.resolve()
 
-    systems = {
-        "lock": lock_server,
-        "two_phase_commit": lambda: target(args.binaries, "two_phase_commit", "TwoPhaseCommit"),
-        "micro_raft": lambda: target(args.binaries, "micro_raft", "MicroRaft"),
-    }
-
     head = ["system", "events", "names", "correct", "correct or tied", "right action"]
     head += ["other logs accepted", "CPU-seconds"]
     print(f"| {' | '.join(head)} |\n|{' --- |' * len(head)}")
-    for name in args.systems or systems:
+    for name in args.systems or ["lock", "two_phase_commit", "micro_raft"]:
         with tempfile.TemporaryDirectory() as folder:
-            print(f"| {' | '.join(measure(systems[name](), args, Path(folder)))} |", flush=True)
+            system = load(name, args.binaries, Path(folder))
+            print(f"| {' | '.join(measure(system, args, Path(folder)))} |", flush=True)
 
 
 if __name__ == "__main__":
