@@ -41,6 +41,21 @@ class System:
     synonym: tuple[str, str] | None = None
 
 
+@dataclass
+class Case:
+    """The proposal for an event, or for those of its lines that have `tag` at `path`."""
+
+    event: str
+    path: str | None
+    tag: str | None
+    calls: list[Call]
+    ties: list[Call]
+
+    def covers(self, line: dict) -> bool:
+        is_tagged = line["event"] == self.event and self.path is not None
+        return look_up(line, self.path) == self.tag if is_tagged else line["event"] == self.event
+
+
 def run(*command: str | Path, stdin: str = "") -> subprocess.CompletedProcess:
     return subprocess.run(command, input=stdin, capture_output=True, text=True, cwd=ROOT)
 
@@ -254,24 +269,21 @@ class Renaming:
         return json.dumps({"event": self.name("e", line["event"]), **fields}, sort_keys=True)
 
 
-def parse_report(report: str) -> tuple[dict[str, list[Call]], dict[str, list[Call]]]:
-    """Returns the proposed actions of each event, and the actions that fit as well."""
-    proposed: dict[str, list[Call]] = {}
-    ties: dict[str, list[Call]] = {}
+def parse_report(report: str) -> list[Case]:
+    cases: list[Case] = []
 
     def parse_call(text: str) -> Call:
         name, _, args = re.sub(r" for \d+$", "", text).partition("(")
         return name, args.removesuffix(")").split(", ") if args else []
 
     for line in report.splitlines():
-        if match := re.fullmatch(r"(\S+) \(\d+ lines?\): (.*)", line):
-            event, actions = match.groups()
+        if match := re.fullmatch(r'(\S+)(?: with (\S+) = "(.*)")? \(\d+ lines?\): (.*)', line):
+            event, path, tag, actions = match.groups()
             texts = [] if actions == "not explained" else actions.split(", or ")
-            proposed[event] = [parse_call(text) for text in texts]
-            ties[event] = []
+            cases.append(Case(event, path, tag, [parse_call(text) for text in texts], []))
         elif tie := re.fullmatch(r" +fits as well: (.*)", line):
-            ties[event].append(parse_call(tie[1]))
-    return proposed, ties
+            cases[-1].ties.append(parse_call(tie[1]))
+    return cases
 
 
 def look_up(line: dict, path: str) -> object:
@@ -294,7 +306,7 @@ def is_same(proposed: Call, true: Call, lines: list[dict]) -> bool:
         try:
             if expected and any(look_up(line, found) != look_up(line, expected) for line in lines):
                 return False
-        except KeyError:
+        except (KeyError, IndexError, TypeError, ValueError):
             return False
     return True
 
@@ -341,31 +353,30 @@ def count_correct(system: System, lines: list[dict], report: str) -> list[int]:
     """Counts the lines that are correct, that are correct or tied, and that have a true action."""
     if system.synonym:
         report = re.sub(*system.synonym, report, flags=re.MULTILINE)
-    proposed, ties = parse_report(report)
-
-    # All lines with the same event and the same true actions have the same result.
-    groups: dict[tuple[str, str], list[dict]] = {}
-    true_actions: dict[str, set[str]] = {}
-    for line in lines:
-        true = system.truth(line)
-        groups.setdefault((line["event"], repr(true)), []).append(line)
-        true_actions.setdefault(line["event"], set()).update(name for name, _ in true)
 
     correct = tied = same_action = 0
-    for (event, _), group in groups.items():
-        true = system.truth(group[0])
-        calls = proposed[event]
+    for case in parse_report(report):
+        # All lines with the same true actions have the same result.
+        groups: dict[str, list[dict]] = {}
+        for line in filter(case.covers, lines):
+            groups.setdefault(repr(system.truth(line)), []).append(line)
+        truths = [system.truth(group[0]) for group in groups.values()]
 
         # A further action would let the operator accept wrong lines.
-        names = {name for name, _ in calls}
-        has_action = names <= true_actions[event]
-        has_action &= not true or any(name in names for name, _ in true)
-        has_args = not true or any(is_same(a, b, group) for a in calls for b in true)
-        is_tied = any(is_same(a, b, group) for a in ties[event] for b in true)
+        names = {name for name, _ in case.calls}
+        has_no_other = names <= {name for true in truths for name, _ in true}
 
-        correct += len(group) * (has_action and has_args)
-        tied += len(group) * ((has_action and has_args) or is_tied)
-        same_action += len(group) * has_action
+        for true, group in zip(truths, groups.values(), strict=True):
+            if true:
+                has_action = has_no_other and any(name in names for name, _ in true)
+                has_args = any(is_same(a, b, group) for a in case.calls for b in true)
+            else:
+                has_action = has_args = not names
+            is_tied = any(is_same(a, b, group) for a in case.ties for b in true)
+
+            correct += len(group) * (has_action and has_args)
+            tied += len(group) * ((has_action and has_args) or is_tied)
+            same_action += len(group) * has_action
     return [correct, tied, same_action]
 
 

@@ -10,7 +10,7 @@ use clap::Args;
 use modelfuzz_cli::{
     CommandError, Console, Exit, creatable, create, folder, printable, shell_command,
 };
-use modelfuzz_map::{MapError, Operator, Proposal, Settings, SpecFiles, is_name, propose};
+use modelfuzz_map::{Case, MapError, Proposal, Settings, SpecFiles, is_name, propose};
 use modelfuzz_tla::shorten;
 use modelfuzz_validate::{Log, LogReport, Order, Verdict};
 
@@ -98,9 +98,8 @@ pub fn run(args: &MapArgs, console: &mut Console<'_>) -> Ended {
         }
     }
 
-    let has_actions = proposal.operators.iter().all(|one| !one.actions.is_empty());
     let is_accepted = reports.iter().all(|one| one.verdict == Verdict::Accepted);
-    let exit = if has_actions && is_accepted {
+    let exit = if proposal.has_all_actions() && is_accepted {
         Exit::Success
     } else {
         Exit::Failure
@@ -172,7 +171,12 @@ fn logs_of(run: &[Text]) -> Vec<Log<'_>> {
 
 /// Returns the action of each event, and the verdict for each log.
 fn describe(proposal: &Proposal, reports: &[LogReport]) -> String {
-    let mut text: String = proposal.operators.iter().map(describe_operator).collect();
+    let mut text = String::new();
+    for operator in &proposal.operators {
+        for case in &operator.cases {
+            text += &describe_case(&operator.event, case);
+        }
+    }
 
     for report in reports {
         text += &format!("{}: {}\n", report.log, report.summary());
@@ -187,7 +191,7 @@ fn describe(proposal: &Proposal, reports: &[LogReport]) -> String {
         text += &rejection.to_string();
     }
 
-    if proposal.operators.iter().any(|one| one.actions.is_empty()) {
+    if !proposal.has_all_actions() {
         text += "help: if an event is no step of the spec, skip it with --ignore=EVENT\n";
     }
     if proposal.reached_limit {
@@ -196,8 +200,8 @@ fn describe(proposal: &Proposal, reports: &[LogReport]) -> String {
     text
 }
 
-fn describe_operator(operator: &Operator) -> String {
-    let actions = match operator.actions.as_slice() {
+fn describe_case(event: &str, case: &Case) -> String {
+    let actions = match case.actions.as_slice() {
         [] => "not explained".to_owned(),
         [(action, _)] => action.clone(),
         several => {
@@ -208,17 +212,20 @@ fn describe_operator(operator: &Operator) -> String {
         }
     };
 
-    let plural = if operator.lines == 1 { "" } else { "s" };
-    let event = shorten(&operator.event).replace('\n', " ");
-    let mut text = format!("{event} ({} line{plural}): {actions}\n", operator.lines);
+    let plural = if case.lines == 1 { "" } else { "s" };
+    let mut event = shorten(event).replace('\n', " ");
+    if let Some(condition) = &case.condition {
+        event += &format!(" with {}", shorten(condition));
+    }
+    let mut text = format!("{event} ({} line{plural}): {actions}\n", case.lines);
 
-    for tie in operator.ties.iter().take(MAX_TIES) {
+    for tie in case.ties.iter().take(MAX_TIES) {
         text += &format!("    fits as well: {tie}\n");
     }
-    if operator.ties.len() > MAX_TIES {
+    if case.ties.len() > MAX_TIES {
         text += &format!(
             "    and {} more in the module\n",
-            operator.ties.len() - MAX_TIES
+            case.ties.len() - MAX_TIES
         );
     }
     text

@@ -2,6 +2,7 @@
 
 use modelfuzz_tla::ast::{Expr, ExprKind, Pattern};
 use modelfuzz_tla::pretty::expression;
+use modelfuzz_tla::value::Value;
 use modelfuzz_tla::{Context, NextAction, Occurrence, Spec};
 
 use crate::text;
@@ -27,7 +28,9 @@ pub(crate) enum Scope {
     Exists {
         pattern: String,
         set: String,
-        is_interval: bool,
+        /// Whether the set is an interval, or a constant set of numbers. Such a set often only keeps
+        /// the model checker's search small.
+        is_bound: bool,
     },
     /// `conjunct /\ ...`
     Before(String),
@@ -125,7 +128,7 @@ impl Call {
 
 fn scopes(context: &Context) -> Vec<Scope> {
     match context {
-        Context::Exists { bound, .. } => {
+        Context::Exists { bound, superset } => {
             let (Pattern::Names(names) | Pattern::Tuple(names)) = &bound.pattern;
             let names: Vec<&str> = names.iter().map(|name| &*name.name).collect();
             let pattern = match bound.pattern {
@@ -138,10 +141,13 @@ fn scopes(context: &Context) -> Vec<Scope> {
             let is_interval = bound.set.as_ref().is_some_and(
                 |set| matches!(&*set.kind, ExprKind::Apply { op, .. } if &*op.name.name == ".."),
             );
+            let has_numbers = matches!(superset, Some((_, Value::Set(set))) if matches!(set.as_slice(), [Value::Int(_), ..]));
+            let is_bound = is_interval || has_numbers;
+
             vec![Scope::Exists {
                 pattern,
                 set,
-                is_interval,
+                is_bound,
             }]
         }
         Context::Conjuncts { before, after } => {

@@ -35,6 +35,8 @@ enum Root {
     After(usize),
     /// A variable before the step.
     Before(usize),
+    /// The only key of a variable whose value the step changes.
+    Changed(usize),
     /// An open parameter.
     Open(usize),
 }
@@ -76,22 +78,15 @@ pub(crate) fn find(
     (equations, terms.len())
 }
 
-/// Returns the terms that have a value in a step.
+/// Returns the terms that fit the structure of the values in a step.
 fn terms(spec: &Spec, step: &Step, values: &[Value]) -> Vec<Term> {
     let variables = 0..step.after.values().len();
     let roots = (0..step.open.len())
         .map(Root::Open)
         .chain(variables.clone().map(Root::After))
-        .chain(variables.map(Root::Before));
+        .chain(variables.clone().map(Root::Before));
 
-    let mut terms = Vec::new();
-    for root in roots {
-        terms.push(Term {
-            root,
-            keys: Vec::new(),
-            size: None,
-        });
-    }
+    let mut terms: Vec<Term> = roots.map(Term::new).collect();
 
     // The loop also visits the terms that it adds.
     let mut next = 0;
@@ -120,6 +115,8 @@ fn terms(spec: &Spec, step: &Step, values: &[Value]) -> Vec<Term> {
         }
     }
 
+    terms.extend(variables.map(|variable| Term::new(Root::Changed(variable))));
+
     // An equation for a whole open parameter is the same as a form that gives the parameter.
     terms.split_off(step.open.len())
 }
@@ -139,11 +136,34 @@ fn keys(whole: &Value, values: &[Value]) -> Vec<Key> {
     keys
 }
 
+/// Returns the key at which two functions differ, if there is exactly one.
+fn changed_key(before: &Value, after: &Value) -> Option<Value> {
+    let keys = before.domain()?;
+    let mut changed = keys
+        .iter()
+        .filter(|key| before.apply(key) != after.apply(key));
+    changed.next().filter(|_| changed.next().is_none()).cloned()
+}
+
 impl Term {
+    fn new(root: Root) -> Term {
+        Term {
+            root,
+            keys: Vec::new(),
+            size: None,
+        }
+    }
+
     fn value(&self, step: &Step, values: &[Value]) -> Option<Value> {
         let mut value = match self.root {
             Root::After(variable) => &step.after.values()[variable],
             Root::Before(variable) => &step.before.values()[variable],
+            Root::Changed(variable) => {
+                return changed_key(
+                    &step.before.values()[variable],
+                    &step.after.values()[variable],
+                );
+            }
             Root::Open(param) => &step.open[param],
         };
         for key in &self.keys {
@@ -173,6 +193,10 @@ impl Equation {
         let mut term = match self.term.root {
             Root::After(variable) => format!("{}'", spec.variables()[variable]),
             Root::Before(variable) => spec.variables()[variable].to_string(),
+            Root::Changed(variable) => {
+                let (name, key) = (&spec.variables()[variable], &sources[self.source]);
+                return format!("{name}'[{key}] /= {name}[{key}]");
+            }
             Root::Open(param) => text::operand(&open[param]),
         };
         for key in &self.term.keys {

@@ -18,6 +18,9 @@ const MAX_DEPTH: usize = 3;
 /// The number of sources of one kind after which objects and arrays are no longer split.
 const MAX_SOURCES: usize = 60;
 
+/// The maximum number of different values of a tag.
+const MAX_TAGS: usize = 12;
+
 /// The events of all logs.
 pub(crate) struct Events {
     pub kinds: Vec<Kind>,
@@ -28,9 +31,12 @@ pub(crate) struct Events {
     values: BTreeMap<String, Vec<Value>>,
 }
 
-/// The events with one name.
+/// The events with one name and one tag.
 pub(crate) struct Kind {
     pub name: String,
+    /// The source that says which other values a line has, such as `message.type`, with its value.
+    /// Most events have no tag.
+    pub tag: Option<(Source, Value)>,
     pub lines: usize,
     /// The values that all of these lines have.
     pub sources: Vec<Source>,
@@ -64,19 +70,27 @@ pub(crate) struct Line {
 
 impl Events {
     pub fn new(runs: Vec<Vec<LogLine>>) -> Events {
-        // Events with the same operator are one kind, as `vote-sent` and `vote sent` are.
-        let mut indices = BTreeMap::new();
-        let mut groups: Vec<Vec<&LogLine>> = Vec::new();
+        // Names such as `vote-sent` and `vote sent` have the same operator.
+        let mut names = Vec::new();
+        let mut groups: BTreeMap<String, Vec<&LogLine>> = BTreeMap::new();
         for line in runs.iter().flatten() {
-            let index = *indices
-                .entry(prefixed_operator(&line.event))
-                .or_insert(groups.len());
-            groups.resize(groups.len().max(index + 1), Vec::new());
-            groups[index].push(line);
+            let name = prefixed_operator(&line.event);
+            if !groups.contains_key(&name) {
+                names.push(name.clone());
+            }
+            groups.entry(name).or_default().push(line);
+        }
+
+        let mut kinds = Vec::new();
+        let mut indices = BTreeMap::new();
+        for name in names {
+            let first = kinds.len();
+            kinds.extend(split(&groups[&name]));
+            indices.insert(name, first..kinds.len());
         }
 
         let mut events = Events {
-            kinds: groups.iter().map(|lines| Kind::new(lines)).collect(),
+            kinds,
             runs: runs.len(),
             lines: Vec::new(),
             values: BTreeMap::new(),
@@ -86,7 +100,9 @@ impl Events {
         for (run, lines) in runs.into_iter().enumerate() {
             let mut queue = VecDeque::new();
             for logged in lines {
-                let kind = indices[&prefixed_operator(&logged.event)];
+                let mut kinds = indices[&prefixed_operator(&logged.event)].clone();
+                let kind = kinds.find(|&kind| events.kinds[kind].has_tag_of(&logged));
+                let kind = kind.expect("each line has a kind");
                 queue.push_back(events.line(run, kind, logged));
             }
             queues.push(queue);
@@ -180,10 +196,80 @@ pub(crate) fn bits(whole: usize, part: usize) -> f64 {
     ((whole as f64 / part as f64).log2() * 64.0).round() / 64.0
 }
 
+/// Returns the kinds of the lines with one name.
+///
+/// An event such as `received` is often a different action for each type of message. So the lines
+/// are split if a string says which fields they have.
+fn split(lines: &[&LogLine]) -> Vec<Kind> {
+    let whole = Kind::new(lines, lines);
+
+    let mut best: Option<(&Source, BTreeMap<Value, Vec<&LogLine>>)> = None;
+    for source in &whole.sources {
+        let mut groups: BTreeMap<Value, Vec<&LogLine>> = BTreeMap::new();
+        for &line in lines {
+            let value = source.value(line).expect("each line has the source");
+            groups.entry(value).or_default().push(line);
+        }
+
+        let limit = best.as_ref().map_or(MAX_TAGS + 1, |(_, best)| best.len());
+        let are_strings = groups.keys().all(|value| matches!(value, Value::Str(_)));
+        if are_strings && groups.len() < limit && differ_in_fields(&groups) {
+            best = Some((source, groups));
+        }
+    }
+
+    let Some((source, groups)) = best else {
+        return vec![whole];
+    };
+    let mut kinds = Vec::new();
+    for (value, group) in groups {
+        kinds.push(Kind {
+            tag: Some((source.clone(), value)),
+            ..Kind::new(&group, lines)
+        });
+    }
+    kinds
+}
+
+/// Returns whether all lines of some groups have a field, and no line of the other groups has it.
+fn differ_in_fields(groups: &BTreeMap<Value, Vec<&LogLine>>) -> bool {
+    // For each field, the number of its lines, and the number of all lines in their groups.
+    let mut counts: BTreeMap<String, (usize, usize)> = BTreeMap::new();
+    for group in groups.values() {
+        let mut names = Vec::new();
+        for (name, value) in group.iter().flat_map(|line| &line.fields) {
+            add_field_names(name.clone(), value, &mut names);
+        }
+
+        names.sort();
+        for same in names.chunk_by(|a, b| a == b) {
+            let count = counts.entry(same[0].clone()).or_default();
+            *count = (count.0 + same.len(), count.1 + group.len());
+        }
+    }
+
+    // A field in a single line would match each string that only this line has.
+    let total: usize = groups.values().map(Vec::len).sum();
+    counts
+        .values()
+        .any(|&(lines, of)| lines == of && lines > 1 && lines < total)
+}
+
+fn add_field_names(name: String, value: &Value, names: &mut Vec<String>) {
+    if let Value::Record(record) = value {
+        for (inner, part) in record.fields() {
+            add_field_names(format!("{name}.{inner}"), part, names);
+        }
+    }
+    names.push(name);
+}
+
 impl Kind {
-    fn new(lines: &[&LogLine]) -> Kind {
+    /// Creates the kind of some of the lines with one name. `all` has all of these lines.
+    fn new(lines: &[&LogLine], all: &[&LogLine]) -> Kind {
         let mut kind = Kind {
-            name: lines[0].event.clone(),
+            name: all[0].event.clone(),
+            tag: None,
             lines: lines.len(),
             sources: Vec::new(),
             leaves: Vec::new(),
@@ -197,7 +283,9 @@ impl Kind {
                 is_set: false,
                 leaves: 0..0,
             };
-            let Some(values) = source.values(lines) else {
+
+            // The operator gets its parameters from each line with the name.
+            let Some(values) = source.values(all) else {
                 continue;
             };
 
@@ -209,6 +297,12 @@ impl Kind {
             }
         }
         kind
+    }
+
+    fn has_tag_of(&self, line: &LogLine) -> bool {
+        self.tag
+            .as_ref()
+            .is_none_or(|(source, value)| source.value(line).as_ref() == Some(value))
     }
 
     /// Adds a source and its parts, if all lines have the source.

@@ -7,7 +7,6 @@
 use std::rc::Rc;
 
 use modelfuzz_tla::Spec;
-use modelfuzz_tla::level::Level;
 
 use crate::calls::{self, Call, Scope, placeholder};
 use crate::text::{self, Replacements};
@@ -27,8 +26,7 @@ pub(crate) struct Form {
     pub given: Vec<usize>,
     /// The indices of the other parameters.
     pub open: Vec<usize>,
-    /// The scopes that the form leaves out. They take a given parameter from an interval or from a
-    /// constant set. These sets often only keep the model checker's search small.
+    /// The scopes that the form leaves out, because they only bound a given number.
     pub left_out: Vec<usize>,
     /// Whether the step changes nothing and is always possible.
     pub is_stuttering: bool,
@@ -51,7 +49,7 @@ pub(crate) fn all(spec: &Spec) -> Vec<Form> {
                 is_stuttering: false,
             };
 
-            let left_out = form.bounding_scopes(spec);
+            let left_out = form.bounding_scopes();
             forms.push(form.clone());
             if !left_out.is_empty() {
                 forms.push(Form { left_out, ..form });
@@ -99,22 +97,16 @@ fn subsets(params: usize) -> Vec<Vec<usize>> {
 }
 
 impl Form {
-    /// Returns the scopes that take a given parameter from an interval or from a constant set.
-    fn bounding_scopes(&self, spec: &Spec) -> Vec<usize> {
-        let reads_state = |name: &str| match spec.definition(name) {
-            Some(definition) => definition.level > Level::Constant,
-            None => spec.variables().iter().any(|other| other.as_str() == name),
-        };
-
+    /// Returns the scopes that only bound a given number.
+    fn bounding_scopes(&self) -> Vec<usize> {
         let mut scopes = Vec::new();
         for (index, scope) in self.call.scopes.iter().enumerate() {
             if let Scope::Exists {
                 pattern,
-                set,
-                is_interval,
+                is_bound: true,
+                ..
             } = scope
                 && self.given.iter().any(|&p| self.call.args[p] == *pattern)
-                && (*is_interval || !text::names(set).any(reads_state))
             {
                 scopes.push(index);
             }

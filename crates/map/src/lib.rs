@@ -22,7 +22,7 @@
 //! let log = Log { name: "counter.log".to_owned(), text: Box::new(text.as_bytes()) };
 //!
 //! let proposal = propose(&files, &LogFormat::default(), vec![vec![log]], Settings::default())?;
-//! assert_eq!(proposal.operators[0].actions, [("Raise(value)".to_owned(), 2)]);
+//! assert_eq!(proposal.operators[0].cases[0].actions, [("Raise(value)".to_owned(), 2)]);
 //! # Ok::<(), modelfuzz_map::MapError>(())
 //! ```
 //!
@@ -54,7 +54,7 @@ use events::Events;
 use stepper::Stepper;
 
 pub use files::SpecFiles;
-pub use operator::Operator;
+pub use operator::{Case, Operator};
 pub use text::is_name;
 
 /// The maximum number of events that the search reads.
@@ -117,6 +117,12 @@ pub struct Proposal {
 }
 
 impl Proposal {
+    /// Returns whether the search found an action for each case of each event.
+    pub fn has_all_actions(&self) -> bool {
+        let mut cases = self.operators.iter().flat_map(|operator| &operator.cases);
+        cases.all(|case| !case.actions.is_empty())
+    }
+
     /// Returns the text of a mapping module with this name.
     pub fn module(&self, files: &SpecFiles<'_>, name: &str) -> String {
         let mut body = String::new();
@@ -126,19 +132,34 @@ impl Proposal {
             };
 
             body.push('\n');
-            if operator.actions.is_empty() {
-                body += "\\* No action explains these events. This operator only skips them.\n";
-            }
-            for tie in &operator.ties {
-                body += &format!("\\* This fits the logs as well: {tie}\n");
-            }
-            for condition in &operator.left_out {
-                body += &format!("\\* Left out to fit the logs: {condition}\n");
+            for case in &operator.cases {
+                body += &comments(case);
             }
             body += &format!("{definition}\n");
         }
         files.extension(name, &body)
     }
+}
+
+/// Returns the comments that tell the user what to check.
+fn comments(case: &Case) -> String {
+    let mut lines = Vec::new();
+    if case.actions.is_empty() {
+        lines.push("No action explains these lines, so they are no steps of the spec.".to_owned());
+    }
+    for tie in &case.ties {
+        lines.push(format!("This fits the logs as well: {tie}"));
+    }
+    for condition in &case.left_out {
+        lines.push(format!("Left out to fit the logs: {condition}"));
+    }
+
+    if let Some(condition) = &case.condition
+        && !lines.is_empty()
+    {
+        lines.insert(0, format!("For {condition}:"));
+    }
+    lines.iter().map(|line| format!("\\* {line}\n")).collect()
 }
 
 /// Searches for the operators that explain the logs. Each run has one log, or several logs that

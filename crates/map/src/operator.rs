@@ -7,7 +7,7 @@ use modelfuzz_validate::{NODE_PARAMETER, prefixed_operator};
 
 use crate::calls::placeholder;
 use crate::candidate::Candidate;
-use crate::events::{Events, Kind};
+use crate::events::{Events, Kind, Source};
 use crate::forms::Form;
 use crate::hypothesis::{Hypothesis, Selected};
 use crate::search::prefer_given;
@@ -21,7 +21,19 @@ const TIE_BITS: f64 = 2.0;
 pub struct Operator {
     /// The name of the events.
     pub event: String,
-    /// The number of their lines that the search has read.
+    /// One case, or a case for each type of message.
+    pub cases: Vec<Case>,
+    /// The definition in TLA+. A case without an action is a step that changes nothing, unless even
+    /// this step does not fit. There is no definition if no step fits any case.
+    pub definition: Option<String>,
+}
+
+/// The result for all lines of an event, or for the lines with one type of message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Case {
+    /// The condition for these lines, such as `message.type = "vote"`, if there are several cases.
+    pub condition: Option<String>,
+    /// The number of these lines that the search has read.
     pub lines: usize,
     /// The actions, such as `Vote(node, _)`, each with the number of lines that it explained in the
     /// search. `_` is a parameter that no field gives. The list is empty if no action was found.
@@ -30,9 +42,6 @@ pub struct Operator {
     pub ties: Vec<String>,
     /// The conditions of the next-state relation that the operator leaves out, such as `v \in 1..3`.
     pub left_out: Vec<String>,
-    /// The definition in TLA+. If no action was found, this is a step that changes nothing, or
-    /// `None` if even that step does not fit.
-    pub definition: Option<String>,
 }
 
 /// Returns the operator for each kind of event. `beam` starts with the best hypothesis.
@@ -53,43 +62,116 @@ pub(crate) fn all(
     }
     let selections: Vec<_> = beam.iter().map(|one| one.select(forms)).collect();
 
-    let mut operators = Vec::new();
+    let mut writers = Vec::new();
     for (index, kind) in events.kinds.iter().enumerate() {
-        let writer = Writer { spec, forms, kind };
         let is_own = |selected: &&Selected<'_>| selected.kind == index;
-        let best: Vec<_> = selections[0].iter().filter(is_own).collect();
-        let tied: Vec<_> = selections.iter().flatten().filter(is_own).collect();
+        writers.push(Writer {
+            spec,
+            forms,
+            kind,
+            best: selections[0].iter().filter(is_own).collect(),
+            tied: selections.iter().flatten().filter(is_own).collect(),
+        });
+    }
 
-        let mut actions = Vec::new();
-        let mut left_out = Vec::new();
-        for selected in &best {
-            left_out.extend(forms[selected.candidate.form].left_out_conditions());
-            if !forms[selected.candidate.form].is_stuttering {
-                let lines = selected.alternative.evidence.lines;
-                actions.push((writer.summary(selected.candidate), lines));
-            }
-        }
-
+    let mut operators = Vec::new();
+    for writers in writers.chunk_by(|a, b| a.kind.name == b.kind.name) {
         operators.push(Operator {
-            event: kind.name.clone(),
-            lines: kind.lines,
-            actions,
-            left_out,
-            ties: writer.ties(&best, &tied),
-            definition: (!best.is_empty()).then(|| writer.definition(&best)),
+            event: writers[0].kind.name.clone(),
+            cases: writers.iter().map(Writer::case).collect(),
+            definition: definition(spec, writers),
         });
     }
     operators
 }
 
-/// A writer for the operator of one kind of event.
+/// Returns the definition of the operator for the kinds with one name.
+fn definition(spec: &Spec, writers: &[Writer<'_>]) -> Option<String> {
+    let body = |parameter: &dyn Fn(&str) -> String, index: &str| {
+        let disjuncts: Vec<String> = writers
+            .iter()
+            .flat_map(|writer| writer.disjuncts(parameter, index))
+            .collect();
+        match disjuncts.as_slice() {
+            [] => None,
+            [only] => Some(only.clone()),
+            several => Some(format!("\\/ {}", several.join("\n  \\/ "))),
+        }
+    };
+
+    // The body decides which parameters there are, and which names they cannot have. So the first
+    // version of the body has names that no spec uses.
+    let draft_name = |field: &str| format!("modelfuzzField_{field}");
+    let draft = body(&draft_name, "modelfuzzIndex")?;
+
+    // The validator passes the node only to the first parameter.
+    let sources = writers.iter().flat_map(|writer| &writer.kind.sources);
+    let mut fields: Vec<&str> = sources.map(|source| &*source.field).collect();
+    fields.sort_by_key(|&field| (field != NODE_PARAMETER, field));
+    fields.dedup();
+    fields.retain(|field| text::mentions(&draft, &draft_name(field)));
+
+    let is_taken = |name: &str| spec.has_name(name) || text::mentions(&draft, name);
+    let parameter = |field: &str| {
+        text::unused(field, &|name| {
+            is_taken(name) || (name != field && fields.contains(&name))
+        })
+    };
+    let params: Vec<String> = fields.iter().map(|field| parameter(field)).collect();
+    let index = text::unused("k", &|name| {
+        is_taken(name) || params.iter().any(|param| param == name)
+    });
+
+    // The spec may be a mapping module that has this operator already.
+    let name = prefixed_operator(&writers[0].kind.name);
+    if spec.has_name(&name) {
+        return None;
+    }
+    Some(format!(
+        "{} ==\n  {}",
+        text::call(&name, &params),
+        body(&parameter, &index)?
+    ))
+}
+
+/// A writer for the result of one kind of event.
 struct Writer<'a> {
     spec: &'a Spec,
     forms: &'a [Form],
     kind: &'a Kind,
+    /// The alternatives of the best hypothesis.
+    best: Vec<&'a Selected<'a>>,
+    /// The alternatives of all hypotheses that fit as well as the best one.
+    tied: Vec<&'a Selected<'a>>,
 }
 
 impl Writer<'_> {
+    fn case(&self) -> Case {
+        let tag = self.kind.tag.as_ref();
+        let mut case = Case {
+            condition: tag.map(|(source, value)| format!("{} = {value}", source.part())),
+            lines: self.kind.lines,
+            actions: Vec::new(),
+            ties: Vec::new(),
+            left_out: Vec::new(),
+        };
+
+        for selected in &self.best {
+            let form = &self.forms[selected.candidate.form];
+            if !form.is_stuttering {
+                let lines = selected.alternative.evidence.lines;
+                case.actions.push((self.summary(selected.candidate), lines));
+                case.left_out.extend(form.left_out_conditions());
+            }
+        }
+
+        // Many actions can change nothing, so each skipped event would have a long list.
+        if !case.actions.is_empty() {
+            case.ties = self.ties();
+        }
+        case
+    }
+
     /// Returns the action of a candidate with its arguments, such as `Vote(node, _)`.
     fn summary(&self, candidate: &Candidate) -> String {
         let form = &self.forms[candidate.form];
@@ -117,13 +199,15 @@ impl Writer<'_> {
     }
 
     /// Returns the other candidates that explain the same lines, and that are as precise.
-    /// `tied` has the candidates of all hypotheses that fit as well as the best one.
-    fn ties(&self, best: &[&Selected<'_>], tied: &[&Selected<'_>]) -> Vec<String> {
+    fn ties(&self) -> Vec<String> {
         let mut ties = Vec::new();
-        for selected in tied {
+        for selected in &self.tied {
             let evidence = &selected.alternative.evidence;
             for other in &selected.alternative.candidates {
-                let is_implied = best.iter().any(|b| b.candidate.includes(other, self.forms));
+                let is_implied = self
+                    .best
+                    .iter()
+                    .any(|b| b.candidate.includes(other, self.forms));
 
                 let summary = self.summary(other);
                 if !is_implied
@@ -137,73 +221,34 @@ impl Writer<'_> {
         ties
     }
 
-    fn definition(&self, alternatives: &[&Selected<'_>]) -> String {
-        // The body decides which parameters there are, and which names they cannot have. So the
-        // first version of the body has names that no spec uses.
-        let draft_name = |field: &str| format!("modelfuzzField_{field}");
-        let draft = self.body(alternatives, &draft_name, "modelfuzzIndex");
+    /// Returns each alternative as TLA+. `parameter` returns the name of the parameter for a field,
+    /// and `index` is an unused name.
+    fn disjuncts(&self, parameter: &dyn Fn(&str) -> String, index: &str) -> Vec<String> {
+        let render = |source: &Source| source.render(&parameter(&source.field), index);
+        let sources: Vec<String> = self.kind.sources.iter().map(render).collect();
 
-        // The validator passes the node only to the first parameter.
-        let mut fields: Vec<&str> = self.kind.sources.iter().map(|s| &*s.field).collect();
-        fields.dedup();
-        fields.retain(|field| text::mentions(&draft, &draft_name(field)));
-        fields.sort_by_key(|field| *field != NODE_PARAMETER);
-
-        let event = &self.kind.name;
-        let is_taken = |name: &str| self.spec.has_name(name) || text::mentions(&draft, name);
-        let parameter = |field: &str| {
-            text::unused(field, &|name| {
-                is_taken(name) || (name != field && fields.contains(&name))
-            })
-        };
-        let index = text::unused("k", &|name| {
-            is_taken(name) || fields.iter().any(|f| parameter(f) == name)
-        });
-
-        let params: Vec<String> = fields.iter().map(|field| parameter(field)).collect();
-        let head = text::call(&prefixed_operator(event), &params);
-        format!("{head} =={}", self.body(alternatives, &parameter, &index))
-    }
-
-    /// Returns the body of the operator, with a line for each alternative.
-    fn body(
-        &self,
-        alternatives: &[&Selected<'_>],
-        parameter: &dyn Fn(&str) -> String,
-        index: &str,
-    ) -> String {
-        let mut sources = Vec::new();
-        for source in &self.kind.sources {
-            sources.push(source.render(&parameter(&source.field), index));
-        }
-
-        let mut body = String::new();
-        for Selected {
-            candidate,
-            alternative,
-            ..
-        } in alternatives
-        {
+        let mut disjuncts = Vec::new();
+        for selected in &self.best {
+            let candidate = selected.candidate;
             let values: Vec<String> = candidate
                 .sources
                 .iter()
                 .map(|&s| sources[s].clone())
                 .collect();
-            let equations = candidate.reliable_equations(self.kind, &alternative.evidence);
-            let conditions = |open: &[String]| {
+
+            let equations = candidate.reliable_equations(self.kind, &selected.alternative.evidence);
+            let step = self.forms[candidate.form].render(&values, &|open| {
                 equations
                     .iter()
-                    .map(|e| e.render(self.spec, &sources, open))
+                    .map(|equation| equation.render(self.spec, &sources, open))
                     .collect()
-            };
+            });
 
-            body += if alternatives.len() > 1 {
-                "\n  \\/ "
-            } else {
-                "\n  "
-            };
-            body += &self.forms[candidate.form].render(&values, &conditions);
+            disjuncts.push(match &self.kind.tag {
+                Some((source, value)) => format!("{} = {value} /\\ {step}", render(source)),
+                None => step,
+            });
         }
-        body
+        disjuncts
     }
 }
