@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
-use modelfuzz_tla::hash::Map;
 use modelfuzz_tla::value::Value;
 use modelfuzz_validate::{LogLine, NODE_PARAMETER, prefixed_operator};
 
@@ -21,14 +20,17 @@ const MAX_SOURCES: usize = 60;
 /// The maximum number of different values of a tag.
 const MAX_TAGS: usize = 12;
 
+/// The number of earlier values of a source with which a value is compared.
+const RECENT_LINES: usize = 100;
+
 /// The events of all logs.
 pub(crate) struct Events {
     pub kinds: Vec<Kind>,
     pub runs: usize,
     /// The lines of all runs, in the order in which the search follows them.
     pub lines: Vec<Line>,
-    /// All values of a source in the lines of all kinds, by the text of the source.
-    values: BTreeMap<String, Vec<Value>>,
+    /// The last values of a source in the lines of all kinds, the latest one first.
+    recent: BTreeMap<String, VecDeque<Value>>,
 }
 
 /// The events with one name and one tag.
@@ -64,7 +66,7 @@ pub(crate) struct Line {
     pub values: Vec<Value>,
     /// The information in each leaf, in bits. A rare value has more bits than a common value.
     pub bits: Vec<f64>,
-    /// For each source, a different value from another line, if there is one.
+    /// For each source, a different value from an earlier line, if there is one.
     pub mutated: Vec<Option<Value>>,
 }
 
@@ -93,7 +95,7 @@ impl Events {
             kinds,
             runs: runs.len(),
             lines: Vec::new(),
-            values: BTreeMap::new(),
+            recent: BTreeMap::new(),
         };
 
         let mut queues = Vec::new();
@@ -109,54 +111,40 @@ impl Events {
         }
 
         events.lines = interleave(queues, events.kinds.len());
-        events.compare_lines();
         events
     }
 
+    /// Creates a line, and compares its values with those of recent lines.
+    ///
+    /// Only recent lines count, because many values are counters. A small number is no surprise at
+    /// the start of a log, and each action rejects a number from the end of the log there.
     fn line(&mut self, run: usize, kind: usize, logged: LogLine) -> Line {
-        let mut values = Vec::new();
-        for source in &self.kinds[kind].sources {
-            let value = source.value(&logged).expect("each line has the source");
-            let all = self.values.entry(source.key()).or_default();
-            all.push(value.clone());
-            values.push(value);
-        }
-
-        Line {
+        let mut line = Line {
             logged,
             run,
             kind,
-            values,
+            values: Vec::new(),
             bits: Vec::new(),
             mutated: Vec::new(),
-        }
-    }
+        };
 
-    /// Sets the parts of each line that depend on the other lines.
-    fn compare_lines(&mut self) {
-        let mut counts: Map<(&str, &Value), usize> = Map::default();
-        for (key, values) in &self.values {
-            for value in values {
-                *counts.entry((key, value)).or_default() += 1;
+        let kind = &self.kinds[kind];
+        for (index, source) in kind.sources.iter().enumerate() {
+            let value = source.value(&line.logged).expect("each line has the source");
+            let recent = self.recent.entry(source.key()).or_default();
+
+            line.mutated.push(recent.iter().find(|other| **other != value).cloned());
+            if kind.leaves.contains(&index) {
+                // The value of this line counts half, so a new value has a finite number of bits.
+                let same = recent.iter().filter(|other| **other == value).count();
+                line.bits.push(bits(2 * recent.len() + 2, 2 * same + 1));
             }
-        }
 
-        for (number, line) in self.lines.iter_mut().enumerate() {
-            let kind = &self.kinds[line.kind];
-            for (index, (source, value)) in kind.sources.iter().zip(&line.values).enumerate() {
-                let key = source.key();
-                let all = &self.values[&key];
-                if kind.leaves.contains(&index) {
-                    line.bits.push(bits(all.len(), counts[&(&*key, value)]));
-                }
-
-                // A large prime spreads the positions over all lines.
-                let positions = (1..=16).map(|attempt| (number + attempt) as u64 * 2_654_435_761);
-                let mut others = positions.map(|p| &all[(p % all.len() as u64) as usize]);
-                line.mutated
-                    .push(others.find(|other| *other != value).cloned());
-            }
+            recent.push_front(value.clone());
+            recent.truncate(RECENT_LINES);
+            line.values.push(value);
         }
+        line
     }
 }
 
