@@ -130,10 +130,13 @@ impl Events {
 
         let kind = &self.kinds[kind];
         for (index, source) in kind.sources.iter().enumerate() {
-            let value = source.value(&line.logged).expect("each line has the source");
+            let value = source
+                .value(&line.logged)
+                .expect("each line has the source");
             let recent = self.recent.entry(source.key()).or_default();
 
-            line.mutated.push(recent.iter().find(|other| **other != value).cloned());
+            line.mutated
+                .push(recent.iter().find(|other| **other != value).cloned());
             if kind.leaves.contains(&index) {
                 // The value of this line counts half, so a new value has a finite number of bits.
                 let same = recent.iter().filter(|other| **other == value).count();

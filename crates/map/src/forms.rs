@@ -18,6 +18,9 @@ const MAX_PARAMS_FOR_SUBSETS: usize = 4;
 /// An event must give all parameters of an action that has more.
 const MAX_PARAMS: usize = 10;
 
+/// The index of the stuttering step in the result of [`all`].
+pub(crate) const STUTTERING: usize = 0;
+
 /// An action of which an event gives some parameters.
 #[derive(Clone, Debug)]
 pub(crate) struct Form {

@@ -95,15 +95,6 @@ impl Hypothesis {
         selected
     }
 
-    /// Returns whether each line so far is a step of an action.
-    pub fn is_complete(&self, forms: &[Form]) -> bool {
-        self.unexplained == 0
-            && self
-                .forms
-                .iter()
-                .all(|&(_, form)| !forms[form].is_stuttering)
-    }
-
     /// Computes the score again.
     pub fn rate(&mut self, forms: &[Form]) {
         let selected = self.select(forms);

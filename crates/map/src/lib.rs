@@ -39,6 +39,7 @@ mod forms;
 mod hypothesis;
 mod names;
 mod operator;
+mod pass;
 mod search;
 mod stepper;
 #[cfg(test)]
@@ -51,6 +52,7 @@ use modelfuzz_tla::{Evaluator, LoadError, Spec, State};
 use modelfuzz_validate::{InputError, LineReader, Log, LogFormat};
 
 use events::Events;
+use search::Search;
 use stepper::Stepper;
 
 pub use files::SpecFiles;
@@ -194,7 +196,13 @@ pub fn propose(
         return Err(MapError::NoActions);
     }
 
-    let (beam, reached_limit) = search::run(&mut stepper, &events, initial, settings);
+    let mut search = Search::new(&mut stepper, &events, initial, settings);
+    search.run();
+    let Search {
+        beam,
+        reached_limit,
+        ..
+    } = search;
 
     Ok(Proposal {
         operators: operator::all(&stepper.spec, &stepper.forms, &events, beam),

@@ -10,7 +10,7 @@ use crate::candidate::Candidate;
 use crate::events::{Events, Kind, Source};
 use crate::forms::Form;
 use crate::hypothesis::{Hypothesis, Selected};
-use crate::search::prefer_given;
+use crate::pass::prefer_given;
 use crate::text;
 
 /// The number of bits by which another hypothesis may be worse and still fit as well.

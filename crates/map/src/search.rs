@@ -1,427 +1,147 @@
-//! A beam search that follows the logs line by line.
-//!
-//! At the first line of a kind, a hypothesis splits: each new hypothesis has the candidates that
-//! lead to the same states. A wrong hypothesis falls behind later, when the spec no longer allows
-//! the lines, or when its states do not match the values in the lines.
-
-use std::collections::{BTreeMap, BTreeSet};
-use std::rc::Rc;
+//! Divides the work between passes over the lines, and keeps the result of the best pass.
 
 use modelfuzz_tla::State;
 
 use crate::Settings;
-use crate::candidate::{Candidate, Evidence};
-use crate::events::{Events, Kind, Line};
-use crate::forms::Form;
-use crate::hypothesis::{Alternative, Hypothesis};
+use crate::candidate::Candidate;
+use crate::events::Events;
+use crate::forms::STUTTERING;
+use crate::hypothesis::Hypothesis;
+use crate::pass::{Pass, Stage, normalize};
 use crate::stepper::Stepper;
 
-/// The maximum number of hypotheses.
-const MAX_HYPOTHESES: usize = 128;
+/// The number of bits by which a later pass must be better. A smaller gain is an accident.
+const MIN_GAIN: f64 = 4.0;
 
-/// The number of hypotheses that follow a line even if its share of the work is used up.
-const MIN_HYPOTHESES: usize = 4;
+/// The numbers of shares into which the remaining work is divided for one pass.
+const SHARES: u64 = 2;
+const SHARES_FOR_REPAIRS: u64 = 8;
 
-/// The numbers of shares into which the remaining work is divided for one line.
-const SHARES: u64 = 512;
-const SHARES_FOR_NEW_KINDS: u64 = 64;
-
-/// The maximum number of hypotheses that only combine the forms of better hypotheses.
-const MAX_COMBINATIONS: usize = 32;
-
-/// The maximum number of states of one hypothesis.
-const MAX_STATES: usize = 128;
-
-/// The number of states of a hypothesis in which the search looks for new candidates.
-const SAMPLED_STATES: usize = 4;
-
-/// The maximum number of candidates of an alternative.
-const MAX_CANDIDATES: usize = 1000;
-
-/// The maximum number of these candidates that have open parameters. They take much longer.
-const MAX_OPEN_CANDIDATES: usize = 30;
-
-/// The maximum number of alternatives for a kind of event.
-const MAX_ALTERNATIVES: usize = 4;
-
-/// The number of hypotheses that may get another alternative at a line. This takes long.
-const MAX_EXTENDED: usize = 3;
-
-/// The number of bits by which a hypothesis or a candidate may be worse than the best one.
-const MAX_LAG: f64 = 100.0;
-
-/// The number of lines after which an argument from the lines is trusted. The candidates that
-/// leave the parameter open are slow, and are dropped then.
-const TRUSTED_LINES: usize = 16;
-
-/// The operators that a pass of the search considers. Each stage includes the earlier stages.
-#[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
-enum Stage {
-    /// One action, with all arguments from the line.
-    Given,
-    /// One action that may have open parameters.
-    Open,
-    /// Several alternatives.
-    Alternatives,
-}
-
-/// Returns the hypotheses of the best pass, the best one first, and whether a pass used up its work.
-///
-/// Complex operators explain many lines by accident, and can push a simple and correct hypothesis
-/// out of the beam. So each stage has a pass of its own.
-pub(crate) fn run(
-    stepper: &mut Stepper,
-    events: &Events,
-    initial: Vec<State>,
-    settings: Settings,
-) -> (Vec<Hypothesis>, bool) {
-    let start = Hypothesis {
-        kinds: vec![Vec::new(); events.kinds.len()],
-        states: vec![normalize(initial).into(); events.runs],
-        unexplained: 0,
-        score: f64::NEG_INFINITY,
-        forms: Vec::new(),
-    };
-    let mut best = vec![start.clone()];
-    let mut best_scores = Vec::new();
-    let mut reached_limit = false;
-
-    for stage in [Stage::Given, Stage::Open, Stage::Alternatives] {
-        let left = settings.max_work.saturating_sub(stepper.work());
-        let allowed = if stage == Stage::Alternatives {
-            left
-        } else {
-            left / 2
-        };
-
-        let mut pass = Pass {
-            max_work: stepper.work() + allowed,
-            stepper,
-            events,
-            stage,
-            unlogged: settings.unlogged,
-        };
-        let outcome = pass.run(start.clone(), &best_scores);
-        reached_limit |= pass.is_over();
-
-        if let Some((beam, scores)) = outcome
-            && beam[0].score > best[0].score
-        {
-            (best, best_scores) = (beam, scores);
-        }
-        if best_scores.len() == events.lines.len() && best[0].is_complete(&stepper.forms) {
-            break;
-        }
-    }
-    (best, reached_limit)
-}
-
-/// One pass over the lines.
-struct Pass<'a> {
+/// The state of the search.
+pub(crate) struct Search<'a> {
     stepper: &'a mut Stepper,
     events: &'a Events,
-    stage: Stage,
-    /// The maximum number of steps without a line before each line.
-    unlogged: usize,
-    max_work: u64,
+    settings: Settings,
+    /// The hypothesis before the first line.
+    start: Hypothesis,
+    /// The hypotheses of the best pass, the best one first.
+    pub beam: Vec<Hypothesis>,
+    /// The best score of this pass after each line.
+    scores: Vec<f64>,
+    /// Whether a pass has used up its work.
+    pub reached_limit: bool,
 }
 
-impl Pass<'_> {
-    /// Follows the lines until the work is used up. Returns the beam, and the best score after each
-    /// line. Returns `None` if these scores fall far behind `rival`.
-    fn run(&mut self, start: Hypothesis, rival: &[f64]) -> Option<(Vec<Hypothesis>, Vec<f64>)> {
-        let mut beam = vec![start];
-        let mut scores = Vec::new();
-
-        for (index, line) in self.events.lines.iter().enumerate() {
-            let children = self.follow_all(&beam, line);
-            if self.is_over() {
-                // The results for this line are incomplete.
-                break;
-            }
-
-            beam = keep_best(children);
-            scores.push(beam[0].score);
-            if rival
-                .get(index)
-                .is_some_and(|score| beam[0].score < score - MAX_LAG)
-            {
-                return None;
-            }
-        }
-        Some((beam, scores))
-    }
-
-    fn is_over(&self) -> bool {
-        self.stepper.work() >= self.max_work
-    }
-
-    /// Returns the hypotheses that continue the beam with a line.
-    ///
-    /// A line gets a share of the remaining work. The worse hypotheses are dropped when the share
-    /// is used up, so that the search reaches the later lines.
-    fn follow_all(&mut self, beam: &[Hypothesis], line: &Line) -> Vec<Hypothesis> {
-        let start = self.stepper.work();
-        let alternatives = beam[0].kinds[line.kind].iter();
-        let lines: usize = alternatives.map(|one| one.evidence.lines).sum();
-        let shares = if lines < TRUSTED_LINES {
-            SHARES_FOR_NEW_KINDS
-        } else {
-            SHARES
+impl<'a> Search<'a> {
+    pub fn new(
+        stepper: &'a mut Stepper,
+        events: &'a Events,
+        initial: Vec<State>,
+        settings: Settings,
+    ) -> Search<'a> {
+        let start = Hypothesis {
+            kinds: vec![Vec::new(); events.kinds.len()],
+            states: vec![normalize(initial).into(); events.runs],
+            unexplained: 0,
+            score: f64::NEG_INFINITY,
+            forms: Vec::new(),
         };
-        let limit = start + self.max_work.saturating_sub(start) / shares;
 
-        self.stepper.begin_line();
-        let mut children = Vec::new();
-        let mut skipped_kinds = BTreeSet::new();
-
-        for (rank, hypothesis) in beam.iter().enumerate() {
-            // An action can explain the first lines of an event that is no step of the spec. So the
-            // best hypothesis that skips the event always stays.
-            let mut is_needed = rank < MIN_HYPOTHESES;
-            for &(kind, form) in &hypothesis.forms {
-                is_needed |= self.stepper.forms[form].is_stuttering && skipped_kinds.insert(kind);
-            }
-            if !is_needed && self.stepper.work() > limit {
-                continue;
-            }
-
-            children.extend(self.follow(hypothesis, line, rank < MAX_EXTENDED));
+        Search {
+            stepper,
+            events,
+            settings,
+            beam: vec![start.clone()],
+            start,
+            scores: Vec::new(),
+            reached_limit: false,
         }
-        children
     }
 
-    /// Returns the hypotheses that continue a hypothesis with a line. There is at least one.
-    fn follow(&mut self, parent: &Hypothesis, line: &Line, may_extend: bool) -> Vec<Hypothesis> {
-        if parent.states[line.run].is_empty() {
-            return vec![parent.clone()];
-        }
-        let states = self.add_unlogged_steps(&parent.states[line.run]);
-        let alternatives = &parent.kinds[line.kind];
+    /// Runs passes until each line has an action, or until no pass finds a better hypothesis.
+    ///
+    /// Complex operators explain many lines by accident, and can push a simple and correct
+    /// hypothesis out of the beam. So each stage has passes of its own.
+    pub fn run(&mut self) {
+        for stage in [Stage::Given, Stage::Open, Stage::Alternatives] {
+            let all_candidates = vec![Vec::new(); self.events.kinds.len()];
+            self.pass(stage, all_candidates, SHARES);
+            while self.repair(stage) {}
 
-        let mut children = Vec::new();
-        let mut is_explained = false;
-        for (index, alternative) in alternatives.iter().enumerate() {
-            let best = &alternative.candidates[0];
-
-            for (next, states) in self.split(alternative, line, &states) {
-                let is_best = |other: &Candidate| other.includes(best, &self.stepper.forms);
-                is_explained |= next.candidates.iter().any(is_best);
-
-                let mut child = parent.clone();
-                child.kinds[line.kind][index] = Rc::new(next);
-                child.states[line.run] = states.into();
-                children.push(child);
-            }
-        }
-
-        let may_extend = may_extend
-            && self.stage == Stage::Alternatives
-            && alternatives.len() < MAX_ALTERNATIVES;
-        if alternatives.is_empty() || (!is_explained && may_extend) {
-            children.extend(self.add_alternative(parent, line, &states));
-        }
-
-        if !is_explained {
-            let mut child = parent.clone();
-            child.states[line.run] = Rc::from([]);
-            child.unexplained += 1;
-            children.push(child);
-        }
-
-        for child in &mut children {
-            child.rate(&self.stepper.forms);
-        }
-        self.stepper
-            .add_work(children.len() * (parent.kinds.len() + parent.states.len()) * 10);
-        children
-    }
-
-    fn add_unlogged_steps(&mut self, states: &[State]) -> Vec<State> {
-        let mut states = states.to_vec();
-        for _ in 0..self.unlogged {
-            let mut successors = Vec::new();
-            for state in &states {
-                successors.extend(self.stepper.successors(state));
-            }
-
-            // If there are too many states, the states after the fewest steps stay.
-            successors.retain(|successor| !states.contains(successor));
-            states.extend(normalize(successors));
-            states.truncate(MAX_STATES);
-        }
-        states
-    }
-
-    /// Returns the hypotheses that explain a line with a new alternative.
-    fn add_alternative(
-        &mut self,
-        parent: &Hypothesis,
-        line: &Line,
-        states: &[State],
-    ) -> Vec<Hypothesis> {
-        // An operator such as `Release(c) \/ UNCHANGED vars` would accept every bug. So the
-        // stuttering step is never one of several alternatives.
-        let mut parent = parent.clone();
-        let is_first = parent.kinds[line.kind].is_empty();
-        for alternative in &mut parent.kinds[line.kind] {
-            let candidates = &mut Rc::make_mut(alternative).candidates;
-            candidates.retain(|candidate| !self.stepper.forms[candidate.form].is_stuttering);
-            if candidates.is_empty() {
-                return Vec::new();
-            }
-        }
-
-        let mut new = Alternative::default();
-        for form in 0..self.stepper.forms.len() {
-            let is_open = !self.stepper.forms[form].open.is_empty();
-            let is_excluded = (is_open && self.stage == Stage::Given)
-                || (self.stepper.forms[form].is_stuttering && !is_first);
-            if is_excluded || self.is_over() {
-                continue;
-            }
-
-            let mut found = Vec::new();
-            for state in states.iter().take(SAMPLED_STATES) {
-                found.extend(self.stepper.arguments(form, line, state));
-            }
-            found.sort();
-            found.dedup();
-            if is_open {
-                found.truncate(MAX_OPEN_CANDIDATES);
-            }
-
-            let kind = &self.events.kinds[line.kind];
-            for sources in found {
-                let candidate = Candidate::new(&self.stepper.forms, form, sources, kind);
-                new.candidates.push(candidate);
-            }
-        }
-
-        let mut children = Vec::new();
-        for (alternative, states) in self.split(&new, line, states) {
-            let mut child = parent.clone();
-            child.kinds[line.kind].push(Rc::new(alternative));
-            child.states[line.run] = states.into();
-            children.push(child);
-        }
-        children
-    }
-
-    /// Follows a line with all candidates, and groups them by the states after the line.
-    fn split(
-        &mut self,
-        alternative: &Alternative,
-        line: &Line,
-        states: &[State],
-    ) -> Vec<(Alternative, Vec<State>)> {
-        let kind = &self.events.kinds[line.kind];
-        let evidence = alternative.evidence.with(line);
-
-        let mut groups: BTreeMap<Vec<u64>, (Vec<Candidate>, Vec<State>)> = BTreeMap::new();
-        for candidate in &alternative.candidates {
-            if self.is_over() {
+            if (0..self.events.kinds.len()).all(|kind| self.is_solved(kind)) {
                 break;
             }
+        }
+    }
 
-            for (next, after) in candidate.follow(self.stepper, kind, line, &evidence, states) {
-                let after = normalize(after);
-                let key = after.iter().map(State::fingerprint).collect();
-                groups
-                    .entry(key)
-                    .or_insert((Vec::new(), after))
-                    .0
-                    .push(next);
+    /// Searches again for one kind at a time, while the other kinds keep their candidates. Returns
+    /// whether this found a better hypothesis.
+    ///
+    /// The first lines of a log have many new kinds and say little. The beam cannot hold all
+    /// combinations of their candidates, but it can hold all candidates of one kind.
+    fn repair(&mut self, stage: Stage) -> bool {
+        let mut is_better = false;
+        for kind in 0..self.events.kinds.len() {
+            if !self.is_solved(kind) {
+                let mut allowed = self.best_candidates();
+                allowed[kind].clear();
+                is_better |= self.pass(stage, allowed, SHARES_FOR_REPAIRS);
             }
         }
-
-        let mut results = Vec::new();
-        for (candidates, after) in groups.into_values() {
-            results.push((self.prune(kind, candidates, evidence.clone()), after));
-        }
-        results
+        is_better
     }
 
-    /// Returns an alternative with the best candidates.
-    fn prune(
-        &self,
-        kind: &Kind,
-        mut candidates: Vec<Candidate>,
-        evidence: Evidence,
-    ) -> Alternative {
-        let forms = &self.stepper.forms;
-        candidates.sort_by(|a, b| b.score().total_cmp(&a.score()));
+    /// Returns whether the best hypothesis explains all lines, and has an action for a kind.
+    fn is_solved(&self, kind: usize) -> bool {
+        let best = &self.beam[0];
+        let is_skipped = |&(other, form): &(usize, usize)| other == kind && form == STUTTERING;
 
-        // The stuttering step stays, in case no action explains all lines. A candidate that is as
-        // precise as the best one stays, because the report names it as a tie.
-        let best = candidates[0].clone();
-        let (mut all, mut open) = (0, 0);
-        candidates.retain(|candidate| {
-            let form = &forms[candidate.form];
-            all += 1;
-            open += usize::from(!form.open.is_empty());
-
-            let has_room =
-                all <= MAX_CANDIDATES && (form.open.is_empty() || open <= MAX_OPEN_CANDIDATES);
-            let is_good = candidate.score() >= best.score() - MAX_LAG
-                || candidate.is_as_precise(&best, forms, kind, &evidence);
-            form.is_stuttering || (is_good && has_room)
-        });
-
-        if evidence.lines == TRUSTED_LINES {
-            prefer_given(&mut candidates, forms);
-        }
-        Alternative {
-            candidates,
-            evidence,
-        }
-    }
-}
-
-/// Returns the next beam, the most promising hypothesis first.
-///
-/// A few open questions have so many combinations of answers that they would fill the beam. So a
-/// hypothesis comes early if no better hypothesis has all of its forms.
-fn keep_best(mut children: Vec<Hypothesis>) -> Vec<Hypothesis> {
-    children.sort_by(|a, b| b.score.total_cmp(&a.score));
-    let limit = children[0].score - MAX_LAG;
-    children.retain(|child| child.score >= limit);
-
-    let mut known = BTreeSet::new();
-    let mut beam = Vec::new();
-    let mut others = Vec::new();
-    for child in children {
-        let count = known.len();
-        known.extend(child.forms.iter().copied());
-
-        if known.len() > count || beam.len() < MIN_HYPOTHESES {
-            beam.push(child);
-        } else {
-            others.push(child);
-        }
+        self.scores.len() == self.events.lines.len()
+            && best.unexplained == 0
+            && !best.forms.iter().any(is_skipped)
     }
 
-    others.truncate(MAX_COMBINATIONS);
-    beam.extend(others);
-    beam.truncate(MAX_HYPOTHESES);
-    beam
-}
+    /// Returns the candidates of the best hypothesis for each kind, without their results.
+    fn best_candidates(&self) -> Vec<Vec<Candidate>> {
+        let mut all = Vec::new();
+        for (kind, alternatives) in self.events.kinds.iter().zip(&self.beam[0].kinds) {
+            let old = alternatives.iter().flat_map(|one| &one.candidates);
+            let mut calls: Vec<_> = old.map(|one| (one.form, one.sources.to_vec())).collect();
 
-/// Removes each candidate that leaves a parameter open, if another candidate gives the parameter.
-pub(crate) fn prefer_given(candidates: &mut Vec<Candidate>, forms: &[Form]) {
-    let all = candidates.clone();
-    candidates.retain(|candidate| {
-        let mut longer = all
-            .iter()
-            .filter(|c| c.sources.len() > candidate.sources.len());
-        !longer.any(|other| other.includes(candidate, forms))
-    });
-}
+            // A wrong action of one kind must not prevent the right action of another kind.
+            if !calls.is_empty() {
+                calls.push((STUTTERING, Vec::new()));
+            }
+            calls.sort();
+            calls.dedup();
 
-/// Sorts states, and removes the duplicates and the states above the limit.
-fn normalize(mut states: Vec<State>) -> Vec<State> {
-    states.sort_by_key(State::fingerprint);
-    states.dedup();
-    states.truncate(MAX_STATES);
-    states
+            let new = |(form, sources)| Candidate::new(&self.stepper.forms, form, sources, kind);
+            all.push(calls.into_iter().map(new).collect());
+        }
+        all
+    }
+
+    /// Runs a pass with a share of the remaining work. Returns whether it is the best pass so far.
+    fn pass(&mut self, stage: Stage, allowed: Vec<Vec<Candidate>>, shares: u64) -> bool {
+        let work = self.stepper.work();
+        let mut pass = Pass {
+            stepper: self.stepper,
+            events: self.events,
+            stage,
+            allowed,
+            unlogged: self.settings.unlogged,
+            max_work: work + self.settings.max_work.saturating_sub(work) / shares,
+        };
+
+        let outcome = pass.run(self.start.clone(), &self.scores);
+        self.reached_limit |= pass.is_over();
+
+        match outcome {
+            Some((beam, scores)) if beam[0].score > self.beam[0].score + MIN_GAIN => {
+                (self.beam, self.scores) = (beam, scores);
+                true
+            }
+            _ => false,
+        }
+    }
 }
