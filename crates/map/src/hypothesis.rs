@@ -11,8 +11,9 @@ use crate::forms::Form;
 /// The cost of a further alternative for a kind of event, in bits.
 const ALTERNATIVE_BITS: f64 = 24.0;
 
-/// The cost of each line of an action that another kind of event already has, in bits.
-const REPEATED_ACTION_BITS: f64 = 2.0;
+/// The cost of each line of an action that another kind of event already has, in bits. Such an
+/// action also gains nothing itself, so it wins only if other lines need its steps.
+const REPEATED_ACTION_BITS: f64 = 0.5;
 
 /// The cost of a line that a hypothesis cannot explain, in bits. The hypothesis also misses the
 /// bits of the later lines of the run.
@@ -80,7 +81,8 @@ impl Hypothesis {
                 }
 
                 if used.contains(&&*forms[candidate.form].call.action) {
-                    score -= REPEATED_ACTION_BITS * best.alternative.evidence.lines as f64;
+                    let lines = best.alternative.evidence.lines as f64;
+                    score = score.min(0.0) - REPEATED_ACTION_BITS * lines;
                 }
                 if score > best.score {
                     (best.candidate, best.score) = (candidate, score);

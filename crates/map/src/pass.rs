@@ -35,7 +35,7 @@ const MAX_STATES: usize = 128;
 const SAMPLED_STATES: usize = 4;
 
 /// The maximum number of candidates of an alternative.
-const MAX_CANDIDATES: usize = 1000;
+const MAX_CANDIDATES: usize = 4000;
 
 /// The maximum number of these candidates that have open parameters. They take much longer.
 const MAX_OPEN_CANDIDATES: usize = 30;

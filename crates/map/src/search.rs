@@ -136,12 +136,18 @@ impl<'a> Search<'a> {
         let outcome = pass.run(self.start.clone(), &self.scores);
         self.reached_limit |= pass.is_over();
 
-        match outcome {
-            Some((beam, scores)) if beam[0].score > self.beam[0].score + MIN_GAIN => {
-                (self.beam, self.scores) = (beam, scores);
-                true
-            }
-            _ => false,
+        let Some((beam, scores)) = outcome else {
+            return false;
+        };
+
+        // More bits do not make up for a log that the best pass so far explains.
+        let is_complete = self.scores.len() == self.events.lines.len();
+        let explains_less = is_complete && beam[0].unexplained > self.beam[0].unexplained;
+
+        let is_better = !explains_less && beam[0].score > self.beam[0].score + MIN_GAIN;
+        if is_better {
+            (self.beam, self.scores) = (beam, scores);
         }
+        is_better
     }
 }
