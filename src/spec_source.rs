@@ -125,7 +125,7 @@ pub fn check_default_config(spec: &Path) -> Result<(), CommandError> {
 }
 
 /// Returns `SPEC.cfg`, or the spec itself if only its own file has a configuration.
-fn default_config(spec: &Path) -> PathBuf {
+pub fn default_config(spec: &Path) -> PathBuf {
     let config = spec.with_extension("cfg");
     if !config.exists() && contains_config(spec) {
         return spec.to_owned();

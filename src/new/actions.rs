@@ -1,18 +1,20 @@
-//! Finds the actions of a next-state relation and the types of their parameters.
+//! Turns the actions of the next-state relation into events, and finds the types of their
+//! parameters.
 
-use modelfuzz_tla::ast::{Bound, Expr, ExprKind, Ident, OpDef, OpName, Pattern, Quantifier};
-use modelfuzz_tla::hash::Set;
-use modelfuzz_tla::source::Span;
-use modelfuzz_tla::{Definitions, pretty};
+mod operator;
 
-use super::names::{distinct_names, is_word_char, shorten_expression};
+use modelfuzz_adapter::cluster::EVENTS as CLUSTER_EVENTS;
+use modelfuzz_tla::ast::{Bound, Expr, ExprKind, Pattern};
+use modelfuzz_tla::level::Level;
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{Context, NextAction, Occurrence, Spec, pretty};
 
-/// The maximum number of nested definitions to follow. A deeper definition counts as an action,
-/// even if it only lists other actions.
-const MAX_DEPTH: usize = 8;
+use super::names::{distinct_names, is_word_char, shorten_expression, words};
+use super::outline::Nodes;
+use operator::Operator;
 
-/// The events that the simulated cluster reports. Their names cannot change.
-const CLUSTER_EVENTS: [&str; 3] = ["DropMessage", "DuplicateMessage", "Crash"];
+/// The maximum number of elements that are examined to find the type of a set.
+const MAX_ELEMENTS: usize = 1 << 16;
 
 /// The type of a parameter, as far as Rust and C have one for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,9 +66,11 @@ pub struct Action {
     /// is the action itself.
     ///
     /// modelfuzz only evaluates the operator that matches an event, and not the next-state
-    /// relation. So the operator must repeat the conditions around the action that depend on the
-    /// state.
+    /// relation. So the operator must repeat the conditions around the action.
     pub definition: Option<String>,
+    /// An operator without the parameters that the code of the system may not know, such as
+    /// `ReceiveEvent == \E m \in msgs : Receive(m)`. `None` if there are no such parameters.
+    pub suggestion: Option<String>,
 }
 
 impl Action {
@@ -107,412 +111,264 @@ pub fn parameter_list<'a>(parameters: impl IntoIterator<Item = &'a Parameter>) -
     }
 }
 
-/// Finds the actions of a next-state relation.
-pub struct ActionFinder<'a> {
-    pub definitions: &'a Definitions,
-    /// The names of all definitions that contain primed variables.
-    pub action_names: &'a Set<String>,
-    /// The names of all variables and of all definitions that depend on the state.
-    pub state_names: &'a Set<String>,
-    /// The constant or the operator that is the set of nodes.
-    pub nodes: Option<&'a str>,
-    /// The actions found so far, in the order of the relation.
+/// The events of a spec.
+#[derive(Debug, Default)]
+pub struct Events {
+    /// The actions, in the order of the next-state relation.
     pub actions: Vec<Action>,
-    /// The parts of the relation that have no name, shortened.
+    /// The steps that have no event, shortened.
     pub unnamed: Vec<String>,
+    /// Notes for the user.
+    pub notes: Vec<String>,
 }
 
-/// A part of the next-state relation that surrounds an expression.
-enum Part<'a> {
-    Bound(&'a Bound),
-    /// A conjunction, and the position of the expression in it.
-    Conjunction(&'a [Expr], usize),
-    Let,
-}
+impl Events {
+    /// Creates an event for each action. The root module of `spec` is an empty mapping module.
+    pub fn of(spec: &Spec, nodes: &Nodes) -> Events {
+        let found = spec.next_actions();
+        let mut events = Events::default();
 
-/// The parts around an expression, from the outermost to the innermost, and whether each part
-/// depends on the state.
-type Scope<'a> = Vec<(Part<'a>, bool)>;
+        for next in &found {
+            for place in &next.omitted {
+                let text = spec.sources().text(*place);
+                events.add_unnamed(&text.split_whitespace().collect::<Vec<_>>().join(" "));
+            }
 
-impl<'a> ActionFinder<'a> {
-    /// Finds the actions of a next-state relation. If the relation is only a name, its definition
-    /// is searched.
-    pub fn find(&mut self, mut next: &'a Expr) {
-        if let ExprKind::Apply { op, args } = &*next.kind
-            && args.is_empty()
-            && let Some(definition) = self.definitions.get(&op.name.name)
-        {
-            next = &definition.body;
-        }
-        self.visit(next, &mut Vec::new(), 0);
-    }
-
-    /// Collects the actions in a part of the relation. `depth` counts the definitions that led
-    /// here.
-    fn visit(&mut self, expr: &'a Expr, scope: &mut Scope<'a>, depth: usize) {
-        let outside = scope.len();
-
-        match &*expr.kind {
-            ExprKind::Or(parts) => {
-                for part in parts {
-                    self.visit(part, scope, depth);
+            // The name becomes code, so it must not be a symbol such as `//`.
+            if !next.name.chars().all(is_word_char) {
+                for occurrence in &next.occurrences {
+                    events.add_unnamed(&pretty::expression(&occurrence.step));
                 }
+            } else if !next.occurrences.is_empty() {
+                let name = events.unique_name(next, &found);
+                events.add(name, next, spec, nodes);
             }
-            ExprKind::Quantifier {
-                quantifier: Quantifier::Exists,
-                bounds,
-                body,
-            } => {
-                for bound in bounds {
-                    let depends = bound
-                        .set
-                        .as_ref()
-                        .is_some_and(|set| self.reads_state(set, scope));
-                    scope.push((Part::Bound(bound), depends));
-                }
-                self.visit(body, scope, depth);
-            }
-            ExprKind::Let { body, .. } => {
-                scope.push((Part::Let, false));
-                self.visit(body, scope, depth);
-            }
-            ExprKind::Label { body, .. } => self.visit(body, scope, depth),
-            ExprKind::If {
-                then, otherwise, ..
-            } => {
-                self.visit(then, scope, depth);
-                self.visit(otherwise, scope, depth);
-            }
-            ExprKind::And(parts) => self.visit_conjunction(expr, parts, scope, depth),
-            ExprKind::Apply { op, args } if op.path.is_empty() => {
-                self.visit_operator(expr, &op.name.name, args, scope, depth);
-            }
-            _ => self.add_unnamed(expr),
         }
-
-        // The parts that this call has added do not surround the next expression.
-        scope.truncate(outside);
+        events
     }
 
-    /// Visits a conjunction, such as `leader = Nil /\ Elect(i)`. It is a step of `Elect(i)` if no
-    /// other part is an action.
-    fn visit_conjunction(
-        &mut self,
-        whole: &'a Expr,
-        parts: &'a [Expr],
-        scope: &mut Scope<'a>,
-        depth: usize,
-    ) {
-        let (steps, conditions): (Vec<usize>, Vec<usize>) =
-            (0..parts.len()).partition(|index| self.contains_action(&parts[*index]));
-        let [step] = steps[..] else {
-            self.add_unnamed(whole);
-            return;
-        };
-
-        let depends = conditions
-            .iter()
-            .any(|index| self.reads_state(&parts[*index], scope));
-        scope.push((Part::Conjunction(parts, step), depends));
-        self.visit(&parts[step], scope, depth);
+    fn add_unnamed(&mut self, step: &str) {
+        self.unnamed.push(shorten_expression(step));
     }
 
-    /// Returns whether an expression depends on the state, directly or through the quantifiers
-    /// around it.
-    fn reads_state(&self, expr: &Expr, scope: &Scope<'_>) -> bool {
-        let text = pretty::expression(expr);
-        if words(&text).any(|word| self.state_names.contains(word)) {
-            return true;
-        }
-
-        scope.iter().any(|(part, depends)| match part {
-            Part::Bound(bound) => *depends && words(&text).any(|word| binds(bound, word)),
-            Part::Conjunction(..) | Part::Let => false,
-        })
-    }
-
-    /// Returns whether one of the alternatives of an expression is a named action.
-    fn contains_action(&self, expr: &Expr) -> bool {
-        match &*expr.kind {
-            ExprKind::Or(parts) => parts.iter().any(|part| self.contains_action(part)),
-            ExprKind::Quantifier {
-                quantifier: Quantifier::Exists,
-                body,
-                ..
-            } => self.contains_action(body),
-            ExprKind::Apply { op, .. } => {
-                op.path.is_empty() && self.action_names.contains(&*op.name.name)
+    /// Returns the name of an action. If several instances have an action `Send`, their names are
+    /// `In_Send` and `Out_Send`.
+    fn unique_name(&self, next: &NextAction, all: &[NextAction]) -> String {
+        let mut name = String::new();
+        let is_ambiguous = all.iter().filter(|other| other.name == next.name).count() > 1;
+        if is_ambiguous && let ExprKind::Apply { op, .. } = &*next.occurrences[0].step.kind {
+            for (instance, _) in &op.path {
+                name += &format!("{}_", instance.name);
             }
-            _ => false,
         }
+
+        name += &next.name;
+        while self.actions.iter().any(|action| action.name == name) {
+            name.push('_');
+        }
+        name
     }
 
-    /// Returns whether an expression only lists named actions, as `Next` usually does.
-    fn only_lists_actions(&self, expr: &Expr) -> bool {
-        match &*expr.kind {
-            ExprKind::Or(parts) => parts.iter().all(|part| self.only_lists_actions(part)),
-            ExprKind::Quantifier {
-                quantifier: Quantifier::Exists,
-                body,
-                ..
-            } => self.only_lists_actions(body),
-            ExprKind::Apply { op, .. } => {
-                op.path.is_empty() && self.action_names.contains(&*op.name.name)
-            }
-            _ => false,
-        }
-    }
-
-    /// Adds the action that `expr` calls. If the operator only lists other actions, adds those.
-    fn visit_operator(
-        &mut self,
-        expr: &'a Expr,
-        name: &'a str,
-        args: &'a [Expr],
-        scope: &mut Scope<'a>,
-        depth: usize,
-    ) {
-        let definition = match self.definitions.get(name) {
-            Some(definition) if self.action_names.contains(name) => definition,
-            _ => return self.add_unnamed(expr),
-        };
-        if args.is_empty() && depth < MAX_DEPTH && self.only_lists_actions(&definition.body) {
-            return self.visit(&definition.body, scope, depth + 1);
-        }
-
-        let names = definition.params.iter().map(|param| &*param.name.name);
-        // The names become code, so they must not be symbols such as `//`.
-        if !names
-            .clone()
-            .chain([name])
-            .flat_map(str::chars)
-            .all(is_word_char)
-        {
-            return self.add_unnamed(expr);
-        }
-
-        let named_args: Vec<(&str, &Expr)> = names.zip(args).collect();
-        let parameters = named_args
-            .iter()
-            .map(|(name, arg)| self.argument(name, arg, &named_args, scope))
+    fn add(&mut self, name: String, next: &NextAction, spec: &Spec, nodes: &Nodes) {
+        let positions = 0..next.parameters.len();
+        let parameters: Vec<Parameter> = positions
+            .map(|position| parameter(next, position, nodes))
             .collect();
-        let plain = Action {
-            name: name.to_owned(),
-            event: name.to_owned(),
-            parameters,
+        let operator = Operator {
+            action: next,
+            fields: parameters.iter().collect(),
+            spec,
+            nodes,
+        };
+
+        let existing = spec
+            .definition(&name)
+            .filter(|definition| definition.level == Level::Action);
+        let is_plain = existing.as_ref().is_some_and(|definition| {
+            definition.params == next.parameters && operator.only_calls(&name)
+        });
+
+        let other_name = self.free_name(&format!("{name}Event"), spec);
+        let mut action = Action {
+            event: name.clone(),
+            name,
+            parameters: parameters.clone(),
             definition: None,
+            suggestion: None,
         };
 
-        // A guarded action gets an event with another name, which the cluster would not report.
-        let action = match self.guarded(definition, expr, scope) {
-            Some(guarded) if !CLUSTER_EVENTS.contains(&name) => guarded,
-            _ => plain.clone(),
-        };
-
-        match self.actions.iter_mut().find(|action| action.name == name) {
-            None => self.actions.push(action),
-            // The action occurs under different conditions, so none of them applies to every event.
-            Some(known) if known.definition != action.definition => *known = plain,
-            Some(_) => {}
+        if existing.is_some() && CLUSTER_EVENTS.contains(&action.name.as_str()) {
+            // The simulated cluster reports these events, so their names cannot change.
+            if !is_plain {
+                self.notes.push(format!(
+                    "the simulated cluster reports the event {}, so modelfuzz does not check the \
+                     conditions around this action in the next-state relation\n\
+                     help: move the conditions into the action",
+                    action.name
+                ));
+            }
+            return self.actions.push(action);
         }
-    }
 
-    /// Returns an action with an operator that repeats the conditions around a call of the action.
-    /// Returns `None` if no condition depends on the state, or if the action checks the conditions
-    /// itself.
-    fn guarded(&self, called: &OpDef, call: &Expr, scope: &Scope<'a>) -> Option<Action> {
-        let own = own_conditions(called, call);
-        let mut step = vec![call.clone()];
-        let mut parameters: Vec<Parameter> = Vec::new();
-
-        // The step grows from the call outwards.
-        for (part, depends) in scope.iter().rev() {
-            match part {
-                Part::Bound(bound) => {
-                    let text = pretty::expression(&conjunction(step.clone()));
-                    let (names, mut conditions) = memberships(bound, &text);
-                    for name in names.iter().rev() {
-                        parameters.push(self.parameter(name, &reference(name), scope));
-                    }
-
-                    // Only a set that depends on the state becomes a condition, as in `m \in msgs`.
-                    if *depends {
-                        conditions
-                            .retain(|condition| !own.contains(&pretty::expression(condition)));
-                        step = [conditions, step].concat();
-                    }
-                }
-                Part::Conjunction(parts, position) if *depends => {
-                    let before = &parts[..*position];
-                    let after = &parts[position + 1..];
-
-                    // A condition outside of a quantifier may bind the same name. A parameter must
-                    // not have this name.
-                    let mut conditions = before.iter().chain(after);
-                    if !conditions.any(|condition| mentions(condition, &parameters)) {
-                        step = [before, &step, after].concat();
-                    }
-                }
-                Part::Conjunction(..) => {}
-                // The conditions may use definitions that the mapping module does not see.
-                Part::Let => return None,
+        if !is_plain {
+            action.definition = Some(operator.definition("\n  "));
+            if self.is_taken(&action.name, spec) {
+                action.event.clone_from(&other_name);
             }
         }
 
-        let has_conditions = step.len() > 1;
-        if !has_conditions {
-            return None;
+        let mut known = operator;
+        known.fields.retain(|field| field.domain != Domain::Other);
+        if known.fields.len() < parameters.len() {
+            let name = if is_plain { &other_name } else { &action.event };
+            let fields = parameter_list(known.fields.iter().copied());
+            action.suggestion = Some(format!("{name}{fields} =={}", known.definition(" ")));
         }
 
-        let name = called.name.name.to_string();
-        let mut event = format!("{name}Event");
-        while self.definitions.get(&event).is_some() {
-            event.push('_');
-        }
-
-        // The loop has collected the parameters from the innermost to the outermost.
-        parameters.reverse();
-        Some(Action {
-            name,
-            event,
-            parameters,
-            definition: Some(pretty::expression(&conjunction(step))),
-        })
+        self.actions.push(action);
     }
 
-    /// Returns the parameter for one of the arguments of a call.
-    fn argument(
-        &self,
-        name: &str,
-        arg: &Expr,
-        args: &[(&str, &Expr)],
-        scope: &Scope<'_>,
-    ) -> Parameter {
-        let mut parameter = self.parameter(name, arg, scope);
-        if !parameter.is_determined {
+    fn is_taken(&self, name: &str, spec: &Spec) -> bool {
+        spec.has_name(name) || self.actions.iter().any(|action| action.event == name)
+    }
+
+    fn free_name(&self, wanted: &str, spec: &Spec) -> String {
+        let mut name = wanted.to_owned();
+        while self.is_taken(&name, spec) {
+            name.push('_');
+        }
+        name
+    }
+}
+
+/// Describes a parameter by its values in all occurrences of the action.
+fn parameter(action: &NextAction, position: usize, nodes: &Nodes) -> Parameter {
+    let mut each: Vec<Parameter> = Vec::new();
+    for occurrence in &action.occurrences {
+        let found = argument(action, occurrence, position, nodes);
+        if !each.contains(&found) {
+            each.push(found);
+        }
+    }
+
+    let mut parameter = each[0].clone();
+    if each.len() > 1 {
+        let mut sets = Vec::new();
+        for one in &each {
+            if one.is_determined {
+                sets.push(format!("{{{}}}", one.range));
+            } else {
+                sets.push(one.range.clone());
+            }
+        }
+        parameter.range = sets.join(r" \cup ");
+        parameter.is_determined = false;
+    }
+    if each.iter().any(|one| one.domain != parameter.domain) {
+        parameter.domain = Domain::Other;
+    }
+
+    parameter.range = shorten_expression(&parameter.range);
+    parameter
+}
+
+/// Describes a parameter by its value in one occurrence of the action.
+fn argument(
+    action: &NextAction,
+    occurrence: &Occurrence,
+    position: usize,
+    nodes: &Nodes,
+) -> Parameter {
+    let name = &*action.parameters[position];
+    let value = &occurrence.arguments[position];
+    let text = pretty::expression(value);
+
+    let mut parameter = Parameter {
+        name: name.to_owned(),
+        range: text.clone(),
+        is_determined: true,
+        domain: match *value.kind {
+            ExprKind::Number(_) => Domain::Integer,
+            ExprKind::Bool(_) => Domain::Boolean,
+            _ => Domain::Other,
+        },
+    };
+
+    // These bounds have a name that occurs in the argument and is no parameter.
+    let mut hidden = Vec::new();
+    for context in &occurrence.context {
+        let Context::Exists { bound, superset } = context else {
+            continue;
+        };
+        let names = bound_names(bound);
+        let set = pretty::expression(bound_set(bound));
+        let is_tuple = matches!(bound.pattern, Pattern::Tuple(_));
+
+        if names.contains(&text.as_str()) && !is_tuple {
+            parameter.domain = domain(name, &set, superset.as_ref(), nodes);
+        }
+
+        if names.contains(&name) {
+            parameter.is_determined = false;
+            parameter.range = if is_tuple {
+                format!("a part of {set}")
+            } else {
+                set
+            };
             return parameter;
         }
 
-        // Find the quantifiers whose names occur in the argument, as `m` does in `m.mdest`.
-        let text = pretty::expression(arg);
-        let mut bounds = Vec::new();
-        for (part, _) in scope {
-            if let Part::Bound(bound) = part
-                && words(&text).any(|word| binds(bound, word))
-            {
-                bounds.push(*bound);
-            }
-        }
-
-        if let Some(value) = in_terms_of_parameters(&text, &bounds, args) {
-            parameter.range = shorten_expression(&value);
-        } else {
-            // The other parameters do not determine the value, so it ranges over a set such as
-            // `{m.mdest : m \in msgs}`.
-            let sets: Vec<String> = bounds.into_iter().map(bound_text).collect();
-            parameter.range = shorten_expression(&format!("{{{text} : {}}}", sets.join(", ")));
-            parameter.is_determined = false;
-        }
-        parameter
-    }
-
-    /// Returns a parameter that ranges over a set if `arg` is a quantified name.
-    fn parameter(&self, name: &str, arg: &Expr, scope: &Scope<'_>) -> Parameter {
-        let text = pretty::expression(arg);
-
-        // The innermost quantifier counts.
-        let range = scope.iter().rev().find_map(|(part, _)| match part {
-            Part::Bound(bound) if binds(bound, &text) => Some(range(bound)),
-            _ => None,
-        });
-
-        let domain = match &range {
-            Some(range) => self.domain(range),
-            None => Domain::Other,
+        let is_hidden = |word: &str| {
+            names.contains(&word) && !action.parameters.iter().any(|other| **other == *word)
         };
-        let is_determined = range.is_none();
-
-        Parameter {
-            name: name.to_owned(),
-            range: shorten_expression(&range.unwrap_or(text)),
-            is_determined,
-            domain,
+        if words(&text).any(is_hidden) {
+            hidden.push(format!(r"{} \in {set}", pretty::expression(&element(bound))));
         }
     }
 
-    /// Returns the type of the elements of a set.
-    fn domain(&self, range: &str) -> Domain {
-        // A difference such as `Node \ {i}` contains only nodes, too.
-        let is_nodes = |set: &str| {
-            self.nodes
-                .is_some_and(|nodes| set == nodes || set.starts_with(&format!("{nodes} \\ ")))
-        };
+    if !hidden.is_empty() {
+        parameter.is_determined = false;
+        parameter.range = format!("{{{text} : {}}}", hidden.join(", "));
+    }
+    parameter
+}
 
-        match range {
-            "BOOLEAN" => Domain::Boolean,
-            "Nat" | "Int" => Domain::Integer,
-            _ if is_nodes(range) => Domain::Node,
-            _ if range.strip_prefix("SUBSET ").is_some_and(is_nodes) => Domain::Nodes,
-            // `1..N` is a set of integers, but `[1..N -> S]` is not.
-            _ if range.contains("..") && !range.contains(['{', '[', ':']) => Domain::Integer,
-            _ => Domain::Other,
+/// Returns the type of a parameter that ranges over a set.
+fn domain(name: &str, set: &str, superset: Option<&(Expr, Value)>, nodes: &Nodes) -> Domain {
+    let Some((constant, value)) = superset else {
+        // `1..Len(log)` is a set of integers, but `[1..Len(log) -> S]` is not.
+        let is_interval = set.contains("..") && !set.contains(['{', '[', ':']);
+        if is_interval && !set.starts_with("SUBSET") && !set.contains(r"\X") {
+            return Domain::Integer;
         }
-    }
-
-    fn add_unnamed(&mut self, expr: &Expr) {
-        self.unnamed
-            .push(shorten_expression(&pretty::expression(expr)));
-    }
-}
-
-/// Replaces each quantified name in `text` by the parameter that the name is passed to. Returns
-/// `None` if one of these names is not an argument.
-fn in_terms_of_parameters(text: &str, bounds: &[&Bound], args: &[(&str, &Expr)]) -> Option<String> {
-    let mut renamed = String::new();
-
-    // Each piece is a word and the character after the word.
-    for piece in text.split_inclusive(|c| !is_word_char(c)) {
-        let word = piece.trim_end_matches(|c| !is_word_char(c));
-        if bounds.iter().any(|bound| binds(bound, word)) {
-            let (parameter, _) = args
-                .iter()
-                .find(|(_, arg)| pretty::expression(arg) == word)?;
-            renamed += &piece.replacen(word, parameter, 1);
-        } else {
-            renamed += piece;
-        }
-    }
-    Some(renamed)
-}
-
-/// Returns whether an expression contains the name of one of the parameters.
-fn mentions(expr: &Expr, parameters: &[Parameter]) -> bool {
-    let text = pretty::expression(expr);
-    words(&text).any(|word| parameters.iter().any(|parameter| parameter.name == word))
-}
-
-/// Returns the conditions that an action checks itself, if the names in the call are the names of
-/// its parameters.
-fn own_conditions(called: &OpDef, call: &Expr) -> Vec<String> {
-    let ExprKind::Apply { args, .. } = &*call.kind else {
-        unreachable!("a call applies an operator");
+        return Domain::Other;
     };
 
-    let same = called
-        .params
-        .iter()
-        .zip(args)
-        .all(|(param, arg)| *param.name.name == pretty::expression(arg));
-
-    match &*called.body.kind {
-        ExprKind::And(parts) if same => parts.iter().map(pretty::expression).collect(),
-        _ => Vec::new(),
+    if value.is_subset_of(&Value::integers()) == Ok(true) || *value == Value::naturals() {
+        // Numbers in `1..3` may be nodes or values. PlusCal calls its processes `self`.
+        let constant = pretty::expression(constant);
+        let is_named = nodes.name.as_ref() == Some(&constant) || name == "self";
+        if is_named && nodes.contain_all(value) {
+            return Domain::Node;
+        }
+        return Domain::Integer;
     }
-}
 
-/// Returns the words of an expression, including the names of fields.
-fn words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c| !is_word_char(c))
+    let Ok(elements) = value.enumerate(MAX_ELEMENTS) else {
+        return Domain::Other;
+    };
+    let has_integer_nodes = nodes.values.iter().any(|node| matches!(node, Value::Int(_)));
+    let may_be_nodes = !has_integer_nodes || nodes.is_powerset(&pretty::expression(constant));
+
+    if elements.iter().all(|one| matches!(one, Value::Bool(_))) {
+        Domain::Boolean
+    } else if nodes.contain_all(value) {
+        Domain::Node
+    } else if may_be_nodes && elements.iter().all(|one| nodes.contain_all(one)) {
+        Domain::Nodes
+    } else {
+        Domain::Other
+    }
 }
 
 fn bound_names(bound: &Bound) -> Vec<&str> {
@@ -520,86 +376,16 @@ fn bound_names(bound: &Bound) -> Vec<&str> {
     names.iter().map(|name| &*name.name).collect()
 }
 
-fn binds(bound: &Bound, word: &str) -> bool {
-    bound_names(bound).contains(&word)
+fn bound_set(bound: &Bound) -> &Expr {
+    let set = bound.set.as_ref();
+    set.expect("only bounded quantifiers surround an action")
 }
 
-/// Returns the set of a bound as text. The text is empty for `\E x : P`.
-fn set_text(bound: &Bound) -> String {
-    bound.set.as_ref().map_or(String::new(), pretty::expression)
-}
-
-/// Returns a bound as text, such as `x, y \in S`.
-fn bound_text(bound: &Bound) -> String {
-    let names = bound_names(bound);
-    let set = set_text(bound);
-    match &bound.pattern {
-        Pattern::Names(_) => format!("{} \\in {set}", names.join(", ")),
-        Pattern::Tuple(_) => format!("<<{}>> \\in {set}", names.join(", ")),
+/// Returns the name or the tuple of names that stands for an element of the set of a bound.
+fn element(bound: &Bound) -> Expr {
+    let mut names: Vec<Expr> = bound_names(bound).into_iter().map(Expr::name).collect();
+    match bound.pattern {
+        Pattern::Names(_) => names.remove(0),
+        Pattern::Tuple(_) => ExprKind::Tuple(names).into(),
     }
-}
-
-/// Describes the values that a name of a bound can have.
-fn range(bound: &Bound) -> String {
-    let set = set_text(bound);
-    match &bound.pattern {
-        Pattern::Names(_) => set,
-        Pattern::Tuple(_) => format!("a part of {set}"),
-    }
-}
-
-/// Returns the names of a bound that a text contains, and the conditions that they are in the set
-/// of the bound, such as `x \in S`. The names of a tuple have one condition, `<<x, y>> \in S`.
-fn memberships<'a>(bound: &'a Bound, text: &str) -> (Vec<&'a str>, Vec<Expr>) {
-    let occurs = |name: &&str| words(text).any(|word| word == *name);
-    let mut names = bound_names(bound);
-    if !names.iter().any(occurs) {
-        return (Vec::new(), Vec::new());
-    }
-
-    let elements = match bound.pattern {
-        Pattern::Names(_) => {
-            names.retain(occurs);
-            names.iter().copied().map(reference).collect()
-        }
-        Pattern::Tuple(_) => {
-            let components = names.iter().copied().map(reference).collect();
-            vec![expression(ExprKind::Tuple(components))]
-        }
-    };
-
-    let mut conditions = Vec::new();
-    if let Some(set) = &bound.set {
-        for element in elements {
-            conditions.push(apply("\\in", vec![element, set.clone()]));
-        }
-    }
-    (names, conditions)
-}
-
-/// Creates an expression that consists of a name.
-fn reference(name: &str) -> Expr {
-    apply(name, Vec::new())
-}
-
-fn apply(name: &str, args: Vec<Expr>) -> Expr {
-    let name = Ident {
-        name: name.into(),
-        span: Span::default(),
-    };
-    expression(ExprKind::Apply {
-        op: OpName {
-            path: Vec::new(),
-            name,
-        },
-        args,
-    })
-}
-
-fn conjunction(parts: Vec<Expr>) -> Expr {
-    expression(ExprKind::And(parts))
-}
-
-fn expression(kind: ExprKind) -> Expr {
-    Expr::new(kind, Span::default())
 }

@@ -12,7 +12,7 @@ pub fn module_name(outline: &Outline) -> String {
 /// Returns whether the spec has the action `Crash`. The simulated cluster reports a crash as an
 /// event with this name.
 pub fn has_crash(outline: &Outline) -> bool {
-    outline.actions.iter().any(|action| action.name == "Crash")
+    outline.has_crash
 }
 
 /// Returns a note for the user if the spec has no action `Crash`.
@@ -42,24 +42,23 @@ pub fn module(outline: &Outline) -> String {
 \* modelfuzz checks each event of the system against the operator with the same name.
 \* By default, this is the action in {spec}.tla.
 \* Define an operator here if an event does not match an action.
+\* modelfuzz does not evaluate the next-state relation, so each operator must repeat its conditions.
 EXTENDS {spec}
 "
     );
 
     for action in &outline.actions {
         if let Some(definition) = &action.definition {
-            text += &guarded(action, definition, spec);
-        } else if !unknown_parameters(action).is_empty() {
-            text += &suggestion(action);
+            text += &operator(action, definition, spec);
+        } else if let Some(suggestion) = &action.suggestion {
+            text += &suggested_operator(action, suggestion);
         }
     }
     for step in &outline.unnamed {
         text += &unnamed_step(step, spec);
     }
 
-    if outline.integer_nodes {
-        text += &node_numbers(outline);
-    }
+    text += &outline.node_definitions;
     if !has_crash(outline) {
         text += CRASH;
     }
@@ -88,85 +87,41 @@ fn conditions(parameters: &[&Parameter]) -> String {
 }
 
 /// Returns the operator that repeats the conditions around an action in the next-state relation.
-fn guarded(action: &Action, definition: &str, spec: &str) -> String {
+fn operator(action: &Action, definition: &str, spec: &str) -> String {
     let name = &action.name;
-    let mut text = format!(
-        r"
-\* The next-state relation of {spec}.tla has conditions that {name} does not check.
-\* modelfuzz does not evaluate this relation, so the operator for the events repeats the conditions.
-"
-    );
+    let mut text = format!("\n\\* The steps of {name} that the next-state relation of {spec} allows.\n");
 
-    let unknown = unknown_parameters(action);
-    if !unknown.is_empty() {
+    if let Some(suggestion) = &action.suggestion {
+        let unknown = names(&unknown_parameters(action));
         text += &format!(
-            "\\* If your code does not know {}, remove the parameter and write\n\
-             \\* \\E {} : before the definition.\n",
-            names(&unknown),
-            conditions(&unknown)
+            "\\* If your code does not know {unknown}, let the spec find the value:\n\
+             \\* {suggestion}\n"
         );
     }
 
     let fields = parameter_list(&action.parameters);
-    text + &format!("{}{fields} == {definition}\n", action.event)
-}
-
-/// Returns the names of the nodes for a spec that numbers its nodes.
-fn node_numbers(outline: &Outline) -> String {
-    let mut text = String::from(
-        "\n\\* The nodes in events are called n1, n2 and so on. The spec uses numbers instead.\n",
-    );
-    for number in 1..=outline.node_count {
-        text += &format!("n{number} == {number}\n");
-    }
-    text
+    text + &format!("{}{fields} =={definition}\n", action.event)
 }
 
 /// Returns a comment with an operator for an action with parameters that the code may not know.
-fn suggestion(action: &Action) -> String {
-    // The suggested operator computes the determined parameters, quantifies those of unknown type,
-    // and takes the others from the event.
-    let mut fields = Vec::new();
-    let mut quantified = Vec::new();
-    let mut arguments = Vec::new();
-    for parameter in &action.parameters {
-        if parameter.is_determined {
-            arguments.push(parameter.range.as_str());
-            continue;
-        }
-
-        arguments.push(&parameter.name);
-        if parameter.domain == Domain::Other {
-            quantified.push(parameter);
-        } else {
-            fields.push(parameter);
-        }
-    }
-
-    let name = &action.name;
-    let mut step = format!("{name}({})", arguments.join(", "));
-    if !quantified.is_empty() {
-        step = format!(r"\E {} : {step}", conditions(&quantified));
-    }
-
+fn suggested_operator(action: &Action, suggestion: &str) -> String {
     let unknown = unknown_parameters(action);
     format!(
         r"
 \* TODO: report the event {action} with {conditions}.
 \* If your code does not know {names}, report another event and let the spec find the value:
-\* {name}Event{fields} == {step}
+\* {suggestion}
 ",
         conditions = conditions(&unknown),
         names = names(&unknown),
-        fields = parameter_list(fields),
     )
 }
 
 fn unnamed_step(step: &str, spec: &str) -> String {
     format!(
         r"
-\* TODO: this step has no name in {spec}.tla.
-\* Define an operator for the step, so that an event can refer to it:
+\* TODO: modelfuzz could not define an event for this step of {spec}.
+\* Define an operator with the step and with the conditions around it in the next-state relation:
 \* {step}
 "
     )

@@ -17,8 +17,7 @@ mod write;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use modelfuzz_cli::{CommandError, Console, Exit, folder, name, not_there, regular};
-use modelfuzz_tla::loader::{Directories, Loader};
+use modelfuzz_cli::{CommandError, Console, Exit};
 
 use crate::Ended;
 use crate::project::current_folder;
@@ -61,32 +60,10 @@ pub fn run(args: &NewArgs, console: &mut Console<'_>) -> Ended {
     Ok(Exit::Success.into())
 }
 
-/// Reads the spec and its configuration. Other modules come from the folder of the spec.
+/// Reads the spec and its configuration from the same places as `check`. The configuration is
+/// optional.
 fn read_spec(args: &NewArgs) -> Result<Outline, CommandError> {
-    regular(&args.spec)?;
-    if args.config.is_none() {
-        crate::spec_source::check_default_config(&args.spec)?;
-    }
-
-    let loader = Directories::new(vec![folder(&args.spec)]);
-    let root = name(&args.spec);
-
-    let default = args.spec.with_extension("cfg");
-    let config = match &args.config {
-        Some(path) => path,
-        None if default.is_file() => &default,
-        None => return Outline::read(&loader, &root, None).map_err(CommandError::usage),
-    };
-
-    regular(config)?;
-    // The loader refuses links to other kinds of file.
-    let (_, text) = Directories::new(vec![folder(config)])
-        .load(&name(config))
-        .ok_or_else(|| not_there(config))?
-        .map_err(|error| CommandError::usage(error.to_string()))?;
-
-    Outline::read(&loader, &root, Some((&config.to_string_lossy(), &text)))
-        .map_err(CommandError::usage)
+    Outline::from_files(&args.spec, args.config.as_deref())
 }
 
 fn read_error(path: &Path, error: &std::io::Error) -> CommandError {
@@ -173,6 +150,9 @@ fn print_result(
             out,
             "note: modelfuzz guessed the values of these constants; check Fuzz.cfg: {guessed}"
         )?;
+    }
+    for note in &outline.notes {
+        writeln!(out, "note: {note}")?;
     }
     if let Some(note) = mapping::crash_note(outline) {
         writeln!(out, "note: {note}")?;

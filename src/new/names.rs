@@ -64,6 +64,11 @@ pub fn is_word_char(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
+/// Returns the words of an expression, including the names of fields.
+pub fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c| !is_word_char(c))
+}
+
 /// Returns the name of a target's type. `lock_service` becomes `LockService`, and `cluster` becomes
 /// `ClusterTarget`, because the generated files import another type `Cluster`.
 pub fn type_name(name: &str) -> String {
@@ -107,6 +112,10 @@ pub fn snake(name: &str) -> String {
         before = letter;
     }
 
+    // A name in TLA+ may start with a digit.
+    if snake.starts_with(|c: char| c.is_ascii_digit()) {
+        snake.insert(0, '_');
+    }
     // `_` alone is not a name in Rust.
     if KEYWORDS.contains(&snake.as_str()) || snake.chars().all(|c| c == '_') {
         snake.push('_');
@@ -162,6 +171,7 @@ mod tests {
             ("Phase2a", "phase2a"),
             ("A_B", "a_b"),
             ("ABC", "abc"),
+            ("2a", "_2a"),
             ("self", "self_"),
             ("type", "type_"),
             ("While", "while_"),

@@ -1,20 +1,34 @@
 //! Reads a spec: its actions, variables and constants, and a configuration for fuzzing.
 
+mod draft;
+mod guess;
+mod nodes;
 #[cfg(test)]
 mod tests;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use modelfuzz_tla::ast::{Expr, ExprKind, Module};
-use modelfuzz_tla::cfg::{Config, parse_config};
+use modelfuzz_adapter::Options;
+use modelfuzz_cli::{CommandError, folder, name, not_there, regular};
+use modelfuzz_engine::model::{Model, node_value};
+use modelfuzz_tla::ast::Module;
+use modelfuzz_tla::cfg::{Config, embedded_config, parse_config};
 use modelfuzz_tla::level::Level;
-use modelfuzz_tla::loader::{Loader, Memory, load_modules};
+use modelfuzz_tla::loader::{Directories, Loader, Memory, load_modules};
 use modelfuzz_tla::source::SourceMap;
-use modelfuzz_tla::{Definitions, LoadError, Spec};
+use modelfuzz_tla::{Declarations, Evaluator, LoadError, Spec};
 
-use super::actions::{Action, ActionFinder};
-use super::constants::Constants;
+use super::actions::{Action, Events};
+use super::constants::config_text;
+use super::mapping;
 use super::names::distinct_names;
+use crate::spec_source::{SpecSource, check_default_config, default_config};
+use draft::Draft;
+pub use nodes::Nodes;
+use nodes::{DEFAULT_NODES, node_name};
+
+/// The maximum number of initial states. A target keeps all of them in memory.
+const MAX_INITIAL_STATES: usize = 1_000_000;
 
 /// The file of a module.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,12 +50,12 @@ pub struct Outline {
     pub variables: Vec<String>,
     /// The actions, in the order of the next-state relation.
     pub actions: Vec<Action>,
-    /// The parts of the next-state relation that have no name, shortened.
+    /// The steps of the next-state relation that have no event, shortened.
     pub unnamed: Vec<String>,
     /// The constant or the operator that is the set of nodes, if there is one.
     pub nodes: Option<String>,
-    /// Whether the nodes are the numbers 1, 2 and so on.
-    pub integer_nodes: bool,
+    /// The part of the mapping module that gives values to the nodes, such as `n1 == 1`.
+    pub node_definitions: String,
     pub node_count: u8,
     /// The constant that the option `--nodes` can change, if there is one.
     pub resizable_nodes: Option<String>,
@@ -49,85 +63,155 @@ pub struct Outline {
     pub config: String,
     /// The constants whose values in the configuration are guesses.
     pub guessed: Vec<String>,
+    /// Whether the next-state relation has steps of an operator `Crash`.
+    pub has_crash: bool,
+    /// Further notes for the user, without the prefix `note: `.
+    pub notes: Vec<String>,
 }
 
 impl Outline {
+    /// Reads a spec and its configuration from the same places as `check`. If there is no
+    /// configuration, the values of the constants are guessed.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a file cannot be read. See also [`Outline::read`].
+    pub fn from_files(spec: &Path, config: Option<&Path>) -> Result<Outline, CommandError> {
+        regular(spec)?;
+        if config.is_none() {
+            check_default_config(spec)?;
+        }
+
+        let path = config.map_or_else(|| default_config(spec), Path::to_owned);
+        if config.is_none() && !path.exists() {
+            let loader = Directories::new(vec![folder(spec)]);
+            return Outline::read(&loader, &name(spec), None).map_err(CommandError::usage);
+        }
+
+        let source = SpecSource::new(spec, config, None)?;
+        let (_, text) = source
+            .loader
+            .load(&source.config)
+            .ok_or_else(|| not_there(&path))?
+            .map_err(|error| CommandError::usage(error.to_string()))?;
+
+        let config = Some((&*path.to_string_lossy(), &*text));
+        Outline::read(&source.loader, &source.root, config).map_err(CommandError::usage)
+    }
+
     /// Reads a spec. `root` is the file name of its root module, and `config` the name and text of
     /// a configuration for TLC.
     ///
     /// # Errors
     ///
-    /// Returns the errors in the spec or the configuration, as a message for the user.
+    /// Returns a message for the user if the spec or the configuration has errors, if the spec has
+    /// no action, or if a target could not load the generated files.
     pub fn read(
         loader: &dyn Loader,
         root: &str,
         config: Option<(&str, &str)>,
     ) -> Result<Outline, String> {
-        let mut loaded = load_modules(loader, root).map_err(|(sources, diagnostics)| {
-            LoadError {
+        let render = |sources, diagnostics| {
+            let error = LoadError {
                 sources,
                 diagnostics,
-            }
-            .render()
-        })?;
-        let modules = &loaded.modules;
-        let files = spec_files(modules, &loaded.sources);
-
-        let has_config = config.is_some();
-        let config = match config {
-            Some((name, text)) => read_config(name, text, &mut loaded.sources)?,
-            None => Config::default(),
+            };
+            error.render()
         };
-        let definitions = Definitions::new(modules, &config, |_| false);
+        let mut loaded = load_modules(loader, root)
+            .map_err(|(sources, diagnostics)| render(sources, diagnostics))?;
+        let declarations = Declarations::of(&loaded.modules)
+            .map_err(|diagnostics| render(loaded.sources.clone(), diagnostics))?;
 
-        let (mut constants, behaviour) = if has_config {
-            (
-                Constants::from_config(&config, modules),
-                Behaviour::from_config(&config),
-            )
+        let files = spec_files(&loaded.modules, &loaded.sources);
+        let mut draft = Draft {
+            module: &loaded.modules[loaded.root].name.name,
+            files: &files,
+            config: Config::default(),
+        };
+
+        let mut guessed = Vec::new();
+        if let Some((name, text)) = config {
+            draft.config = read_config(name, text, &mut loaded.sources)?;
         } else {
-            let texts: Vec<&str> = files.iter().map(|file| file.text.as_str()).collect();
-            (
-                Constants::guess(modules, &texts),
-                Behaviour::guess(&definitions),
-            )
-        };
-        let behaviour = behaviour.map_err(|error| format!("{root}: {error}"))?;
-
-        // The final configuration depends on the loaded spec, so the spec is loaded with a draft.
-        let draft = config_text(&constants, &behaviour, &config);
-        let spec = load_spec(&files, &draft).map_err(|error| error.render())?;
-        constants.count_integer_nodes(&spec);
-
-        let text = config_text(&constants, &behaviour, &config);
-
-        let variables: Vec<String> = spec.variables().iter().map(ToString::to_string).collect();
-        let state_names = definition_names(&spec, Level::State).chain(variables.clone());
-        let mut finder = ActionFinder {
-            definitions: &definitions,
-            action_names: &definition_names(&spec, Level::Action).collect(),
-            state_names: &state_names.collect(),
-            nodes: constants.nodes.as_deref(),
-            actions: Vec::new(),
-            unnamed: Vec::new(),
-        };
-        if let Some(next) = behaviour.next(&definitions) {
-            finder.find(next);
+            guessed = guess_config(&mut draft, &declarations)?;
         }
 
-        Ok(Outline {
-            resizable_nodes: constants.resizable_nodes(),
-            module: modules[loaded.root].name.name.to_string(),
-            variables,
-            actions: finder.actions,
-            unnamed: finder.unnamed,
-            nodes: constants.nodes,
-            integer_nodes: constants.integer_nodes,
-            node_count: constants.node_count,
-            config: text,
-            guessed: constants.guessed,
-            files,
-        })
+        let spec = draft.load().map_err(|error| {
+            // An error in the user's own configuration has a better place than one in the draft.
+            let own = config.and_then(|config| config_error(&files, config));
+            own.unwrap_or(error).render()
+        })?;
+        if spec.next().is_none() || spec.init().is_none() || spec.variables().is_empty() {
+            return Err(no_behaviour(&spec, root));
+        }
+
+        // A target rejects values that have no effect, but TLC accepts them.
+        draft.config.assignments.retain(|assignment| {
+            assignment.module.is_some() || spec.has_name(&assignment.name.name)
+        });
+
+        let nodes = Nodes::adopt(&mut draft, &spec, &declarations);
+        let spec = draft.load().map_err(|error| error.render())?;
+        let mut outline = Outline::of(&draft, &spec, &nodes, guessed);
+        if outline.actions.is_empty() {
+            return Err(no_action(&outline, root));
+        }
+
+        outline.notes.extend(check_initial_states(&spec, root)?);
+        outline.check(&draft, &nodes)?;
+        Ok(outline)
+    }
+
+    /// Describes a spec whose configuration is final.
+    fn of(draft: &Draft, spec: &Spec, nodes: &Nodes, guessed: Vec<String>) -> Outline {
+        let events = Events::of(spec, nodes);
+
+        let node_count = match nodes.values.len() {
+            0 => DEFAULT_NODES,
+            count => count,
+        };
+        let constants = config_text(&draft.config, &guessed);
+        let plural = if node_count == 1 { "" } else { "s" };
+
+        Outline {
+            module: draft.module.to_owned(),
+            files: draft.files.to_vec(),
+            variables: spec.variables().iter().map(ToString::to_string).collect(),
+            has_crash: has_crash(spec, &events.actions),
+            actions: events.actions,
+            unnamed: events.unnamed,
+            nodes: nodes.name.clone(),
+            node_definitions: nodes.definitions(spec),
+            node_count: u8::try_from(node_count).expect("a cluster has few nodes"),
+            resizable_nodes: nodes.name.clone().filter(|_| nodes.is_resizable),
+            config: format!("\\* The configuration for {node_count} node{plural}.\n{constants}"),
+            guessed,
+            notes: nodes.note.iter().cloned().chain(events.notes).collect(),
+        }
+    }
+
+    /// Loads the generated module and configuration in the same way as a target.
+    fn check(&mut self, draft: &Draft, nodes: &Nodes) -> Result<(), String> {
+        let files = draft.target_files(&mapping::module(self), &self.config);
+        let model = Model::load(&files, &[], &Options::default()).map_err(|error| {
+            let module = mapping::module_name(self);
+            format!(
+                "{}note: a target could not load {module}.tla and Fuzz.cfg, so nothing was written",
+                error.render()
+            )
+        })?;
+
+        for (index, value) in nodes.values.iter().enumerate() {
+            if !node_value(index, model.spec()).is_ok_and(|found| found == *value) {
+                let name = node_name(index);
+                self.notes.push(format!(
+                    "events call a node {name}, but `{name}` is something else in the spec\n\
+                     help: rename `{name}` in the spec"
+                ));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the actions with their names in generated code, which are in snake case.
@@ -137,99 +221,128 @@ impl Outline {
     }
 }
 
-/// The definition of a spec's behaviours.
-enum Behaviour {
-    /// The names of the initial predicate and the next-state relation.
-    Relations(String, String),
-    /// The name of a temporal formula, such as `Init /\ [][Next]_vars`.
-    Formula(String),
-}
-
-impl Behaviour {
-    fn from_config(config: &Config) -> Result<Behaviour, &'static str> {
-        match (&config.specification, &config.init, &config.next) {
-            (Some(formula), ..) => Ok(Behaviour::Formula(formula.name.to_string())),
-            (None, Some(init), Some(next)) => Ok(Behaviour::Relations(
-                init.name.to_string(),
-                next.name.to_string(),
-            )),
-            _ => Err("the configuration has neither INIT and NEXT nor SPECIFICATION"),
-        }
-    }
-
-    /// Looks for the usual names: `Init` and `Next`, or `Spec`.
-    fn guess(definitions: &Definitions) -> Result<Behaviour, &'static str> {
-        if definitions.get("Init").is_some() && definitions.get("Next").is_some() {
-            return Ok(Behaviour::Relations("Init".to_owned(), "Next".to_owned()));
-        }
-        if definitions.get("Spec").is_some() {
-            return Ok(Behaviour::Formula("Spec".to_owned()));
-        }
-
-        Err("the module defines neither `Init` and `Next` nor `Spec`\n\
+/// Fills the configuration of a spec that has none. Returns the constants with guessed values.
+fn guess_config(draft: &mut Draft, declarations: &Declarations) -> Result<Vec<String>, String> {
+    let module = draft.module;
+    draft.config = guess::behaviour(declarations).ok_or_else(|| {
+        format!(
+            "{module}.tla: the module defines neither `Init` and `Next` nor `Spec`\n\
              help: pass a configuration with INIT and NEXT, or with SPECIFICATION: \
-             `--config FILE.cfg`")
-    }
+             `--config FILE.cfg`"
+        )
+    })?;
 
-    /// Returns the next-state relation.
-    fn next<'a>(&self, definitions: &'a Definitions) -> Option<&'a Expr> {
-        match self {
-            Behaviour::Relations(_, next) => Some(&definitions.get(next)?.body),
-            Behaviour::Formula(formula) => next_state_action(&definitions.get(formula)?.body),
+    guess::constants(draft, declarations).map_err(|obstacle| {
+        format!(
+            "{}help: modelfuzz could not guess a configuration; \
+             write {module}.cfg with the right values, starting from this guess:\n\n{}",
+            obstacle.message,
+            config_text(&draft.config, &[]).trim_end()
+        )
+    })
+}
+
+/// Checks that a target can compute and store all initial states. Returns a note if there are more
+/// than the model follows.
+fn check_initial_states(spec: &Spec, root: &str) -> Result<Option<String>, String> {
+    let help = "help: pass a configuration whose INIT is the state in which your system starts: \
+                `--config FILE.cfg`";
+    let followed = Options::default().frontier;
+
+    let mut count = 0;
+    let mut distinct = Vec::new();
+    let result = Evaluator::new(spec).visit_initial_states(spec, &mut |state| {
+        if distinct.len() <= followed && !distinct.contains(&state) {
+            distinct.push(state);
         }
+        count += 1;
+        count <= MAX_INITIAL_STATES
+    });
+
+    if let Err(error) = result {
+        let error = error.to_diagnostic().render(spec.sources());
+        return Err(format!("{error}{help}"));
     }
+    if count == 0 {
+        return Err(format!(
+            "{root}: no state satisfies the initial predicate\n{help}"
+        ));
+    }
+    if count > MAX_INITIAL_STATES {
+        return Err(format!(
+            "{root}: the spec has more than {MAX_INITIAL_STATES} initial states\n{help}"
+        ));
+    }
+
+    if distinct.len() <= followed {
+        return Ok(None);
+    }
+    Ok(Some(format!(
+        "the spec has more than {followed} initial states, but at most {followed} states may match \
+         the events\n\
+         help: define the state in which your system starts, and name it after INIT in Fuzz.cfg"
+    )))
 }
 
-/// Returns the action `A` of a formula that contains `[][A]_v`.
-fn next_state_action(expr: &Expr) -> Option<&Expr> {
-    match &*expr.kind {
-        ExprKind::And(parts) => parts.iter().find_map(next_state_action),
-        // `[]` is an operator, so `[A]_v` is one of the arguments.
-        ExprKind::Apply { args, .. } => args.iter().find_map(next_state_action),
-        ExprKind::Square { action, .. } => Some(action),
-        _ => None,
-    }
+/// Returns the errors of a spec with the user's configuration.
+fn config_error(files: &[SpecFile], (name, text): (&str, &str)) -> Option<LoadError> {
+    let modules = files.iter().map(|file| (&*file.name, &*file.text));
+    let all = modules.chain([(name, text)]);
+    let loader = Memory::new(all.map(|(name, text)| (name.into(), text.into())).collect());
+
+    let root = files.last().expect("a spec has a root module");
+    Spec::load(&loader, &root.name, name).err()
 }
 
-/// Returns the configuration for fuzzing. It omits the statements that only a model checker uses:
-/// constraints, symmetry, properties and the deadlock check.
-fn config_text(constants: &Constants, behaviour: &Behaviour, config: &Config) -> String {
-    let mut text = format!(
-        "\\* The configuration for {} nodes.\n",
-        constants.node_count
-    );
-
-    if !constants.lines.is_empty() {
-        text += "CONSTANTS\n";
-    }
-    for line in &constants.lines {
-        let (name, _) = line.split_once(' ').expect("a line has a name and a value");
-        let note = if constants.guessed.iter().any(|guessed| guessed == name) {
-            "  \\* TODO: check this value"
-        } else {
-            ""
-        };
-        text += &format!("  {line}{note}\n");
+fn no_behaviour(spec: &Spec, root: &str) -> String {
+    if spec.variables().is_empty() {
+        return format!(
+            "{root}: the spec has no action, because it has no variables\n\
+             help: pass a spec that describes the steps of your system"
+        );
     }
 
-    text += &match behaviour {
-        Behaviour::Relations(init, next) => format!("INIT {init}\nNEXT {next}\n"),
-        Behaviour::Formula(formula) => format!("SPECIFICATION {formula}\n"),
+    format!(
+        "{root}: the spec has no action, because the configuration names neither INIT and NEXT \
+         nor a SPECIFICATION\n\
+         help: add `INIT Init` and `NEXT Next` to the configuration"
+    )
+}
+
+fn no_action(outline: &Outline, root: &str) -> String {
+    let reason = match outline.unnamed.first() {
+        Some(step) => format!("a mapping module cannot refer to the step `{step}`"),
+        None => "its next-state relation changes no variable".to_owned(),
     };
-    if let Some(view) = &config.view {
-        text += &format!("VIEW {}\n", view.name);
+
+    format!(
+        "{root}: the spec has no action, because {reason}\n\
+         help: define an operator for each kind of step, and list the operators: `Next == A \\/ B`"
+    )
+}
+
+/// Returns whether the next-state relation has steps of an operator `Crash`. This operator may list
+/// several actions.
+fn has_crash(spec: &Spec, actions: &[Action]) -> bool {
+    if actions.iter().any(|action| action.event == "Crash") {
+        return true;
     }
-    for invariant in &config.invariants {
-        text += &format!("INVARIANT {}\n", invariant.name);
-    }
-    text
+
+    let config = spec.config();
+    let mut relation = config.next.iter().chain(&config.specification);
+    let crash = spec.definition("Crash");
+    crash.is_some_and(|crash| crash.level == Level::Action)
+        && relation.any(|relation| spec.uses(&relation.name).contains("Crash"))
 }
 
 /// Returns the files of all modules except the standard modules.
 fn spec_files(modules: &[Module], sources: &SourceMap) -> Vec<SpecFile> {
-    let mut files = Vec::new();
+    let mut files: Vec<SpecFile> = Vec::new();
     for module in modules.iter().filter(|module| !module.standard) {
         let file = sources.file(module.span.file).expect("a module has a file");
+
+        // A file may have several modules. The module that names the file is loaded last.
+        files.retain(|known| known.path != file.path);
         files.push(SpecFile {
             name: format!("{}.tla", module.name.name),
             path: file.path.clone(),
@@ -239,26 +352,16 @@ fn spec_files(modules: &[Module], sources: &SourceMap) -> Vec<SpecFile> {
     files
 }
 
-fn load_spec(files: &[SpecFile], config: &str) -> Result<Spec, LoadError> {
-    let mut all: Vec<(String, String)> = files
-        .iter()
-        .map(|file| (file.name.clone(), file.text.clone()))
-        .collect();
-    all.push(("Fuzz.cfg".to_owned(), config.to_owned()));
-
-    let root = files.last().expect("a spec has a root module");
-    Spec::load(&Memory::new(all), &root.name, "Fuzz.cfg")
-}
-
-/// Returns the names of all definitions of a level.
-fn definition_names(spec: &Spec, level: Level) -> impl Iterator<Item = String> {
-    let definitions = spec.definitions().into_iter();
-    definitions
-        .filter(move |def| def.level == level)
-        .map(|def| def.name.to_string())
-}
-
+/// Parses a configuration file, or the configuration in the file of a module.
 fn read_config(name: &str, text: &str, sources: &mut SourceMap) -> Result<Config, String> {
-    let file = sources.add(name.as_ref(), text.to_owned());
-    parse_config(file, text).map_err(|diagnostic| diagnostic.render(sources))
+    let path = Path::new(name);
+    let file = sources.add(path, text.to_owned());
+
+    let mut text = text.to_owned();
+    if path.extension().is_some_and(|extension| extension == "tla") {
+        let module = path.file_stem().unwrap_or_default().to_string_lossy();
+        text = embedded_config(&text, &module)
+            .ok_or_else(|| format!("`{name}` contains no configuration"))?;
+    }
+    parse_config(file, &text).map_err(|diagnostic| diagnostic.render(sources))
 }

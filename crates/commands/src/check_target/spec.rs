@@ -5,6 +5,7 @@ use modelfuzz_adapter::cluster::{EVENTS, NODES};
 use modelfuzz_adapter::schedule::Kind;
 use modelfuzz_cli::CommandError;
 use modelfuzz_engine::model::Model;
+use modelfuzz_engine::model::node_value;
 use modelfuzz_tla::Spec;
 
 use super::CheckResult;
@@ -163,7 +164,7 @@ fn check_choices(unused: &[Kind], counts: &Counts) -> CheckResult {
 fn check_constants(spec: &Spec, nodes: u8) -> CheckResult {
     let numbers = 1..=u16::from(*NODES.end()).max(u16::from(nodes));
     let defined: Vec<bool> = numbers
-        .map(|number| spec.constant(&format!("n{number}")).is_some())
+        .map(|number| node_value(usize::from(number) - 1, spec).is_ok())
         .collect();
     if !defined.contains(&true) {
         let checked =

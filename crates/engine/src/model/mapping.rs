@@ -313,11 +313,13 @@ impl Converter {
             return Ok(*word);
         }
 
-        let value = lookup(&format!("n{}", index + 1), spec)?;
+        let value = node_value(index, spec)?;
         let word = evaluator.add(&value);
 
-        // A model value survives a reset of the evaluator. Values with parts do not.
-        if matches!(value, Tla::Model(_)) {
+        // Model values, strings and small numbers survive a reset of the evaluator. Values with
+        // parts do not.
+        let is_small = matches!(value, Tla::Int(number) if Word::int(number).is_some());
+        if is_small || matches!(value, Tla::Model(_) | Tla::Str(_)) {
             self.nodes.resize(self.nodes.len().max(index + 1), None);
             self.nodes[index] = Some(word);
         }
@@ -355,7 +357,7 @@ pub fn convert(value: &Value, spec: &Spec) -> Result<Tla, MappingError> {
         Value::Bool(bool) => Tla::Bool(*bool),
         Value::Int(number) => Tla::Int(*number),
         Value::Str(text) => Tla::Str(spec.symbol(text)),
-        Value::Node(node) => lookup(&format!("n{}", node.index() + 1), spec)?,
+        Value::Node(node) => node_value(node.index(), spec)?,
         Value::Constant(name) => lookup(name, spec)?,
         Value::Seq(items) => Tla::seq(convert_all(items, spec)?),
         Value::Set(items) => Tla::set(convert_all(items, spec)?),
@@ -371,6 +373,25 @@ pub fn convert(value: &Value, spec: &Spec) -> Result<Tla, MappingError> {
 
 fn convert_all(items: &[Value], spec: &Spec) -> Result<Vec<Tla>, MappingError> {
     items.iter().map(|item| convert(item, spec)).collect()
+}
+
+/// The name of a sequence of all nodes. A mapping module defines it if the spec uses the names `n1`,
+/// `n2` and so on for something else, such as the labels of PlusCal.
+pub const NODE_SEQUENCE: &str = "ClusterNodes";
+
+/// Returns the value that the spec has for a node. The first node has the index 0.
+///
+/// # Errors
+///
+/// Fails if the spec has no value for the node.
+pub fn node_value(index: usize, spec: &Spec) -> Result<Tla, MappingError> {
+    let name = format!("n{}", index + 1);
+    let Some(Tla::Seq(nodes)) = spec.constant(NODE_SEQUENCE) else {
+        return lookup(&name, spec);
+    };
+
+    let node = nodes.as_slice().get(index).cloned();
+    node.ok_or(MappingError::UnknownConstant(name))
 }
 
 fn lookup(name: &str, spec: &Spec) -> Result<Tla, MappingError> {

@@ -38,7 +38,7 @@ use mapping::{Converter, Mapped, Mapping};
 pub use diagnostics::Condition;
 pub use error::MappingError;
 pub use frontier::INTERNAL_ACTION;
-pub use mapping::convert;
+pub use mapping::{NODE_SEQUENCE, convert, node_value};
 pub(crate) use mark::Mark;
 pub use view::MAX_SYMMETRIC_NODES;
 

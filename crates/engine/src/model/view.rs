@@ -6,6 +6,8 @@ use modelfuzz_tla::Spec;
 use modelfuzz_tla::fast::{FastEvaluator, StateRef, Word};
 use modelfuzz_tla::value::{Permutation, Set, Value};
 
+use super::node_value;
+
 /// The maximum number of nodes with symmetry. Five nodes have 120 permutations.
 pub const MAX_SYMMETRIC_NODES: u8 = 5;
 
@@ -13,8 +15,8 @@ pub const MAX_SYMMETRIC_NODES: u8 = 5;
 /// configuration does not define all nodes.
 pub fn node_permutations(spec: &Spec, nodes: u8) -> Vec<Permutation> {
     let mut names = Vec::new();
-    for number in 1..=nodes.min(MAX_SYMMETRIC_NODES) {
-        let Some(name) = spec.constant(&format!("n{number}")) else {
+    for index in 0..nodes.min(MAX_SYMMETRIC_NODES) {
+        let Ok(name) = node_value(index.into(), spec) else {
             return Vec::new();
         };
         names.push(name);

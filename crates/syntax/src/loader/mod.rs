@@ -164,9 +164,6 @@ struct Loading<'l> {
     errors: Vec<Diagnostic>,
     /// The modules from the root to the current one.
     open: Vec<OpenModule>,
-    /// The file of the root module, and the end of this module. More modules may follow in the same
-    /// file.
-    root: Option<(FileId, usize)>,
     /// The modules that the search has reached, by name.
     progress: Map<Rc<str>, Progress>,
 }
@@ -180,7 +177,6 @@ impl<'l> Loading<'l> {
             standard: Vec::new(),
             errors: Vec::new(),
             open: Vec::new(),
-            root: None,
             progress: Map::default(),
         }
     }
@@ -246,7 +242,7 @@ impl<'l> Loading<'l> {
         self.progress.insert(name.clone(), Progress::Done);
 
         let Some(loaded) = self.loader.load(file) else {
-            return self.open_module_of_root_file(name, reference)
+            return self.open_following_module(name, reference)
                 || self.open_library(name, reference);
         };
         match loaded {
@@ -264,13 +260,17 @@ impl<'l> Loading<'l> {
         true
     }
 
-    /// Loads a module that follows the root module in its file. Returns false if there is no such
+    /// Loads a module that follows an open module in its file. Returns false if there is no such
     /// module.
-    fn open_module_of_root_file(&mut self, name: &Rc<str>, reference: Option<Span>) -> bool {
-        let Some((file, end)) = self.root else {
-            return false;
-        };
-        let Some(start) = named_header(self.text(file), end, name) else {
+    ///
+    /// TLC only searches the file of the root module. But a spec with several modules in one file
+    /// must also load if a mapping module extends the spec.
+    fn open_following_module(&mut self, name: &Rc<str>, reference: Option<Span>) -> bool {
+        let found = self.open.iter().find_map(|open| {
+            let Span { file, end, .. } = open.module.span;
+            Some((file, named_header(self.text(file), end as usize, name)?))
+        });
+        let Some((file, start)) = found else {
             return false;
         };
 
@@ -311,8 +311,6 @@ impl<'l> Loading<'l> {
             }
             Ok((module, references)) => {
                 let module = Module { standard, ..module };
-                // The first module that is opened is the root module.
-                self.root.get_or_insert((file, module.span.end as usize));
                 self.progress.insert(name.clone(), Progress::Open);
                 self.open.push(OpenModule {
                     module,

@@ -125,6 +125,19 @@ fn modules_may_follow_the_root_in_its_file() {
 }
 
 #[test]
+fn modules_may_follow_an_extended_module_in_its_file() {
+    let (name, outer) = module("Outer", "EXTENDS Helper");
+    let (_, helper) = module("Helper", "x == 1");
+    let loader = Memory::new(vec![
+        module("Root", "EXTENDS Outer"),
+        (name, format!("{outer}\n{helper}")),
+    ]);
+
+    let loaded = load_modules(&loader, "Root.tla").unwrap();
+    assert_eq!(order(&loaded), ["Helper", "Outer", "Root"]);
+}
+
+#[test]
 fn a_missing_module_is_reported_where_it_is_needed() {
     let expected = "\
 error: there is no module `Protocoll`

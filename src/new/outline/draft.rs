@@ -1,0 +1,99 @@
+//! A spec with a configuration that may still change.
+
+use modelfuzz_adapter::SpecFiles;
+use modelfuzz_tla::cfg::Config;
+use modelfuzz_tla::diagnostic::Diagnostic;
+use modelfuzz_tla::loader::Memory;
+use modelfuzz_tla::{Evaluator, LoadError, Spec, State};
+
+use super::SpecFile;
+use crate::new::constants::config_text;
+
+/// The file name of the configuration for fuzzing.
+const CONFIG: &str = "Fuzz.cfg";
+
+/// A spec with a configuration that may still change.
+#[derive(Clone)]
+pub struct Draft<'a> {
+    /// The name of the root module.
+    pub module: &'a str,
+    pub files: &'a [SpecFile],
+    pub config: Config,
+}
+
+/// The reason why a configuration is not usable.
+#[derive(Debug)]
+pub struct Obstacle {
+    /// The number of checks that have passed.
+    pub progress: usize,
+    /// The text of the assumption that does not hold, if there is one.
+    pub assumption: Option<String>,
+    /// The error for the user.
+    pub message: String,
+}
+
+impl Draft<'_> {
+    /// Returns the files of a target with this mapping module and this configuration.
+    pub fn target_files(&self, mapping: &str, config: &str) -> SpecFiles {
+        let root = format!("{}Events.tla", self.module);
+        let files = self.files.iter().map(|file| (&*file.name, &*file.text));
+        SpecFiles::new(files.chain([(&*root, mapping)]), &root, (CONFIG, config))
+    }
+
+    /// Loads the spec below an empty mapping module. The result sees only the names that a mapping
+    /// module can use, so it does not see `LOCAL` definitions.
+    pub fn load(&self) -> Result<Spec, LoadError> {
+        let module = self.module;
+        let mapping = format!("---- MODULE {module}Events ----\nEXTENDS {module}\n====\n");
+
+        let target = self.target_files(&mapping, &config_text(&self.config, &[]));
+        Spec::load(&Memory::new(target.files), &target.root, &target.config)
+    }
+
+    /// Checks that the spec loads, that all assumptions hold, and that there is an initial state.
+    pub fn first_obstacle(&self) -> Option<Obstacle> {
+        let obstacle = |progress, message| Obstacle {
+            progress,
+            assumption: None,
+            message,
+        };
+
+        let spec = match self.load() {
+            Ok(spec) => spec,
+            Err(error) => return Some(obstacle(0, error.render())),
+        };
+        let sources = spec.sources();
+        let mut evaluator = Evaluator::new(&spec);
+
+        let mut progress = 1;
+        for (_, assumption) in spec.assumptions() {
+            let (place, _) = spec.expression_place(*assumption);
+            let error = match evaluator.holds(&spec, *assumption, &State::new(Vec::new())) {
+                Ok(true) => {
+                    progress += 1;
+                    continue;
+                }
+                Ok(false) => Diagnostic::new(place, "this assumption is false"),
+                Err(error) => error.to_diagnostic(),
+            };
+
+            return Some(Obstacle {
+                assumption: Some(sources.text(place).to_owned()),
+                ..obstacle(progress, error.render(sources))
+            });
+        }
+
+        let mut has_state = false;
+        let result = evaluator.visit_initial_states(&spec, &mut |_| {
+            has_state = true;
+            false
+        });
+        match result {
+            Err(error) => Some(obstacle(progress, error.to_diagnostic().render(sources))),
+            Ok(_) if !has_state => Some(obstacle(progress, NO_INITIAL_STATE.to_owned())),
+            Ok(_) => None,
+        }
+    }
+}
+
+const NO_INITIAL_STATE: &str = "error: no state satisfies the initial predicate\n";

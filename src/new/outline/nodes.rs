@@ -1,0 +1,276 @@
+//! Finds the nodes of a spec, and connects them to the nodes `n1`, `n2`, ... of events.
+//!
+//! The configuration renames nodes that are model values. Numbers and strings stay as they are,
+//! because the spec may contain them. For these nodes, the mapping module defines `n1 == 1`.
+
+use std::rc::Rc;
+
+use modelfuzz_engine::model::NODE_SEQUENCE;
+use modelfuzz_tla::cfg::{Config, Constant};
+use modelfuzz_tla::value::Value;
+use modelfuzz_tla::{Declarations, Spec};
+
+use super::draft::Draft;
+use crate::new::constants::{model_value, model_values, rename, set_of};
+
+/// Common names for the set of nodes, in lower case. If a spec has several of them, the first one
+/// in this list counts. The translation of PlusCal defines `ProcSet`.
+const NODE_SETS: [&str; 19] = [
+    "server",
+    "servers",
+    "node",
+    "nodes",
+    "replica",
+    "replicas",
+    "proc",
+    "procs",
+    "process",
+    "processes",
+    "rm",
+    "acceptor",
+    "acceptors",
+    "participant",
+    "participants",
+    "host",
+    "hosts",
+    "peers",
+    "procset",
+];
+
+/// The maximum number of nodes in a cluster.
+const MAX_NODES: usize = 16;
+
+/// The number of nodes that a small set of nodes gets, if the spec allows this.
+///
+/// Configurations for model checking often have only two nodes, because each node multiplies the
+/// number of states. Some bugs need three nodes, and fuzzing with three is hardly slower.
+pub const DEFAULT_NODES: usize = 3;
+
+/// The nodes of a spec.
+#[derive(Clone, Debug, Default)]
+pub struct Nodes {
+    /// The constant or the definition that is a set of nodes, if there is one.
+    pub name: Option<String>,
+    /// The value of each node in the configuration for fuzzing.
+    pub values: Vec<Value>,
+    /// Whether `name` has all nodes. It may have fewer, as in `Server = n1 Client = {n2, n3}`.
+    has_all: bool,
+    /// Whether `name` is a constant that the option `--nodes` can change.
+    pub is_resizable: bool,
+    /// A note for the user if the spec has other names for the nodes.
+    pub note: Option<String>,
+}
+
+impl Nodes {
+    /// Finds the nodes of a spec, and renames them in its configuration.
+    pub fn adopt(draft: &mut Draft, spec: &Spec, declarations: &Declarations) -> Nodes {
+        let (name, members) = node_set(spec, declarations).unzip();
+        let members = members.unwrap_or_default();
+
+        // If the configuration uses the names of events, its author has decided which node is which.
+        let numbered = numbered_nodes(&draft.config);
+        let is_numbered = !numbered.is_empty() && members.iter().all(|one| numbered.contains(one));
+
+        let mut nodes = Nodes {
+            name,
+            ..Nodes::default()
+        };
+        if is_numbered {
+            nodes.has_all = members.len() == numbered.len();
+            nodes.values = numbered;
+        } else {
+            nodes.has_all = true;
+            nodes.values = rename_nodes(&mut draft.config, &members);
+            nodes.note = nodes.name.as_ref().map(|name| note(name, &members));
+        }
+
+        nodes.is_resizable = nodes.has_all && nodes.is_only_use(&draft.config);
+        if nodes.is_resizable && !is_numbered && nodes.values.len() < DEFAULT_NODES {
+            nodes.grow(draft);
+        }
+        nodes
+    }
+
+    /// Returns whether the configuration lists the nodes in their constant and nowhere else.
+    ///
+    /// For example, `Quorum = {{n1, n2}, {n1, n3}, {n2, n3}}` is wrong for five nodes.
+    fn is_only_use(&self, config: &Config) -> bool {
+        let (own, others): (Vec<_>, Vec<_>) = config.assignments.iter().partition(|assignment| {
+            assignment.module.is_none() && Some(&*assignment.name.name) == self.name.as_deref()
+        });
+
+        let elsewhere = model_values(others);
+        !own.is_empty()
+            && model_values(own).len() == self.values.len()
+            && (0..MAX_NODES).all(|index| !elsewhere.contains(&node_name(index)))
+    }
+
+    /// Adds nodes, unless this breaks an assumption or the initial predicate.
+    fn grow(&mut self, draft: &mut Draft) {
+        let mut larger = draft.clone();
+        for assignment in &mut larger.config.assignments {
+            if Some(&*assignment.name.name) == self.name.as_deref() {
+                assignment.value = node_constant(0..DEFAULT_NODES);
+            }
+        }
+
+        if larger.first_obstacle().is_none() {
+            *draft = larger;
+            self.values = (0..DEFAULT_NODES).map(node_model).collect();
+        } else {
+            self.is_resizable = false;
+        }
+    }
+
+    /// Returns whether a value is a set of nodes.
+    pub fn contain_all(&self, set: &Value) -> bool {
+        let elements = set.enumerate(MAX_NODES);
+        elements.is_ok_and(|elements| elements.iter().all(|one| self.values.contains(one)))
+    }
+
+    /// Returns whether a constant set has all nodes, for each number of nodes that is allowed.
+    pub fn are_all_in(&self, set: &str, value: &Value) -> bool {
+        if self.is_resizable {
+            return self.name.as_deref() == Some(set);
+        }
+
+        let mut nodes = self.values.iter();
+        nodes.all(|node| value.contains(node) == Ok(true))
+    }
+
+    /// Returns whether an expression is the set of all sets of nodes.
+    pub fn is_powerset(&self, set: &str) -> bool {
+        self.has_all && self.name.is_some() && set.strip_prefix("SUBSET ") == self.name.as_deref()
+    }
+
+    /// Returns the part of the mapping module that gives values to the nodes of events.
+    pub fn definitions(&self, spec: &Spec) -> String {
+        let mut unnamed = Vec::new();
+        for (index, value) in self.values.iter().enumerate() {
+            if !matches!(value, Value::Model(_)) {
+                unnamed.push((node_name(index), value));
+            }
+        }
+        if unnamed.is_empty() {
+            return String::new();
+        }
+
+        let mut text = String::from(
+            "\n\\* Events call the nodes n1, n2 and so on. These are their values in the spec.\n",
+        );
+
+        let is_taken = unnamed.iter().any(|(name, _)| spec.has_name(name));
+        if is_taken && unnamed.len() == self.values.len() {
+            let sequence = Value::seq(self.values.clone());
+            return text + &format!("{NODE_SEQUENCE} == {sequence}\n");
+        }
+
+        for (name, value) in unnamed {
+            if !spec.has_name(&name) {
+                text += &format!("{name} == {value}\n");
+            }
+        }
+        text
+    }
+}
+
+/// Selects the name that most likely is the set of nodes, among those that `accepts` accepts.
+pub fn common_name(names: &[Rc<str>], accepts: impl Fn(&str) -> bool) -> Option<&str> {
+    for common in NODE_SETS {
+        for name in names {
+            if name.eq_ignore_ascii_case(common) && accepts(name) {
+                return Some(name);
+            }
+        }
+    }
+    None
+}
+
+/// Returns the name and the elements of the set of nodes.
+fn node_set(spec: &Spec, declarations: &Declarations) -> Option<(String, Vec<Value>)> {
+    let is_possible = |name: &str| elements(spec, name).is_some();
+    let common = common_name(&declarations.constants, is_possible)
+        .or_else(|| common_name(&declarations.definitions, is_possible));
+    if let Some(name) = common {
+        return Some((name.to_owned(), elements(spec, name)?));
+    }
+
+    // If only one constant is a set of names, its own name does not matter.
+    let mut sets = Vec::new();
+    for name in &declarations.constants {
+        if let Some(values) = elements(spec, name)
+            && !values.iter().any(|value| matches!(value, Value::Int(_)))
+        {
+            sets.push((name.to_string(), values));
+        }
+    }
+    sets.pop().filter(|_| sets.is_empty())
+}
+
+/// Returns the elements of a constant or a definition if they can be nodes.
+fn elements(spec: &Spec, name: &str) -> Option<Vec<Value>> {
+    let set = spec.constant(name)?.enumerate(MAX_NODES).ok()?;
+    let is_simple = |one: &Value| matches!(one, Value::Int(_) | Value::Str(_) | Value::Model(_));
+
+    if (1..=MAX_NODES).contains(&set.len()) && set.iter().all(is_simple) {
+        return Some(set.as_slice().to_vec());
+    }
+    None
+}
+
+/// Returns the model values `n1`, `n2` and so on of a configuration, up to the first gap.
+fn numbered_nodes(config: &Config) -> Vec<Value> {
+    let names = model_values(&config.assignments);
+    let indices = (0..MAX_NODES).take_while(|index| names.contains(&node_name(*index)));
+    indices.map(node_model).collect()
+}
+
+/// Renames the nodes that are model values, and returns the new values of all nodes.
+fn rename_nodes(config: &mut Config, nodes: &[Value]) -> Vec<Value> {
+    let mut values = nodes.to_vec();
+    let mut names: Vec<(Rc<str>, Rc<str>)> = Vec::new();
+    for (index, value) in values.iter_mut().enumerate() {
+        if let Value::Model(old) = value {
+            names.push((old.as_str().into(), node_name(index)));
+            *value = node_model(index);
+        }
+    }
+
+    // Another model value must not become equal to a node.
+    let existing = model_values(&config.assignments);
+    for index in 0..MAX_NODES {
+        let mut other = node_name(index).to_string();
+        while existing.contains(other.as_str()) {
+            other.push('_');
+        }
+        names.push((node_name(index), other.into()));
+    }
+
+    for assignment in &mut config.assignments {
+        rename(&mut assignment.value, &names);
+    }
+    values
+}
+
+fn note(set: &str, nodes: &[Value]) -> String {
+    let pairs: Vec<String> = (0..)
+        .zip(nodes)
+        .map(|(index, node)| format!("{} is {node}", node_name(index)))
+        .collect();
+    format!("the nodes are the elements of `{set}`: {}", pairs.join(", "))
+}
+
+/// Returns the name of a node in events. The first node has the index 0.
+pub fn node_name(index: usize) -> Rc<str> {
+    format!("n{}", index + 1).into()
+}
+
+fn node_model(index: usize) -> Value {
+    Value::model(&node_name(index))
+}
+
+/// Returns the set of the nodes with these indices, for a configuration.
+pub fn node_constant(indices: impl IntoIterator<Item = usize>) -> Constant {
+    let names = indices.into_iter().map(node_name);
+    set_of(names.map(|name| model_value(&name)))
+}
