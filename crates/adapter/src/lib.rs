@@ -102,11 +102,15 @@ pub mod observation;
 pub mod oracle;
 mod owner;
 pub mod schedule;
+mod scoped_target;
+mod serialize;
 mod spec_files;
 mod target;
 pub mod trace;
 
 pub use error::{CheckError, TargetError};
 pub use owner::{Owner, OwnerScope};
+pub use scoped_target::ScopedTarget;
+pub use serialize::as_set;
 pub use spec_files::SpecFiles;
 pub use target::{Options, Target, unused};

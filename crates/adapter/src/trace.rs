@@ -26,8 +26,8 @@ pub type Trace = Vec<Event>;
 /// use modelfuzz_adapter::trace::{Event, Value};
 ///
 /// let event = Event::new("Timeout")
-///     .with("i", Value::Node(NodeId(0)))
-///     .with("term", Value::Int(2));
+///     .with("i", NodeId(0))
+///     .with("term", 2);
 /// assert_eq!(event.to_string(), "Timeout(i = n1, term = 2)");
 /// assert_eq!(event.field("term"), Some(&Value::Int(2)));
 /// ```
@@ -54,8 +54,8 @@ impl Event {
 
     /// Adds a field.
     #[must_use]
-    pub fn with(mut self, name: impl Into<Text>, value: Value) -> Event {
-        self.fields.push((name.into(), value));
+    pub fn with(mut self, name: impl Into<Text>, value: impl Into<Value>) -> Event {
+        self.fields.push((name.into(), value.into()));
         self
     }
 
@@ -167,6 +167,49 @@ impl Value {
         }
     }
 }
+
+impl From<bool> for Value {
+    fn from(truth: bool) -> Value {
+        Value::Bool(truth)
+    }
+}
+
+impl From<NodeId> for Value {
+    fn from(node: NodeId) -> Value {
+        Value::Node(node)
+    }
+}
+
+impl From<&'static str> for Value {
+    fn from(text: &'static str) -> Value {
+        Value::str(text)
+    }
+}
+
+impl From<String> for Value {
+    fn from(text: String) -> Value {
+        Value::Str(text.into())
+    }
+}
+
+macro_rules! from_integers {
+    ($($type:ty),*) => {$(
+        /// Converts an integer. A number that does not fit into `i64` becomes a string, so that
+        /// different numbers stay different.
+        impl From<$type> for Value {
+            fn from(number: $type) -> Value {
+                match TryInto::<i64>::try_into(number).ok() {
+                    Some(number) => Value::Int(number),
+                    None => number.to_string().into(),
+                }
+            }
+        }
+    )*};
+}
+
+from_integers!(
+    i8, i16, i32, i64, i128, isize, u8, u16, u32, u64, u128, usize
+);
 
 /// Compares names. Equal names usually have the same address, which is faster to compare than their
 /// text.

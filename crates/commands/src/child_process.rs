@@ -17,7 +17,7 @@ use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_cli::{BUG_NOTICE, CommandError, Console, Exit, Outcome, VerdictArgs};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::minimize::FailedRun;
-use modelfuzz_engine::oracle::{CHECK, CRASH, Class, INVARIANT, SPEC};
+use modelfuzz_engine::oracle::{CHECK, CRASH, Class, HEALING, INVARIANT, SPEC};
 
 use super::Runner;
 use crate::Settings;
@@ -172,7 +172,7 @@ fn parse_class(text: &str) -> Option<Class> {
     let mut oracles = Kind::ALL
         .into_iter()
         .map(Kind::name)
-        .chain([CHECK, CRASH, INVARIANT, SPEC]);
+        .chain([CHECK, CRASH, HEALING, INVARIANT, SPEC]);
     oracles.find(|name| *name == oracle).map(|oracle| Class {
         oracle,
         detail: detail.to_owned(),
@@ -474,7 +474,7 @@ mod tests {
         for oracle in Kind::ALL
             .map(Kind::name)
             .into_iter()
-            .chain([CHECK, CRASH, INVARIANT, SPEC])
+            .chain([CHECK, CRASH, HEALING, INVARIANT, SPEC])
         {
             let class = Class {
                 oracle,

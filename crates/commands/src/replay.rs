@@ -117,7 +117,7 @@ fn print_steps(
     let mut text = text(&explanation);
 
     if first != second || failure != second_failure {
-        text += &difference(&first, &second);
+        text += &format!("\n{}", first.difference(&second));
         return Ok((text, Exit::Differs));
     }
 
@@ -134,6 +134,15 @@ fn print_steps(
     }
 
     match then.difference(&now) {
+        // The execution of a regression test changes when its bug is fixed.
+        Some(difference) if then.failure.is_some() && failure.is_none() => {
+            writeln!(
+                console.err,
+                "note: the recorded failure no longer happens; the execution differs {}",
+                printable(&shorten(&difference))
+            )?;
+            Ok((text, exit))
+        }
         Some(difference) => {
             text += &format!(
                 "\nthe execution differs from the recorded one {}\n",
@@ -142,32 +151,6 @@ fn print_steps(
             Ok((text, Exit::Differs))
         }
         None => Ok((text, exit)),
-    }
-}
-
-/// Describes where two executions of the same schedule differ.
-fn difference(first: &ExecutionLog, second: &ExecutionLog) -> String {
-    let same = first
-        .events()
-        .zip(second.events())
-        .take_while(|(one, other)| one == other)
-        .count();
-    let next = |log: &ExecutionLog| {
-        shorten(log.events().nth(same).unwrap_or("(end of the execution)")).into_owned()
-    };
-    let (one, other) = (next(first), next(second));
-    let intro = "\nthe system is not deterministic: two executions of this schedule differ\n";
-
-    if one == other {
-        format!(
-            "{intro}all {same} events are equal, but choices, spec states or the failure differ\n"
-        )
-    } else {
-        format!(
-            "{intro}after {same} equal events\n  \
-             first execution:  {one}\n  \
-             second execution: {other}\n"
-        )
     }
 }
 

@@ -176,7 +176,7 @@ impl<'a> Runner<'a> {
     pub fn failed_run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, CommandError> {
         let mut applied = AppliedChoices::default();
         let failure = self.run(schedule, &mut applied)?;
-        Ok(failure.map(|failure| applied.failed_run(schedule, failure)))
+        Ok(failure.map(|failure| applied.failed_run(schedule, failure.class)))
     }
 
     /// Runs a schedule and returns it with its events and its failure, ready to be written to a
@@ -273,9 +273,12 @@ impl<'a> ChoiceCounter<'a> {
 }
 
 impl Observer for ChoiceCounter<'_> {
+    fn before_choice(&mut self, index: usize, choice: Choice) {
+        self.choice.store(index, Ordering::Relaxed);
+        self.observer.before_choice(index, choice);
+    }
+
     fn choice(&mut self, index: usize, choice: Choice, applied: &Applied) {
-        // The observer is called after a choice, so the system applies the following choice next.
-        self.choice.store(index + 1, Ordering::Relaxed);
         self.observer.choice(index, choice, applied);
     }
 

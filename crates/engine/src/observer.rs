@@ -57,6 +57,12 @@ pub struct Visit<'a> {
 
 /// Observes an execution. All methods do nothing by default.
 pub trait Observer {
+    /// Reports a choice of a fixed schedule, or of the healing, before the system applies it. If the
+    /// system panics, [`Observer::choice`] does not follow.
+    fn before_choice(&mut self, index: usize, choice: Choice) {
+        let _ = (index, choice);
+    }
+
     /// Reports that the choice at `index` was applied. Its events follow.
     fn choice(&mut self, index: usize, choice: Choice, applied: &Applied) {
         let _ = (index, choice, applied);
@@ -95,6 +101,11 @@ impl Observer for () {}
 
 /// Passes everything on to two observers, the first one first.
 impl<A: Observer + ?Sized, B: Observer + ?Sized> Observer for (&mut A, &mut B) {
+    fn before_choice(&mut self, index: usize, choice: Choice) {
+        self.0.before_choice(index, choice);
+        self.1.before_choice(index, choice);
+    }
+
     fn choice(&mut self, index: usize, choice: Choice, applied: &Applied) {
         self.0.choice(index, choice, applied);
         self.1.choice(index, choice, applied);

@@ -8,14 +8,16 @@ use std::time::UNIX_EPOCH;
 
 use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
-use modelfuzz_adapter::{Owner, Target};
-use modelfuzz_cli::{CommandError, Console, not_there, print_message};
+use modelfuzz_adapter::{Owner, ScopedTarget, Target};
+use modelfuzz_cli::{
+    CommandError, Console, is_test_panic_requested, not_there, print_message, test_panic,
+};
+use modelfuzz_commands::Settings;
 use modelfuzz_commands::log::Log;
-use modelfuzz_commands::{ReproFile, Settings};
 
 use crate::driver::{self, DEBUG_PATH_VARIABLE, Driver};
 use crate::flags::{CommandLine, OPTIONS_VARIABLE, Parsed};
-use crate::internal_error::{self, ScopedTarget};
+use crate::internal_error;
 use crate::keep_going::Causes;
 use crate::{engine, exit_hook, input_recorder, jobs, report, shutdown, signals};
 
@@ -33,7 +35,10 @@ pub fn run(target: &'static dyn Target) -> ExitCode {
     };
 
     // Exit handlers still use the target.
-    let target = Box::leak(Box::new(ScopedTarget(target)));
+    let target = Box::leak(Box::new(ScopedTarget {
+        target,
+        after_choice: is_test_panic_requested().then_some(test_panic),
+    }));
     match dispatch(target, &arguments, &mut console) {
         Ok(code) => code,
         Err(error) => console.conclude(Err(error)).into(),

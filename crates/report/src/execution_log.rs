@@ -5,6 +5,7 @@ use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_engine::execution::{Observer, Visit};
 use modelfuzz_tla::hash::{stable64, stable128};
+use modelfuzz_tla::shorten;
 
 /// The choices, events and spec states of an execution. Executions that behave differently have
 /// different logs.
@@ -58,6 +59,32 @@ impl ExecutionLog {
 
         let bytes: Vec<u8> = hashes.into_iter().flat_map(u64::to_le_bytes).collect();
         stable128(&bytes)
+    }
+
+    /// Describes where a second execution of the same schedule differs from this execution.
+    pub fn difference(&self, second: &ExecutionLog) -> String {
+        let same = self
+            .events()
+            .zip(second.events())
+            .take_while(|(one, other)| one == other)
+            .count();
+        let next = |log: &ExecutionLog| {
+            shorten(log.events().nth(same).unwrap_or("(end of the execution)")).into_owned()
+        };
+        let (one, other) = (next(self), next(second));
+        let intro = "the system is not deterministic: two executions of the same schedule differ\n";
+
+        if one == other {
+            format!(
+                "{intro}all {same} events are equal, but choices, spec states or the failure differ\n"
+            )
+        } else {
+            format!(
+                "{intro}after {same} equal events\n  \
+                 first execution:  {one}\n  \
+                 second execution: {other}\n"
+            )
+        }
     }
 
     fn current_step(&mut self) -> &mut LoggedStep {

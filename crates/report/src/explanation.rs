@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 
 use modelfuzz_adapter::cluster::Moved;
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::oracle::Kind;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_engine::model::INTERNAL_ACTION;
-use modelfuzz_engine::oracle::{Failure, INVARIANT};
+use modelfuzz_engine::oracle::{CHECK, CRASH, Failure, HEALING, INVARIANT};
 use modelfuzz_tla::State;
 use modelfuzz_tla::value::Symbol;
 
@@ -57,16 +56,23 @@ impl Explanation {
         let Recording {
             initial,
             mut steps,
+            interrupted,
             rejected,
             ..
         } = recording;
-        let violation = failure
-            .as_ref()
-            .map(|failure| failed_step(failure, &mut steps, schedule));
+        steps.extend(interrupted);
+        let violation = failure.as_ref().map(|failure| failed_step(failure, &steps));
 
         add_implied_messages(&mut steps);
         let messages = Messages::new(&steps);
-        let cone = causal_cone(&steps, &messages, violation);
+
+        // A condition over all nodes can depend on each step, even without any message.
+        let is_global = |failure: &Failure| [CHECK, HEALING].contains(&failure.class.oracle);
+        let cone = if failure.as_ref().is_some_and(is_global) {
+            vec![true; steps.len()]
+        } else {
+            causal_cone(&steps, &messages, violation)
+        };
 
         let choices = schedule.0.len();
         Explanation {
@@ -170,27 +176,18 @@ impl Explanation {
     }
 }
 
-/// Returns the position of the step that failed. Adds a step for a choice that panicked, because
-/// the recording lacks it.
-fn failed_step(failure: &Failure, steps: &mut Vec<Step>, schedule: &Schedule) -> usize {
+/// Returns the position of the step that failed.
+fn failed_step(failure: &Failure, steps: &[Step]) -> usize {
+    // An execution ends at its failure, unless the system catches its own panic.
     let last = steps.len() - 1;
-    // Step 0 is the start, so the choice with index 0 is step 1.
-    let number = failure.choice.map_or(0, |index| index + 1);
-
-    // A lack of progress shows after the choices that the execution adds to the schedule.
-    if failure.class.oracle == Kind::Progress.name() {
+    if failure.class.oracle != CRASH {
         return last;
     }
-    if let Some(position) = steps.iter().position(|step| step.number == number) {
-        return position;
-    }
 
-    let choice = failure
-        .choice
-        .and_then(|index| schedule.0.get(index))
-        .copied();
-    steps.push(Step::new(number, choice, true));
-    last + 1
+    // Step 0 is the start, so the choice with index 0 is step 1.
+    let number = failure.choice.map_or(0, |index| index + 1);
+    let position = steps.iter().position(|step| step.number == number);
+    position.unwrap_or(last)
 }
 
 /// Returns for each step whether it can have led to the failure (happened-before relation, Lamport,

@@ -51,6 +51,8 @@ pub struct Recording {
     choices: usize,
     pub(super) initial: Vec<State>,
     pub(super) steps: Vec<Step>,
+    /// The step of a choice that the system has begun, but not completed.
+    pub(super) interrupted: Option<Step>,
     /// The states before and after a step that the model rejected.
     pub(super) rejected: Option<(Option<State>, State)>,
 }
@@ -64,6 +66,7 @@ impl Recording {
             choices,
             initial: Vec::new(),
             steps: vec![Step::new(0, None, true)],
+            interrupted: None,
             rejected: None,
         }
     }
@@ -97,13 +100,18 @@ impl Step {
 }
 
 impl Observer for Recording {
+    fn before_choice(&mut self, index: usize, choice: Choice) {
+        self.interrupted = Some(Step::new(index + 1, Some(choice), true));
+    }
+
     fn choice(&mut self, index: usize, choice: Choice, applied: &Applied) {
+        self.interrupted = None;
         match applied {
             Applied::Done(done) => self.steps.push(Step::new(index + 1, Some(*done), true)),
             Applied::Skipped if index < self.choices => {
                 self.steps.push(Step::new(index + 1, Some(choice), false))
             }
-            // The check for progress added this choice. It is not part of the schedule.
+            // The execution added this choice to heal the cluster. It is not part of the schedule.
             Applied::Skipped => {}
         }
     }

@@ -1,21 +1,35 @@
-//! An execution as text: each choice with its events and the changes of the spec state.
+//! An execution as text: each choice with its messages, its events and the changes of the spec state.
 
+use modelfuzz_adapter::cluster::Moved;
 use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::{shorten, state_changes};
 
 use super::explanation::Explanation;
-use super::recording::RecordedEvent;
+use super::recording::{RecordedEvent, Step};
+
+/// The number of steps that the text shows at the start and at the end of the healing.
+const HEALING_STEPS: usize = 12;
 
 /// Returns the steps of an execution and its failure as text.
 pub fn text(explanation: &Explanation) -> String {
+    let steps = &explanation.steps;
+    let (schedule, healing) =
+        steps.split_at(steps.partition_point(|step| step.number <= explanation.choices));
+
     let mut text = String::new();
-    for step in &explanation.steps {
-        if step.choice.is_some() {
-            push_line!(text, "{:>4}. {}", step.number, step.title());
-        }
-        for event in &step.events {
-            add_event(explanation, event, &mut text);
-        }
+    add_steps(explanation, schedule, &mut text);
+    if !healing.is_empty() {
+        push_line!(text, "after the schedule, the cluster heals:");
+    }
+
+    // A cluster that does not recover takes thousands of steps.
+    if healing.len() > 3 * HEALING_STEPS {
+        let end = healing.len() - HEALING_STEPS;
+        add_steps(explanation, &healing[..HEALING_STEPS], &mut text);
+        push_line!(text, "      ({} more choices)", end - HEALING_STEPS);
+        add_steps(explanation, &healing[end..], &mut text);
+    } else {
+        add_steps(explanation, healing, &mut text);
     }
 
     match &explanation.failure {
@@ -23,6 +37,30 @@ pub fn text(explanation: &Explanation) -> String {
         None => push_line!(text, "\nno failure in {} choices", explanation.choices),
     }
     text
+}
+
+fn add_steps(explanation: &Explanation, steps: &[Step], text: &mut String) {
+    for step in steps {
+        if step.choice.is_some() {
+            push_line!(text, "{:>4}. {}", step.number, step.title());
+        }
+
+        for movement in &step.movements {
+            let verb = match movement.what {
+                Moved::Delivered => "receives",
+                Moved::Lost => "does not receive",
+                _ => continue,
+            };
+            if let Some(message) = explanation.message(movement.message) {
+                let content = shorten(&message.content);
+                push_line!(text, "       {} {verb} {content}", message.to);
+            }
+        }
+
+        for event in &step.events {
+            add_event(explanation, event, text);
+        }
+    }
 }
 
 fn add_event(

@@ -20,6 +20,8 @@
 //! A message may wait until its sender's disk is synced ([`Context::send_after_sync`]). Before the
 //! network delivers, drops or copies such a message, it syncs the disk.
 
+mod checks;
+mod clock;
 pub mod foreign;
 mod network;
 mod node;
@@ -27,6 +29,8 @@ mod simulation;
 mod snapshot;
 mod system;
 
+pub use checks::{Checks, Verdict};
+pub use clock::Timer;
 pub use node::{Boot, Context, Disk, Durable, Node};
 pub use simulation::{Cluster, NODES, check_nodes};
 pub use snapshot::{Restorable, Snapshot};

@@ -1,5 +1,9 @@
 //! The interface of a node, and the disk on which it stores its state.
 
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::clock::{Clock, Timer};
 use crate::CheckError;
 use crate::Owner;
 use crate::node::NodeId;
@@ -7,12 +11,37 @@ use crate::schedule::Unsynced;
 use crate::trace::{Event, Value};
 
 /// The contents of a node's disk.
+///
+/// Three types are ready to use: `()` stores nothing, `Option<T>` stores the last write, and
+/// `Vec<T>` stores all writes in order.
 pub trait Durable: Default {
     /// One write to the disk.
     type Write;
 
     /// Applies a write to the contents.
     fn apply(&mut self, write: &Self::Write);
+}
+
+impl Durable for () {
+    type Write = ();
+
+    fn apply(&mut self, (): &()) {}
+}
+
+impl<T: Clone> Durable for Option<T> {
+    type Write = T;
+
+    fn apply(&mut self, write: &T) {
+        *self = Some(write.clone());
+    }
+}
+
+impl<T: Clone> Durable for Vec<T> {
+    type Write = T;
+
+    fn apply(&mut self, write: &T) {
+        self.push(write.clone());
+    }
 }
 
 /// A simulated disk. A crash may lose all writes since the last sync.
@@ -89,10 +118,13 @@ impl<D: Durable> Disk<D> {
 }
 
 /// The environment of a node while it handles something. The node uses it to send messages, write
-/// to its disk and report events.
+/// to its disk, set timers and report events.
 pub struct Context<'a, N: Node> {
     /// The node's disk.
     pub disk: &'a mut Disk<N::Durable>,
+    pub(super) id: NodeId,
+    pub(super) nodes: u8,
+    pub(super) clock: &'a mut Clock<N>,
     pub(super) sent: &'a mut Vec<(NodeId, N::Message, SendWhen)>,
     pub(super) trace: &'a mut Vec<Event>,
 }
@@ -105,6 +137,63 @@ pub(super) enum SendWhen {
 }
 
 impl<N: Node> Context<'_, N> {
+    /// Returns the number of this node.
+    pub fn id(&self) -> NodeId {
+        self.id
+    }
+
+    /// Lists all other nodes, including those that are down.
+    pub fn peers(&self) -> impl Iterator<Item = NodeId> + use<N> {
+        let id = self.id;
+        (0..self.nodes).map(NodeId).filter(move |peer| *peer != id)
+    }
+
+    /// Returns the time since the start of the execution. All nodes share the clock, and a crash
+    /// does not reset it.
+    ///
+    /// The clock stands still while a node runs. It advances when a timer fires, and in the choice
+    /// `tick`.
+    pub fn now(&self) -> Duration {
+        self.clock.now()
+    }
+
+    /// Sets a timer that calls `handler` once, after at least `delay`.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use modelfuzz_adapter::cluster::{Context, Node};
+    /// fn heartbeat<N: Node<Message = &'static str> + 'static>(_: &mut N, cx: &mut Context<'_, N>) {
+    ///     for peer in cx.peers() {
+    ///         cx.send(peer, "alive");
+    ///     }
+    ///     cx.set_timer(Duration::from_millis(100), heartbeat);
+    /// }
+    /// ```
+    ///
+    /// The schedule decides when the timer fires: the choice `timeout` fires the earliest timer of a
+    /// node. So a timer can be late, as in a process that pauses. A crash cancels all timers of the
+    /// node.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the node has [`Node::HAS_TICKS`]. A system uses either ticks or timers.
+    pub fn set_timer(
+        &mut self,
+        delay: Duration,
+        handler: impl FnOnce(&mut N, &mut Context<'_, N>) + Clone + 'static,
+    ) -> Timer {
+        assert!(!N::HAS_TICKS, "a node with `HAS_TICKS` cannot set timers");
+
+        // A timer in a snapshot fires again in each execution that continues from the snapshot.
+        let handler = move |node: &mut N, cx: &mut Context<'_, N>| handler.clone()(node, cx);
+        self.clock.set(self.id, delay, Rc::new(handler))
+    }
+
+    /// Cancels a timer. The call has no effect if the timer has already fired.
+    pub fn cancel_timer(&mut self, timer: Timer) {
+        self.clock.cancel(timer);
+    }
+
     /// Sends a message immediately. A message from a node to itself, or to a node that does not
     /// exist, is lost.
     pub fn send(&mut self, to: NodeId, message: N::Message) {
@@ -124,7 +213,7 @@ impl<N: Node> Context<'_, N> {
         self.sent.push((to, message, when));
     }
 
-    /// Reports an event.
+    /// Reports an event. [`Event::from_serde`] makes an event from a struct or an enum.
     pub fn emit(&mut self, event: Event) {
         self.trace.push(event);
     }
@@ -182,8 +271,13 @@ pub trait Node: Sized {
     /// Handles a message.
     fn receive(&mut self, from: NodeId, message: Self::Message, cx: &mut Context<'_, Self>);
 
-    /// Fires the node's timer, for example to start an election or to send a message again.
-    fn timeout(&mut self, cx: &mut Context<'_, Self>);
+    /// Lets the node act as if it had waited long enough, for example to start an election or to
+    /// send a message again.
+    ///
+    /// If the node has a timer from [`Context::set_timer`], the cluster fires that timer instead.
+    fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+        let _ = cx;
+    }
 
     /// Returns whether the node can handle a tick now.
     fn accepts_tick(&self) -> bool {
@@ -196,7 +290,9 @@ pub trait Node: Sized {
     }
 
     /// Returns whether the node accepts writes of clients now.
-    fn accepts_write(&self) -> bool;
+    fn accepts_write(&self) -> bool {
+        true
+    }
 
     /// Handles a write of a client. The values of an execution are 1, 2, 3 and so on.
     ///
@@ -244,6 +340,9 @@ pub trait Node: Sized {
         let _ = (unsynced, cx);
     }
 
-    /// Returns the message as it appears in events, usually as the record that the spec uses.
+    /// Returns the message as it appears in reports and events, usually as the record that the spec
+    /// uses. [`Value::from_serde`] converts most messages.
+    ///
+    /// The kinds and the numbers in the result guide the search, even without a spec.
     fn describe(message: &Self::Message) -> Value;
 }

@@ -2,6 +2,8 @@
 
 use std::ops::RangeInclusive;
 
+use super::checks::Checks;
+use super::clock::Clock;
 use super::network::{Network, Route};
 use super::node::{Boot, Context, Disk, Node, SendWhen};
 use super::system::{Applied, Moved, Movement, Pending, System};
@@ -60,6 +62,8 @@ pub struct Cluster<N: Node> {
     pub(super) options: N::Options,
     pub(super) hosts: Vec<Host<N>>,
     pub(super) network: Network<N::Message>,
+    pub(super) clock: Clock<N>,
+    checks: Checks<N>,
     /// The messages that the node sent in the current call. The vector is reused to avoid
     /// allocations.
     sent: Vec<(NodeId, N::Message, SendWhen)>,
@@ -85,6 +89,8 @@ impl<N: Node> Cluster<N> {
             options,
             hosts: (0..nodes).map(|_| Host::default()).collect(),
             network: Network::new(nodes),
+            clock: Clock::new(),
+            checks: Checks::default(),
             sent: Vec::new(),
             writes: 0,
             reads: 0,
@@ -92,6 +98,22 @@ impl<N: Node> Cluster<N> {
         };
         cluster.start_all(&mut Trace::new());
         Ok(cluster)
+    }
+
+    /// Sets the conditions that the cluster must fulfil.
+    #[must_use]
+    pub fn with_checks(self, checks: Checks<N>) -> Cluster<N> {
+        Cluster { checks, ..self }
+    }
+
+    /// Iterates over the nodes that are not down.
+    pub fn running(&self) -> impl Iterator<Item = &N> + Clone {
+        self.hosts.iter().filter_map(|host| host.node.as_ref())
+    }
+
+    /// Iterates over the synced contents of all disks, including those of nodes that are down.
+    pub fn disks(&self) -> impl ExactSizeIterator<Item = &N::Durable> + Clone {
+        self.hosts.iter().map(|host| host.disk.contents())
     }
 
     /// Returns a node, or `None` if it is down or does not exist.
@@ -116,6 +138,7 @@ impl<N: Node> Cluster<N> {
 
         // Messages are types of the system, so dropping them can run its code.
         N::OWNER.run(|| self.network.reset());
+        N::OWNER.run(|| self.clock = Clock::new());
         self.writes = 0;
         self.reads = 0;
         if let Some(movements) = &mut self.movements {
@@ -139,6 +162,9 @@ impl<N: Node> Cluster<N> {
         let host = &mut self.hosts[id.index()];
         let mut cx = Context {
             disk: &mut host.disk,
+            id,
+            nodes,
+            clock: &mut self.clock,
             sent: &mut self.sent,
             trace,
         };
@@ -150,6 +176,7 @@ impl<N: Node> Cluster<N> {
     /// Crashes a node. Messages that wait for its disk are discarded, and its other messages stay
     /// in the network.
     fn crash(&mut self, id: NodeId, unsynced: Unsynced, trace: &mut Trace) {
+        let nodes = self.size();
         let host = &mut self.hosts[id.index()];
         match unsynced {
             Unsynced::Lost => host.disk.lose_unsynced(),
@@ -159,6 +186,9 @@ impl<N: Node> Cluster<N> {
         let node = host.node.take().expect("only running nodes crash");
         let mut cx = Context {
             disk: &mut host.disk,
+            id,
+            nodes,
+            clock: &mut self.clock,
             sent: &mut self.sent,
             trace,
         };
@@ -167,6 +197,7 @@ impl<N: Node> Cluster<N> {
         // A node that crashes may still report events, but it cannot write or send.
         host.disk.lose_unsynced();
         self.sent.clear();
+        N::OWNER.run(|| self.clock.cancel_all(id));
 
         if self.movements.is_some() {
             for (to, message) in self.network.waiting(id) {
@@ -232,10 +263,14 @@ impl<N: Node> Cluster<N> {
         trace: &mut Trace,
         act: impl FnOnce(&mut N, &mut Context<'_, N>),
     ) {
+        let nodes = self.size();
         let host = &mut self.hosts[id.index()];
         let node = host.node.as_mut().expect("only running nodes are called");
         let mut cx = Context {
             disk: &mut host.disk,
+            id,
+            nodes,
+            clock: &mut self.clock,
             sent: &mut self.sent,
             trace,
         };
@@ -321,7 +356,20 @@ impl<N: Node> System for Cluster<N> {
                 N::OWNER.run(|| node.check())?;
             }
         }
-        Ok(())
+        self.checks.check_invariants(self)
+    }
+
+    fn healing_choices(&self) -> Option<usize> {
+        let checks = &self.checks;
+        checks.needs_healing().then_some(checks.healing_choices)
+    }
+
+    fn check_healed(&mut self) -> Result<(), CheckError> {
+        self.checks.check_healed(self)
+    }
+
+    fn nodes_with_timers(&self) -> Vec<NodeId> {
+        self.clock.waiting_nodes()
     }
 
     fn watch_messages(&mut self, on: bool) {
@@ -450,7 +498,10 @@ impl<N: Node> Cluster<N> {
 
     fn time_out(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |_| true)?;
-        self.handle(id, trace, N::timeout);
+        self.handle(id, trace, |node, cx| match cx.clock.take_next(id) {
+            Some(handler) => handler(node, cx),
+            None => node.timeout(cx),
+        });
 
         Some(Choice::Timeout {
             node: NodeRef::to(id),
@@ -458,9 +509,17 @@ impl<N: Node> Cluster<N> {
     }
 
     fn tick(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
-        let id = self.pick_node(node, N::accepts_tick)?;
-        for _ in 0..count {
-            self.handle(id, trace, N::tick);
+        // A tick is also possible if it only advances the clock.
+        let has_clock = self.clock.is_used();
+        let id = self.pick_node(node, |node| has_clock || node.accepts_tick())?;
+        if has_clock {
+            self.clock.tick(count);
+        }
+
+        if self.fulfils(id, N::accepts_tick) {
+            for _ in 0..count {
+                self.handle(id, trace, N::tick);
+            }
         }
 
         Some(Choice::Tick {

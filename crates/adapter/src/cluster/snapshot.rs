@@ -1,5 +1,6 @@
 //! Snapshots of a cluster whose nodes can save their state.
 
+use super::clock::Clock;
 use super::network::Network;
 use super::node::{Disk, Durable, Node};
 use super::simulation::Cluster;
@@ -27,6 +28,7 @@ pub struct Snapshot<N: Restorable> {
     nodes: Vec<Option<N::Saved>>,
     disks: Vec<Disk<N::Durable>>,
     network: Network<N::Message>,
+    clock: Clock<N>,
     writes: u64,
     reads: u64,
     movements: Option<Vec<Movement>>,
@@ -49,6 +51,7 @@ impl<N: Restorable> Cluster<N> {
             nodes,
             disks,
             network: self.network.clone(),
+            clock: self.clock.clone(),
             writes: self.writes,
             reads: self.reads,
             movements: self.movements.clone(),
@@ -72,6 +75,7 @@ impl<N: Restorable> Cluster<N> {
         }
 
         self.network = snapshot.network.clone();
+        self.clock = snapshot.clock.clone();
         self.writes = snapshot.writes;
         self.reads = snapshot.reads;
         self.movements = snapshot.movements.clone();

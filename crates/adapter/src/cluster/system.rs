@@ -95,6 +95,29 @@ pub trait System {
         Ok(())
     }
 
+    /// Returns the number of choices within which [`System::check_healed`] must succeed, or `None`
+    /// if the system has no conditions for a healed cluster.
+    ///
+    /// With a number, each execution ends by restarting all nodes and repairing the network.
+    fn healing_choices(&self) -> Option<usize> {
+        None
+    }
+
+    /// Checks the conditions that must become true after the cluster has healed. The execution calls
+    /// this method until it succeeds, and fires timers and delivers messages in between.
+    ///
+    /// # Errors
+    ///
+    /// Returns the condition that is still false.
+    fn check_healed(&mut self) -> Result<(), CheckError> {
+        Ok(())
+    }
+
+    /// Lists the nodes that have set timers. The node with the earliest timer comes first.
+    fn nodes_with_timers(&self) -> Vec<NodeId> {
+        Vec::new()
+    }
+
     /// Returns a message for the user if modelfuzz can no longer run the system correctly.
     ///
     /// For example, a server made a system call that modelfuzz does not simulate. The events then

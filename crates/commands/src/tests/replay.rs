@@ -130,14 +130,31 @@ fn text_files_contain_their_options_and_show_later_changes() {
         .replace("--inject=bad", "")
         .replace("# spec 1:", "# spec 1:f");
     let fixed = folder.file("fixed", fixed.as_bytes());
-    let (out, err, exit) = run_line(&format!("replay {fixed}"));
-    let note = "note: the spec has changed since the schedule was recorded\n";
-    assert_eq!((err.as_str(), exit), (note, Exit::Differs));
+    let (_, err, exit) = run_line(&format!("replay {fixed}"));
+    let notes = "note: the spec has changed since the schedule was recorded
+\
+                 note: the recorded failure no longer happens; the execution differs at choice 3 \
+                 (write n1 1), event 1
+  \
+                 recorded: Bad(node = n1)
+  \
+                 now:      Add(node = n1)
+";
+    assert_eq!((err.as_str(), exit), (notes, Exit::Success));
+
+    let changed = fs::read_to_string(&text)
+        .unwrap()
+        .replace("#> Bad(", "#> Worse(");
+    let changed = folder.file("changed", changed.as_bytes());
+    let (out, _, exit) = run_line(&format!("replay {changed}"));
     let difference = "the execution differs from the recorded one at choice 3 (write n1 1), \
-                      event 1\n  \
-                      recorded: Bad(node = n1)\n  \
-                      now:      Add(node = n1)\n";
-    assert!(out.ends_with(difference), "{out}");
+                      event 1
+  \
+                      recorded: Worse(node = n1)
+  \
+                      now:      Bad(node = n1)
+";
+    assert!(out.ends_with(difference) && exit == Exit::Differs, "{out}");
 
     let other = folder.file(
         "other",
@@ -151,7 +168,7 @@ fn text_files_contain_their_options_and_show_later_changes() {
 }
 
 #[test]
-fn a_recorded_failure_that_does_not_happen_is_a_difference() {
+fn a_recorded_failure_that_does_not_happen_gets_a_note() {
     let folder = Folder::new();
     let text = "# modelfuzz schedule, format 1\n\
                 # target toy\n\
@@ -165,10 +182,10 @@ fn a_recorded_failure_that_does_not_happen_is_a_difference() {
         folder.file("old.txt", text.as_bytes())
     ));
     // Without the model, the failure does not show.
-    assert_eq!((err.as_str(), exit), ("", Exit::Differs), "{out}");
+    assert_eq!(exit, Exit::Success, "{out}");
     assert!(
-        out.ends_with("  recorded: conformance: Bad has no action\n  now:      no failure\n"),
-        "{out}"
+        err.ends_with("  recorded: conformance: Bad has no action\n  now:      no failure\n"),
+        "{err}"
     );
 
     let text = text.replace("--no-model", "--nodes=4");

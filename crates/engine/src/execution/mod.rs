@@ -1,6 +1,7 @@
 //! Executions: a system runs a schedule, and the model and the oracles check every event.
 
 mod checkpoint;
+mod healing;
 mod progress;
 
 use std::fmt;
@@ -10,6 +11,7 @@ pub use crate::observer::{ModelState, Observer, Visit};
 use crate::model::{MAX_SYMMETRIC_NODES, Model};
 use crate::oracle::{Failure, Oracles, wrong};
 use checkpoint::Checkpoint;
+use healing::Repair;
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::observation::{Observation, Observe};
 use modelfuzz_adapter::oracle::{Kind, Selection};
@@ -275,10 +277,27 @@ impl Execution {
         }
     }
 
-    /// Ends an execution after `count` choices. Checks progress if the options ask for it.
+    /// Ends an execution after `count` choices. Heals the cluster if the system has conditions for a
+    /// healed cluster, or if the options ask for progress.
     pub(crate) fn end(&mut self, count: usize, observer: &mut dyn Observer) -> Result<(), Failure> {
-        if self.selection.has(Kind::Progress) {
-            self.check_progress(count, observer)?;
+        let healing_choices = self.system.healing_choices();
+        let needs_progress = self.selection.has(Kind::Progress);
+        let mut repair = Repair {
+            execution: self,
+            observer,
+            index: count,
+        };
+
+        // Failures name the last choice of the schedule, because the later choices are not stored.
+        let at_end = |failure| Failure {
+            choice: count.checked_sub(1),
+            ..failure
+        };
+        if let Some(limit) = healing_choices {
+            repair.check_healing(limit).map_err(at_end)?;
+        }
+        if needs_progress {
+            repair.check_progress().map_err(at_end)?;
         }
         Ok(())
     }
@@ -290,6 +309,7 @@ impl Execution {
         choice: Choice,
         observer: &mut dyn Observer,
     ) -> Result<bool, Failure> {
+        observer.before_choice(index, choice);
         let applied = self.apply_unchecked(choice);
         self.check(index, choice, &applied, observer)?;
         Ok(applied != Applied::Skipped)

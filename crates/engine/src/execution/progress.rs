@@ -1,11 +1,10 @@
 //! The progress oracle: once all nodes run and all links work, a client's write must succeed.
 
-use super::{Execution, Observer};
+use super::healing::Repair;
 use crate::oracle::{Class, Failure};
-use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::observation::{Observation, StoreOperation};
 use modelfuzz_adapter::oracle::Kind;
-use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
+use modelfuzz_adapter::schedule::{Choice, NodeRef};
 
 /// The number of rounds in which all timers fire before the system counts as stuck.
 ///
@@ -17,9 +16,6 @@ const TIMEOUT_ROUNDS: usize = 4;
 /// The number of rounds after these. Each has only ticks and no timeouts, because timeouts can
 /// start elections again and again.
 const TICK_ROUNDS: usize = 60;
-
-/// The maximum number of deliveries in a row. It stops nodes that answer each other for ever.
-const MAX_DELIVERIES: usize = 1000;
 
 /// Records whether a write succeeded that a client requested after the repair.
 #[derive(Debug, Default)]
@@ -71,60 +67,22 @@ impl Progress {
     }
 }
 
-impl Execution {
-    /// Repairs the network, restarts every node, and then fires timers, delivers messages and
-    /// requests writes until a write succeeds. `index` is the number of choices so far.
+impl Repair<'_> {
+    /// Heals the cluster, and then fires timers, delivers messages and requests writes until a write
+    /// succeeds.
     ///
     /// # Errors
     ///
-    /// Returns a failure if no write succeeds or if another check fails before that. The failure
-    /// names the last choice of the schedule.
-    pub(super) fn check_progress(
-        &mut self,
-        index: usize,
-        observer: &mut dyn Observer,
-    ) -> Result<(), Failure> {
-        let last = index.checked_sub(1);
-        let mut repair = Repair {
-            execution: self,
-            observer,
-            index,
-        };
-
-        repair.run().map_err(|failure| Failure {
-            choice: last,
-            ..failure
-        })
-    }
-}
-
-/// Makes the choices that follow the schedule.
-struct Repair<'a> {
-    execution: &'a mut Execution,
-    observer: &'a mut dyn Observer,
-    index: usize,
-}
-
-impl Repair<'_> {
-    fn run(&mut self) -> Result<(), Failure> {
+    /// Returns a failure if no write succeeds or if another check fails before that.
+    pub fn check_progress(&mut self) -> Result<(), Failure> {
         self.execution.progress.repaired = true;
-
-        self.apply(Choice::Heal)?;
-        for node in self.nodes() {
-            self.apply(Choice::Restart { node })?;
-        }
-        self.deliver_all()?;
+        self.heal()?;
 
         if self.write_after_timeouts()? || self.write_after_ticks()? {
             self.read_everywhere()
         } else {
             Err(self.execution.progress.failure())
         }
-    }
-
-    fn nodes(&self) -> Vec<NodeRef> {
-        let count = self.execution.system.nodes();
-        (0..count).map(NodeId).map(NodeRef::to).collect()
     }
 
     /// Fires the timers of all nodes in turn. Returns whether a write succeeds.
@@ -176,29 +134,6 @@ impl Repair<'_> {
         for node in self.nodes() {
             self.apply(Choice::Read { node })?;
             self.deliver_all()?;
-        }
-        Ok(())
-    }
-
-    /// Applies a choice and returns whether it had an effect.
-    fn apply(&mut self, choice: Choice) -> Result<bool, Failure> {
-        let applied = self.execution.apply(self.index, choice, self.observer);
-        self.index += 1;
-        applied
-    }
-
-    /// Delivers messages until no link has any, with at most [`MAX_DELIVERIES`] choices.
-    fn deliver_all(&mut self) -> Result<(), Failure> {
-        for turn in 0..MAX_DELIVERIES {
-            // If the link has no message, the system uses another one. A different operand each
-            // time reaches them all.
-            let delivery = Choice::Deliver {
-                link: LinkRef((turn % 256) as u8),
-                count: Choice::MAX_COUNT,
-            };
-            if !self.apply(delivery)? {
-                break;
-            }
         }
         Ok(())
     }

@@ -1,46 +1,55 @@
-//! Records which choices of a schedule had an effect.
+//! Records which choices of an execution had an effect.
 
 use modelfuzz_adapter::cluster::Applied;
+use modelfuzz_adapter::oracle::Kind;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 
 use super::FailedRun;
 use crate::observer::Observer;
-use crate::oracle::Failure;
+use crate::oracle::{Class, HEALING};
 
 /// An observer that records how the system applied each choice.
 #[derive(Debug, Default)]
-pub struct AppliedChoices(Vec<Option<Choice>>);
+pub struct AppliedChoices {
+    /// The choices that had an effect, with their indices.
+    done: Vec<(usize, Choice)>,
+    /// The choice that the system has begun, but not completed.
+    interrupted: Option<(usize, Choice)>,
+    last_index: Option<usize>,
+}
 
 impl AppliedChoices {
-    /// Returns the number of choices that the system has completed, with or without an effect.
-    pub fn count(&self) -> usize {
-        self.0.len()
+    /// Returns the index of the last choice that the system began.
+    pub fn last_index(&self) -> Option<usize> {
+        self.last_index
     }
 
-    /// Combines the failure of a schedule with the choices that had an effect before the failure.
-    pub fn failed_run(&self, schedule: &Schedule, failure: Failure) -> FailedRun {
-        // Checks that heal the cluster add choices after the end of the schedule.
-        let end = failure
-            .choice
-            .map_or(0, |choice| choice + 1)
-            .min(schedule.0.len());
-        let mut done: Vec<Choice> = self.0.iter().take(end).flatten().copied().collect();
+    /// Combines the class of a failure with the choices that led to the failure.
+    pub fn failed_run(self, schedule: &Schedule, class: Class) -> FailedRun {
+        // The healing belongs to the check for these failures. For other failures, its choices are
+        // ordinary causes, which the minimiser should see.
+        let is_about_healing = [HEALING, Kind::Progress.name()].contains(&class.oracle);
 
-        // The observer does not see a choice that panics.
-        done.extend(schedule.0.iter().take(end).skip(self.0.len()));
-
-        FailedRun {
-            class: failure.class,
-            done,
+        let mut done = Vec::new();
+        for (index, choice) in self.done.into_iter().chain(self.interrupted) {
+            if index < schedule.0.len() || !is_about_healing {
+                done.push(choice);
+            }
         }
+        FailedRun { class, done }
     }
 }
 
 impl Observer for AppliedChoices {
-    fn choice(&mut self, _: usize, _: Choice, applied: &Applied) {
-        self.0.push(match applied {
-            Applied::Done(done) => Some(*done),
-            Applied::Skipped => None,
-        });
+    fn before_choice(&mut self, index: usize, choice: Choice) {
+        self.interrupted = Some((index, choice));
+        self.last_index = Some(index);
+    }
+
+    fn choice(&mut self, index: usize, _: Choice, applied: &Applied) {
+        self.interrupted = None;
+        if let Applied::Done(done) = applied {
+            self.done.push((index, *done));
+        }
     }
 }

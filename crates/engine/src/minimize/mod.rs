@@ -27,6 +27,7 @@ pub struct FailedRun {
     /// The class of the failure.
     pub class: Class,
     /// The choices that had an effect, up to the failure, with the operands that the system used.
+    /// They can include choices with which the execution healed the cluster after the schedule.
     pub done: Vec<Choice>,
 }
 
@@ -78,13 +79,24 @@ pub fn minimize<R: Runner>(
 
     // Start with the whole schedule. A system that is not deterministic may also need the choices
     // that had no effect.
+    let mut best = schedule.0.clone();
+    let mut used = 1;
+
+    // If the failure needs the healing after the schedule, start with those choices, too.
+    if failed.done.len() > best.len() && used < executions {
+        used += 1;
+        let longer = runner.run(&Schedule(failed.done.clone()))?;
+        if longer.is_some_and(|longer| longer.class == failed.class) {
+            best.clone_from(&failed.done);
+        }
+    }
+
     let mut minimizer = Minimizer {
         runner,
         class: failed.class,
-        best: schedule.0.clone(),
+        best,
         tried: Set::default(),
-        // The run above counts, too.
-        executions: 1,
+        executions: used,
         max_executions: executions,
     };
     let complete = match minimizer.run(failed.done) {
@@ -161,6 +173,11 @@ impl<R: Runner> Minimizer<'_, R> {
         let Some(failed) = failed.filter(|failed| failed.class == self.class) else {
             return Ok(false);
         };
+
+        // The candidate is only shorter because the healing makes the missing choices.
+        if failed.done.len() > schedule.0.len() {
+            return self.attempt(failed.done);
+        }
         self.best = schedule.0;
 
         // The resolved choices name the nodes that the system really used. Try them too: that costs

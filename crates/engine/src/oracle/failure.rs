@@ -120,6 +120,9 @@ fn panic_class(message: &str, place: Option<(&str, u32)>) -> String {
     format!("panic at {name}:{line}: {first}")
 }
 
+/// The name of the oracle for conditions that must become true after the cluster has healed.
+pub const HEALING: &str = "healing";
+
 /// The name of the oracle for checks inside the system.
 pub const CHECK: &str = "check";
 

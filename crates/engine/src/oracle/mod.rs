@@ -13,7 +13,7 @@ pub use conformance::{
     INVARIANT, SPEC, ambiguous, broken, faulty, forbidden, is_ambiguous, unmapped, unmatched,
 };
 pub(crate) use conformance::{one_line, place};
-pub use failure::{CHECK, CRASH, Class, Failure, panicked, wrong};
+pub use failure::{CHECK, CRASH, Class, Failure, HEALING, panicked, wrong};
 
 use modelfuzz_adapter::observation::Observation;
 use modelfuzz_adapter::oracle::{Kind, Selection};

@@ -1,16 +1,10 @@
 //! A complete target in one file: a lock server, its spec, and an injected bug that violates the
 //! spec.
 
-#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
-
-use modelfuzz_adapter::cluster::{Boot, Cluster, Context, Durable, Node, System};
-use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::Rng;
-use modelfuzz_adapter::trace::{Event, Value};
-use modelfuzz_adapter::{Options, SpecFiles, Target, TargetError};
-use modelfuzz_engine::execution::Execution;
-use modelfuzz_engine::oracle::Failure;
-use modelfuzz_engine::scheduler::{Random, Scheduler};
+use modelfuzz::{
+    Boot, Context, Durable, Event, Node, NodeId, Simulation, SpecFiles, TestError, Value,
+};
+use serde::Serialize;
 
 const SPEC: &str = r"
 ---------------------------- MODULE Lock ----------------------------
@@ -48,7 +42,17 @@ NEXT Next
 INVARIANT Exclusive
 ";
 
-#[derive(Clone)]
+/// The steps of the spec that nodes report.
+#[derive(Serialize)]
+enum Step {
+    Grant { i: NodeId },
+    Hold { i: NodeId },
+    Release { i: NodeId },
+    Free { i: NodeId },
+    Recover { h: Option<NodeId> },
+}
+
+#[derive(Clone, Serialize)]
 enum Message {
     Acquire,
     Grant(u64),
@@ -93,8 +97,7 @@ impl Node for LockNode {
     fn start(id: NodeId, _: u8, forgetful: &bool, boot: Boot, cx: &mut Context<'_, Self>) -> Self {
         let stored = cx.disk.contents().clone();
         if boot == Boot::Again && id == SERVER {
-            let holder = stored.holder.map_or(Value::constant("Nil"), Value::Node);
-            cx.emit(Event::new("Recover").with("h", holder));
+            cx.emit(Event::from_serde(&Step::Recover { h: stored.holder }));
         }
 
         LockNode {
@@ -110,8 +113,7 @@ impl Node for LockNode {
         match message {
             Message::Acquire if self.stored.holder.is_none() => {
                 self.decide(
-                    "Grant",
-                    from,
+                    Step::Grant { i: from },
                     Stored {
                         holder: Some(from),
                         grant: self.stored.grant + 1,
@@ -124,8 +126,7 @@ impl Node for LockNode {
                 if self.stored.holder == Some(from) && grant == self.stored.grant =>
             {
                 self.decide(
-                    "Free",
-                    from,
+                    Step::Free { i: from },
                     Stored {
                         holder: None,
                         grant,
@@ -137,7 +138,7 @@ impl Node for LockNode {
                 self.stored.grant = grant;
                 cx.disk.write(self.stored.clone());
                 self.holding = true;
-                cx.emit(Event::new("Hold").with("i", Value::Node(self.id)));
+                cx.emit(Event::from_serde(&Step::Hold { i: self.id }));
             }
             _ => {}
         }
@@ -150,7 +151,7 @@ impl Node for LockNode {
 
         if self.holding {
             self.holding = false;
-            cx.emit(Event::new("Release").with("i", Value::Node(self.id)));
+            cx.emit(Event::from_serde(&Step::Release { i: self.id }));
             cx.send(SERVER, Message::Release(self.stored.grant));
         } else {
             cx.send(SERVER, Message::Acquire);
@@ -164,11 +165,7 @@ impl Node for LockNode {
     }
 
     fn describe(message: &Message) -> Value {
-        match message {
-            Message::Acquire => Value::str("acquire"),
-            Message::Grant(grant) => Value::Seq(vec![Value::str("grant"), Value::uint(*grant)]),
-            Message::Release(grant) => Value::Seq(vec![Value::str("release"), Value::uint(*grant)]),
-        }
+        Value::from_serde(message)
     }
 
     fn accepts_write(&self) -> bool {
@@ -181,14 +178,8 @@ impl Node for LockNode {
 impl LockNode {
     /// Gives the lock to a client or takes it back. The event is emitted when the decision is on
     /// disk.
-    fn decide(
-        &mut self,
-        name: &'static str,
-        node: NodeId,
-        stored: Stored,
-        cx: &mut Context<'_, Self>,
-    ) {
-        let event = Event::new(name).with("i", Value::Node(node));
+    fn decide(&mut self, step: Step, stored: Stored, cx: &mut Context<'_, Self>) {
+        let event = Event::from_serde(&step);
         self.stored = stored;
         if self.forgetful {
             cx.emit(event);
@@ -200,60 +191,34 @@ impl LockNode {
     }
 }
 
-struct Lock;
-
-impl Target for Lock {
-    fn name(&self) -> &'static str {
-        "lock"
-    }
-
-    fn injected_bugs(&self) -> &'static [(&'static str, &'static str)] {
-        &[("forgetful", "the server writes nothing to its disk")]
-    }
-
-    fn spec(&self, options: &Options) -> Result<SpecFiles, TargetError> {
+fn simulation(forgetful: bool) -> Simulation<LockNode> {
+    Simulation::with_options("lock", forgetful).spec(|nodes| {
         SpecFiles::new([("Lock.tla", SPEC)], "Lock.tla", ("Lock.cfg", CONFIG))
-            .with_nodes("Node", options.nodes)
-    }
-
-    fn ignored_events(&self) -> &'static [&'static str] {
-        &["DropMessage", "DuplicateMessage"]
-    }
-
-    fn system(&self, options: &Options) -> Result<Box<dyn System>, TargetError> {
-        Ok(Box::new(Cluster::<LockNode>::new(
-            options.nodes,
-            options.injected_bug.is_some(),
-        )?))
-    }
-}
-
-/// Runs random schedules until one fails.
-fn search(options: &Options, schedules: u64) -> Option<Failure> {
-    let mut execution = Execution::new(&Lock, options).unwrap();
-    let mut scheduler = Random::with_macros(10);
-
-    (0..schedules).find_map(|seed| {
-        let schedule = scheduler.schedule(&mut Rng::new(seed), options.choices);
-        execution.run(&schedule, &mut ()).err()
+            .with_nodes("Node", nodes)
     })
 }
 
 #[test]
 fn the_lock_server_follows_its_spec() {
-    assert_eq!(search(&Lock.defaults(), 3_000), None);
+    let folder = tempfile::tempdir().unwrap();
+    let simulation = simulation(false);
+    modelfuzz::test(&simulation).failures(folder.path()).run();
 }
 
 #[test]
 fn the_injected_bug_is_found() {
-    let options = Options {
-        injected_bug: Some("forgetful".to_owned()),
-        ..Lock.defaults()
-    };
+    let folder = tempfile::tempdir().unwrap();
+    let simulation = simulation(true);
+    let result = modelfuzz::test(&simulation)
+        .failures(folder.path())
+        .try_run();
 
-    let failure = search(&options, 3_000).unwrap();
-    assert_eq!(
-        failure.class.to_string(),
-        "conformance: Recover needs i \\notin holds"
-    );
+    let Err(TestError::Failure {
+        cause, explanation, ..
+    }) = result
+    else {
+        panic!("{result:?}");
+    };
+    assert!(cause.starts_with("conformance: "), "{cause}");
+    assert!(explanation.contains("Crash(i = n1, "), "{explanation}");
 }

@@ -1,0 +1,145 @@
+//! Heals the cluster after a schedule, and checks the conditions that must then become true.
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, LinkRef, NodeRef};
+
+use super::{Execution, Observer};
+use crate::oracle::{Class, Failure, HEALING};
+
+/// The maximum number of deliveries in a row. It stops nodes that answer each other for ever.
+const MAX_DELIVERIES: usize = 1000;
+
+/// Makes the choices that follow the schedule.
+pub(super) struct Repair<'a> {
+    pub execution: &'a mut Execution,
+    pub observer: &'a mut dyn Observer,
+    /// The index of the next choice. Only choices with an effect count.
+    pub index: usize,
+}
+
+impl Repair<'_> {
+    /// Repairs the network, restarts every node, and delivers all messages.
+    pub fn heal(&mut self) -> Result<(), Failure> {
+        self.apply(Choice::Heal)?;
+        for node in self.nodes() {
+            self.apply(Choice::Restart { node })?;
+        }
+        self.deliver_all()
+    }
+
+    pub fn nodes(&self) -> Vec<NodeRef> {
+        let count = self.execution.system.nodes();
+        (0..count).map(NodeId).map(NodeRef::to).collect()
+    }
+
+    /// Applies a choice and returns whether it had an effect.
+    pub fn apply(&mut self, choice: Choice) -> Result<bool, Failure> {
+        let applied = self.execution.apply(self.index, choice, self.observer)?;
+        self.index += usize::from(applied);
+        Ok(applied)
+    }
+
+    /// Delivers messages until no link has any, with at most [`MAX_DELIVERIES`] choices.
+    pub fn deliver_all(&mut self) -> Result<(), Failure> {
+        for turn in 0..MAX_DELIVERIES {
+            // If the link has no message, the system uses another one. A different operand each
+            // time reaches them all.
+            let delivery = Choice::Deliver {
+                link: self.resolve(LinkRef((turn % 256) as u8)),
+                count: Choice::MAX_COUNT,
+            };
+            if !self.apply(delivery)? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the link that the system will use. The system cannot report this link if it panics.
+    fn resolve(&self, link: LinkRef) -> LinkRef {
+        let system = &self.execution.system;
+        let pending = system.pending();
+        let has_messages = |from, to| {
+            pending
+                .iter()
+                .any(|known| (known.from, known.to) == (from, to))
+        };
+
+        match link.resolve(system.nodes(), has_messages) {
+            Some((from, to)) => LinkRef::between(from, to),
+            None => link,
+        }
+    }
+
+    /// Lets the cluster run without faults until the conditions of the system hold.
+    ///
+    /// # Errors
+    ///
+    /// Returns a failure if a condition is still false after `limit` choices, or if another check
+    /// fails before that.
+    pub fn check_healing(&mut self, limit: usize) -> Result<(), Failure> {
+        self.heal()?;
+
+        let end = self.index.saturating_add(limit);
+        let nodes = self.nodes();
+        let mut turns = turns(&nodes).take(limit);
+        while let Err(error) = self.execution.system.check_healed() {
+            // The limit on turns ends the loop even if no choice has an effect.
+            match turns.next() {
+                Some(node) if self.index < end => self.wait(node)?,
+                _ => return Err(not_healed(error.message(), limit)),
+            }
+        }
+        Ok(())
+    }
+
+    /// Lets time pass until the next timer fires. `node` gets a timeout if it has set no timer.
+    fn wait(&mut self, node: NodeRef) -> Result<(), Failure> {
+        let waiting = self.execution.system.nodes_with_timers();
+        if let Some(first) = waiting.first() {
+            // Timers fire on time and in order, as in a healthy cluster.
+            self.apply(Choice::Timeout {
+                node: NodeRef::to(*first),
+            })?;
+        } else {
+            self.apply(Choice::Tick {
+                node,
+                count: Choice::MAX_COUNT,
+            })?;
+        }
+        self.deliver_all()?;
+
+        // A node that has just fired its last timer may have set a new timer.
+        let waiting = self.execution.system.nodes_with_timers();
+        if !waiting.contains(&NodeId(node.0)) {
+            self.apply(Choice::Timeout { node })?;
+            self.deliver_all()?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the nodes in the order of their timeouts. In round `n`, each node has `n` turns in a row.
+/// With one turn per round, two candidates could always start elections of the same term.
+fn turns(nodes: &[NodeRef]) -> impl Iterator<Item = NodeRef> {
+    (1..).flat_map(move |round| {
+        nodes
+            .iter()
+            .flat_map(move |node| std::iter::repeat_n(*node, round))
+    })
+}
+
+/// Converts the message of a condition to a failure. The first line is the class.
+fn not_healed(message: &str, limit: usize) -> Failure {
+    let (detail, explanation) = message.split_once('\n').unwrap_or((message, ""));
+    let class = Class {
+        oracle: HEALING,
+        detail: detail.to_owned(),
+    };
+    let reason = format!(
+        "after the schedule, all nodes ran without faults for {limit} choices, but the condition \
+         stayed false\n{explanation}"
+    );
+
+    Failure::new(class, "none: the end of the execution".to_owned(), reason)
+}

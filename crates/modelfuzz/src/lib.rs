@@ -1,0 +1,91 @@
+//! Tests distributed systems: modelfuzz decides which messages arrive, which messages are lost and
+//! which nodes crash, and checks your code after each step.
+//!
+//! In this example, each node remembers the highest value that it has seen, and tells its peers:
+//!
+//! ```
+//! use modelfuzz::{Boot, Context, Node, NodeId, Simulation, Value};
+//!
+//! struct Replica {
+//!     highest: u64,
+//! }
+//!
+//! impl Node for Replica {
+//!     type Message = u64;
+//!     type Durable = (); // The nodes store nothing on their disks.
+//!     type Options = ();
+//!
+//!     fn start(_: NodeId, _: u8, _: &(), _: Boot, _: &mut Context<'_, Self>) -> Self {
+//!         Replica { highest: 0 }
+//!     }
+//!
+//!     fn write(&mut self, value: u64, _: &mut Context<'_, Self>) {
+//!         self.highest = self.highest.max(value);
+//!     }
+//!
+//!     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+//!         for peer in cx.peers() {
+//!             cx.send(peer, self.highest);
+//!         }
+//!     }
+//!
+//!     fn receive(&mut self, _: NodeId, value: u64, _: &mut Context<'_, Self>) {
+//!         self.highest = self.highest.max(value);
+//!     }
+//!
+//!     fn describe(message: &u64) -> Value {
+//!         Value::from_serde(message)
+//!     }
+//! }
+//!
+//! let simulation = Simulation::<Replica>::new("gossip").after_healing("all nodes agree", |cluster| {
+//!     let values: Vec<u64> = cluster.running().map(|node| node.highest).collect();
+//!     values.iter().all(|value| *value == values[0])
+//! });
+//!
+//! // Call this in a `#[test]`.
+//! modelfuzz::test(&simulation).runs(100).run();
+//! ```
+//!
+//! 1. [`Node`] connects your code to the simulated cluster. Its [`Context`] sends messages, writes
+//!    to the disk, sets timers and reports events.
+//! 2. [`Simulation`] adds the checks: invariants in Rust, conditions that must hold after the
+//!    cluster has healed, and a TLA+ spec. A panic is always a failure.
+//! 3. [`test()`] replays stored failures and searches for new failures. It minimises a new failure,
+//!    stores the schedule, and panics with an explanation.
+//! 4. [`fuzz_target!`] makes the same simulation a target of `cargo fuzz` and `modelfuzz run`.
+//!
+//! Your code must be deterministic. It must not read the real clock, start threads, draw random
+//! numbers without a fixed seed, or send messages in the order of a `HashMap`.
+//!
+//! # Features
+//!
+//! | feature | effect |
+//! | --- | --- |
+//! | `libfuzzer` | lets [`fuzz_target!`] define a binary; needs Linux and a C++ compiler |
+//! | `go` | adds the module `go`, which runs Go programs as nodes |
+
+mod macros;
+mod simulation;
+mod test;
+
+pub use modelfuzz_adapter::cluster::{Boot, Cluster, Context, Durable, Node, Timer, Verdict};
+pub use modelfuzz_adapter::node::NodeId;
+pub use modelfuzz_adapter::schedule::Kind;
+pub use modelfuzz_adapter::trace::{Event, Value};
+pub use modelfuzz_adapter::{
+    CheckError, Options, SpecFiles, Target, TargetError, as_set, cluster, linked_library,
+    observation, oracle, schedule, trace,
+};
+#[cfg(feature = "go")]
+pub use modelfuzz_go as go;
+pub use simulation::Simulation;
+pub use test::{Summary, Test, TestError, test};
+
+/// Functions that only the macros of this crate call.
+#[doc(hidden)]
+pub mod private {
+    pub use crate::macros::spec_files;
+    #[cfg(feature = "libfuzzer")]
+    pub use modelfuzz_libfuzzer::run;
+}

@@ -1,0 +1,162 @@
+//! Minimises, stores and explains the failures of a test.
+
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_engine::minimize::{self, FailedRun};
+use modelfuzz_engine::oracle::Failure;
+use modelfuzz_engine::scheduler::corpus::file_name;
+use modelfuzz_report::{Explanation, Recording, ReproFile, Subject, html, text};
+
+use super::runner::Runner;
+use super::sanity::DETERMINISM_HELP;
+use super::{TestError, stored};
+
+/// The limits of the minimiser.
+const MAX_EXECUTIONS: u64 = 20_000;
+const MAX_TIME: Duration = Duration::from_secs(30);
+
+/// A failure of the search.
+pub struct Found<'a> {
+    pub failure: Failure,
+    pub schedule: &'a Schedule,
+    /// The number of schedules that the search needed.
+    pub executions: u64,
+}
+
+/// Minimises and stores a new failure, and returns its explanation.
+///
+/// # Errors
+///
+/// Returns an error if the system cannot be started again.
+#[expect(clippy::disallowed_methods, reason = "the minimiser has a time limit")]
+pub fn report_new(
+    runner: &mut Runner<'_>,
+    found: &Found<'_>,
+    folder: &Path,
+) -> Result<TestError, TestError> {
+    let mut minimizer = Minimizer {
+        runner,
+        start: Instant::now(),
+    };
+    let minimized = minimize::minimize(&mut minimizer, found.schedule, MAX_EXECUTIONS)?;
+    let schedule = minimized
+        .as_ref()
+        .map_or(found.schedule, |minimized| &minimized.schedule);
+
+    let explanation = explain(runner, schedule)?;
+    let failure = explanation.failure.as_ref().unwrap_or(&found.failure);
+    let mut report = format!(
+        "modelfuzz found a failure of {} in run {}",
+        runner.target.name(),
+        found.executions
+    );
+    if explanation.failure.is_some() {
+        let choices = schedule.0.len();
+        report += &format!(", and minimised its schedule to length {choices}:\n\n");
+        report += &describe(&explanation, schedule);
+    } else {
+        report += &format!(
+            ":\n\n{failure}\nThe failure did not happen again, so the system is not deterministic.\n\
+             {DETERMINISM_HELP}\n"
+        );
+    }
+
+    // The file has no events, because a fix changes them.
+    let file = ReproFile::new(runner.target, &runner.options, schedule).with_class(&failure.class);
+    report += &match stored::store(folder, &file) {
+        Ok(path) => format!(
+            "schedule: {} (commit this file to keep it as a regression test)",
+            path.display()
+        ),
+        Err(error) => format!(
+            "could not store the schedule in {}: {error}\n{}",
+            folder.display(),
+            file.text()
+        ),
+    };
+
+    Ok(TestError::Failure {
+        cause: failure.class.to_string(),
+        explanation: report,
+    })
+}
+
+/// Runs a stored schedule, and returns the explanation if it fails.
+///
+/// # Errors
+///
+/// Returns an error if the system cannot be started again.
+pub fn report_stored(
+    runner: &mut Runner<'_>,
+    schedule: &Schedule,
+    path: &Path,
+) -> Result<Option<TestError>, TestError> {
+    let explanation = explain(runner, schedule)?;
+    let Some(failure) = &explanation.failure else {
+        return Ok(None);
+    };
+
+    Ok(Some(TestError::Failure {
+        cause: failure.class.to_string(),
+        explanation: format!(
+            "a stored schedule of {} fails:\n\n{}schedule: {}",
+            runner.target.name(),
+            describe(&explanation, schedule),
+            path.display()
+        ),
+    }))
+}
+
+fn explain(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Explanation, TestError> {
+    let mut recording = Recording::new(schedule.0.len());
+    let (failure, _) = runner.run(schedule, &mut recording)?;
+
+    let model = runner.execution.model();
+    let subject = Subject {
+        target: runner.target.name().to_owned(),
+        options: Vec::new(),
+        nodes: runner.options.nodes,
+        variables: model.map_or(Vec::new(), |model| model.spec().variables().to_vec()),
+    };
+    Ok(Explanation::new(subject, schedule, recording, failure))
+}
+
+/// Returns the steps and the failure as text, with the path of a page that draws them.
+fn describe(explanation: &Explanation, schedule: &Schedule) -> String {
+    let mut description = text(explanation) + "\n";
+
+    // The text explains the failure, too. So a folder that is read-only is no error.
+    if let Ok(page) = write_page(explanation, schedule) {
+        description += &format!("diagram: {}\n", page.display());
+    }
+    description
+}
+
+/// Writes the page beside the binary of the test, where `cargo clean` removes it.
+fn write_page(explanation: &Explanation, schedule: &Schedule) -> std::io::Result<PathBuf> {
+    let name = format!("modelfuzz-{:.16}.html", file_name(&schedule.to_bytes()));
+    let path = std::env::current_exe()?.with_file_name(name);
+
+    std::fs::write(&path, html(explanation))?;
+    Ok(path)
+}
+
+struct Minimizer<'r, 't> {
+    runner: &'r mut Runner<'t>,
+    start: Instant,
+}
+
+impl minimize::Runner for Minimizer<'_, '_> {
+    type Error = TestError;
+
+    fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, TestError> {
+        let (failure, applied) = self.runner.run(schedule, &mut ())?;
+        Ok(failure.map(|failure| applied.failed_run(schedule, failure.class)))
+    }
+
+    fn may_go_on(&mut self) -> bool {
+        self.start.elapsed() < MAX_TIME
+    }
+}

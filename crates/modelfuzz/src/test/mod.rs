@@ -1,0 +1,274 @@
+//! The search for failures in `cargo test`.
+
+mod failure;
+mod runner;
+mod sanity;
+mod stored;
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use modelfuzz_adapter::{Owner, ScopedTarget, Target};
+use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::search::Search;
+
+use runner::Runner;
+use sanity::SanityChecks;
+
+const DEFAULT_RUNS: u64 = 1000;
+
+/// The folder in the user's package that has a folder of failures for each target.
+const FAILURES: &str = "modelfuzz-failures";
+
+/// Prepares a test of a target, such as a [`Simulation`](crate::Simulation).
+///
+/// ```no_run
+/// # fn check(simulation: &dyn modelfuzz::Target) {
+/// modelfuzz::test(simulation).runs(5000).run();
+/// # }
+/// ```
+///
+/// The test first replays the schedules in the folder `modelfuzz-failures/NAME` of your package.
+/// Then it searches for a new failure, which it minimises and stores in this folder. Commit the
+/// folder: each schedule is a regression test, and passes when its bug is fixed.
+///
+/// The same code, seed and number of runs always give the same result. These environment variables
+/// replace the settings in the code:
+///
+/// | variable | replaces |
+/// | --- | --- |
+/// | `MODELFUZZ_RUNS` | [`Test::runs`] |
+/// | `MODELFUZZ_SECONDS` | [`Test::time`] |
+/// | `MODELFUZZ_SEED` | [`Test::seed`] |
+///
+/// The test runs in the current thread. It cannot store the schedule of an endless loop or a stack
+/// overflow, and it does not see panics in other threads. A [fuzz target](crate::fuzz_target)
+/// handles these failures, too.
+pub fn test(target: &dyn Target) -> Test<'_> {
+    Test {
+        target: ScopedTarget {
+            target,
+            after_choice: None,
+        },
+        budget: Budget::Runs(DEFAULT_RUNS),
+        seed: 0,
+        failures: Path::new(FAILURES).join(target.name()),
+    }
+}
+
+/// The settings of a test. [`test()`] creates them.
+#[must_use = "call `run` to start the test"]
+pub struct Test<'a> {
+    target: ScopedTarget<'a>,
+    budget: Budget,
+    seed: u64,
+    failures: PathBuf,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Budget {
+    Runs(u64),
+    Time(Duration),
+}
+
+/// The work of a test that found no failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Summary {
+    /// The number of stored schedules that passed.
+    pub replayed: usize,
+    /// The number of new schedules that passed.
+    pub executions: u64,
+    /// The number of distinct features that the new schedules reached.
+    pub features: usize,
+}
+
+/// The reason why a test does not pass.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum TestError {
+    /// The system failed a check.
+    #[non_exhaustive]
+    Failure {
+        /// The check and the cause, such as `invariant: Durable`.
+        cause: String,
+        /// The steps of the execution, the failure, and the path of the schedule.
+        explanation: String,
+    },
+    /// The test has no verdict. For example, the spec has a syntax error, or the system is not
+    /// deterministic.
+    Setup(String),
+}
+
+impl TestError {
+    fn setup(message: impl fmt::Display) -> TestError {
+        TestError::Setup(message.to_string())
+    }
+}
+
+impl fmt::Display for TestError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            TestError::Failure { explanation, .. } => f.write_str(explanation),
+            TestError::Setup(message) => {
+                // Errors of specs already have the prefix.
+                let message = message.trim_start_matches("error: ");
+                write!(f, "modelfuzz could not test the system\nerror: {message}")
+            }
+        }
+    }
+}
+
+impl std::error::Error for TestError {}
+
+impl Test<'_> {
+    /// Limits the search to a number of new schedules. The default is 1,000. With 0, the test only
+    /// replays stored schedules.
+    pub fn runs(mut self, runs: u64) -> Self {
+        self.budget = Budget::Runs(runs);
+        self
+    }
+
+    /// Limits the search by time instead of runs. The result then depends on the speed of the
+    /// machine.
+    pub fn time(mut self, time: Duration) -> Self {
+        self.budget = Budget::Time(time);
+        self
+    }
+
+    /// Sets the start value for random numbers. The default is 0.
+    pub fn seed(mut self, seed: u64) -> Self {
+        self.seed = seed;
+        self
+    }
+
+    /// Sets the folder of stored failures. In `cargo test`, a relative path starts at the package.
+    pub fn failures(mut self, folder: impl Into<PathBuf>) -> Self {
+        self.failures = folder.into();
+        self
+    }
+
+    /// Runs the test, and prints a summary if it passes.
+    ///
+    /// # Panics
+    ///
+    /// Panics with the explanation if the system fails, or if the test has no verdict.
+    #[track_caller]
+    pub fn run(self) {
+        let name = self.target.name();
+        match self.with_environment().and_then(Test::try_run) {
+            Ok(summary) => println!(
+                "modelfuzz: {name} passed {} stored and {} new schedules, with {} features",
+                summary.replayed, summary.executions, summary.features
+            ),
+            Err(error) => panic!("{error}"),
+        }
+    }
+
+    /// Runs the test like [`Test::run`], but returns the result and reads no environment variables.
+    ///
+    /// Use this method to show that the test finds an injected bug. Pass a temporary folder to
+    /// [`Test::failures`] then, so that the schedule is not kept.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first failure, or the reason why the test has no verdict.
+    pub fn try_run(self) -> Result<Summary, TestError> {
+        let _scope = Owner::Modelfuzz.enter();
+
+        let options = self.target.defaults();
+        let mut runner = Runner::new(&self.target, &options)?;
+        let replayed = stored::replay_all(&self.target, &self.failures)?;
+        let search = self.search(&mut runner)?.statistics();
+
+        if replayed == 0 && search.executions == 0 {
+            return Err(TestError::Setup(format!(
+                "the test ran no schedule, because its budget is 0 and {} has no stored schedule",
+                self.failures.display()
+            )));
+        }
+        Ok(Summary {
+            replayed,
+            executions: search.executions,
+            features: search.features,
+        })
+    }
+
+    #[expect(clippy::disallowed_methods, reason = "the user can limit the time")]
+    fn search(&self, runner: &mut Runner<'_>) -> Result<Search, TestError> {
+        let start = Instant::now();
+        let options = runner.options.clone();
+        let coverage = CoverageSource::default();
+        let mut search = Search::new(&self.target, &options, coverage, &mut runner.execution);
+        let mut sanity = SanityChecks::new(&self.target, &options)?;
+
+        // Without this factor, seed 1 would repeat most schedules of seed 0.
+        let first_seed = self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        for run in 0.. {
+            let is_done = match self.budget {
+                Budget::Runs(runs) => run >= runs,
+                Budget::Time(time) => start.elapsed() >= time,
+            };
+            if is_done {
+                break;
+            }
+
+            let mut plan = search.plan(&[], options.choices, first_seed.wrapping_add(run));
+            let mut failure =
+                runner.catch(|execution| search.run(execution, &mut plan, &mut |_, _| {}))?;
+            if failure.is_none() {
+                failure = sanity.check(plan.schedule())?;
+            }
+
+            if let Some(failure) = failure {
+                let found = failure::Found {
+                    failure,
+                    schedule: plan.schedule(),
+                    executions: run + 1,
+                };
+                return Err(failure::report_new(runner, &found, &self.failures)?);
+            }
+        }
+
+        sanity.finish()?;
+        Ok(search)
+    }
+
+    fn with_environment(mut self) -> Result<Self, TestError> {
+        match (number("MODELFUZZ_RUNS")?, number("MODELFUZZ_SECONDS")?) {
+            (Some(_), Some(_)) => {
+                return Err(TestError::setup(
+                    "both MODELFUZZ_RUNS and MODELFUZZ_SECONDS are set; remove one of them",
+                ));
+            }
+            (Some(runs), None) => self = self.runs(runs),
+            (None, Some(seconds)) => self = self.time(Duration::from_secs(seconds)),
+            (None, None) => {}
+        }
+
+        if let Some(seed) = number("MODELFUZZ_SEED")? {
+            self = self.seed(seed);
+        }
+        Ok(self)
+    }
+}
+
+/// Reads a number from an environment variable, if the variable is set.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "a test has no command line of its own"
+)]
+fn number(variable: &str) -> Result<Option<u64>, TestError> {
+    let Some(value) = std::env::var_os(variable) else {
+        return Ok(None);
+    };
+
+    let text = value.to_string_lossy();
+    match text.parse() {
+        Ok(number) => Ok(Some(number)),
+        Err(_) => Err(TestError::Setup(format!(
+            "invalid value '{text}' for {variable}: expected a number"
+        ))),
+    }
+}

@@ -1,0 +1,105 @@
+//! Stores the schedules of failures, and replays them as regression tests.
+
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::{Options, Target};
+use modelfuzz_engine::scheduler::corpus::file_name;
+use modelfuzz_report::ReproFile;
+
+use super::runner::Runner;
+use super::{TestError, failure};
+
+/// Writes a schedule to a new file in a folder, and returns its path.
+pub fn store(folder: &Path, file: &ReproFile) -> io::Result<PathBuf> {
+    let text = file.text();
+    let path = folder.join(format!("{:.16}.txt", file_name(text.as_bytes())));
+    fs::create_dir_all(folder)?;
+
+    match modelfuzz_cli::create(&path, text.as_bytes()) {
+        // The name is a hash of the text, so another test has stored the same failure.
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(path),
+        result => result.map(|()| path),
+    }
+}
+
+/// Runs all schedules in a folder and returns their number. The folder need not exist.
+///
+/// # Errors
+///
+/// Returns the first failure, or an error if a file is not a schedule for this target.
+pub fn replay_all(target: &dyn Target, folder: &Path) -> Result<usize, TestError> {
+    let paths = files_in(folder).map_err(|error| {
+        TestError::Setup(format!("could not read {}: {error}", folder.display()))
+    })?;
+
+    for path in &paths {
+        let (schedule, options) = read(target, path).map_err(|error| {
+            TestError::Setup(format!("could not replay {}: {error}", path.display()))
+        })?;
+
+        let mut runner = Runner::new(target, &options)?;
+        if let Some(failure) = failure::report_stored(&mut runner, &schedule, path)? {
+            return Err(failure);
+        }
+    }
+    Ok(paths.len())
+}
+
+/// Lists the files in a folder by name, without hidden files such as `.gitattributes`.
+fn files_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let entries = match fs::read_dir(folder) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries?,
+    };
+
+    let mut paths = Vec::new();
+    for entry in entries {
+        let entry = entry?;
+        if !entry.file_name().to_string_lossy().starts_with('.') {
+            paths.push(entry.path());
+        }
+    }
+
+    paths.sort();
+    Ok(paths)
+}
+
+/// Reads a schedule and the options with which it failed.
+fn read(target: &dyn Target, path: &Path) -> Result<(Schedule, Options), String> {
+    modelfuzz_cli::regular(path).map_err(|error| error.to_string())?;
+    let bytes = fs::read(path).map_err(|error| error.to_string())?;
+
+    // Any bytes are an input of libFuzzer, so a damaged file would silently become another schedule.
+    if !ReproFile::is_text(&bytes) {
+        return Err(
+            "expected a schedule as text, which starts with `# modelfuzz schedule`\n\
+             help: for a failure of a fuzz run, use the file whose name ends with `.txt`"
+                .to_owned(),
+        );
+    }
+    let text = String::from_utf8_lossy(&bytes);
+    let file = ReproFile::parse(&text).map_err(|error| error.to_string())?;
+
+    // The file of a fuzz run records its options. These three do not change the system.
+    for option in &file.options {
+        let name = option.split('=').next().expect("a text has a first part");
+        if !["--nodes", "--choices", "--coverage"].contains(&name) {
+            return Err(format!(
+                "a test cannot apply the option `{}`\n\
+                 help: make the option a default of the target, and remove it from the file",
+                modelfuzz_cli::printable(option)
+            ));
+        }
+    }
+
+    let mut options = target.defaults();
+    options.choices = options.choices.max(file.schedule.0.len());
+    if let Some(nodes) = &file.nodes {
+        let invalid = |_| format!("invalid value {nodes:?} for `# nodes`: expected a number");
+        options.nodes = nodes.parse().map_err(invalid)?;
+    }
+    Ok((file.schedule, options))
+}

@@ -1,0 +1,326 @@
+//! Tests of `modelfuzz::test`, with nodes that spread the highest value.
+
+#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use modelfuzz::{
+    Boot, Context, Event, Kind, Node, NodeId, Simulation, SpecFiles, Summary, TestError, Value,
+};
+use tempfile::tempdir;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Bug {
+    None,
+    /// A node sends each value only once.
+    NoRetry,
+    /// A node accepts old values.
+    GoesBack,
+    /// An assertion fails for a duplicate.
+    Asserts,
+    /// A thread that has nothing to do with the system panics, as in another test.
+    OtherThreadPanics,
+    /// The events depend on earlier executions.
+    GlobalCounter,
+    /// A check fails in only one execution.
+    FailsOnce,
+}
+
+struct Replica {
+    bug: Bug,
+    highest: u64,
+    went_back: bool,
+}
+
+impl Replica {
+    fn spread(&self, cx: &mut Context<'_, Self>) {
+        for peer in cx.peers() {
+            cx.send(peer, self.highest);
+        }
+    }
+}
+
+impl Node for Replica {
+    type Message = u64;
+    type Durable = ();
+    type Options = Bug;
+
+    fn start(_: NodeId, _: u8, bug: &Bug, _: Boot, _: &mut Context<'_, Self>) -> Self {
+        Replica {
+            bug: *bug,
+            highest: 0,
+            went_back: false,
+        }
+    }
+
+    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
+        static WRITES: AtomicU64 = AtomicU64::new(0);
+        static CHANCES: AtomicU64 = AtomicU64::new(0);
+
+        match self.bug {
+            Bug::GlobalCounter => {
+                cx.emit(Event::new("Count").with("n", WRITES.fetch_add(1, Ordering::Relaxed)));
+            }
+            Bug::FailsOnce => self.went_back = CHANCES.fetch_add(1, Ordering::Relaxed) == 0,
+            Bug::OtherThreadPanics if value == 1 => std::thread::scope(|scope| {
+                scope.spawn(|| panic!("another test")).join().unwrap_err();
+            }),
+            _ => {}
+        }
+
+        self.highest = value;
+        self.spread(cx);
+    }
+
+    fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+        if self.bug != Bug::NoRetry {
+            self.spread(cx);
+        }
+    }
+
+    fn receive(&mut self, _: NodeId, value: u64, _: &mut Context<'_, Self>) {
+        if self.bug == Bug::Asserts {
+            assert!(value == 0 || value != self.highest, "a duplicate");
+        }
+
+        if self.bug == Bug::GoesBack {
+            self.went_back |= value < self.highest;
+        }
+        self.highest = self.highest.max(value);
+    }
+
+    fn describe(message: &u64) -> Value {
+        Value::from(*message)
+    }
+}
+
+fn simulation(bug: Bug) -> Simulation<Replica> {
+    Simulation::<Replica>::with_options("gossip", bug)
+        .choices(40)
+        .healing_choices(100)
+        .invariant("values only grow", |cluster| {
+            cluster.running().all(|node| !node.went_back)
+        })
+        .after_healing("all nodes agree", |cluster| {
+            let values: Vec<u64> = cluster.running().map(|node| node.highest).collect();
+            if values.len() == 3 && values.iter().all(|value| *value == values[0]) {
+                Ok(())
+            } else {
+                Err(format!("the values are {values:?}"))
+            }
+        })
+}
+
+fn run(simulation: &Simulation<Replica>, folder: &Path, runs: u64) -> Result<Summary, TestError> {
+    let test = modelfuzz::test(simulation);
+    test.failures(folder).runs(runs).try_run()
+}
+
+/// Returns the error of a test that starts without stored failures.
+fn error(simulation: &Simulation<Replica>) -> TestError {
+    run(simulation, tempdir().unwrap().path(), 200).unwrap_err()
+}
+
+fn setup_error(result: Result<Summary, TestError>) -> String {
+    match result {
+        Err(TestError::Setup(message)) => message,
+        other => panic!("{other:?}"),
+    }
+}
+
+fn files(folder: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).unwrap();
+    entries.map(|entry| entry.unwrap().path()).collect()
+}
+
+#[test]
+fn a_correct_system_passes_and_stores_nothing() {
+    let folder = tempdir().unwrap();
+    let summary = run(&simulation(Bug::None), folder.path(), 200).unwrap();
+
+    assert_eq!((summary.replayed, summary.executions), (0, 200));
+    assert!(summary.features > 0);
+    assert_eq!(files(folder.path()).len(), 0);
+}
+
+#[test]
+fn a_failure_is_a_regression_test_that_passes_after_the_fix() {
+    let folder = tempdir().unwrap();
+    let buggy = simulation(Bug::GoesBack);
+
+    let found = run(&buggy, folder.path(), 200).unwrap_err().to_string();
+    let [stored] = &files(folder.path())[..] else {
+        panic!("expected one file: {found}");
+    };
+    assert!(found.contains("the invariant `values only grow` is false"));
+    assert!(found.contains("to length 3:"), "{found}");
+    assert!(found.contains(" receives "), "{found}");
+    assert!(found.contains(stored.to_str().unwrap()), "{found}");
+
+    let page = found
+        .lines()
+        .find_map(|line| line.strip_prefix("diagram: "));
+    assert!(fs::read_to_string(page.unwrap()).unwrap().contains("<svg"));
+
+    let replayed = run(&buggy, folder.path(), 0).unwrap_err().to_string();
+    assert!(replayed.starts_with("a stored schedule of gossip fails"));
+
+    let fixed = run(&simulation(Bug::None), folder.path(), 0).unwrap();
+    assert_eq!((fixed.replayed, fixed.executions), (1, 0));
+}
+
+#[test]
+fn a_stored_schedule_keeps_its_nodes_and_all_its_choices() {
+    let folder = tempdir().unwrap();
+    let text = "# modelfuzz schedule, format 1\n# nodes 5\n# options --nodes=5\n\
+                write n4 1\nwrite n5 1\ndeliver n4->n5 1\n";
+    fs::write(folder.path().join("found.txt"), text).unwrap();
+
+    let simulation = simulation(Bug::GoesBack).choices(1);
+    let error = run(&simulation, folder.path(), 0).unwrap_err().to_string();
+    assert!(error.contains("3. deliver n4->n5 1"), "{error}");
+}
+
+#[test]
+fn a_cluster_that_does_not_recover_is_a_failure() {
+    let text = error(&simulation(Bug::NoRetry).leave_out(&[Kind::Crash])).to_string();
+
+    for part in [
+        "to length 2:",
+        "does not receive 1",
+        "after the schedule, the cluster heals:",
+        " more choices)",
+        "failure: healing: `all nodes agree` does not become true",
+        "the values are [",
+    ] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+}
+
+#[test]
+fn a_panic_of_the_system_is_minimised() {
+    let text = error(&simulation(Bug::Asserts)).to_string();
+    assert!(text.contains("failure: crash: panic at test.rs:"), "{text}");
+    assert!(text.contains("a duplicate"), "{text}");
+
+    // The last step is the delivery that panicked. It has no line for its message.
+    let (steps, _) = text
+        .split_once(
+            "
+
+failure",
+        )
+        .unwrap();
+    let last = steps.lines().last().unwrap();
+    assert!(
+        last.contains(". deliver ") && steps.lines().count() < 12,
+        "{text}"
+    );
+    assert!(!text.contains("heals"), "{text}");
+}
+
+#[test]
+fn a_panic_of_another_test_is_no_failure() {
+    let simulation = simulation(Bug::OtherThreadPanics);
+    run(&simulation, tempdir().unwrap().path(), 5).unwrap();
+}
+
+#[test]
+fn a_seed_repeats_a_test() {
+    let simulation = simulation(Bug::None);
+    let folder = tempdir().unwrap();
+    let features = |seed| {
+        let test = modelfuzz::test(&simulation).failures(folder.path());
+        test.runs(1).seed(seed).try_run().unwrap().features
+    };
+
+    let first: Vec<usize> = (0..8).map(features).collect();
+    assert_eq!(first, (0..8).map(features).collect::<Vec<_>>());
+    assert!(first.iter().any(|count| *count != first[0]), "{first:?}");
+}
+
+#[test]
+fn a_system_that_is_not_deterministic_has_no_verdict() {
+    let folder = tempdir().unwrap();
+    let message = setup_error(run(&simulation(Bug::GlobalCounter), folder.path(), 20));
+    assert!(message.contains("first execution:  Count("), "{message}");
+}
+
+#[test]
+fn a_failure_that_does_not_repeat_still_fails_the_test() {
+    let text = error(&simulation(Bug::FailsOnce)).to_string();
+    assert!(text.contains("`values only grow` is false"), "{text}");
+    assert!(text.contains("did not happen again"), "{text}");
+}
+
+#[test]
+fn a_test_that_checks_nothing_does_not_pass() {
+    let folder = tempdir().unwrap();
+    let correct = simulation(Bug::None);
+    let message = setup_error(run(&correct, folder.path(), 0));
+    assert!(message.starts_with("the test ran no schedule"), "{message}");
+
+    let test = modelfuzz::test(&correct).failures(folder.path());
+    setup_error(test.time(Duration::ZERO).try_run());
+
+    let module = "---- MODULE S ----\nVARIABLE x\nInit == x = 0\nNext == x' = x\n====";
+    let spec = SpecFiles::new(
+        [("S.tla", module)],
+        "S.tla",
+        ("S.cfg", "INIT Init NEXT Next"),
+    );
+    let silent = simulation(Bug::None)
+        .spec(move |_| Ok(spec.clone()))
+        .ignore_events(&["Crash"]);
+    let message = setup_error(run(&silent, folder.path(), 20));
+    assert!(message.starts_with("the spec checked nothing"), "{message}");
+}
+
+#[test]
+fn a_file_that_cannot_be_replayed_is_an_error() {
+    let head = "# modelfuzz schedule, format 1\n";
+    for (text, expected) in [
+        ("write n1 1".to_owned(), "expected a schedule as text"),
+        (format!("{head}<<<<<<< HEAD\n"), "line 2"),
+        (format!("{head}# nodes many\n"), "invalid value \"many\""),
+        (
+            format!("{head}# options --inject=bad\n"),
+            "cannot apply the option `--inject=bad`",
+        ),
+    ] {
+        let folder = tempdir().unwrap();
+        fs::write(folder.path().join("broken.txt"), text).unwrap();
+
+        let message = setup_error(run(&simulation(Bug::None), folder.path(), 1));
+        assert!(message.contains("broken.txt: "), "{message}");
+        assert!(message.contains(expected), "{message}");
+    }
+}
+
+#[test]
+fn a_short_test_passes() {
+    modelfuzz::test(&simulation(Bug::None)).runs(3).run();
+}
+
+#[test]
+fn environment_variables_replace_the_settings() {
+    let output = |variable: &str, value: &str| {
+        let output = Command::new(std::env::current_exe().unwrap())
+            .args(["--exact", "a_short_test_passes", "--nocapture"])
+            .env(variable, value)
+            .output()
+            .unwrap();
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    };
+
+    assert!(output("MODELFUZZ_RUNS", "7").contains("passed 0 stored and 7 new schedules"));
+    assert!(output("MODELFUZZ_SECONDS", "0").contains("the test ran no schedule"));
+    assert!(
+        output("MODELFUZZ_SEED", "x")
+            .contains("error: invalid value 'x' for MODELFUZZ_SEED: expected a number")
+    );
+}

@@ -1,0 +1,132 @@
+//! Tests of the clock and the timers of the simulated cluster.
+
+#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
+
+use std::time::Duration;
+
+use modelfuzz::cluster::System;
+use modelfuzz::{Boot, Cluster, Context, Event, Node, NodeId, Simulation, Timer, Value};
+
+const HEARTBEAT: Duration = Duration::from_millis(100);
+const PATIENCE: Duration = Duration::from_millis(250);
+
+/// A failure detector: `n1` sends heartbeats, and the other nodes suspect `n1` after a silence.
+struct Detector {
+    suspicion: Option<Timer>,
+    /// The number of heartbeats since the last suspicion.
+    heard: u32,
+}
+
+fn report(name: &'static str, cx: &mut Context<'_, Detector>) {
+    cx.emit(Event::new(name).with("ms", cx.now().as_millis()));
+}
+
+impl Detector {
+    fn beat(&mut self, cx: &mut Context<'_, Self>) {
+        report("Beat", cx);
+        for peer in cx.peers() {
+            cx.send(peer, ());
+        }
+        cx.set_timer(HEARTBEAT, Self::beat);
+    }
+
+    fn watch(&mut self, cx: &mut Context<'_, Self>) {
+        if let Some(timer) = self.suspicion.take() {
+            cx.cancel_timer(timer);
+        }
+
+        let deadline = cx.now() + PATIENCE;
+        self.suspicion = Some(cx.set_timer(PATIENCE, move |node, cx| {
+            assert!(cx.now() >= deadline, "the timer is early");
+            report("Suspect", cx);
+            node.heard = 0;
+        }));
+    }
+}
+
+impl Node for Detector {
+    type Message = ();
+    type Durable = ();
+    type Options = ();
+
+    fn start(id: NodeId, _: u8, _: &(), _: Boot, cx: &mut Context<'_, Self>) -> Self {
+        let mut node = Detector {
+            suspicion: None,
+            heard: 0,
+        };
+        if id == NodeId(0) {
+            cx.set_timer(HEARTBEAT, Self::beat);
+        } else {
+            node.watch(cx);
+        }
+        node
+    }
+
+    fn receive(&mut self, _: NodeId, (): (), cx: &mut Context<'_, Self>) {
+        self.heard += 1;
+        self.watch(cx);
+    }
+
+    fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+        report("NoTimer", cx);
+    }
+
+    fn write(&mut self, _: u64, _: &mut Context<'_, Self>) {}
+
+    fn describe((): &()) -> Value {
+        Value::str("heartbeat")
+    }
+}
+
+/// Returns the events of the nodes. The schedule runs twice, to show that a reset clears the clock.
+fn events(choices: &[&str]) -> String {
+    let mut cluster = Cluster::<Detector>::new(2, ()).unwrap();
+    let mut trace = Vec::new();
+    for _ in 0..2 {
+        trace.clear();
+        cluster.reset(&mut trace);
+        for choice in choices {
+            cluster.apply(choice.parse().unwrap(), &mut trace);
+        }
+    }
+
+    trace.retain(|event| event.name != "Crash");
+    let events: Vec<String> = trace.iter().map(Event::to_string).collect();
+    events.join(" ")
+}
+
+#[test]
+fn a_timer_advances_the_shared_clock_and_can_be_late() {
+    assert_eq!(
+        events(&["timeout n1", "timeout n2", "timeout n1", "timeout n2"]),
+        "Beat(ms = 100) Suspect(ms = 250) Beat(ms = 250) NoTimer(ms = 250)"
+    );
+}
+
+#[test]
+fn a_cancelled_timer_does_not_fire() {
+    assert_eq!(
+        events(&["timeout n1", "deliver n1->n2 1", "timeout n2"]),
+        "Beat(ms = 100) Suspect(ms = 350)"
+    );
+}
+
+#[test]
+fn a_crash_cancels_timers_and_a_tick_passes_time() {
+    let choices = ["crash n2 lose", "tick n1 3", "restart n2", "timeout n2"];
+    assert_eq!(events(&choices), "Suspect(ms = 266)");
+}
+
+/// A suspicion resets the count, so the count only grows if timers fire on time and in order.
+#[test]
+fn timers_are_not_late_while_the_cluster_heals() {
+    let simulation = Simulation::<Detector>::new("detector")
+        .choices(30)
+        .after_healing("n1 is trusted for long", |cluster| {
+            cluster.running().skip(1).all(|node| node.heard >= 50)
+        });
+
+    let folder = tempfile::tempdir().unwrap();
+    let test = modelfuzz::test(&simulation).failures(folder.path());
+    test.runs(100).run();
+}
