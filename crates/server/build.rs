@@ -5,10 +5,19 @@ use std::process::Command;
 
 #[expect(
     clippy::disallowed_methods,
-    reason = "cargo names the folder for the output in the environment"
+    reason = "cargo configures build scripts with environment variables"
 )]
 fn main() {
     println!("cargo:rerun-if-changed=shim");
+
+    // The library contains machine code for x86_64, and the crate is empty on other systems.
+    let has = |key: &str, value: &str| {
+        std::env::var(format!("CARGO_CFG_TARGET_{key}")).is_ok_and(|found| found == value)
+    };
+    if !(has("OS", "linux") && has("ARCH", "x86_64") && has("ENV", "gnu")) {
+        return;
+    }
+
     let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
 
     let mut sources = Vec::new();

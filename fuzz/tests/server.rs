@@ -1,6 +1,6 @@
 //! Runs the commands of the target `server` on a server that modelfuzz cannot control.
 
-#![cfg(feature = "server")]
+#![cfg(all(feature = "server", target_arch = "x86_64"))]
 
 use std::fs;
 use std::process::Command;

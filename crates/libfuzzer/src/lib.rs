@@ -18,6 +18,9 @@
 //! commands. This crate therefore does the work of the macro: it installs the panic hook, connects
 //! the mutator, and prints schedules for `cargo fuzz fmt`.
 
+#[cfg(not(target_os = "linux"))]
+compile_error!("the binaries of fuzz targets need Linux; on other systems, use `cargo test`");
+
 mod artifacts;
 mod driver;
 mod engine;

@@ -6,7 +6,7 @@
 //!
 //! This example sends a write to a cluster of Redis servers:
 //!
-//! ```no_run
+//! ```no_run,ignore-aarch64
 //! use modelfuzz_adapter::Target;
 //! use modelfuzz_server::Server;
 //!
@@ -23,6 +23,10 @@
 //! ```
 //!
 //! `docs/servers.md` describes cluster files and the sandbox.
+//!
+//! The crate needs x86_64 Linux with glibc. It is empty on all other systems and processors.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 
 mod client;
 mod cluster;

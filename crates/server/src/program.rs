@@ -1,5 +1,6 @@
 //! Finds the program of a server, and refuses programs that would ignore the preloaded library.
 
+use std::env;
 use std::ffi::OsStr;
 use std::fs::File;
 use std::io::{self, Read};
@@ -7,11 +8,11 @@ use std::mem::offset_of;
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, MetadataExt};
-use std::path::{Path, PathBuf};
+use std::path::{self, Path, PathBuf};
 
 use libc::{Elf64_Ehdr, Elf64_Phdr};
 
-/// The folders with programs. The `PATH` of the user does not count, so that all runs are equal.
+/// The `PATH` that servers see. The `PATH` of the user would make runs differ between machines.
 pub(crate) const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// The end of the path of the dynamic linker of glibc.
@@ -23,22 +24,42 @@ const HEAD_SIZE: u64 = 256;
 /// The maximum length of a chain of scripts and their interpreters.
 const MAX_INTERPRETERS: usize = 5;
 
-/// Returns the path of a program that starts in `folder`. `extra_path` is the `PATH` in the cluster
-/// file.
-pub(crate) fn find(name: &str, extra_path: Option<&str>, folder: &Path) -> io::Result<PathBuf> {
+/// Returns the path of a program that starts in `folder`.
+///
+/// The search begins with `cluster_path`, which is the `PATH` in the cluster file. Then it uses the
+/// `PATH` of the user, and last the folders of the system.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the user expects the same program as in a shell"
+)]
+pub(crate) fn find(name: &str, cluster_path: Option<&str>, folder: &Path) -> io::Result<PathBuf> {
     if name.contains('/') {
         return Ok(folder.join(name));
     }
 
-    for list in [PATH].into_iter().chain(extra_path) {
-        for place in list.split(':') {
-            let path = folder.join(place).join(name);
-            if path.is_file() {
-                return Ok(path);
-            }
-        }
+    let mut places = Vec::new();
+    if let Some(list) = cluster_path {
+        places.extend(env::split_paths(list).map(|place| folder.join(place)));
     }
-    Err(io::Error::other(format!("the program is not in {PATH}")))
+    if let Some(list) = env::var_os("PATH") {
+        // The server starts in another folder, so relative paths would change their meaning.
+        places.extend(env::split_paths(&list).filter_map(|place| path::absolute(place).ok()));
+    }
+    // The `PATH` of an ordinary user often lacks `/usr/sbin`, which has many servers.
+    places.extend(env::split_paths(PATH));
+
+    let mut candidates = places.iter().map(|place| place.join(name));
+    candidates.find(|path| is_executable(path)).ok_or_else(|| {
+        io::Error::other(
+            "the program is not on PATH\n\
+             help: install the program, or write its path into the cluster file",
+        )
+    })
+}
+
+fn is_executable(path: &Path) -> bool {
+    path.metadata()
+        .is_ok_and(|file| file.is_file() && file.mode() & 0o111 != 0)
 }
 
 /// Checks that a program loads the preloaded library if it starts in `folder`.
@@ -50,6 +71,15 @@ pub(crate) fn check(program: &Path, folder: &Path) -> io::Result<()> {
         (&file).take(HEAD_SIZE).read_to_end(&mut head)?;
 
         if let Some(interpreter) = interpreter(&head) {
+            // Version managers such as pyenv put scripts of this kind on the `PATH`.
+            if Path::new(interpreter).ends_with("env") {
+                return Err(io::Error::other(format!(
+                    "{} is a script that starts another program, so modelfuzz cannot control it\n\
+                     help: start `command` with the real program or interpreter, such as the path \
+                     that `pyenv which python3` prints",
+                    path.display()
+                )));
+            }
             path = folder.join(interpreter);
             continue;
         }

@@ -146,8 +146,8 @@ impl Launcher {
         }
 
         let words = file.command(id, &home);
-        let extra_path = environment.get("PATH").map(String::as_str);
-        let program = program::find(&words[0], extra_path, &home)?;
+        let cluster_path = environment.get("PATH").map(String::as_str);
+        let program = program::find(&words[0], cluster_path, &home)?;
         program::check(&program, &home)?;
 
         let output = open_to_append(&output::path(self.root(), id))?;

@@ -54,7 +54,7 @@ fn check_options_are_not_used(folder: &Folder, target: &str, options: &str) {
     }
 }
 
-#[cfg(feature = "server")]
+#[cfg(all(feature = "server", target_arch = "x86_64"))]
 #[test]
 fn a_schedule_cannot_start_a_program() {
     let folder = Folder::new();
@@ -98,7 +98,7 @@ fn a_schedule_cannot_load_a_library() {
     assert!(folder.has("loaded"));
 }
 
-#[cfg(feature = "server")]
+#[cfg(all(feature = "server", target_arch = "x86_64"))]
 #[test]
 fn a_schedule_cannot_weaken_the_sandbox() {
     use modelfuzz_adapter::Target;
@@ -115,7 +115,7 @@ fn a_schedule_cannot_weaken_the_sandbox() {
     }
 }
 
-#[cfg(feature = "server")]
+#[cfg(all(feature = "server", target_arch = "x86_64"))]
 #[test]
 fn links_do_not_turn_other_files_into_the_spec_of_a_target() {
     for (link, target) in [("A.tla", "key"), ("B.tla", "key"), ("A.cfg", "private.cfg")] {
@@ -247,7 +247,7 @@ fn a_schedule_cannot_inject_code_into_pages() {
     assert!(!output.stdout.contains("<evil"), "{output:#?}");
 }
 
-#[cfg(feature = "server")]
+#[cfg(all(feature = "server", target_arch = "x86_64"))]
 #[test]
 fn a_schedule_cannot_inject_code_into_scripts() {
     let folder = Folder::new();

@@ -1,5 +1,6 @@
 //! Runs small servers in C under schedules.
 
+#![cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 #![allow(clippy::unwrap_used, reason = "tests panic to fail")]
 
 mod sandbox;

@@ -177,6 +177,12 @@ fn programs_that_would_ignore_the_preloaded_library_are_refused() {
     setup.write("cluster.toml", "command = ['{here}/script']");
     assert_contains(&setup.start_error(), "misbehave is statically linked");
 
+    setup.write("script", "#!/usr/bin/env bash\n");
+    assert_contains(
+        &setup.start_error(),
+        "script is a script that starts another program",
+    );
+
     setup.write("cluster.toml", "command = ['env', '{here}/misbehave']");
     assert_contains(&setup.start_error(), "execve (starting another program)");
 }

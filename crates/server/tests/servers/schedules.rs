@@ -259,7 +259,9 @@ fn the_default_spec_has_the_nodes_of_the_cluster_file() {
 #[test]
 fn errors_of_a_cluster_file_name_the_file_or_the_program() {
     let setup = Setup::new();
-    let datagrams = "command = ['python3', '-c', 'import socket as s; \
+    // The user's `python3` may be a script of a version manager.
+    let datagrams = "environment.PATH = '/usr/bin'\n\
+                     command = ['python3', '-c', 'import socket as s; \
                      s.socket(s.AF_INET, s.SOCK_DGRAM).bind((\"127.0.0.1\", 9))']";
 
     for (lines, expected) in [
