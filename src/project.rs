@@ -1,16 +1,19 @@
 //! The cargo-fuzz package of the current project, and building its targets.
 
-use std::env;
-use std::ffi::OsStr;
-use std::os::unix::process::CommandExt;
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::{env, fs, io};
 
 use cargo_metadata::{Message, MetadataCommand, Package, Target};
 use modelfuzz_cli::CommandError;
 use modelfuzz_tla::nearest;
+use toml_edit::{DocumentMut, Item};
 
-use crate::Ended;
+use crate::built_in;
+
+/// The manifest of the cargo-fuzz package, in the folder of a project.
+const MANIFEST: &str = "fuzz/Cargo.toml";
 
 /// A project with a cargo-fuzz package in its folder `fuzz`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,28 +24,44 @@ pub struct FuzzProject {
 }
 
 impl FuzzProject {
-    /// Finds the project of the current folder.
+    /// Finds the project in `folder` or in its nearest parent with a `fuzz/Cargo.toml`.
+    pub fn above(folder: &Path) -> Option<FuzzProject> {
+        let root = match nearest_with(folder, MANIFEST)? {
+            root if root == folder => PathBuf::new(),
+            root => root.to_owned(),
+        };
+        Some(FuzzProject { root })
+    }
+
+    /// Returns the path of the manifest of the cargo-fuzz package.
+    pub fn manifest(&self) -> PathBuf {
+        self.root.join(MANIFEST)
+    }
+
+    /// Returns whether the package has a binary with this name. This needs no cargo.
     ///
     /// # Errors
     ///
-    /// Returns an error if neither the current folder nor one above has a `fuzz/Cargo.toml`.
-    pub fn find() -> Result<FuzzProject, CommandError> {
-        FuzzProject::above(&current_folder()?)
-    }
+    /// Returns an error if the manifest cannot be read.
+    pub fn has_binary(&self, name: &str) -> Result<bool, CommandError> {
+        let path = self.manifest();
+        let unreadable = |error: &dyn Display| {
+            CommandError::usage(format!("could not read {}: {error}", path.display()))
+        };
+        let text = fs::read_to_string(&path).map_err(|error| unreadable(&error))?;
+        let manifest: DocumentMut = text.parse().map_err(|error| unreadable(&error))?;
 
-    fn above(folder: &Path) -> Result<FuzzProject, CommandError> {
-        match nearest_with(folder, "fuzz/Cargo.toml") {
-            Some(root) if root == folder => Ok(FuzzProject {
-                root: PathBuf::new(),
-            }),
-            Some(root) => Ok(FuzzProject {
-                root: root.to_owned(),
-            }),
-            None => Err(CommandError::usage(format!(
-                "could not find `fuzz/Cargo.toml` in `{}` or any parent folder",
-                folder.display()
-            ))),
-        }
+        let has_name = |table: &Item| table.get("name").and_then(Item::as_str) == Some(name);
+        let is_listed = (0..)
+            .map_while(|index| manifest.get("bin")?.get(index))
+            .any(has_name);
+
+        // Cargo also finds these binaries without an entry in the manifest.
+        let has_source = |file: &str| self.root.join("fuzz/src").join(file).is_file();
+        Ok(is_listed
+            || has_source(&format!("bin/{name}.rs"))
+            || has_source(&format!("bin/{name}/main.rs"))
+            || has_source("main.rs") && manifest.get("package").is_some_and(has_name))
     }
 
     /// Builds the binary of a target, optimised and without instrumentation, and returns its path.
@@ -52,7 +71,8 @@ impl FuzzProject {
     ///
     /// Returns an error if there is no such target or it does not build.
     pub fn build(&self, name: &str) -> Result<PathBuf, CommandError> {
-        let manifest = self.root.join("fuzz/Cargo.toml");
+        check_system()?;
+        let manifest = self.manifest();
         let package = read_package(&manifest)?;
         let features = &find_binary(&package, name)?.required_features;
         check_compiler()?;
@@ -69,10 +89,11 @@ impl FuzzProject {
         let output = cargo
             .stderr(Stdio::inherit())
             .output()
-            .map_err(|error| CommandError::Internal(format!("could not run cargo: {error}")))?;
+            .map_err(|error| no_cargo(&error))?;
         if !output.status.success() {
-            let message = format!("could not build the target {name}");
-            return Err(CommandError::Internal(message));
+            return Err(CommandError::usage(format!(
+                "could not build the target `{name}`; see the messages of cargo above"
+            )));
         }
 
         executable(&String::from_utf8_lossy(&output.stdout), name).ok_or_else(|| {
@@ -92,6 +113,19 @@ pub fn nearest_with<'a>(folder: &'a Path, file: &str) -> Option<&'a Path> {
     folder
         .ancestors()
         .find(|folder| folder.join(file).is_file())
+}
+
+/// Checks that the binaries of targets work on this system: elsewhere, they fail to compile.
+fn check_system() -> Result<(), CommandError> {
+    if cfg!(target_os = "linux") {
+        return Ok(());
+    }
+
+    Err(CommandError::usage(format!(
+        "the binaries of targets need Linux, but this system is {}\n\
+         help: `cargo test` searches for failures on other systems, too",
+        env::consts::OS
+    )))
 }
 
 /// Checks that there is a C++ compiler, which libFuzzer needs: without one, cargo prints a long and
@@ -118,17 +152,12 @@ fn check_compiler() -> Result<(), CommandError> {
     ))
 }
 
-/// Replaces this process by a program.
-///
-/// # Errors
-///
-/// Returns an error if the program cannot be run.
-pub fn run_program(binary: &Path, arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Ended {
-    let error = Command::new(binary).args(arguments).exec();
-    Err(CommandError::Internal(format!(
-        "could not run {}: {error}",
-        binary.display()
-    )))
+/// Creates the error for a cargo that did not start.
+fn no_cargo(error: &io::Error) -> CommandError {
+    CommandError::usage(format!(
+        "could not run cargo, which builds the targets of a project: {error}\n\
+         help: install Rust, or add the folder of cargo to PATH"
+    ))
 }
 
 /// Asks cargo for the package that a manifest defines.
@@ -139,8 +168,9 @@ fn read_package(manifest: &Path) -> Result<Package, CommandError> {
         .manifest_path(manifest)
         .no_deps()
         .exec()
-        .map_err(|error| {
-            CommandError::Internal(format!("cargo could not read {shown}: {error}"))
+        .map_err(|error| match error {
+            cargo_metadata::Error::Io(error) => no_cargo(&error),
+            error => CommandError::usage(format!("cargo could not read {shown}: {error}")),
         })?;
 
     // Cargo lists all packages of the workspace. Their paths can contain links.
@@ -159,13 +189,25 @@ fn find_binary<'p>(package: &'p Package, name: &str) -> Result<&'p Target, Comma
         return Ok(binary);
     }
 
-    let names: Vec<&str> = binaries.map(|binary| binary.name.as_str()).collect();
-    let expected = names.join(", ");
-    let mut message = format!("no such target: `{name}`; expected one of {expected}");
-    if let Some(similar) = nearest(name, names) {
-        message += &format!("\nhelp: a target with a similar name exists: `{similar}`");
-    }
-    Err(CommandError::usage(message))
+    let mut names: Vec<&str> = binaries.map(|binary| binary.name.as_str()).collect();
+    names.extend(built_in::NAMES);
+    names.sort_unstable();
+    names.dedup();
+
+    let help = similar_target(name, &names)
+        .unwrap_or_else(|| "help: create a target with `modelfuzz new`".to_owned());
+    Err(CommandError::usage(format!(
+        "no such target: `{name}`; expected one of {}\n{help}",
+        names.join(", ")
+    )))
+}
+
+/// Returns a line of help if one of the targets has a similar name.
+pub fn similar_target(name: &str, targets: &[&str]) -> Option<String> {
+    let similar = nearest(name, targets.iter().copied())?;
+    Some(format!(
+        "help: a target with a similar name exists: `{similar}`"
+    ))
 }
 
 /// Finds the path of a binary in the JSON messages of `cargo build`.
@@ -194,11 +236,36 @@ mod tests {
             root
         );
 
-        let message = FuzzProject::above(Path::new("/")).unwrap_err().to_string();
-        assert_eq!(
-            message,
-            "could not find `fuzz/Cargo.toml` in `/` or any parent folder"
-        );
+        assert_eq!(FuzzProject::above(Path::new("/")), None);
+    }
+
+    #[test]
+    fn binaries_are_found_without_cargo() {
+        for (manifest, source, expected) in [
+            (
+                "[[bin]]\nname = 'a'\n[[bin]]\nname = 'server'",
+                "a.rs",
+                true,
+            ),
+            ("bin = [{ name = 'server' }]", "a.rs", true),
+            ("", "bin/server.rs", true),
+            ("", "bin/server/main.rs", true),
+            ("package.name = 'server'", "main.rs", true),
+            ("package.name = 'server'", "lib.rs", false),
+            ("package.name = 'a'\n[[bin]]\nname = 'b'", "main.rs", false),
+        ] {
+            let folder = tempfile::tempdir().unwrap();
+            let project = FuzzProject {
+                root: folder.path().into(),
+            };
+            let source = project.root.join("fuzz/src").join(source);
+            fs::create_dir_all(source.parent().unwrap()).unwrap();
+            fs::write(&source, "").unwrap();
+            fs::write(project.manifest(), manifest).unwrap();
+
+            let found = project.has_binary("server").unwrap();
+            assert_eq!(found, expected, "{manifest} {source:?}");
+        }
     }
 
     #[test]
@@ -220,10 +287,11 @@ mod tests {
     }
 
     #[test]
+    #[cfg(target_os = "linux")]
     fn the_binary_is_read_from_the_messages_of_cargo() {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path();
-        std::fs::create_dir_all(root.join("fuzz/src")).unwrap();
+        fs::create_dir_all(root.join("fuzz/src")).unwrap();
 
         // Cargo reports the library first, under the same name.
         for (path, text) in [
@@ -234,7 +302,7 @@ mod tests {
             ("fuzz/src/lib.rs", ""),
             ("fuzz/src/main.rs", "fn main() { print!(\"built\") }"),
         ] {
-            std::fs::write(root.join(path), text).unwrap();
+            fs::write(root.join(path), text).unwrap();
         }
 
         let project = FuzzProject { root: root.into() };

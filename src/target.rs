@@ -1,13 +1,15 @@
-//! Commands about a target. The program builds the binary of the target, and the binary does the
-//! work.
+//! Commands about a target. The program finds or builds the binary of the target, and the binary
+//! does the work.
 
 use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
 use modelfuzz_cli::{CommandError, Console, Exit, FuzzArgs, TargetCommand};
 
-use crate::Ended;
-use crate::project::{FuzzProject, run_program};
+use crate::project::{FuzzProject, current_folder, similar_target};
+use crate::{Ended, built_in};
 
 /// Arguments that the binary of a target parses. The first one is the name of the target.
 #[derive(Args, Clone, Debug)]
@@ -77,8 +79,8 @@ pub fn forward(matches: &ArgMatches, console: &mut Console<'_>) -> Ended {
         return Ok(Exit::Success.into());
     };
 
-    let binary = FuzzProject::find()?.build(&target)?;
-    run_program(&binary, std::iter::once(name.into()).chain(rest))
+    let mut binary = Binary::find(&target, console)?;
+    replace_process(binary.command.arg(name).args(rest))
 }
 
 /// Fuzzes a target.
@@ -88,16 +90,92 @@ pub fn run(args: ForwardedArgs, console: &mut Console<'_>) -> Ended {
         return Ok(Exit::Success.into());
     };
 
-    let project = FuzzProject::find()?;
-    let binary = project.build(&target)?;
+    let mut binary = Binary::find(&target, console)?;
 
     let mut option = OsString::from("--project=");
-    if project.root.as_os_str().is_empty() {
+    if binary.root.as_os_str().is_empty() {
         option.push(".");
     } else {
-        option.push(&project.root);
+        option.push(&binary.root);
     }
-    run_program(&binary, std::iter::once(option).chain(rest))
+    replace_process(binary.command.arg(option).args(rest))
+}
+
+/// The binary of a target.
+struct Binary {
+    /// The command that starts the binary.
+    command: Command,
+    /// The folder that contains `fuzz/corpus` and `fuzz/artifacts`. It is empty for the current
+    /// folder.
+    root: PathBuf,
+}
+
+impl Binary {
+    /// Builds the target of the current project with this name, or else selects a built-in target.
+    fn find(name: &str, console: &mut Console<'_>) -> Result<Binary, CommandError> {
+        let folder = current_folder()?;
+        let is_built_in = built_in::NAMES.contains(&name);
+
+        let Some(project) = FuzzProject::above(&folder) else {
+            if !is_built_in {
+                return Err(no_project(name, &folder));
+            }
+            return Ok(Binary {
+                command: built_in::command(name)?,
+                root: PathBuf::new(),
+            });
+        };
+
+        let command = if !is_built_in {
+            Command::new(project.build(name)?)
+        } else if project.has_binary(name)? {
+            writeln!(
+                console.err,
+                "note: the target `{name}` of {} replaces the built-in target",
+                project.manifest().display()
+            )?;
+            Command::new(project.build(name)?)
+        } else {
+            built_in::command(name)?
+        };
+
+        Ok(Binary {
+            command,
+            root: project.root,
+        })
+    }
+}
+
+/// Creates the error for a target that is not built in, outside of any project.
+fn no_project(name: &str, folder: &Path) -> CommandError {
+    let help = similar_target(name, &built_in::NAMES).unwrap_or_else(|| {
+        format!(
+            "help: change to the folder of your project, or create a target with `modelfuzz new`\n\
+             help: these targets need no project: {}",
+            built_in::NAMES.join(", ")
+        )
+    });
+
+    CommandError::usage(format!(
+        "no such target: `{name}`; could not find `fuzz/Cargo.toml` in `{}` or any parent \
+         folder\n{help}",
+        folder.display()
+    ))
+}
+
+/// Replaces this process by a program, so that signals reach the program.
+#[cfg(unix)]
+fn replace_process(command: &mut Command) -> Ended {
+    let error = std::os::unix::process::CommandExt::exec(command);
+    Err(CommandError::Internal(format!(
+        "could not run {}: {error}",
+        command.get_program().display()
+    )))
+}
+
+#[cfg(not(unix))]
+fn replace_process(_: &mut Command) -> Ended {
+    unreachable!("only Linux has binaries of targets")
 }
 
 /// Splits forwarded arguments into the name of the target and the rest. Prints the help of the

@@ -2,9 +2,12 @@
 
 mod actions;
 mod c_files;
+mod ci;
+mod command;
 mod constants;
 mod crate_files;
 mod destination;
+mod example;
 mod go_files;
 mod mapping;
 mod names;
@@ -22,6 +25,7 @@ use modelfuzz_tla::loader::{Directories, Loader};
 
 use crate::Ended;
 use crate::project::current_folder;
+pub use command::NewCommand;
 use crate_files::{System, crate_files};
 use destination::Destination;
 use outline::Outline;

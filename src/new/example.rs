@@ -1,0 +1,127 @@
+//! `modelfuzz new --example`: copies out an example for a built-in target.
+
+use std::path::Path;
+
+use clap::ValueEnum;
+use modelfuzz_cli::{CommandError, Console, Exit};
+
+use super::write::{self, Written};
+use crate::Ended;
+
+/// An example that is part of this program.
+#[derive(ValueEnum, Clone, Copy, Debug)]
+#[value(rename_all = "snake_case")]
+pub enum Example {
+    /// Redis Sentinel with a spec of its failover
+    Sentinel,
+    /// Redis with two replicas, without a spec
+    Redis,
+    /// RedisRaft with a spec of Raft
+    RedisraftServer,
+    /// A replicated register in C, as a shared library
+    CRegister,
+}
+
+/// Includes files of a folder, each with its name.
+macro_rules! files {
+    ($folder:literal, [$($name:literal),* $(,)?]) => {
+        [$(($name, include_str!(concat!($folder, "/", $name)))),*]
+    };
+}
+
+impl Example {
+    /// Returns the names and texts of the files. `include` in `Cargo.toml` must list them, too.
+    fn files(self) -> Vec<(&'static str, &'static str)> {
+        match self {
+            Example::Sentinel => Vec::from(files!(
+                "../../targets/sentinel",
+                [
+                    "cluster.toml",
+                    "sentinel.conf",
+                    "log.toml",
+                    "Sentinel.tla",
+                    "Sentinel.cfg",
+                    "KnownBugs.cfg",
+                    "MCSentinel.tla",
+                    "MCSentinel.cfg",
+                ]
+            )),
+            Example::Redis => Vec::from(files!("../../targets/redis", ["cluster.toml"])),
+            Example::RedisraftServer => Vec::from(files!(
+                "../../targets/redisraft_server",
+                [
+                    "cluster.toml",
+                    "joining.toml",
+                    "log.toml",
+                    "RedisRaft.tla",
+                    "RedisRaft.cfg",
+                    "MCRedisRaft.tla",
+                    "MCRedisRaft.cfg",
+                ]
+            )),
+            Example::CRegister => {
+                // These files are links, because an archive cannot contain another package.
+                let mut files = Vec::from(files!(
+                    "examples/c_register",
+                    ["register.c", "Register.tla", "Fuzz.cfg"]
+                ));
+                files.extend(files!("../../sdk/c", ["modelfuzz.h"]));
+                files
+            }
+        }
+    }
+
+    /// Returns a sentence about the programs that the example needs, and the commands to run it.
+    fn instructions(self) -> (&'static str, &'static [&'static str]) {
+        const RUN_CLUSTER: &str = "modelfuzz run server --cluster=cluster.toml";
+
+        match self {
+            Example::Sentinel => (
+                "Install the programs redis-server and redis-sentinel.",
+                &[RUN_CLUSTER],
+            ),
+            Example::Redis => ("Install the program redis-server.", &[RUN_CLUSTER]),
+            Example::RedisraftServer => (
+                "Build Redis 7.2 and RedisRaft, and put redis-server and redisraft.so into a FOLDER.",
+                &["export REDIS_RAFT=FOLDER", RUN_CLUSTER],
+            ),
+            Example::CRegister => (
+                "Install a C compiler.",
+                &[
+                    "cc -shared -fPIC -O1 register.c -o libregister.so",
+                    "modelfuzz run shared_library --library=libregister.so --spec=Register.tla \
+                     --config=Fuzz.cfg --options=bug=stale_ack_counted",
+                ],
+            ),
+        }
+    }
+}
+
+/// Writes the files of an example into a new folder, which has the name of the example.
+pub fn run(example: Example, console: &mut Console<'_>) -> Ended {
+    let value = example.to_possible_value().expect("no example is skipped");
+    let name = value.get_name();
+
+    let folder = Path::new(name);
+    // Unlike `exists`, this also finds broken links.
+    if folder.symlink_metadata().is_ok() {
+        return Err(CommandError::usage(format!(
+            "{name} already exists\nhelp: run the command in another folder"
+        )));
+    }
+
+    let mut written = Written::new();
+    for (file, text) in example.files() {
+        write::create(&folder.join(file), text, &mut written)?;
+    }
+    for path in written {
+        writeln!(console.out, "wrote {}", path.display())?;
+    }
+
+    let (needs, commands) = example.instructions();
+    writeln!(console.out, "\n{needs} Then run:\n\n    cd {name}")?;
+    for command in commands {
+        writeln!(console.out, "    {command}")?;
+    }
+    Ok(Exit::Success.into())
+}

@@ -1,0 +1,1 @@
+../../../../targets/c_register/register.c

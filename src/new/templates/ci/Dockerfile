@@ -1,0 +1,7 @@
+# ClusterFuzzLite runs build.sh in this image. Install the packages that your build needs here.
+FROM gcr.io/oss-fuzz-base/base-builder-rust
+@go@COPY --from=golang:@go_version@ /usr/local/go /usr/local/go
+@go@ENV PATH=/usr/local/go/bin:$PATH
+COPY . $SRC/repository
+WORKDIR $SRC/repository
+COPY .clusterfuzzlite/build.sh $SRC/

@@ -1,0 +1,73 @@
+# Fuzzes all targets every night with ClusterFuzzLite. Each machine starts with the corpus in the branch `fuzz-corpus`,
+# and adds its new schedules to the branch. A failure becomes an artifact of the run: `modelfuzz replay TARGET FILE`.
+name: Nightly fuzzing
+on:
+  schedule:
+    - cron: "23 2 * * *"
+  workflow_dispatch:
+permissions:
+  actions: read
+  contents: write
+# Pruning replaces the corpus, so two runs must not overlap.
+concurrency: modelfuzz-nightly
+env:
+  # To keep the corpus out of your clones, name another repository and a token that may write to it.
+  CORPUS_REPOSITORY: https://x-access-token:${{ secrets.GITHUB_TOKEN }}@github.com/${{ github.repository }}.git
+  CORPUS_BRANCH: fuzz-corpus
+jobs:
+  # ClusterFuzzLite would start the branch with a copy of all your files.
+  branch:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - name: Create an empty branch for the corpus
+        run: |
+          found=$(git ls-remote "$CORPUS_REPOSITORY" "refs/heads/$CORPUS_BRANCH")
+          if [ -z "$found" ]; then
+            git init --quiet
+            git -c user.name=modelfuzz -c user.email=modelfuzz@localhost commit --allow-empty --message="Start the corpus"
+            git push "$CORPUS_REPOSITORY" "HEAD:refs/heads/$CORPUS_BRANCH"
+          fi
+  fuzz:
+    needs: branch
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        machine: [1, 2, 3, 4]
+    steps:
+      - uses: google/clusterfuzzlite/actions/build_fuzzers@v1
+        with:
+          language: rust
+          github-token: ${{ secrets.GITHUB_TOKEN }}
+          # By default, a few targets that do not start would be accepted.
+          allowed-broken-targets-percentage: 0
+      - uses: google/clusterfuzzlite/actions/run_fuzzers@v1
+        with:
+          language: rust
+          mode: batch
+          # All targets share this time.
+          fuzz-seconds: 3600
+          report-unreproducible-crashes: true
+          github-token: ${{ secrets.GITHUB_TOKEN }}
+          storage-repo: ${{ env.CORPUS_REPOSITORY }}
+          storage-repo-branch: ${{ env.CORPUS_BRANCH }}
+  prune:
+    needs: [branch, fuzz]
+    if: ${{ !cancelled() && needs.branch.result == 'success' }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: google/clusterfuzzlite/actions/build_fuzzers@v1
+        with:
+          language: rust
+          github-token: ${{ secrets.GITHUB_TOKEN }}
+      - uses: google/clusterfuzzlite/actions/run_fuzzers@v1
+        with:
+          language: rust
+          mode: prune
+          fuzz-seconds: 1800
+          github-token: ${{ secrets.GITHUB_TOKEN }}
+          storage-repo: ${{ env.CORPUS_REPOSITORY }}
+          storage-repo-branch: ${{ env.CORPUS_BRANCH }}

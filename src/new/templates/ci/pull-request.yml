@@ -1,0 +1,30 @@
+# Replays the stored failures and runs a short search for each pull request.
+name: Fuzz the pull request
+on: pull_request
+permissions:
+  contents: read
+jobs:
+  search:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+@go@      - uses: actions/setup-go@v5
+@go@        with:
+@go@          go-version: "@go_version@"
+@go@          cache: false
+@cargo@      - name: Test the project
+@cargo@        run: cargo test
+@cargo@        working-directory: "@folder@"
+      - name: Test the fuzz package
+        run: cargo test
+        working-directory: "@folder@/fuzz"
+      # A test stores its failure in a new file. To repeat the failure, unpack the archive in your checkout.
+      - name: Collect the failures
+        if: failure()
+        run: git ls-files -z --others --exclude-standard | tar --null --files-from=- -czf "$RUNNER_TEMP/failures.tar.gz"
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: failures
+          path: ${{ runner.temp }}/failures.tar.gz
