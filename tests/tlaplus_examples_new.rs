@@ -29,7 +29,10 @@ use modelfuzz_tla::{Context, Evaluator, Occurrence, Spec, State, pretty};
 use serde_json::Value;
 
 /// The models for which `new` fails, with a part of its error.
-const FAILURES: [(&str, &str); 0] = [];
+const FAILURES: [(&str, &str); 2] = [
+    ("CoffeeCan3000Beans.cfg", "more than 1000000 elements"),
+    ("Einstein.cfg", "more than 1000000 initial states"),
+];
 
 /// The number of states in which the steps are compared.
 const STATES: usize = 30;

@@ -2,6 +2,8 @@
 //! parameters.
 
 mod operator;
+#[cfg(test)]
+mod tests;
 
 use modelfuzz_adapter::cluster::EVENTS as CLUSTER_EVENTS;
 use modelfuzz_tla::ast::{Bound, Expr, ExprKind, Pattern};

@@ -1,5 +1,11 @@
-//! Tests of reading specs: their actions, their constants and the mapping module.
+//! Tests of reading specs: their actions, their constants and their nodes.
 
+use std::path::Path;
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz_adapter::{Options, SpecFiles};
+use modelfuzz_engine::model::Model;
 use modelfuzz_tla::loader::Memory;
 
 use crate::new::actions::Domain;
@@ -45,7 +51,7 @@ fn actions_are_found_in_the_next_state_relation() {
     let outline = outline(None);
     assert_eq!(
         shown(&outline),
-        ["Timeout(i)", "Receive(m)", "Send(i, v, n, all, yes)"]
+        ["Timeout(i)", "Receive(m)", "Send(i, v, n, all, yes)", "Next"]
     );
 
     let domains: Vec<Domain> = outline
@@ -55,151 +61,231 @@ fn actions_are_found_in_the_next_state_relation() {
         .map(|parameter| parameter.domain)
         .collect();
     use Domain::{Boolean, Integer, Node, Nodes, Other};
-    assert_eq!(domains, [Node, Other, Node, Other, Integer, Nodes, Boolean]);
-
-    assert_eq!(outline.unnamed.len(), 1);
-    assert!(
-        outline.unnamed[0].starts_with("leader = Nil /\\ (leader' = CHOOSE"),
-        "{:?}",
-        outline.unnamed
-    );
+    assert_eq!(domains, [Node, Other, Node, Integer, Integer, Nodes, Boolean]);
 }
 
-/// Returns the text of the mapping module for a spec with this next-state relation. `edit` changes
-/// the text first.
-fn mapping_module(next: &str, edit: impl Fn(String) -> String) -> String {
-    let spec = format!(
-        r"---- MODULE Net ----
-EXTENDS Naturals
-CONSTANTS Node
-VARIABLES msgs, last, log
-Init == msgs = {{}} /\ last = 0 /\ log = 0
-Inbox(i) == {{m \in msgs : m.to = i}}
-Receive(m) == last' = m /\ UNCHANGED <<msgs, log>>
-Handle(i, m) == last' = <<i, m>> /\ UNCHANGED <<msgs, log>>
-Take(m) == m \in msgs /\ last' = m /\ UNCHANGED <<msgs, log>>
-DropMessage(m) == msgs' = msgs \ {{m}} /\ UNCHANGED <<last, log>>
-ReceiveEvent == TRUE
-Step(m) == last' = m /\ UNCHANGED msgs
-Next == {next}
-===="
-    );
-    let loader = Memory::new(vec![("Net.tla".to_owned(), spec)]);
-    let outline = Outline::read(&loader, "Net.tla", None).unwrap();
-    let module = edit(mapping::module(&outline));
+/// Reads a spec in `tests/new`.
+fn case(module: &str) -> Outline {
+    let path = format!("{}/tests/new/{module}.tla", env!("CARGO_MANIFEST_DIR"));
+    Outline::from_files(Path::new(&path), None).unwrap()
+}
 
-    // The mapping module must be valid.
-    let files = Memory::new(vec![
-        ("Net.tla".to_owned(), outline.files[0].text.clone()),
-        ("NetEvents.tla".to_owned(), module.clone()),
-        ("Net.cfg".to_owned(), outline.config),
-    ]);
-    if let Err(error) = modelfuzz_tla::Spec::load(&files, "NetEvents.tla", "Net.cfg") {
-        panic!("{}\n{module}", error.render());
+/// Reads a module `A` with this body.
+fn read(body: &str, config: Option<&str>) -> Result<Outline, String> {
+    let text = format!("---- MODULE A ----\nEXTENDS Naturals, FiniteSets\n{body}\n====");
+    let loader = Memory::new(vec![("A.tla".to_owned(), text)]);
+    Outline::read(&loader, "A.tla", config.map(|text| ("A.cfg", text)))
+}
+
+/// Returns whether the model of a target accepts these events. Each event has a name and one node.
+fn accepts(outline: &Outline, field: &'static str, events: &[(&'static str, u8)]) -> bool {
+    let root = format!("{}.tla", mapping::module_name(outline));
+    let module = mapping::module(outline);
+    let files = outline.files.iter().map(|file| (&*file.name, &*file.text));
+    let files = files.chain([(&*root, &*module)]);
+    let files = SpecFiles::new(files, &root, ("Fuzz.cfg", &outline.config));
+
+    let mut model = Model::load(&files, &[], &Options::default()).unwrap();
+    model.begin(&mut ()).unwrap();
+    events.iter().all(|(name, node)| {
+        let event = Event::new(*name).with(field, Value::Node(NodeId(node - 1)));
+        model.step(event, &mut ()).is_ok()
+    })
+}
+
+#[test]
+fn a_named_instance_adds_neither_actions_nor_constants() {
+    let outline = case("Tally");
+    assert_eq!(shown(&outline), ["Mark(i)"]);
+    assert_eq!(outline.config.matches("Node =").count(), 1);
+}
+
+#[test]
+fn a_specification_may_refer_to_another_specification() {
+    assert_eq!(shown(&case("Wrapped")), ["Mark(i)"]);
+}
+
+#[test]
+fn each_label_of_pluscal_is_an_event() {
+    let outline = case("Labels");
+    assert_eq!(shown(&outline), ["ask(self)", "n1(self)"]);
+    assert_eq!(outline.actions[1].parameters[0].domain, Domain::Node);
+
+    assert!(accepts(&outline, "self", &[("ask", 1), ("n1", 1)]));
+    assert!(!accepts(&outline, "self", &[("ask", 1), ("n1", 2)]));
+}
+
+#[test]
+fn a_file_may_have_several_modules() {
+    let outline = case("Outer");
+    assert_eq!(shown(&outline), ["Flip"]);
+
+    let files: Vec<&str> = outline.files.iter().map(|file| &*file.name).collect();
+    assert_eq!(files, ["Outer.tla"]);
+}
+
+#[test]
+fn the_configuration_may_be_in_the_file_of_the_spec() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("Votes.tla");
+    let config = "CONSTANTS Server = {s} Max = 9 Value = {a} Nil = Nil SPECIFICATION Spec";
+    std::fs::write(&path, format!("{VOTES}---- CONFIG Votes ----\n{config}\n====")).unwrap();
+
+    let outline = Outline::from_files(&path, None).unwrap();
+    assert!(outline.config.contains("Max = 9"), "{}", outline.config);
+}
+
+/// A spec in which only the node `Leader` may take a step.
+const LEADER: &str = r"
+CONSTANTS Node, Leader, a1, a2
+VARIABLE x
+Init == x = 0
+Lead(i) == i = Leader /\ x' = x + 1
+Next == \E i \in Node : Lead(i)
+Names == {a1, a2}
+Numbers == 0..3
+";
+
+#[test]
+fn nodes_may_have_any_names() {
+    for (constants, count, note) in [
+        ("Node = {s, t} Leader = t a1 = x a2 = n1", 2, "n1 is s, n2 is t"),
+        ("Node <- Names Leader = a2 a1 = a1 a2 = a2", 2, "n2 is a2"),
+        (r#"Node = {"a", "b"} Leader = "b" a1 = 0 a2 = 0"#, 2, r#"n2 is "b""#),
+        ("Node <- Numbers Leader = 1 a1 = 0 a2 = 0", 4, "n1 is 0, n2 is 1"),
+    ] {
+        let config = format!("CONSTANTS {constants} INIT Init NEXT Next");
+        let outline = read(LEADER, Some(&config)).unwrap();
+
+        assert_eq!(outline.node_count, count, "{constants}");
+        assert_eq!(outline.resizable_nodes, None);
+        assert!(outline.notes[0].contains(note), "{:?}", outline.notes);
+        assert!(accepts(&outline, "i", &[("Lead", 2)]), "{constants}");
+        assert!(!accepts(&outline, "i", &[("Lead", 1)]), "{constants}");
     }
-    module
-}
-
-/// Returns the definition of each action that the mapping module must define.
-fn definitions(next: &str) -> Vec<String> {
-    let mapping = mapping_module(next, |text| text);
-    let operators = mapping
-        .lines()
-        .filter(|line| line.contains(" == ") && !line.starts_with(['\\', 'V']));
-    operators.map(str::to_owned).collect()
 }
 
 #[test]
-fn the_mapping_module_repeats_conditions_outside_of_actions() {
-    assert_eq!(
-        definitions(r"\E m \in msgs : Receive(m)"),
-        [r"ReceiveEvent_(m) == m \in msgs /\ Receive(m)"]
-    );
-    assert_eq!(
-        definitions(r"\E i \in Node : \E m \in Inbox(i) : Handle(m.to, m)"),
-        [r"HandleEvent(i, m) == m \in Inbox(i) /\ Handle(m.to, m)"]
-    );
-    assert_eq!(
-        definitions(r"\E i \in Node, m \in Node : last = 0 /\ Handle(i, m)"),
-        [r"HandleEvent(i, m) == last = 0 /\ Handle(i, m)"]
-    );
-    assert_eq!(
-        definitions(r"\E <<i, m>> \in msgs : Handle(i, m)"),
-        [r"HandleEvent(i, m) == <<i, m>> \in msgs /\ Handle(i, m)"]
-    );
-    assert_eq!(
-        definitions(r"(\E m \in Node : Step(m)) /\ log' = log"),
-        [r"StepEvent(m) == Step(m) /\ log' = log"]
-    );
+fn another_model_value_does_not_become_a_node() {
+    let config = "CONSTANTS Node = {s, t} Leader = n1 a1 = 0 a2 = 0 INIT Init NEXT Next";
+    let outline = read(LEADER, Some(config)).unwrap();
+    assert!(!accepts(&outline, "i", &[("Lead", 1)]));
 }
 
-/// For parameters that the code may not know, a comment proposes another operator.
 #[test]
-fn proposed_operators_are_valid() {
-    for (next, operator) in [
+fn numbered_nodes_keep_their_roles() {
+    let config = "CONSTANTS Leader = n1 Node = {n2, n3} a1 = 0 a2 = 0 INIT Init NEXT Next";
+    let outline = read(LEADER, Some(config)).unwrap();
+
+    assert_eq!(outline.node_count, 3);
+    assert!(outline.config.contains("Leader = n1\n  Node = {n2, n3}\n"));
+    // The leader is not in `Node`, so the relation allows no step.
+    assert_eq!(outline.actions[0].event, "LeadEvent");
+    assert!(!accepts(&outline, "i", &[("LeadEvent", 1)]));
+}
+
+#[test]
+fn a_small_set_of_nodes_grows_unless_an_assumption_forbids_this() {
+    let config = "CONSTANTS Node = {s, t} Leader = 0 a1 = 0 a2 = 0 INIT Init NEXT Next";
+    let nodes = |assumption: &str| {
+        let outline = read(&format!("{LEADER}ASSUME {assumption}"), Some(config)).unwrap();
+        (outline.node_count, outline.resizable_nodes)
+    };
+
+    assert_eq!(nodes("TRUE"), (3, Some("Node".to_owned())));
+    assert_eq!(nodes("Cardinality(Node) = 2"), (2, None));
+}
+
+#[test]
+fn the_only_set_of_names_holds_the_nodes() {
+    let nodes = |constants: &str| {
+        let body = "CONSTANTS A, B\nVARIABLE x\nInit == x = 0\nNext == x' = 1";
+        let config = format!("CONSTANTS {constants} INIT Init NEXT Next");
+        read(body, Some(&config)).unwrap().nodes
+    };
+
+    assert_eq!(nodes(r#"A = {1, 2} B = {"x"}"#).as_deref(), Some("B"));
+    assert_eq!(nodes("A = {a} B = {b}"), None);
+}
+
+const QUORUMS: &str = r"
+CONSTANTS Acceptor, Quorum, N, F
+ASSUME \A Q \in Quorum : Q \subseteq Acceptor /\ \A R \in Quorum : Q \cap R # {}
+ASSUME N > 3 * F /\ F > 0
+None == CHOOSE v : v \notin Acceptor
+VARIABLE x
+Init == x = None
+Next == x' \in Acceptor
+";
+
+#[test]
+fn guesses_satisfy_the_assumptions() {
+    let outline = read(QUORUMS, None).unwrap();
+    for line in ["Quorum = {{n1, n2}, {n1, n3}, {n2, n3}}", "N = 10", "None = None\n"] {
+        assert!(outline.config.contains(line), "{}", outline.config);
+    }
+    assert_eq!(outline.resizable_nodes, None);
+}
+
+#[test]
+fn the_user_must_fill_in_constants_that_cannot_be_guessed() {
+    let error = read(&format!("{QUORUMS}ASSUME N = 77"), None).unwrap_err();
+    for part in ["this assumption is false", "N = 77", "write A.cfg", "  F = 3\n"] {
+        assert!(error.contains(part), "{error}");
+    }
+}
+
+#[test]
+fn a_spec_without_actions_is_an_error() {
+    for (body, config, reason) in [
+        ("Init == TRUE Next == TRUE", None, "it has no variables"),
+        ("VARIABLE x", Some(""), "names neither INIT and NEXT"),
         (
-            r"\E m \in [to: Node] : Handle(m.to, m)",
-            r"HandleEvent == \E m \in [to: Node] : Handle(m.to, m)",
-        ),
-        (
-            r"\E x \in [to: Node] : Handle(x.to, x)",
-            r"HandleEvent == \E m \in [to: Node] : Handle(m.to, m)",
-        ),
-        (
-            r"\E x \in [to: Node] : Step(x.to)",
-            r"StepEvent == \E m \in {x.to : x \in [to: Node]} : Step(m)",
-        ),
-        (
-            r"\E i \in Node : Handle(i, 0)",
-            r"HandleEvent(i) == Handle(i, 0)",
+            "VARIABLE x Init == x = 0 Next == FALSE",
+            None,
+            "changes no variable",
         ),
     ] {
-        let mapping = mapping_module(next, |text| {
-            text.replace(&format!("\\* {operator}"), operator)
-        });
-        assert!(mapping.lines().any(|line| line == operator), "{mapping}");
+        let error = read(body, config).unwrap_err();
+        assert!(error.starts_with("A.tla: the spec has no action, because"));
+        assert!(error.contains(reason), "{error}");
     }
 }
 
 #[test]
-fn actions_without_such_conditions_match_events_directly() {
-    for next in [
-        r"\E m \in Node : Receive(m)",
-        r"\E i \in Node : \E m \in Node \ {i} : i # m /\ Handle(i, m)",
-        r"\E m \in msgs : Take(m) \/ DropMessage(m)",
-        r"(\E m \in msgs : Receive(m)) \/ (\E m \in Node : Receive(m))",
-        r"(\A m \in msgs : m # last) /\ \E m \in Node : Receive(m)",
+fn a_target_must_be_able_to_start() {
+    let with_init = |init: &str| {
+        let body = format!("VARIABLES x, y\nInit == {init}\nNext == x' = y /\\ y' = x");
+        read(&body, Some("INIT Init NEXT Next"))
+    };
+
+    for (init, reason) in [
+        (r"x \in Nat /\ y = 0", "Nat"),
+        ("FALSE", "no state satisfies"),
+        (r"x \in 0..1000 /\ y \in 0..1000", "more than 1000000"),
     ] {
-        assert_eq!(definitions(next), [] as [&str; 0], "{next}");
+        let error = with_init(init).unwrap_err();
+        assert!(error.contains(reason) && error.contains("help: "), "{error}");
     }
+
+    let notes = |init: &str| with_init(init).unwrap().notes.concat();
+    assert!(notes(r"x \in 1..17 /\ y = 0").contains("more than 16 initial states"));
+    assert_eq!(notes(r"x \in 1..16 /\ y = 0"), "");
 }
 
 #[test]
-fn nodes_may_be_numbers() {
-    let spec = r"---- MODULE Ring ----
-EXTENDS Naturals
-CONSTANTS N, Value
-VARIABLES leader
-Node == 1..N
-Init == leader = 0
-Elect(i) == leader' = i
-Next == \E i \in Node : Elect(i)
-====";
-    let loader = Memory::new(vec![("Ring.tla".to_owned(), spec.to_owned())]);
-    let config = "CONSTANTS N = 4 Value = {a, b} INIT Init NEXT Next";
-    let outline = Outline::read(&loader, "Ring.tla", Some(("Ring.cfg", config))).unwrap();
+fn conditions_around_events_of_the_cluster_give_a_note() {
+    let body = r"
+CONSTANT Node
+VARIABLE x
+Init == x = 0
+Crash(i) == x' = x + 1
+Next == \E i \in Node : x < 2 /\ Crash(i)";
+    let outline = read(body, None).unwrap();
 
-    assert_eq!(
-        (outline.nodes.as_deref(), outline.node_count),
-        (Some("Node"), 4)
-    );
-    assert_eq!(outline.actions[0].parameters[0].domain, Domain::Node);
-    assert!(
-        outline.config.contains("  N = 4\n  Value = {a, b}\n"),
-        "{}",
-        outline.config
-    );
-    assert!(mapping::module(&outline).contains("\nn1 == 1\nn2 == 2\nn3 == 3\nn4 == 4\n"));
+    assert_eq!(outline.actions[0].event, "Crash");
+    assert!(outline.notes[0].contains("does not check the conditions"));
+    assert!(read(&body.replace(r"x < 2 /\", ""), None).unwrap().notes.is_empty());
 }
 
 #[test]
@@ -226,9 +312,9 @@ NEXT Next
 #[test]
 fn a_configuration_for_tlc_is_converted() {
     let config = "SPECIFICATION Spec CONSTANTS Server = {s1, s2} Max = 2 Value = {a} Nil = Nil \
-                  CHECK_DEADLOCK FALSE VIEW vars";
+                  Unused = 1 CHECK_DEADLOCK FALSE VIEW vars";
     let outline = outline(Some(config));
-    assert_eq!(shown(&outline).len(), 3);
+    assert_eq!(shown(&outline).len(), 4);
 
     let expected = r"\* The configuration for 3 nodes.
 CONSTANTS
