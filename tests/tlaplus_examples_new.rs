@@ -13,13 +13,14 @@
 #![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
 #![expect(
     clippy::disallowed_methods,
-    reason = "the developer sets environment variables"
+    reason = "the developer sets environment variables and reads the times"
 )]
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Instant;
 
 use modelfuzz_adapter::{Options, SpecFiles};
 use modelfuzz_engine::model::Model;
@@ -29,13 +30,24 @@ use modelfuzz_tla::{Context, Evaluator, Occurrence, Spec, State, pretty};
 use serde_json::Value;
 
 /// The models for which `new` fails, with a part of its error.
-const FAILURES: [(&str, &str); 2] = [
+const FAILURES: [(&str, &str); 8] = [
+    // `check` fails with the same error.
     ("CoffeeCan3000Beans.cfg", "more than 1000000 elements"),
+    ("SpanTreeTest5Nodes.cfg", "too many to enumerate"),
+    ("EWD998ChanID_export.cfg", "does not assign a value"),
+    ("EWD998ChanID_shiviz.cfg", "does not assign a value"),
+    // A target cannot start with these specs.
     ("Einstein.cfg", "more than 1000000 initial states"),
+    ("EWD998ChanTrace.cfg", "reads the environment"),
+    ("TestGraphs.cfg", "reads the environment"),
+    ("TestMCReachability.cfg", "reads the environment"),
 ];
 
 /// The number of states in which the steps are compared.
 const STATES: usize = 30;
+
+/// The steps of a state with more successors are not compared, because this takes too long.
+const MAX_SUCCESSORS: usize = 2_000;
 
 #[derive(Default)]
 struct Counts {
@@ -62,9 +74,10 @@ fn new_finds_the_actions_that_check_lists() {
     models.retain(|(_, config)| config.contains(&only));
 
     for (spec, config) in &models {
+        let started = Instant::now();
         let result = examine(&checkout.join(spec), &checkout.join(config), &mut counts);
         let (Ok(text) | Err(text)) = &result;
-        println!("{config}: {text}");
+        println!("{:>6.1} {config}: {text}", started.elapsed().as_secs_f64());
 
         if let Err(problem) = result {
             problems.push(format!("{config}: {problem}"));
@@ -169,8 +182,10 @@ fn examine(module: &Path, config: &Path, counts: &mut Counts) -> Result<String, 
     Model::load(&files, &[], &Options::default()).map_err(|error| error.render())?;
 
     let found = listed_actions(&String::from_utf8_lossy(&output.stdout));
-    let result = compare_names(&spec.action_names(), &found, counts)?;
-    Ok(format!("{result}; {}", compare_steps(files, counts)?))
+    let listed = spec.action_names();
+    let names = compare_names(&listed, &found, counts)?;
+    let steps = compare_steps(files, &listed, counts)?;
+    Ok(format!("{names}; {steps}"))
 }
 
 fn expect_error(error: &str, reason: &str) -> Result<String, String> {
@@ -245,7 +260,12 @@ fn compare_names(check: &[String], new: &[String], counts: &mut Counts) -> Resul
 }
 
 /// Compares the steps of the next-state relation with those of all occurrences of all actions.
-fn compare_steps(mut files: SpecFiles, counts: &mut Counts) -> Result<String, String> {
+/// Each step must have a name that `check` lists.
+fn compare_steps(
+    mut files: SpecFiles,
+    listed: &[String],
+    counts: &mut Counts,
+) -> Result<String, String> {
     let load = |files: &SpecFiles| {
         let loader = Memory::new(files.files.clone());
         Spec::load(&loader, &files.root, &files.config).map_err(|error| error.render())
@@ -281,13 +301,14 @@ fn compare_steps(mut files: SpecFiles, counts: &mut Counts) -> Result<String, St
     };
 
     for number in 0..STATES {
-        let mut expected = Vec::new();
-        if let Err(error) = evaluator.step(&spec, spec.next().unwrap(), &state, &[], &mut expected)
-        {
-            if number > 0 {
-                break;
-            }
-            return Ok(format!("steps not compared: {error}"));
+        let (names, mut expected) = match successors(&spec, &mut evaluator, &state) {
+            Ok(steps) => steps,
+            Err(_) if number > 0 => break,
+            Err(reason) => return Ok(format!("steps not compared: {reason}")),
+        };
+
+        if let Some(name) = names.iter().find(|name| !listed.contains(name)) {
+            return Err(format!("check has a step of {name}, but does not list it"));
         }
 
         let mut found = Vec::new();
@@ -312,6 +333,29 @@ fn compare_steps(mut files: SpecFiles, counts: &mut Counts) -> Result<String, St
 
     counts.compared += 1;
     Ok("same steps".to_owned())
+}
+
+/// Returns the names of the actions that change a state, and all successors of the state.
+fn successors(
+    spec: &Spec,
+    evaluator: &mut Evaluator,
+    state: &State,
+) -> Result<(BTreeSet<String>, Vec<State>), String> {
+    let mut names = BTreeSet::new();
+    let mut states = Vec::new();
+    let result = evaluator.visit_successors(spec, state, &mut |name, next| {
+        if next != *state {
+            names.insert(name.to_owned());
+        }
+        states.push(next);
+        states.len() <= MAX_SUCCESSORS
+    });
+
+    result.map_err(|error| error.to_string())?;
+    if states.len() > MAX_SUCCESSORS {
+        return Err("too many successors".to_owned());
+    }
+    Ok((names, states))
 }
 
 /// Returns a step with all quantifiers and conditions around it.

@@ -324,7 +324,10 @@ fn argument(
             names.contains(&word) && !action.parameters.iter().any(|other| **other == *word)
         };
         if words(&text).any(is_hidden) {
-            hidden.push(format!(r"{} \in {set}", pretty::expression(&element(bound))));
+            hidden.push(format!(
+                r"{} \in {set}",
+                pretty::expression(&element(bound))
+            ));
         }
     }
 
@@ -359,7 +362,10 @@ fn domain(name: &str, set: &str, superset: Option<&(Expr, Value)>, nodes: &Nodes
     let Ok(elements) = value.enumerate(MAX_ELEMENTS) else {
         return Domain::Other;
     };
-    let has_integer_nodes = nodes.values.iter().any(|node| matches!(node, Value::Int(_)));
+    let has_integer_nodes = nodes
+        .values
+        .iter()
+        .any(|node| matches!(node, Value::Int(_)));
     let may_be_nodes = !has_integer_nodes || nodes.is_powerset(&pretty::expression(constant));
 
     if elements.iter().all(|one| matches!(one, Value::Bool(_))) {

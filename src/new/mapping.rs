@@ -89,7 +89,8 @@ fn conditions(parameters: &[&Parameter]) -> String {
 /// Returns the operator that repeats the conditions around an action in the next-state relation.
 fn operator(action: &Action, definition: &str, spec: &str) -> String {
     let name = &action.name;
-    let mut text = format!("\n\\* The steps of {name} that the next-state relation of {spec} allows.\n");
+    let mut text =
+        format!("\n\\* The steps of {name} that the next-state relation of {spec} allows.\n");
 
     if let Some(suggestion) = &action.suggestion {
         let unknown = names(&unknown_parameters(action));

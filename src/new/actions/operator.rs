@@ -47,7 +47,11 @@ impl Operator<'_> {
 
         // The other occurrences can only allow fewer steps.
         self.action.occurrences.iter().any(|occurrence| {
-            let own: Vec<String> = occurrence.conditions.iter().map(pretty::expression).collect();
+            let own: Vec<String> = occurrence
+                .conditions
+                .iter()
+                .map(pretty::expression)
+                .collect();
             let conjuncts = self.conjuncts(occurrence);
             let texts = conjuncts.iter().map(pretty::expression);
             texts.filter(|text| !own.contains(text)).eq([call.clone()])

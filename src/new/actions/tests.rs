@@ -50,7 +50,11 @@ fn files(next: &str) -> Vec<(String, String)> {
 
 fn outline(next: &str) -> Outline {
     let config = "CONSTANTS Node = {n1, n2, n3} First = n1 INIT Init NEXT Next";
-    let outline = Outline::read(&Memory::new(files(next)), "Net.tla", Some(("Net.cfg", config)));
+    let outline = Outline::read(
+        &Memory::new(files(next)),
+        "Net.tla",
+        Some(("Net.cfg", config)),
+    );
     outline.unwrap_or_else(|error| panic!("{next}\n{error}"))
 }
 
@@ -138,7 +142,9 @@ fn operators(next: &str) -> Vec<String> {
     }
     assert!(count > 0, "{next} has no steps");
 
-    let lines = module.lines().skip_while(|line| !line.starts_with("EXTENDS"));
+    let lines = module
+        .lines()
+        .skip_while(|line| !line.starts_with("EXTENDS"));
     let code = lines.skip(1).filter(|line| !line.starts_with(['\\', '=']));
     code.filter(|line| !line.is_empty())
         .map(str::to_owned)
@@ -287,10 +293,7 @@ fn steps_without_a_name_belong_to_the_definition_around_them() {
 fn operators_reach_actions_that_the_mapping_module_does_not_see() {
     let unchanged = r"/\ UNCHANGED <<msgs, last>>";
     let cases: [(&str, &[&str]); 3] = [
-        (
-            "Two!Steps",
-            &[r"Add(n) == n \in 1..2 - log /\ Two!Add(n)"],
-        ),
+        ("Two!Steps", &[r"Add(n) == n \in 1..2 - log /\ Two!Add(n)"]),
         (
             r"(One!Steps \/ Two!Steps)",
             &[

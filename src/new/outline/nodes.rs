@@ -257,7 +257,10 @@ fn note(set: &str, nodes: &[Value]) -> String {
         .zip(nodes)
         .map(|(index, node)| format!("{} is {node}", node_name(index)))
         .collect();
-    format!("the nodes are the elements of `{set}`: {}", pairs.join(", "))
+    format!(
+        "the nodes are the elements of `{set}`: {}",
+        pairs.join(", ")
+    )
 }
 
 /// Returns the name of a node in events. The first node has the index 0.

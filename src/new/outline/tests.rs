@@ -51,7 +51,12 @@ fn actions_are_found_in_the_next_state_relation() {
     let outline = outline(None);
     assert_eq!(
         shown(&outline),
-        ["Timeout(i)", "Receive(m)", "Send(i, v, n, all, yes)", "Next"]
+        [
+            "Timeout(i)",
+            "Receive(m)",
+            "Send(i, v, n, all, yes)",
+            "Next"
+        ]
     );
 
     let domains: Vec<Domain> = outline
@@ -61,7 +66,10 @@ fn actions_are_found_in_the_next_state_relation() {
         .map(|parameter| parameter.domain)
         .collect();
     use Domain::{Boolean, Integer, Node, Nodes, Other};
-    assert_eq!(domains, [Node, Other, Node, Integer, Integer, Nodes, Boolean]);
+    assert_eq!(
+        domains,
+        [Node, Other, Node, Integer, Integer, Nodes, Boolean]
+    );
 }
 
 /// Reads a spec in `tests/new`.
@@ -129,7 +137,11 @@ fn the_configuration_may_be_in_the_file_of_the_spec() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("Votes.tla");
     let config = "CONSTANTS Server = {s} Max = 9 Value = {a} Nil = Nil SPECIFICATION Spec";
-    std::fs::write(&path, format!("{VOTES}---- CONFIG Votes ----\n{config}\n====")).unwrap();
+    std::fs::write(
+        &path,
+        format!("{VOTES}---- CONFIG Votes ----\n{config}\n===="),
+    )
+    .unwrap();
 
     let outline = Outline::from_files(&path, None).unwrap();
     assert!(outline.config.contains("Max = 9"), "{}", outline.config);
@@ -149,10 +161,22 @@ Numbers == 0..3
 #[test]
 fn nodes_may_have_any_names() {
     for (constants, count, note) in [
-        ("Node = {s, t} Leader = t a1 = x a2 = n1", 2, "n1 is s, n2 is t"),
+        (
+            "Node = {s, t} Leader = t a1 = x a2 = n1",
+            2,
+            "n1 is s, n2 is t",
+        ),
         ("Node <- Names Leader = a2 a1 = a1 a2 = a2", 2, "n2 is a2"),
-        (r#"Node = {"a", "b"} Leader = "b" a1 = 0 a2 = 0"#, 2, r#"n2 is "b""#),
-        ("Node <- Numbers Leader = 1 a1 = 0 a2 = 0", 4, "n1 is 0, n2 is 1"),
+        (
+            r#"Node = {"a", "b"} Leader = "b" a1 = 0 a2 = 0"#,
+            2,
+            r#"n2 is "b""#,
+        ),
+        (
+            "Node <- Numbers Leader = 1 a1 = 0 a2 = 0",
+            4,
+            "n1 is 0, n2 is 1",
+        ),
     ] {
         let config = format!("CONSTANTS {constants} INIT Init NEXT Next");
         let outline = read(LEADER, Some(&config)).unwrap();
@@ -221,7 +245,11 @@ Next == x' \in Acceptor
 #[test]
 fn guesses_satisfy_the_assumptions() {
     let outline = read(QUORUMS, None).unwrap();
-    for line in ["Quorum = {{n1, n2}, {n1, n3}, {n2, n3}}", "N = 10", "None = None\n"] {
+    for line in [
+        "Quorum = {{n1, n2}, {n1, n3}, {n2, n3}}",
+        "N = 10",
+        "None = None\n",
+    ] {
         assert!(outline.config.contains(line), "{}", outline.config);
     }
     assert_eq!(outline.resizable_nodes, None);
@@ -230,7 +258,12 @@ fn guesses_satisfy_the_assumptions() {
 #[test]
 fn the_user_must_fill_in_constants_that_cannot_be_guessed() {
     let error = read(&format!("{QUORUMS}ASSUME N = 77"), None).unwrap_err();
-    for part in ["this assumption is false", "N = 77", "write A.cfg", "  F = 3\n"] {
+    for part in [
+        "this assumption is false",
+        "N = 77",
+        "write A.cfg",
+        "  F = 3\n",
+    ] {
         assert!(error.contains(part), "{error}");
     }
 }
@@ -265,7 +298,10 @@ fn a_target_must_be_able_to_start() {
         (r"x \in 0..1000 /\ y \in 0..1000", "more than 1000000"),
     ] {
         let error = with_init(init).unwrap_err();
-        assert!(error.contains(reason) && error.contains("help: "), "{error}");
+        assert!(
+            error.contains(reason) && error.contains("help: "),
+            "{error}"
+        );
     }
 
     let notes = |init: &str| with_init(init).unwrap().notes.concat();
@@ -285,7 +321,12 @@ Next == \E i \in Node : x < 2 /\ Crash(i)";
 
     assert_eq!(outline.actions[0].event, "Crash");
     assert!(outline.notes[0].contains("does not check the conditions"));
-    assert!(read(&body.replace(r"x < 2 /\", ""), None).unwrap().notes.is_empty());
+    assert!(
+        read(&body.replace(r"x < 2 /\", ""), None)
+            .unwrap()
+            .notes
+            .is_empty()
+    );
 }
 
 #[test]
