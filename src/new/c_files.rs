@@ -1,11 +1,12 @@
 //! The source files of a target whose system has the C interface.
 
 use super::actions::{Action, Domain};
-use super::crate_files::{Place, SystemCode, fill, library};
+use super::crate_files::Language;
 use super::outline::Outline;
+use super::template::fill;
 
 /// The code in `src/lib.rs` that creates the system.
-const LINKED_SYSTEM: &str = r#"let library = linked_library!()?;
+const LINKED_SYSTEM: &str = r#"let library = modelfuzz::linked_library!()?;
         let settings = Settings {
             library,
             seed: 0,
@@ -21,33 +22,51 @@ const OBSERVE: &str = "
     }
 ";
 
-/// Returns the files, as pairs of path and text.
-pub fn files(outline: &Outline, name: &str, place: &Place) -> Vec<(String, String)> {
-    let code = SystemCode {
-        imports: "use modelfuzz_adapter::cluster::System;\n\
-                  use modelfuzz_adapter::cluster::foreign::{Foreign, Settings};\n\
-                  use modelfuzz_adapter::linked_library;\n\
-                  use modelfuzz_adapter::observation::{Observe, declared};\n",
+/// The file with the events, which depends on the spec.
+pub const EVENTS_FILE: &str = "events.h";
+
+pub fn language(name: &str) -> Language {
+    Language {
+        build_dependencies: "\n[build-dependencies]\ncc = \"1\"\n",
+        imports: "use modelfuzz::cluster::System;\n\
+                  use modelfuzz::cluster::foreign::{Foreign, Settings};\n\
+                  use modelfuzz::observation::{Observe, declared};\n",
         observe: OBSERVE,
         system: LINKED_SYSTEM,
-        ..SystemCode::default()
-    };
-    let library = library(outline, name, place, &code);
+        has_runtime: false,
+        file_rows: format!(
+            "| `{name}.c` | the adapter, where you call your code |\n\
+             | `events.h` | the events, with one function for each action |\n\
+             | `modelfuzz.h` | the C interface between modelfuzz and your code |\n\
+             | `build.rs` | the commands that compile the C code |\n"
+        ),
+        connect: format!(
+            "`{name}.c`. To compile a file of your project, add\n   \
+             `.file(\"../../my_code.c\")` to `build.rs`.\n\n   \
+             Your code must be deterministic: it must not use clocks, threads or random numbers."
+        ),
+        report: "call its function in `events.h`",
+    }
+}
+
+/// Returns the files that do not depend on the spec, as pairs of path and text.
+pub fn files(name: &str) -> Vec<(String, String)> {
     let build_script = fill(
         include_str!("templates/build.rs.txt"),
         &[("name", name.to_owned())],
     );
     let header = include_str!("../../sdk/c/modelfuzz.h");
+    let source = include_str!("templates/system.c.txt");
 
     vec![
-        ("src/lib.rs".to_owned(), library),
         ("build.rs".to_owned(), build_script),
         ("modelfuzz.h".to_owned(), header.to_owned()),
-        (format!("{name}.c"), source(outline)),
+        (format!("{name}.c"), source.to_owned()),
     ]
 }
 
-fn source(outline: &Outline) -> String {
+/// Returns the text of [`EVENTS_FILE`].
+pub fn events(outline: &Outline) -> String {
     let mut numbers = String::new();
     let mut schema = String::new();
     let mut reports = String::new();
@@ -63,7 +82,7 @@ fn source(outline: &Outline) -> String {
         ("schema", schema.trim_end().to_owned()),
         ("reports", reports),
     ];
-    fill(include_str!("templates/system.c.txt"), &values)
+    fill(include_str!("templates/events.h.txt"), &values)
 }
 
 /// Returns the C constant with the number of an event.
@@ -103,7 +122,7 @@ fn report(action_name: &str, action: &Action) -> String {
 
     format!(
         "
-static void report_{action_name}(mf_system *s, uint8_t node{parameters}) {{
+static inline void report_{action_name}(mf_system *s, uint8_t node{parameters}) {{
     size_t event = mf_event(&s->out, node, {number});{writes}
     mf_end(&s->out, event);
 }}

@@ -1,180 +1,183 @@
-//! Finds the project that gets a new target, and the paths between its files.
+//! Finds the project that gets a new target, and reads its manifests.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use cargo_metadata::semver::Version;
-use modelfuzz_cli::CommandError;
+use toml_edit::{DocumentMut, Item};
 
-use super::crate_files::{Place, Source};
-use super::outline::Outline;
-use super::{package, read_error};
+use super::paths::{real, relative};
+use super::source::Source;
 use crate::project::nearest_with;
 
-/// The project that gets the target. It need not have a cargo-fuzz package yet.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The project that gets the target. It need not have any manifest yet.
+#[derive(Clone, Debug)]
 pub struct Destination {
-    /// The folder of the project.
+    /// The absolute path of the project.
     pub root: PathBuf,
-    /// The same folder for messages. It is empty for the current folder, so that paths below it
-    /// print short.
-    shown: PathBuf,
+    /// The root of the workspace that contains the project, if there is a workspace.
+    pub workspace: Option<PathBuf>,
 }
 
 impl Destination {
-    /// Finds the project of a folder: the nearest parent with `fuzz/Cargo.toml`, else the nearest
-    /// with `Cargo.toml`, else the folder itself.
+    /// Finds the project of a folder: the nearest parent with `Cargo.toml` or `fuzz/Cargo.toml`, else
+    /// the folder itself. The packages in `fuzz` are no projects.
     pub fn around(folder: &Path) -> Destination {
-        let root = nearest_with(folder, "fuzz/Cargo.toml")
-            .or_else(|| nearest_with(folder, "Cargo.toml"))
-            .unwrap_or(folder);
+        let folder = real(folder);
+        let with_fuzz = nearest_with(&folder, "fuzz/Cargo.toml");
+        let root = match (with_fuzz, nearest_with(&folder, "Cargo.toml")) {
+            (Some(root), Some(package))
+                if package.starts_with(root) && !package.starts_with(root.join("fuzz")) =>
+            {
+                package
+            }
+            (Some(root), _) | (None, Some(root)) => root,
+            (None, None) => &folder,
+        };
 
         Destination {
             root: root.to_owned(),
-            shown: if root == folder {
-                PathBuf::new()
-            } else {
-                root.to_owned()
-            },
+            workspace: workspace_of(root),
         }
     }
 
     /// Returns the folder of the cargo-fuzz package.
     pub fn fuzz(&self) -> PathBuf {
-        self.shown.join("fuzz")
+        self.root.join("fuzz")
     }
 
-    /// Returns the path of the package's manifest.
-    pub fn manifest_path(&self) -> PathBuf {
-        self.fuzz().join("Cargo.toml")
+    /// Returns the folder with the lock file and the copy of the library.
+    pub fn top(&self) -> &Path {
+        self.workspace.as_deref().unwrap_or(&self.root)
     }
 
-    /// Returns the text of the package's manifest, or of a new manifest if there is none.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the manifest cannot be read, or if the workspace of the project would
-    /// include the new package.
-    pub fn manifest(&self) -> Result<String, CommandError> {
-        let path = self.root.join("fuzz/Cargo.toml");
-        if path.exists() {
-            return fs::read_to_string(&path).map_err(|error| read_error(&path, &error));
+    /// Returns the name of the project's package, or a name for a new package.
+    pub fn package_name(&self) -> String {
+        match self.package_value("name") {
+            Some(name) => name,
+            None => name_of_folder(&self.root),
         }
-
-        let workspace = self.shown.join("Cargo.toml");
-        if let Ok(text) = fs::read_to_string(&workspace)
-            && package::is_member("fuzz", &text)
-        {
-            return Err(CommandError::usage(format!(
-                "the workspace in {} includes the new package `fuzz`, which must be its own \
-                 workspace\n\
-                 help: add `exclude = [\"fuzz\"]` to [workspace]",
-                workspace.display()
-            )));
-        }
-
-        Ok(package::manifest(&package_name(&self.root)))
     }
 
-    /// Finds the files that the target's crate refers to. `modelfuzz` is the value of the option
-    /// with this name.
-    pub fn place(
-        &self,
-        name: &str,
-        outline: &Outline,
-        modelfuzz: Option<&str>,
-    ) -> Result<Place, CommandError> {
-        let root = canonical(&self.root)?;
+    /// Returns the edition of Rust in which the tests of the project are written.
+    pub fn edition(&self) -> String {
+        self.package_value("edition")
+            .unwrap_or_else(|| "2024".to_owned())
+    }
 
-        // The folder may be a link. `include_str!` resolves relative paths from the real folder.
-        let fuzz = fs::canonicalize(root.join("fuzz")).unwrap_or_else(|_| root.join("fuzz"));
-        let source = fuzz.join(name).join("src");
-
-        let mut spec = Vec::new();
-        for file in &outline.files {
-            let path = canonical(&file.path)?;
-            // The crate refers to files in the project, and gets copies of all other files.
-            if path.starts_with(&root) {
-                spec.push(include_path(&source, &path));
-            } else {
-                spec.push(None);
-            }
+    /// Reads a key of the table `package`, which may come from the workspace.
+    fn package_value(&self, key: &str) -> Option<String> {
+        let own = manifest_in(&self.root)?;
+        if let Some(text) = own.get("package")?.get(key)?.as_str() {
+            return Some(text.to_owned());
         }
 
-        Ok(Place {
-            spec,
-            source: modelfuzz_source(modelfuzz)?,
+        let workspace = manifest_in(self.workspace.as_ref()?)?;
+        let shared = workspace.get("workspace")?.get("package")?.get(key)?;
+        shared.as_str().map(str::to_owned)
+    }
+
+    /// Returns whether the project is a package with a library, which tests can import.
+    pub fn has_library(&self) -> bool {
+        manifest_in(&self.root).is_some_and(|manifest| {
+            manifest.contains_key("lib") || self.root.join("src/lib.rs").is_file()
         })
     }
-}
 
-/// Returns the argument of `include_str!` for a file, or `None` if the path would need escapes.
-fn include_path(from: &Path, file: &Path) -> Option<String> {
-    let mut path = relative(from, file).to_str()?.to_owned();
+    /// Returns the source of `modelfuzz` if the project already depends on the library.
+    pub fn known_source(&self) -> Option<Source> {
+        for folder in [&self.root, &self.fuzz(), self.top()] {
+            let Some(manifest) = manifest_in(folder) else {
+                continue;
+            };
 
-    // Paths in Rust code have slashes on Windows, too.
-    if cfg!(windows) {
-        path = path.replace('\\', "/");
+            let shared = manifest.get("workspace");
+            let tables = [
+                manifest.get("dev-dependencies"),
+                manifest.get("dependencies"),
+                shared.and_then(|workspace| workspace.get("dependencies")),
+            ];
+            for table in tables.into_iter().flatten() {
+                if let Some(dependency) = table.get("modelfuzz")
+                    && let Some(source) = Source::read(dependency, folder)
+                {
+                    return Some(source);
+                }
+            }
+        }
+        None
     }
 
-    if path.contains(['"', '\\']) {
-        return None;
-    }
-    Some(path)
-}
+    /// Returns whether a pattern in the members of the workspace matches a folder.
+    pub fn is_member(&self, folder: &Path) -> bool {
+        let Some(workspace) = &self.workspace else {
+            return false;
+        };
 
-/// Returns where the crates of modelfuzz come from: a folder or a version. By default, that is the
-/// folder in which this program was built, if it is still there, or else the version of this
-/// program.
-fn modelfuzz_source(given: Option<&str>) -> Result<Source, CommandError> {
-    let built_in = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let is_source = |folder: &Path| folder.join("crates/libfuzzer/Cargo.toml").is_file();
-
-    match given {
-        None if is_source(built_in) => Ok(Source::Folder(built_in.to_owned())),
-        None => Ok(Source::Version(env!("CARGO_PKG_VERSION").to_owned())),
-        Some(text) if is_version(text) => Ok(Source::Version(text.to_owned())),
-        Some(text) if is_source(Path::new(text)) => Ok(Source::Folder(canonical(Path::new(text))?)),
-        Some(text) => Err(CommandError::usage(format!(
-            "invalid value '{text}' for '--modelfuzz': expected a version such as {} or the source \
-             folder of modelfuzz",
-            env!("CARGO_PKG_VERSION")
-        ))),
+        let path = relative(workspace, folder);
+        manifest_in(workspace).is_some_and(|manifest| is_member(&path, &manifest))
     }
 }
 
-/// Returns whether a text is a version, such as `1`, `0.3`, `0.3.1` or `0.3.1-beta.2`.
-fn is_version(text: &str) -> bool {
-    // The semver crate only parses versions with three numbers.
-    let (numbers, suffix) = text.split_at(text.find('-').unwrap_or(text.len()));
-    let padding = match numbers.split('.').count() {
-        1 => ".0.0",
-        2 => ".0",
-        _ => "",
+/// Reads the manifest in a folder. Returns `None` if the manifest is missing or invalid. Cargo, or
+/// the edit of the manifest, reports an invalid manifest.
+pub fn manifest_in(folder: &Path) -> Option<DocumentMut> {
+    let text = fs::read_to_string(folder.join("Cargo.toml")).ok()?;
+    text.parse().ok()
+}
+
+/// Returns the nearest folder whose manifest defines a workspace that does not exclude the project.
+fn workspace_of(project: &Path) -> Option<PathBuf> {
+    for folder in project.ancestors() {
+        if let Some(manifest) = manifest_in(folder)
+            && manifest.contains_key("workspace")
+            && !is_excluded(&relative(folder, project), &manifest)
+        {
+            return Some(folder.to_owned());
+        }
+    }
+    None
+}
+
+fn is_member(folder: &str, manifest: &DocumentMut) -> bool {
+    let members = workspace_paths(manifest, "members");
+    !is_excluded(folder, manifest) && members.iter().any(|pattern| matches(folder, pattern))
+}
+
+pub fn is_excluded(folder: &str, manifest: &DocumentMut) -> bool {
+    let excluded = workspace_paths(manifest, "exclude");
+    excluded
+        .iter()
+        .any(|path| Path::new(folder).starts_with(path))
+}
+
+/// Returns the paths in an array of the table `workspace`.
+fn workspace_paths<'m>(manifest: &'m DocumentMut, key: &str) -> Vec<&'m str> {
+    let item = manifest.get("workspace").and_then(|table| table.get(key));
+    let Some(paths) = item.and_then(Item::as_array) else {
+        return Vec::new();
     };
 
-    Version::parse(&format!("{numbers}{padding}{suffix}")).is_ok()
+    paths
+        .iter()
+        .filter_map(|path| path.as_str())
+        .map(|path| path.trim_start_matches("./").trim_end_matches('/'))
+        .collect()
 }
 
-fn canonical(path: &Path) -> Result<PathBuf, CommandError> {
-    fs::canonicalize(path).map_err(|error| read_error(path, &error))
-}
+/// Compares a path with a pattern that has at most one `*`.
+fn matches(path: &str, pattern: &str) -> bool {
+    let Some((start, end)) = pattern.split_once('*') else {
+        return path == pattern;
+    };
 
-/// Returns the relative path from a folder to a file. Both arguments are absolute.
-fn relative(from: &Path, to: &Path) -> PathBuf {
-    let shared = from
-        .components()
-        .zip(to.components())
-        .take_while(|(a, b)| a == b)
-        .count();
-
-    let mut path: PathBuf = from.components().skip(shared).map(|_| "..").collect();
-    path.extend(to.components().skip(shared));
-    path
+    let middle = path
+        .strip_prefix(start)
+        .and_then(|rest| rest.strip_suffix(end));
+    middle.is_some_and(|middle| !middle.contains('/'))
 }
 
 /// Returns a valid package name for the project in a folder.
-fn package_name(root: &Path) -> String {
+fn name_of_folder(root: &Path) -> String {
     // The root of the file system has no name.
     let folder = root.file_name().unwrap_or_default();
     let name = folder
@@ -182,7 +185,9 @@ fn package_name(root: &Path) -> String {
         .to_lowercase()
         .replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "-");
 
-    if name.starts_with(|c: char| c.is_ascii_lowercase()) {
+    // The other names belong to the library, or would hide a crate of Rust.
+    let is_taken = ["modelfuzz", "core", "std", "test"].contains(&name.as_str());
+    if name.starts_with(|c: char| c.is_ascii_lowercase()) && !is_taken {
         name
     } else {
         format!("project-{name}")
@@ -194,50 +199,36 @@ mod tests {
     use super::*;
 
     #[test]
-    fn relative_paths_start_at_the_common_folder() {
-        assert_eq!(
-            relative("/a/fuzz/x/src".as_ref(), "/a/spec/L.tla".as_ref()),
-            Path::new("../../../spec/L.tla")
-        );
-        assert_eq!(
-            relative("/a/b".as_ref(), "/a/b/L.tla".as_ref()),
-            Path::new("L.tla")
-        );
-    }
-
-    #[test]
     fn the_package_is_named_after_the_folder() {
-        assert_eq!(package_name("/x/My Shop".as_ref()), "my-shop");
-        assert_eq!(package_name("/x/2pc".as_ref()), "project-2pc");
-        assert_eq!(package_name("/".as_ref()), "project-");
+        assert_eq!(name_of_folder("/x/My Shop".as_ref()), "my-shop");
+        assert_eq!(name_of_folder("/x/2pc".as_ref()), "project-2pc");
+        assert_eq!(name_of_folder("/modelfuzz".as_ref()), "project-modelfuzz");
+        assert_eq!(name_of_folder("/".as_ref()), "project-");
     }
 
     #[test]
-    fn modelfuzz_comes_from_a_version_or_a_folder() {
-        assert_eq!(
-            modelfuzz_source(Some("0.3")).unwrap().entry("target"),
-            "version = \"0.3\""
-        );
+    fn members_of_a_workspace_may_be_patterns() {
+        let includes = |folder: &str, workspace: &str| {
+            is_member(
+                folder,
+                &format!("[workspace]\n{workspace}").parse().unwrap(),
+            )
+        };
+        for members in [
+            "members = ['*']",
+            "members = ['a', './f*/']",
+            "members = ['fuzz']",
+        ] {
+            assert!(includes("fuzz", members), "{members}");
+        }
 
-        assert!(["1", "0.3.1", "0.3.1-beta.2"].into_iter().all(is_version));
-        assert!(
-            !["1.2.3.4", "0banana", "1.", "01", "1-", "1\"\nx = 1", ""]
-                .into_iter()
-                .any(is_version)
-        );
-
-        let message = modelfuzz_source(Some("nowhere")).unwrap_err().to_string();
-        assert!(
-            message.starts_with(
-                "invalid value 'nowhere' for '--modelfuzz': expected a version such as 0."
-            ),
-            "{message}"
-        );
-        assert!(
-            modelfuzz_source(None)
-                .unwrap()
-                .entry("libfuzzer")
-                .ends_with("crates/libfuzzer\"")
-        );
+        for others in [
+            "members = ['crates/*', '*z9']",
+            "members = ['*']\nexclude = ['fuzz']",
+            "",
+        ] {
+            assert!(!includes("fuzz", others), "{others}");
+        }
+        assert!(!includes("crates/a/fuzz", "members = ['crates/*']"));
     }
 }

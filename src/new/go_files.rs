@@ -1,9 +1,10 @@
 //! The source files of a target whose system is written in Go.
 
 use super::actions::{Action, Domain, Parameter};
-use super::crate_files::{Place, SystemCode, fill, library};
+use super::crate_files::Language;
 use super::names::camel;
 use super::outline::Outline;
+use super::template::fill;
 
 /// The files of the Go package `modelfuzz`.
 const PACKAGE: [(&str, &str); 8] = [
@@ -58,41 +59,52 @@ const SYSTEM: &str = r#"// The first start compiles the program into this folder
         let folder = Path::new(env!("OUT_DIR"));
         let wasm = include_bytes!(concat!(env!("OUT_DIR"), "/node.wasm"));
         // SAFETY: only this target writes to its `OUT_DIR`.
-        let program = unsafe { modelfuzz_go::Program::load(wasm, folder) }?;
-        modelfuzz_go::cluster(&program, options.nodes, &[])"#;
+        let program = unsafe { modelfuzz::go::Program::load(wasm, folder) }?;
+        modelfuzz::go::cluster(&program, options.nodes, &[])"#;
 
-/// Returns the files, as pairs of path and text.
-pub fn files(outline: &Outline, name: &str, place: &Place) -> Vec<(String, String)> {
-    let code = SystemCode {
-        imports: "use std::path::Path;\n\nuse modelfuzz_adapter::cluster::System;\n",
+/// The file with the events, which depends on the spec.
+pub const EVENTS_FILE: &str = "go/report.go";
+
+pub fn language() -> Language {
+    Language {
+        imports: "use std::path::Path;\n\nuse modelfuzz::cluster::System;\n",
         system: SYSTEM,
         has_runtime: true,
-        ..SystemCode::default()
-    };
-    let library = library(outline, name, place, &code);
+        file_rows: "| `go/main.go` | the node program, where you call your code |\n\
+                    | `go/report.go` | the events, with one function for each action |\n\
+                    | `go/modelfuzz/` | the package that connects the program to modelfuzz |\n\
+                    | `build.rs` | the command that builds the program |\n"
+            .to_owned(),
+        connect: "`go/main.go`. To use the module of your project, import it there\n   \
+                  and run `go mod edit -replace=my/module=../../.. && go mod tidy` in the folder \
+                  `go`.\n\n   \
+                  Your code may use goroutines, timers, the clock and random numbers."
+            .to_owned(),
+        report: "call its function in `go/report.go`",
+        ..Language::default()
+    }
+}
+
+/// Returns the files that do not depend on the spec, as pairs of path and text.
+pub fn files(name: &str) -> Vec<(String, String)> {
     let build_script = include_str!("templates/go_build.rs.txt");
 
     let manifest = format!("module {name}\n\ngo 1.26\n");
-    let values = [
-        ("name", name.to_owned()),
-        ("module", outline.module.clone()),
-    ];
+    let values = [("name", name.to_owned())];
     let main = fill(include_str!("templates/main.go.txt"), &values);
 
     let mut files = vec![
-        ("src/lib.rs".to_owned(), library),
         ("build.rs".to_owned(), build_script.to_owned()),
         ("go/go.mod".to_owned(), manifest),
         ("go/main.go".to_owned(), main),
-        ("go/report.go".to_owned(), reports(outline, name)),
     ];
     files.extend(PACKAGE.map(|(file, text)| (format!("go/modelfuzz/{file}"), text.to_owned())));
     files
 }
 
-/// Returns `go/report.go`, which has a function for each action except `Crash`. The simulated
+/// Returns the text of [`EVENTS_FILE`], which has a function for each action except `Crash`. The simulated
 /// cluster reports crashes.
-fn reports(outline: &Outline, name: &str) -> String {
+pub fn events(outline: &Outline, name: &str) -> String {
     let mut text = format!("package main\n\nimport \"{name}/modelfuzz\"\n");
     for (name, action) in outline.named_actions() {
         if action.name != "Crash" {

@@ -1,18 +1,27 @@
-//! `modelfuzz new`: creates a target from a TLA+ spec.
+//! `modelfuzz new`: creates a target, or updates the files that a target derives from its spec.
 
 mod actions;
 mod c_files;
+mod changes;
 mod ci;
 mod command;
 mod constants;
 mod crate_files;
 mod destination;
 mod example;
+mod generated;
 mod go_files;
+mod library_copy;
 mod mapping;
 mod names;
 mod outline;
 mod package;
+mod paths;
+mod source;
+mod spec_files;
+mod summary;
+mod target_files;
+mod template;
 #[cfg(test)]
 mod tests;
 mod write;
@@ -25,30 +34,33 @@ use modelfuzz_tla::loader::{Directories, Loader};
 
 use crate::Ended;
 use crate::project::current_folder;
+use changes::Changes;
 pub use command::NewCommand;
-use crate_files::{System, crate_files};
 use destination::Destination;
 use outline::Outline;
-use write::{ManifestUpdate, Written};
+use source::SourceArgs;
+use summary::Summary;
+use target_files::{System, TargetFiles, provide_library};
 
 /// Arguments of `new`.
 #[derive(Args, Clone, Debug)]
+// clap leaves the group of a struct empty if the struct has a flattened field.
+#[group(args = ["name"])]
 pub struct NewArgs {
-    /// Name of the new target, such as `lock_service`
+    /// Name of the target, such as `lock_service`
     #[arg(value_parser = parse_name)]
     name: String,
-    /// TLA+ spec of the system
+    /// TLA+ spec of the system. For an existing target, adds or updates its spec
     #[arg(long, value_name = "FILE.tla")]
-    spec: PathBuf,
+    spec: Option<PathBuf>,
     /// Configuration for TLC [default: FILE.cfg, if it exists]
-    #[arg(long, value_name = "FILE.cfg")]
+    #[arg(long, value_name = "FILE.cfg", requires = "spec")]
     config: Option<PathBuf>,
-    /// Language of the system
-    #[arg(long, value_enum, default_value = "rust")]
-    system: System,
-    /// Version or source folder of modelfuzz that the target depends on
-    #[arg(long, value_name = "VERSION|FOLDER")]
-    modelfuzz: Option<String>,
+    /// Language of the system [default: rust]
+    #[arg(long, value_enum)]
+    system: Option<System>,
+    #[command(flatten)]
+    source: SourceArgs,
 }
 
 fn parse_name(name: &str) -> Result<String, String> {
@@ -57,25 +69,70 @@ fn parse_name(name: &str) -> Result<String, String> {
 
 /// Runs the command.
 pub fn run(args: &NewArgs, console: &mut Console<'_>) -> Ended {
-    let destination = Destination::around(&current_folder()?);
-    let outline = read_spec(args)?;
-    let written = create(args, &destination, &outline)?;
+    run_in(&current_folder()?, args, console)
+}
 
-    print_result(args, &outline, &written, console)?;
+fn run_in(folder: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
+    let outline = match &args.spec {
+        Some(spec) => Some(read_spec(spec, args)?),
+        None => None,
+    };
+    let destination = Destination::around(folder);
+    let _lock = write::lock(destination.top());
+
+    let mut changes = Changes::default();
+    let source = provide_library(&destination, args.source.source()?, &mut changes)?;
+
+    let existing = TargetFiles::find(&destination, &args.name);
+    let is_new = existing.is_none();
+    let target = existing.unwrap_or(TargetFiles {
+        destination: &destination,
+        name: &args.name,
+        system: args.system.unwrap_or(System::Rust),
+    });
+    if args.system.is_some_and(|system| system != target.system) {
+        return Err(changes::already_exists(&target.folder()));
+    }
+
+    if let Some(outline) = &outline {
+        target.generate(outline, &mut changes)?;
+    }
+    if is_new {
+        target.create(outline.as_ref(), &source, &mut changes)?;
+    }
+
+    let written = changes.apply()?;
+    if written.is_empty() && outline.is_none() {
+        return Err(CommandError::usage(format!(
+            "the target `{}` already exists\n\
+             help: add or update its spec with `--spec=FILE.tla`, or choose another name",
+            args.name
+        )));
+    }
+
+    let summary = Summary {
+        target: &target,
+        is_new,
+        outline: outline.as_ref(),
+        written: &written,
+        conflicts: &changes.conflicts,
+        current_folder: &paths::real(folder),
+    };
+    summary.print(console.out)?;
     Ok(Exit::Success.into())
 }
 
 /// Reads the spec and its configuration. Other modules come from the folder of the spec.
-fn read_spec(args: &NewArgs) -> Result<Outline, CommandError> {
-    regular(&args.spec)?;
+fn read_spec(spec: &Path, args: &NewArgs) -> Result<Outline, CommandError> {
+    regular(spec)?;
     if args.config.is_none() {
-        crate::spec_source::check_default_config(&args.spec)?;
+        crate::spec_source::check_default_config(spec)?;
     }
 
-    let loader = Directories::new(vec![folder(&args.spec)]);
-    let root = name(&args.spec);
+    let loader = Directories::new(vec![folder(spec)]);
+    let root = name(spec);
 
-    let default = args.spec.with_extension("cfg");
+    let default = spec.with_extension("cfg");
     let config = match &args.config {
         Some(path) => path,
         None if default.is_file() => &default,
@@ -95,99 +152,4 @@ fn read_spec(args: &NewArgs) -> Result<Outline, CommandError> {
 
 fn read_error(path: &Path, error: &std::io::Error) -> CommandError {
     CommandError::usage(format!("could not read {}: {error}", path.display()))
-}
-
-/// Writes the crate of the target and adds the target to the cargo-fuzz package. Changes no
-/// existing file except the manifest of the package.
-fn create(
-    args: &NewArgs,
-    destination: &Destination,
-    outline: &Outline,
-) -> Result<Written, CommandError> {
-    let name = &args.name;
-    let place = destination.place(name, outline, args.modelfuzz.as_deref())?;
-    let _lock = write::lock(&destination.root);
-
-    // Everything is generated and checked first, so that most errors leave no files behind.
-    let manifest_path = destination.manifest_path();
-    write::check_writable(&manifest_path)?;
-    let manifest =
-        package::add_target(&destination.manifest()?, name, &place).map_err(|error| {
-            let path = manifest_path.display();
-            CommandError::usage(format!("could not change {path}: {error}"))
-        })?;
-
-    let fuzz = destination.fuzz();
-    let folder = fuzz.join(name);
-    let mut files = Vec::new();
-    for (path, text) in crate_files(outline, name, args.system, &place) {
-        files.push((folder.join(path), text));
-    }
-    let binary = fuzz.join(format!("fuzz_targets/{name}.rs"));
-    files.push((binary, package::binary_source(name)));
-    write::check_new(&files, &folder)?;
-
-    let update = ManifestUpdate::begin(&manifest_path, &manifest)?;
-    let mut written = Written::new();
-    for (path, text) in &files {
-        write::create(path, text, &mut written)?;
-    }
-    let ignored = "artifacts\ncorpus\ncoverage\ntarget\n";
-    write::create_if_missing(&fuzz.join(".gitignore"), ignored, &mut written)?;
-    write::create_if_missing(&fuzz.join("Cargo.lock"), package::LOCK, &mut written)?;
-
-    // The manifest changes last, so it never names a crate that does not exist.
-    update.finish(&mut written)?;
-    Ok(written)
-}
-
-/// Prints the written files, the actions of the spec, everything that the user must check, and the
-/// next step.
-fn print_result(
-    args: &NewArgs,
-    outline: &Outline,
-    written: &Written,
-    console: &mut Console<'_>,
-) -> std::io::Result<()> {
-    let out = &mut *console.out;
-    for path in written {
-        writeln!(out, "wrote {}", path.display())?;
-    }
-
-    let actions: Vec<String> = outline.actions.iter().map(ToString::to_string).collect();
-    let plural = if actions.len() == 1 { "" } else { "s" };
-    writeln!(
-        out,
-        "{} has {} action{plural}: {}",
-        outline.module,
-        actions.len(),
-        actions.join(", ")
-    )?;
-
-    let mapping = mapping::module_name(outline);
-    if !outline.unnamed.is_empty() {
-        writeln!(
-            out,
-            "note: some steps of the spec have no name; {mapping}.tla lists them"
-        )?;
-    }
-    if !outline.guessed.is_empty() {
-        let guessed = outline.guessed.join(", ");
-        writeln!(
-            out,
-            "note: modelfuzz guessed the values of these constants; check Fuzz.cfg: {guessed}"
-        )?;
-    }
-    if let Some(note) = mapping::crash_note(outline) {
-        writeln!(out, "note: {note}")?;
-    }
-
-    let name = &args.name;
-    writeln!(
-        out,
-        "\nThe target compiles, but its system does nothing yet. \
-         fuzz/{name}/README.md describes the next steps.\n\
-         To try the target, run `modelfuzz run {name} -runs=1000`. \
-         The first build takes several minutes."
-    )
 }

@@ -1,4 +1,4 @@
-//! Writes the files of a new target without overwriting any file.
+//! Writes the files of a new target.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -11,25 +11,6 @@ use super::read_error;
 
 /// The paths of all written files, in order.
 pub type Written = Vec<PathBuf>;
-
-/// Checks that none of the files and folders exist.
-///
-/// # Errors
-///
-/// Returns an error that names the first existing path.
-pub fn check_new(files: &[(PathBuf, String)], folder: &Path) -> Result<(), CommandError> {
-    let paths = files.iter().map(|(path, _)| path.as_path());
-    for path in std::iter::once(folder).chain(paths) {
-        // Unlike `exists`, this also finds broken links.
-        if path.symlink_metadata().is_ok() {
-            let path = path.display();
-            return Err(CommandError::usage(format!(
-                "{path} already exists\nhelp: choose another name for the target"
-            )));
-        }
-    }
-    Ok(())
-}
 
 /// Creates a file and its folders.
 ///
@@ -46,23 +27,6 @@ pub fn create(path: &Path, text: &str, written: &mut Written) -> Result<(), Comm
     Ok(())
 }
 
-/// Creates a file unless it exists.
-///
-/// # Errors
-///
-/// Returns an error if the file cannot be written.
-pub fn create_if_missing(
-    path: &Path,
-    text: &str,
-    written: &mut Written,
-) -> Result<(), CommandError> {
-    if path.symlink_metadata().is_ok() {
-        Ok(())
-    } else {
-        create(path, text, written)
-    }
-}
-
 /// Locks a project until the result is dropped, so that two processes do not change the manifest at
 /// the same time.
 ///
@@ -73,43 +37,43 @@ pub fn lock(root: &Path) -> Option<File> {
     Some(folder)
 }
 
-/// A changed manifest. The text is in a temporary file until [`ManifestUpdate::finish`] replaces
-/// the old manifest.
+/// The new text of a file. The text is in a temporary file until [`Replacement::finish`] replaces the
+/// old file.
 ///
-/// The new manifest has the permissions of the old one, and links to the manifest stay links.
+/// The new file has the permissions of the old file, and links to the file stay links.
 #[derive(Debug)]
-pub struct ManifestUpdate<'a> {
+pub struct Replacement<'a> {
     path: &'a Path,
     text: &'a str,
-    /// The real path of the old manifest, and the temporary file. `None` if the manifest is new.
+    /// The real path of the old file, and the temporary file. `None` if the file is new.
     replaced: Option<(PathBuf, NamedTempFile)>,
 }
 
-impl<'a> ManifestUpdate<'a> {
+impl<'a> Replacement<'a> {
     /// Writes the temporary file.
     ///
     /// # Errors
     ///
     /// Returns an error if the folder is not writable.
-    pub fn begin(path: &'a Path, text: &'a str) -> Result<ManifestUpdate<'a>, CommandError> {
+    pub fn begin(path: &'a Path, text: &'a str) -> Result<Replacement<'a>, CommandError> {
         let replaced = if path.exists() {
             Some(write_temporary(path, text).map_err(|error| write_error(path, &error, &[]))?)
         } else {
             None
         };
 
-        Ok(ManifestUpdate {
+        Ok(Replacement {
             path,
             text,
             replaced,
         })
     }
 
-    /// Replaces the old manifest.
+    /// Replaces the old file.
     ///
     /// # Errors
     ///
-    /// Returns an error if the manifest cannot be written. The old manifest does not change then.
+    /// Returns an error if the file cannot be written. The old file does not change then.
     pub fn finish(self, written: &mut Written) -> Result<(), CommandError> {
         let Some((old, temporary)) = self.replaced else {
             return create(self.path, self.text, written);
@@ -123,7 +87,7 @@ impl<'a> ManifestUpdate<'a> {
     }
 }
 
-/// Writes the new text of a manifest to a temporary file. Returns the real path of the manifest and
+/// Writes the new text of a file to a temporary file. Returns the real path of the old file and
 /// the temporary file.
 fn write_temporary(path: &Path, text: &str) -> io::Result<(PathBuf, NamedTempFile)> {
     // A file can only be renamed within its file system, so it is created next to the old file.
@@ -136,11 +100,11 @@ fn write_temporary(path: &Path, text: &str) -> io::Result<(PathBuf, NamedTempFil
     Ok((old, temporary))
 }
 
-/// Checks that a manifest can be changed, if it exists.
+/// Checks that a file can be changed, if it exists.
 ///
 /// # Errors
 ///
-/// Returns an error if the manifest is read-only or a broken link.
+/// Returns an error if the file is read-only or a broken link.
 pub fn check_writable(path: &Path) -> Result<(), CommandError> {
     if path.symlink_metadata().is_err() {
         return Ok(());

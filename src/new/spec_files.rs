@@ -1,0 +1,206 @@
+//! The folder `spec` of a target, whose files are all generated from the spec.
+
+use std::path::Path;
+
+use super::actions::{Action, Domain, Parameter};
+use super::mapping;
+use super::outline::Outline;
+use super::paths::{real, relative};
+use super::template::fill;
+
+/// The longest line that rustfmt accepts.
+const MAX_LINE_WIDTH: usize = 100;
+
+/// The longest chain of calls that rustfmt keeps in one line.
+const MAX_INLINE_WIDTH: usize = 60;
+
+/// The file `mod.rs` of a Rust target without a spec.
+pub const NO_SPEC: &str = include_str!("templates/no_spec.rs.txt");
+
+/// The files of a spec as a target sees them.
+pub struct SpecFolder<'a> {
+    outline: &'a Outline,
+    /// For each module of the spec, its path relative to the folder. `None` if the folder gets a
+    /// copy, because the module is not part of the project.
+    paths: Vec<Option<String>>,
+}
+
+impl<'a> SpecFolder<'a> {
+    /// Finds the paths from the folder to the modules in the project. Both paths are absolute.
+    pub fn new(outline: &'a Outline, folder: &Path, project: &Path) -> SpecFolder<'a> {
+        // `include_str!` follows links before it resolves `..`.
+        let folder = real(folder);
+
+        let mut paths = Vec::new();
+        for file in &outline.files {
+            let module = real(&file.path);
+            let path = relative(&folder, &module);
+            let has_own_name = module.ends_with(&file.name);
+            let needs_escapes = path.contains(['"', '\\']);
+            let can_include = module.starts_with(project) && has_own_name && !needs_escapes;
+            paths.push(can_include.then_some(path));
+        }
+        SpecFolder { outline, paths }
+    }
+
+    /// Returns the files for a target in Rust, as pairs of name and text.
+    pub fn rust_files(&self) -> Vec<(String, String)> {
+        let nodes = match self.outline.node_count {
+            // Three nodes are the default.
+            3 => String::new(),
+            nodes => format!(".nodes({nodes})"),
+        };
+        let values = [("nodes", nodes), ("files", self.function())];
+        let module = fill(include_str!("templates/spec.rs.txt"), &values);
+
+        let mut files = self.tla_files();
+        files.push(("mod.rs".to_owned(), module));
+        files.push(("events.rs".to_owned(), events(self.outline)));
+        files
+    }
+
+    /// Returns the files for a target in C or Go, as pairs of name and text.
+    pub fn foreign_files(&self) -> Vec<(String, String)> {
+        let values = [
+            ("nodes", self.outline.node_count.to_string()),
+            ("files", self.function()),
+        ];
+        let module = fill(include_str!("templates/foreign_spec.rs.txt"), &values);
+
+        let mut files = self.tla_files();
+        files.push(("mod.rs".to_owned(), module));
+        files
+    }
+
+    fn tla_files(&self) -> Vec<(String, String)> {
+        let outline = self.outline;
+        let mut files = vec![
+            (mapping_file(outline), mapping::module(outline)),
+            ("Fuzz.cfg".to_owned(), outline.config.clone()),
+        ];
+
+        for (file, path) in outline.files.iter().zip(&self.paths) {
+            if path.is_none() {
+                files.push((file.name.clone(), file.text.clone()));
+            }
+        }
+        files
+    }
+
+    /// Returns the function `files`, which includes the spec in the binary.
+    fn function(&self) -> String {
+        let outline = self.outline;
+        let mut paths = format!("        \"{}\",\n", mapping_file(outline));
+        for (file, path) in outline.files.iter().zip(&self.paths) {
+            paths += &format!("        \"{}\",\n", path.as_ref().unwrap_or(&file.name));
+        }
+
+        let count = outline.node_count;
+        let result = match &outline.resizable_nodes {
+            Some(constant) => format!("files.with_nodes(\"{constant}\", nodes)"),
+            None => format!(
+                "// The configuration fits only this number of nodes.\n    \
+                 modelfuzz::cluster::check_nodes(nodes, {count}..={count})?;\n    \
+                 Ok(files)"
+            ),
+        };
+
+        let values = [
+            ("module", outline.module.clone()),
+            ("paths", paths),
+            ("result", result),
+        ];
+        fill(include_str!("templates/spec_files.rs.txt"), &values)
+    }
+}
+
+fn mapping_file(outline: &Outline) -> String {
+    format!("{}.tla", mapping::module_name(outline))
+}
+
+/// Returns `events.rs`, which has a function for each action except `Crash`. The simulated
+/// cluster reports crashes.
+fn events(outline: &Outline) -> String {
+    let mut text = format!(
+        "//! The events that nodes report. There is one function for each action of `{}.tla`.\n",
+        outline.module
+    );
+    if mapping::has_crash(outline) {
+        text +=
+            "//!\n//! `Crash` has no function, because the simulated cluster reports crashes.\n";
+    }
+    text += "\n";
+
+    let mut functions = String::new();
+    let mut domains = Vec::new();
+    for (name, action) in outline.named_actions() {
+        if action.name != "Crash" {
+            functions += &event(&name, action);
+            domains.extend(action.parameters.iter().map(|parameter| parameter.domain));
+        }
+    }
+
+    // An unused import would cause a warning.
+    let mut imports = vec!["Event"];
+    if domains.contains(&Domain::Node) || domains.contains(&Domain::Nodes) {
+        imports.push("NodeId");
+    }
+    if domains
+        .iter()
+        .any(|domain| ![Domain::Node, Domain::Boolean].contains(domain))
+    {
+        imports.push("Value");
+    }
+    match imports[..] {
+        [only] => text += &format!("use modelfuzz::{only};\n"),
+        _ => text += &format!("use modelfuzz::{{{}}};\n", imports.join(", ")),
+    }
+
+    text + &functions
+}
+
+/// Returns the function that creates the event of an action.
+fn event(function: &str, action: &Action) -> String {
+    let mut parameters = Vec::new();
+    let mut body = String::new();
+    let mut calls = vec![format!("Event::new(\"{}\")", action.event)];
+    for (name, parameter) in action.named_parameters() {
+        parameters.push(format!("{name}: {}", rust_type(parameter)));
+        if parameter.domain == Domain::Nodes {
+            let items = format!("{name}.iter().copied().map(Value::Node)");
+            body += &format!("let {name} = Value::Set({items}.collect());\n    ");
+        }
+        calls.push(format!(".with(\"{}\", {name})", parameter.name));
+    }
+
+    // Long signatures and chains take several lines, as with rustfmt.
+    let mut signature = format!("pub fn {function}({}) -> Event {{", parameters.join(", "));
+    if signature.len() > MAX_LINE_WIDTH && !parameters.is_empty() {
+        let parameters = parameters.join(",\n    ");
+        signature = format!("pub fn {function}(\n    {parameters},\n) -> Event {{");
+    }
+    if calls.len() > 2 && calls.concat().len() > MAX_INLINE_WIDTH {
+        body += &calls.join("\n        ");
+    } else {
+        body += &calls.concat();
+    }
+
+    let conditions = action.where_clause("`");
+    format!(
+        "
+/// Creates the event of a step `{action}`{conditions}.
+{signature}
+    {body}
+}}
+"
+    )
+}
+
+fn rust_type(parameter: &Parameter) -> &'static str {
+    match parameter.domain {
+        Domain::Node => "NodeId",
+        Domain::Nodes => "&[NodeId]",
+        Domain::Boolean => "bool",
+        Domain::Integer | Domain::Other => "impl Into<Value>",
+    }
+}

@@ -1,0 +1,138 @@
+//! Tells the user what `modelfuzz new` has written, what to check, and what to do next.
+
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use super::changes::proposal_path;
+use super::outline::Outline;
+use super::paths::relative;
+use super::target_files::{System, TargetFiles};
+use super::{library_copy, mapping};
+
+pub struct Summary<'a> {
+    pub target: &'a TargetFiles<'a>,
+    /// Whether the command has created the target.
+    pub is_new: bool,
+    pub outline: Option<&'a Outline>,
+    pub written: &'a [PathBuf],
+    /// The generated files that are outdated, but have edits.
+    pub conflicts: &'a [PathBuf],
+    pub current_folder: &'a Path,
+}
+
+impl Summary<'_> {
+    pub fn print(&self, out: &mut dyn Write) -> io::Result<()> {
+        self.print_files(out)?;
+        if let Some(outline) = self.outline {
+            self.print_spec(outline, out)?;
+        }
+
+        if self.is_new && self.target.shares_profile() {
+            writeln!(
+                out,
+                "note: the package `fuzz` uses the release profile of your workspace\n\
+                 help: set `debug-assertions = true` there, or `modelfuzz run` skips `debug_assert!`"
+            )?;
+        }
+        self.print_next_step(out)
+    }
+
+    fn shown(&self, path: &Path) -> String {
+        relative(self.current_folder, path)
+    }
+
+    fn print_files(&self, out: &mut dyn Write) -> io::Result<()> {
+        let copy = self.target.destination.top().join(library_copy::FOLDER);
+        if self.written.iter().any(|path| path.starts_with(&copy)) {
+            let folder = self.shown(&copy);
+            writeln!(
+                out,
+                "wrote {folder} (a copy of the library; commit it, too)"
+            )?;
+        }
+
+        for path in self.written {
+            if !path.starts_with(&copy) {
+                writeln!(out, "wrote {}", self.shown(path))?;
+            }
+        }
+        if self.written.is_empty() && self.conflicts.is_empty() {
+            writeln!(out, "all generated files are up to date")?;
+        }
+
+        for path in self.conflicts {
+            writeln!(
+                out,
+                "warning: {} is outdated, but you have edited it\n\
+                 help: repeat your edits in {}, and then rename that file",
+                self.shown(path),
+                self.shown(&proposal_path(path))
+            )?;
+        }
+        Ok(())
+    }
+
+    /// Prints the actions of the spec, and everything that the user must check.
+    fn print_spec(&self, outline: &Outline, out: &mut dyn Write) -> io::Result<()> {
+        let actions: Vec<String> = outline.actions.iter().map(ToString::to_string).collect();
+        let plural = if actions.len() == 1 { "" } else { "s" };
+        writeln!(
+            out,
+            "{} has {} action{plural}: {}",
+            outline.module,
+            actions.len(),
+            actions.join(", ")
+        )?;
+
+        let mapping = mapping::module_name(outline);
+        if !outline.unnamed.is_empty() {
+            writeln!(
+                out,
+                "note: some steps of the spec have no name; {mapping}.tla lists them"
+            )?;
+        }
+        if !outline.guessed.is_empty() {
+            let guessed = outline.guessed.join(", ");
+            writeln!(
+                out,
+                "note: modelfuzz guessed the values of these constants; check Fuzz.cfg: {guessed}"
+            )?;
+        }
+
+        match mapping::crash_note(outline) {
+            Some(note) if self.is_new => writeln!(out, "note: {note}"),
+            // The code that turns crashes off belongs to the user.
+            Some(_) => writeln!(
+                out,
+                "note: the spec has no action `Crash`, so a crash of a node is a failure\n\
+                 help: the end of {mapping}.tla explains how to describe or turn off crashes"
+            ),
+            None => Ok(()),
+        }
+    }
+
+    fn print_next_step(&self, out: &mut dyn Write) -> io::Result<()> {
+        let folder = self.shown(&self.target.folder());
+        let name = self.target.name;
+        let step = match (self.target.system, self.is_new, self.outline) {
+            (System::Rust, true, None) => format!(
+                "{folder}/main.rs tests a small example, which you can replace by your own code.\n\
+                 To search for failures, run `cargo test --test {name}`."
+            ),
+            (System::Rust, true, Some(_)) => format!(
+                "The nodes in {folder}/main.rs do nothing yet. Call your code there, and report \
+                 its steps as events.\nThen run `cargo test --test {name}`."
+            ),
+            (System::Rust, false, Some(_)) => format!(
+                "{folder}/spec/events.rs has a function for the event of each action.\n\
+                 To check your events against the spec, run `cargo test --test {name}`."
+            ),
+            (System::C | System::Go, true, _) => format!(
+                "The target compiles, but its system does nothing yet. \
+                 {folder}/README.md describes the next steps."
+            ),
+            (_, false, _) => return Ok(()),
+        };
+        writeln!(out, "\n{step}")
+    }
+}

@@ -1,0 +1,304 @@
+//! Decides which files a target gets, and how the manifests of its project change.
+//!
+//! A target in Rust is a test of the user's package, in `tests/NAME`. The cargo-fuzz package builds
+//! the same file as a binary. A target in C or Go is a crate of its own, in `fuzz/NAME`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use clap::ValueEnum;
+use modelfuzz_cli::CommandError;
+use toml_edit::DocumentMut;
+
+use super::changes::{Changes, already_exists, exists};
+use super::destination::{Destination, manifest_in};
+use super::outline::Outline;
+use super::paths::relative;
+use super::source::Source;
+use super::spec_files::{NO_SPEC, SpecFolder};
+use super::template::fill;
+use super::{c_files, crate_files, go_files, library_copy, mapping, package};
+
+/// The lines of a Rust target that disable crashes.
+const NO_CRASHES: &str = "    // TODO: remove this line when the spec describes crashes.
+    let simulation = simulation.leave_out(&[modelfuzz::Kind::Crash]);
+";
+
+/// The language of the system under test.
+#[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
+pub enum System {
+    /// Rust
+    Rust,
+    /// C, or another language with a C interface
+    C,
+    /// Go, with goroutines
+    Go,
+}
+
+/// A target in a project. The target may already exist.
+pub struct TargetFiles<'a> {
+    pub destination: &'a Destination,
+    pub name: &'a str,
+    pub system: System,
+}
+
+impl<'a> TargetFiles<'a> {
+    /// Finds a target that `modelfuzz new` has created.
+    pub fn find(destination: &'a Destination, name: &'a str) -> Option<TargetFiles<'a>> {
+        for system in [System::Rust, System::Go, System::C] {
+            let target = TargetFiles {
+                destination,
+                name,
+                system,
+            };
+
+            let has_language = system != System::Go || target.folder().join("go/go.mod").is_file();
+            if has_language && target.spec_folder().join("mod.rs").is_file() {
+                return Some(target);
+            }
+        }
+        None
+    }
+
+    pub fn folder(&self) -> PathBuf {
+        match self.system {
+            System::Rust => self.destination.root.join("tests").join(self.name),
+            System::C | System::Go => self.destination.fuzz().join(self.name),
+        }
+    }
+
+    fn spec_folder(&self) -> PathBuf {
+        match self.system {
+            System::Rust => self.folder().join("spec"),
+            System::C | System::Go => self.folder().join("src/spec"),
+        }
+    }
+
+    /// Writes the files that depend on the spec.
+    pub fn generate(&self, outline: &Outline, changes: &mut Changes) -> Result<(), CommandError> {
+        let folder = self.spec_folder();
+        let spec = SpecFolder::new(outline, &folder, self.destination.top());
+        let files = match self.system {
+            System::Rust => spec.rust_files(),
+            System::C | System::Go => spec.foreign_files(),
+        };
+        for (name, text) in files {
+            changes.generate(folder.join(name), &text)?;
+        }
+
+        let (path, events) = match self.system {
+            System::Rust => return Ok(()),
+            System::C => (c_files::EVENTS_FILE, c_files::events(outline)),
+            System::Go => (go_files::EVENTS_FILE, go_files::events(outline, self.name)),
+        };
+        changes.generate(self.folder().join(path), &events)
+    }
+
+    /// Writes the files that belong to the user from now on, and adds the target to the manifests.
+    pub fn create(
+        &self,
+        outline: Option<&Outline>,
+        source: &Source,
+        changes: &mut Changes,
+    ) -> Result<(), CommandError> {
+        if exists(&self.folder()) {
+            return Err(already_exists(&self.folder()));
+        }
+
+        match (self.system, outline) {
+            (System::Rust, _) => self.create_test(outline, source, changes),
+            (_, Some(outline)) => self.create_crate(outline, source, changes),
+            (_, None) => Err(CommandError::usage(
+                "a target in C or Go needs a spec\nhelp: add `--spec=FILE.tla`",
+            )),
+        }
+    }
+
+    fn create_test(
+        &self,
+        outline: Option<&Outline>,
+        source: &Source,
+        changes: &mut Changes,
+    ) -> Result<(), CommandError> {
+        let (root, name) = (&self.destination.root, self.name);
+        let same_test = self.folder().with_extension("rs");
+        if exists(&same_test) {
+            return Err(already_exists(&same_test));
+        }
+
+        changes.create(self.folder().join("main.rs"), test_source(name, outline));
+        if outline.is_none() {
+            changes.generate(self.spec_folder().join("mod.rs"), NO_SPEC)?;
+        }
+
+        let project = self.destination.package_name();
+        let is_new_package = !exists(&root.join("Cargo.toml"));
+        if is_new_package {
+            changes.create_if_missing(root.join("src/lib.rs"), "//! The system under test.\n");
+            changes.create_if_missing(root.join(".gitignore"), "/target\n");
+        }
+
+        let new_manifest =
+            format!("[package]\nname = \"{project}\"\nversion = \"0.1.0\"\nedition = \"2024\"\n");
+        changes.edit_manifest(root.join("Cargo.toml"), &new_manifest, |manifest| {
+            package::add_test_dependency(manifest, source.entry(root, None))?;
+            package::declare_test(manifest, name)
+        })?;
+
+        let has_library = is_new_package || self.destination.has_library();
+        self.edit_fuzz_package(source, changes, |manifest| {
+            package::add_rust_target(manifest, name, has_library.then_some(&project))
+        })
+    }
+
+    fn create_crate(
+        &self,
+        outline: &Outline,
+        source: &Source,
+        changes: &mut Changes,
+    ) -> Result<(), CommandError> {
+        let (folder, name) = (self.folder(), self.name);
+        let is_go = self.system == System::Go;
+        let (language, mut files) = if is_go {
+            (go_files::language(), go_files::files(name))
+        } else {
+            (c_files::language(name), c_files::files(name))
+        };
+
+        let library = source.entry(&folder, is_go.then_some("go"));
+        files.extend(crate_files::files(outline, name, &library, &language));
+        for (path, text) in files {
+            changes.create(folder.join(path), text);
+        }
+
+        let binary = format!("fuzz_targets/{name}.rs");
+        changes.create(
+            self.destination.fuzz().join(binary),
+            crate_files::binary_source(name),
+        );
+
+        self.edit_fuzz_package(source, changes, |manifest| {
+            if is_go {
+                package::speed_up_go(manifest)?;
+            }
+            package::add_target_crate(manifest, name)
+        })
+    }
+
+    /// Creates the cargo-fuzz package if necessary, and edits its manifest.
+    fn edit_fuzz_package(
+        &self,
+        source: &Source,
+        changes: &mut Changes,
+        edit: impl FnOnce(&mut DocumentMut) -> Result<(), String>,
+    ) -> Result<(), CommandError> {
+        let destination = self.destination;
+        let fuzz = destination.fuzz();
+        let path = fuzz.join("Cargo.toml");
+
+        if !exists(&path) {
+            // The new package is its own workspace, so it cannot be a member of another one.
+            if destination.is_member(&fuzz) {
+                exclude(destination, &fuzz, changes)?;
+            }
+
+            // With the same lock file, the fuzz target tests the same versions as `cargo test`.
+            let lock = fs::read_to_string(destination.top().join("Cargo.lock"));
+            let lock = lock.as_deref().unwrap_or(package::LOCK);
+            changes.create_if_missing(fuzz.join("Cargo.lock"), lock);
+
+            let ignored = "artifacts\ncorpus\ncoverage\ntarget\n";
+            changes.create_if_missing(fuzz.join(".gitignore"), ignored);
+        }
+
+        let values = [
+            ("project", destination.package_name()),
+            ("edition", destination.edition()),
+        ];
+        let new_manifest = fill(include_str!("templates/package.toml.txt"), &values);
+        changes.edit_manifest(path, &new_manifest, |manifest| {
+            package::prepare_fuzz_package(manifest, source.entry(&fuzz, Some("libfuzzer")))?;
+            edit(manifest)
+        })
+    }
+
+    /// Returns whether the cargo-fuzz package is a member of the user's workspace. The package then
+    /// cannot enable assertions with a profile of its own.
+    pub fn shares_profile(&self) -> bool {
+        let manifest = manifest_in(&self.destination.fuzz());
+        manifest.is_some_and(|manifest| !manifest.contains_key("workspace"))
+    }
+}
+
+/// Returns the source of the library for a project. Copies the library into the project if the
+/// project needs the copy and lacks it.
+///
+/// # Errors
+///
+/// Returns an error if `given` differs from the source that the project already uses.
+pub fn provide_library(
+    destination: &Destination,
+    given: Option<Source>,
+    changes: &mut Changes,
+) -> Result<Source, CommandError> {
+    let folder = destination.top().join(library_copy::FOLDER);
+    let copy = Source::in_folder(&folder);
+    let text = |source: &Source| source.entry(&destination.root, None).to_string();
+
+    let source = match (given, destination.known_source()) {
+        (Some(given), Some(known)) if text(&given) != text(&known) => {
+            return Err(CommandError::usage(format!(
+                "the project already depends on `modelfuzz = {}`\n\
+                 help: leave out the option, or change the dependency in all manifests first",
+                text(&known)
+            )));
+        }
+        (Some(source), _) | (None, Some(source)) => source,
+        (None, None) if library_copy::is_available() => copy.clone(),
+        (None, None) => Source::version(env!("CARGO_PKG_VERSION")),
+    };
+
+    if text(&source) == text(&copy) && !exists(&folder) && library_copy::is_available() {
+        for (path, text) in library_copy::files() {
+            changes.create(folder.join(path), text);
+        }
+
+        // A pattern such as `*` would make cargo look for a manifest in the parent folder.
+        let parent = folder.parent().expect("the folder is in the project");
+        let is_parent_member = destination.is_member(parent);
+        let excluded = if is_parent_member { parent } else { &folder };
+        exclude(destination, excluded, changes)?;
+    }
+    Ok(source)
+}
+
+/// Keeps the packages in a folder out of the workspace, if there is a workspace.
+fn exclude(
+    destination: &Destination,
+    folder: &Path,
+    changes: &mut Changes,
+) -> Result<(), CommandError> {
+    let Some(workspace) = &destination.workspace else {
+        return Ok(());
+    };
+
+    changes.edit_manifest(workspace.join("Cargo.toml"), "", |manifest| {
+        package::exclude(manifest, &relative(workspace, folder))
+    })
+}
+
+/// Returns `main.rs` of a Rust target: an example that works, or empty nodes for a spec.
+fn test_source(name: &str, outline: Option<&Outline>) -> String {
+    let name = ("name", name.to_owned());
+    let Some(outline) = outline else {
+        return fill(include_str!("templates/register.rs.txt"), &[name]);
+    };
+
+    let crashes = if mapping::has_crash(outline) {
+        ""
+    } else {
+        NO_CRASHES
+    };
+    let values = [name, ("crashes", crashes.to_owned())];
+    fill(include_str!("templates/skeleton.rs.txt"), &values)
+}
