@@ -1,0 +1,291 @@
+//! Runs the program outside of the repository: its built-in targets, its examples, and the errors
+//! for unknown targets.
+
+#![cfg(test)]
+#![cfg(all(feature = "built-in-targets", target_os = "linux"))]
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use tempfile::TempDir;
+
+/// The options for the example `c_register`, with an injected bug.
+const REGISTER: &str = "--library=libregister.so --spec=Register.tla --config=Fuzz.cfg \
+                        --options=bug=stale_ack_counted";
+
+/// A temporary folder, in which the program runs.
+struct Home {
+    _temporary: TempDir,
+    current: PathBuf,
+}
+
+impl Home {
+    fn new() -> Home {
+        let temporary = tempfile::tempdir().unwrap();
+        Home {
+            current: temporary.path().to_owned(),
+            _temporary: temporary,
+        }
+    }
+
+    /// Copies out an example, and changes to its folder.
+    fn with_example(name: &str) -> Home {
+        let mut home = Home::new();
+        home.run(&format!("new --example={name}"), 0);
+        home.current.push(name);
+        home
+    }
+
+    /// Copies out the example `c_register`, and compiles its library.
+    fn with_register() -> Home {
+        let home = Home::with_example("c_register");
+        home.compile(&["-shared", "-fPIC", "register.c", "-o", "libregister.so"]);
+        home
+    }
+
+    fn compile(&self, arguments: &[&str]) {
+        let mut cc = Command::new("cc");
+        let status = cc.args(arguments).current_dir(&self.current).status();
+        assert!(status.unwrap().success());
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        let path = self.current.join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+
+    /// Writes a cargo-fuzz package with one binary.
+    fn write_project(&self, name: &str, source: &str) {
+        let manifest = format!(
+            "[package]\nname = 'mine'\nedition = '2024'\n[workspace]\n\
+             [[bin]]\nname = '{name}'\npath = 'main.rs'"
+        );
+        self.write("fuzz/Cargo.toml", &manifest);
+        self.write("fuzz/main.rs", source);
+    }
+
+    /// Creates a command that has the environment of this test. Spaces separate the arguments.
+    fn command(&self, arguments: &str) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_modelfuzz"));
+        command
+            .args(arguments.split_whitespace())
+            .current_dir(&self.current);
+        command
+    }
+
+    /// Runs the program without cargo or a compiler on its `PATH`.
+    #[track_caller]
+    fn run(&self, arguments: &str, code: i32) -> String {
+        let mut command = self.command(arguments);
+        output(command.env_clear().env("PATH", "/nonexistent"), code)
+    }
+
+    /// Returns the path of the only failure of the target `shared_library`.
+    fn failure(&self) -> String {
+        let folder = Path::new("fuzz/artifacts/shared_library");
+        let name = fs::read_dir(self.current.join(folder))
+            .unwrap()
+            .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+            .find(|name| name.starts_with("crash-") && !name.contains('.'));
+        folder.join(name.unwrap()).display().to_string()
+    }
+}
+
+/// Runs a command, checks its exit code, and returns everything that it has printed.
+#[track_caller]
+fn output(command: &mut Command, code: i32) -> String {
+    let output = command.output().unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert_eq!(output.status.code(), Some(code), "{text}");
+    text
+}
+
+#[track_caller]
+fn assert_contains(text: &str, part: &str) {
+    assert!(text.contains(part), "`{part}` is not in:\n{text}");
+}
+
+#[test]
+fn a_shared_library_is_fuzzed_without_a_project() {
+    let home = Home::with_register();
+    let run = |command: &str, arguments: &str, code| {
+        let line = format!("{command} shared_library {REGISTER} {arguments}");
+        home.run(&line, code)
+    };
+
+    let found = run("run", "-seed=1 -runs=100000", 77);
+    assert_contains(&found, "failure: conformance");
+
+    let failure = home.failure();
+    run("minimize", &failure, 0);
+    let replayed = run("replay", &format!("{failure}.min"), 1);
+    assert_contains(&replayed, "failure: conformance");
+}
+
+#[test]
+fn child_processes_of_a_built_in_target_run_the_same_target() {
+    let home = Home::with_register();
+    let run = |command: &str, arguments: &str, code| {
+        let line = format!("{command} shared_library {REGISTER} {arguments}");
+        home.run(&line, code)
+    };
+
+    for flags in ["--jobs=2", "-fork=1"] {
+        let found = run("run", &format!("{flags} -seed=1 -runs=100000"), 77);
+        assert_contains(&found, "failure: conformance");
+    }
+
+    // A child process minimises the failure.
+    let failure = home.failure();
+    home.write("corpus/.keep", "");
+    fs::copy(home.current.join(&failure), home.current.join("corpus/a")).unwrap();
+    let found = run("run", "--keep-going corpus -runs=10 -artifact_prefix=./", 77);
+    assert_contains(&found, ".min");
+
+    let groups = run("triage", "corpus", 1);
+    assert_contains(&groups, "conformance");
+}
+
+#[test]
+#[cfg(target_arch = "x86_64")]
+fn servers_are_found_on_the_path_of_the_user() {
+    let home = Home::new();
+    for (folder, code) in [("user", 41), ("cluster", 42)] {
+        home.write(
+            &format!("{folder}/main.c"),
+            &format!("int main(void) {{ return {code}; }}"),
+        );
+        // The folders of the system also have a program with this name.
+        home.compile(&[&format!("{folder}/main.c"), "-o", &format!("{folder}/true")]);
+    }
+    home.write("data/true", "This file is not executable.");
+
+    let start = |cluster: &str, path: &str| {
+        home.write("cluster.toml", cluster);
+        let line = "random server --cluster=cluster.toml --allow-incomplete-sandbox";
+        output(home.command(line).env("PATH", path), 2)
+    };
+
+    let cluster = "command = ['true']";
+    assert_contains(&start(cluster, "data:user:/usr/bin"), "exited with code 41");
+    assert_contains(&start(cluster, "data"), "exited with code 0");
+
+    let cluster = "command = ['true']\nenvironment.PATH = '{here}/cluster'";
+    assert_contains(&start(cluster, "user"), "exited with code 42");
+    assert_contains(&start("command = ['none']", "user"), "is not on PATH");
+}
+
+#[test]
+#[cfg(target_arch = "x86_64")]
+fn the_examples_of_servers_are_complete() {
+    for (name, cluster, model) in [
+        ("sentinel", "cluster.toml", Some("MCSentinel.tla")),
+        ("redis", "cluster.toml", None),
+        ("redisraft_server", "cluster.toml", Some("MCRedisRaft.tla")),
+        ("redisraft_server", "joining.toml", None),
+    ] {
+        let home = Home::with_example(name);
+        if let Some(model) = model {
+            home.run(&format!("check {model} --seconds=0"), 0);
+        }
+
+        // modelfuzz reads all other files before it fails to start the program.
+        let text = fs::read_to_string(home.current.join(cluster)).unwrap();
+        let text = text
+            .replace("{env.REDIS_RAFT}/", "")
+            .replace("\"redis-se", "\"no-redis-se");
+        home.write(cluster, &text);
+
+        let line = format!("random server --cluster={cluster} --allow-incomplete-sandbox");
+        assert_contains(&home.run(&line, 2), "is not on PATH");
+    }
+}
+
+#[test]
+fn an_example_overwrites_nothing() {
+    let home = Home::new();
+    home.write("sentinel/notes.txt", "mine");
+
+    let message = home.run("new --example=sentinel", 2);
+    assert_contains(&message, "sentinel already exists");
+    assert!(!home.current.join("sentinel/cluster.toml").exists());
+}
+
+#[test]
+fn an_unknown_example_lists_the_names() {
+    let message = Home::new().run("new --example=paxos", 2);
+    assert_contains(&message, "sentinel, redis, redisraft_server, c_register");
+}
+
+#[test]
+fn a_target_of_the_project_replaces_a_built_in_target_with_a_note() {
+    let home = Home::new();
+    home.write_project("server", "fn main() { print!(\"my own server\") }");
+
+    let text = output(&mut home.command("run server"), 0);
+    assert_contains(&text, "my own server");
+    assert_contains(&text, "of fuzz/Cargo.toml replaces the built-in target");
+
+    // The other built-in target still works, and needs no cargo.
+    assert_contains(&home.run("random shared_library", 2), "missing option");
+    assert_contains(&home.run("run server", 2), "could not run cargo");
+}
+
+#[test]
+fn errors_for_unknown_targets_give_a_hint() {
+    let home = Home::new();
+    let message = home.run("run swim", 2);
+    assert_contains(&message, "could not find `fuzz/Cargo.toml`");
+    assert_contains(&message, "create a target with `modelfuzz new`");
+    assert_contains(&message, "need no project: server, shared_library");
+    assert_contains(&home.run("run servers", 2), "similar name exists: `server`");
+
+    home.write_project("swim", "");
+    let message = output(&mut home.command("replay paxos file"), 2);
+    assert_contains(&message, "expected one of server, shared_library, swim");
+    assert_contains(&message, "create a target with `modelfuzz new`");
+}
+
+#[test]
+fn a_project_that_does_not_compile_is_wrong_input() {
+    let home = Home::new();
+    home.write_project("swim", "fn main() { typo }");
+    let message = output(&mut home.command("run swim"), 2);
+    assert_contains(&message, "cannot find value `typo`");
+    assert_contains(&message, "could not build the target `swim`");
+
+    home.write("fuzz/Cargo.toml", "[package");
+    for target in ["swim", "server"] {
+        let message = output(&mut home.command(&format!("run {target}")), 2);
+        assert_contains(&message, "could not read fuzz/Cargo.toml");
+    }
+}
+
+/// libFuzzer handles SIGTERM itself, and exits with 72.
+#[test]
+fn check_has_no_signal_handlers_of_libfuzzer() {
+    use std::io::{BufRead, BufReader};
+    use std::os::unix::process::ExitStatusExt;
+    use std::process::Stdio;
+
+    let home = Home::new();
+    home.write("M.cfg", "INIT Init NEXT Next");
+    home.write(
+        "M.tla",
+        "---- MODULE M ----\nEXTENDS Naturals, TLC\nVARIABLE x\n\
+         Init == x = 0 /\\ PrintT(\"started\")\nNext == x' = x + 1\n====",
+    );
+
+    let mut check = home.command("check M.tla --seconds=60");
+    let (reader, writer) = std::io::pipe().unwrap();
+    check.stdout(Stdio::null()).stderr(writer);
+    let mut child = check.spawn().unwrap();
+    let mut reader = BufReader::new(reader);
+    reader.read_line(&mut String::new()).unwrap();
+
+    let kill = format!("kill {}", child.id());
+    output(Command::new("sh").args(["-c", &kill]), 0);
+    assert_eq!(child.wait().unwrap().signal(), Some(15));
+}

@@ -1,0 +1,131 @@
+//! Tests of `modelfuzz new --ci`. The script `.ci/workflows` checks the same files with actionlint,
+//! and builds a target with them.
+
+#![cfg(test)]
+#![cfg(unix)]
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use tempfile::TempDir;
+
+const PULL_REQUEST: &str = ".github/workflows/modelfuzz-pull-request.yml";
+const NIGHTLY: &str = ".github/workflows/modelfuzz-nightly.yml";
+const DOCKERFILE: &str = ".clusterfuzzlite/Dockerfile";
+const BUILD_SCRIPT: &str = ".clusterfuzzlite/build.sh";
+
+/// A temporary folder with empty files.
+struct Repository(TempDir);
+
+impl Repository {
+    fn new(files: &[&str]) -> Repository {
+        let folder = tempfile::tempdir().unwrap();
+        for file in files {
+            let path = folder.path().join(file);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, "").unwrap();
+        }
+        Repository(folder)
+    }
+
+    /// Runs `new --ci` in a folder, checks the exit code, and returns the printed text.
+    #[track_caller]
+    fn create_workflows(&self, folder: &str, code: i32) -> String {
+        let output = Command::new(env!("CARGO_BIN_EXE_modelfuzz"))
+            .args(["new", "--ci"])
+            .current_dir(self.0.path().join(folder))
+            .output();
+        text(output.unwrap(), code)
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.0.path().join(file)).unwrap()
+    }
+
+    /// Returns the folders in which a pull request runs `cargo test`.
+    fn tested_folders(&self) -> Vec<String> {
+        self.read(PULL_REQUEST)
+            .lines()
+            .filter_map(|line| line.trim().strip_prefix("working-directory: "))
+            .map(|folder| folder.trim_matches('"').to_owned())
+            .collect()
+    }
+}
+
+#[track_caller]
+fn text(output: Output, code: i32) -> String {
+    assert_eq!(output.status.code(), Some(code), "{output:?}");
+    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+}
+
+#[test]
+fn the_workflows_are_in_the_root_of_the_repository_and_name_the_project() {
+    let repository = Repository::new(&[".git/HEAD", "a/b c/Cargo.toml", "a/b c/fuzz/Cargo.toml"]);
+    repository.create_workflows("a/b c/fuzz", 0);
+
+    assert_eq!(repository.tested_folders(), ["./a/b c", "./a/b c/fuzz"]);
+    let script = repository.read(BUILD_SCRIPT);
+    assert!(script.contains("cd \"$SRC/repository/./a/b c\"\n"));
+    assert!(!repository.read(DOCKERFILE).contains("golang"));
+}
+
+#[test]
+fn a_project_in_go_installs_go_and_tests_only_its_fuzz_package() {
+    let repository = Repository::new(&[".git", "fuzz/Cargo.toml", "fuzz/lock/go/go.mod"]);
+    repository.create_workflows(".", 0);
+
+    assert_eq!(repository.tested_folders(), ["./fuzz"]);
+    assert!(repository.read(PULL_REQUEST).contains("actions/setup-go"));
+    assert!(repository.read(DOCKERFILE).contains("--from=golang:1."));
+}
+
+#[test]
+fn workflows_overwrite_nothing() {
+    let repository = Repository::new(&[".git", "fuzz/Cargo.toml", BUILD_SCRIPT]);
+    let message = repository.create_workflows(".", 2);
+
+    assert!(message.contains("build.sh already exists"), "{message}");
+    assert_eq!(repository.read(BUILD_SCRIPT), "");
+    assert!(!repository.0.path().join(".github").exists());
+}
+
+#[test]
+fn workflows_need_a_target_in_a_folder_with_a_plain_name() {
+    let repository = Repository::new(&[".git", "$(id)/fuzz/Cargo.toml"]);
+
+    let message = repository.create_workflows(".", 2);
+    assert!(message.contains("first create a target"), "{message}");
+    let message = repository.create_workflows("$(id)", 2);
+    assert!(message.contains("the folder `$(id)`"), "{message}");
+}
+
+#[test]
+fn the_nightly_workflow_creates_an_empty_branch_once() {
+    let repository = Repository::new(&["fuzz/Cargo.toml"]);
+    repository.create_workflows(".", 0);
+
+    // The script is the only block of text in the workflow.
+    let workflow = repository.read(NIGHTLY);
+    let (_, rest) = workflow.split_once("run: |\n").unwrap();
+    let (script, _) = rest.split_once("\n  fuzz:").unwrap();
+
+    let remote = tempfile::tempdir().unwrap();
+    let shell = |folder: &Path, script: &str| {
+        let output = Command::new("bash")
+            .args(["-ec", script])
+            .current_dir(folder)
+            .env("CORPUS_REPOSITORY", remote.path())
+            .env("CORPUS_BRANCH", "corpus")
+            .output();
+        text(output.unwrap(), 0)
+    };
+    shell(remote.path(), "git init --bare");
+
+    // Each run starts in an empty folder.
+    shell(tempfile::tempdir().unwrap().path(), script);
+    assert_eq!(shell(tempfile::tempdir().unwrap().path(), script), "");
+
+    let log = shell(remote.path(), "git log --format=%s --name-only corpus");
+    assert_eq!(log, "Start the corpus\n");
+}
