@@ -5,6 +5,8 @@
 #![cfg(all(feature = "built-in-targets", target_os = "linux"))]
 
 use std::fs;
+use std::io::{BufRead, BufReader};
+use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -82,7 +84,7 @@ impl Home {
         output(command.env_clear().env("PATH", "/nonexistent"), code)
     }
 
-    /// Returns the path of the only failure of the target `shared_library`.
+    /// Returns the path of a failure of the target `shared_library`.
     fn failure(&self) -> String {
         let folder = Path::new("fuzz/artifacts/shared_library");
         let name = fs::read_dir(self.current.join(folder))
@@ -139,10 +141,14 @@ fn child_processes_of_a_built_in_target_run_the_same_target() {
 
     // A child process minimises the failure.
     let failure = home.failure();
-    home.write("corpus/.keep", "");
+    fs::create_dir(home.current.join("corpus")).unwrap();
     fs::copy(home.current.join(&failure), home.current.join("corpus/a")).unwrap();
-    let found = run("run", "--keep-going corpus -runs=10 -artifact_prefix=./", 77);
-    assert_contains(&found, ".min");
+    let found = run(
+        "run",
+        "--keep-going corpus -runs=10 -artifact_prefix=./",
+        77,
+    );
+    assert_contains(&found, ".min ");
 
     let groups = run("triage", "corpus", 1);
     assert_contains(&groups, "conformance");
@@ -188,7 +194,7 @@ fn the_examples_of_servers_are_complete() {
     ] {
         let home = Home::with_example(name);
         if let Some(model) = model {
-            home.run(&format!("check {model} --seconds=0"), 0);
+            home.run(&format!("check {model} --states=10"), 0);
         }
 
         // modelfuzz reads all other files before it fails to start the program.
@@ -266,10 +272,6 @@ fn a_project_that_does_not_compile_is_wrong_input() {
 /// libFuzzer handles SIGTERM itself, and exits with 72.
 #[test]
 fn check_has_no_signal_handlers_of_libfuzzer() {
-    use std::io::{BufRead, BufReader};
-    use std::os::unix::process::ExitStatusExt;
-    use std::process::Stdio;
-
     let home = Home::new();
     home.write("M.cfg", "INIT Init NEXT Next");
     home.write(
@@ -280,10 +282,12 @@ fn check_has_no_signal_handlers_of_libfuzzer() {
 
     let mut check = home.command("check M.tla --seconds=60");
     let (reader, writer) = std::io::pipe().unwrap();
-    check.stdout(Stdio::null()).stderr(writer);
+    check.stdout(writer.try_clone().unwrap()).stderr(writer);
     let mut child = check.spawn().unwrap();
-    let mut reader = BufReader::new(reader);
-    reader.read_line(&mut String::new()).unwrap();
+    drop(check);
+
+    let mut lines = BufReader::new(reader).lines();
+    assert!(lines.any(|line| line.unwrap().contains("started")));
 
     let kill = format!("kill {}", child.id());
     output(Command::new("sh").args(["-c", &kill]), 0);

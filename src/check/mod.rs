@@ -108,6 +108,12 @@ pub fn run(args: &CheckArgs, console: &mut Console<'_>) -> Ended {
         creatable(file).map_err(|error| unwritable(file, &error))?;
     }
 
+    if args.memory.is_some() && monitor::resident().is_none() {
+        return Err(CommandError::usage(
+            "'--memory' needs the folder /proc of Linux; remove the option, or use '--states'",
+        ));
+    }
+
     let time = args.seconds.map(Duration::from_secs);
     let memory = args.memory.map(|mib| mib.saturating_mul(1 << 20));
     let _watchdog = Watchdog::start(time, memory);
