@@ -165,7 +165,7 @@ mod tests {
         assert!(!manifest.contains("workspace"), "{manifest}");
         for part in [
             r#"version = "1.2.3""#,
-            r#"path = "../near", features = ["a", "b"], optional = true }"#,
+            r#"path = "../near", features = ["a","b"], optional = true }"#,
             "[target.'cfg(unix)'.dependencies]\nfar = { version = \"4\" }",
         ] {
             assert!(manifest.contains(part), "{part}: {manifest}");

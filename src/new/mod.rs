@@ -29,8 +29,7 @@ mod write;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use modelfuzz_cli::{CommandError, Console, Exit, folder, name, not_there, regular};
-use modelfuzz_tla::loader::{Directories, Loader};
+use modelfuzz_cli::{CommandError, Console, Exit};
 
 use crate::Ended;
 use crate::project::current_folder;
@@ -74,7 +73,7 @@ pub fn run(args: &NewArgs, console: &mut Console<'_>) -> Ended {
 
 fn run_in(folder: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
     let outline = match &args.spec {
-        Some(spec) => Some(read_spec(spec, args)?),
+        Some(spec) => Some(Outline::from_files(spec, args.config.as_deref())?),
         None => None,
     };
     let destination = Destination::around(folder);
@@ -120,34 +119,6 @@ fn run_in(folder: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
     };
     summary.print(console.out)?;
     Ok(Exit::Success.into())
-}
-
-/// Reads the spec and its configuration. Other modules come from the folder of the spec.
-fn read_spec(spec: &Path, args: &NewArgs) -> Result<Outline, CommandError> {
-    regular(spec)?;
-    if args.config.is_none() {
-        crate::spec_source::check_default_config(spec)?;
-    }
-
-    let loader = Directories::new(vec![folder(spec)]);
-    let root = name(spec);
-
-    let default = spec.with_extension("cfg");
-    let config = match &args.config {
-        Some(path) => path,
-        None if default.is_file() => &default,
-        None => return Outline::read(&loader, &root, None).map_err(CommandError::usage),
-    };
-
-    regular(config)?;
-    // The loader refuses links to other kinds of file.
-    let (_, text) = Directories::new(vec![folder(config)])
-        .load(&name(config))
-        .ok_or_else(|| not_there(config))?
-        .map_err(|error| CommandError::usage(error.to_string()))?;
-
-    Outline::read(&loader, &root, Some((&config.to_string_lossy(), &text)))
-        .map_err(CommandError::usage)
 }
 
 fn read_error(path: &Path, error: &std::io::Error) -> CommandError {

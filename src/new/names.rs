@@ -2,7 +2,7 @@
 
 /// Names that a target cannot have. They are folders or features of a cargo-fuzz package, names
 /// that Rust reserves for crates, or folders in which cargo builds.
-const RESERVED: [&str; 14] = [
+const RESERVED: [&str; 15] = [
     "artifacts",
     "build",
     "corpus",
@@ -13,6 +13,7 @@ const RESERVED: [&str; 14] = [
     "fuzz_targets",
     "incremental",
     "main",
+    "modelfuzz",
     "src",
     "target",
     "test",
@@ -64,6 +65,11 @@ pub fn is_word_char(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
+/// Returns the words of an expression, including the names of fields.
+pub fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c| !is_word_char(c))
+}
+
 /// Returns the name of a target's type. `lock_service` becomes `LockService`, and `cluster` becomes
 /// `ClusterTarget`, because the generated files import another type `Cluster`.
 pub fn type_name(name: &str) -> String {
@@ -107,6 +113,10 @@ pub fn snake(name: &str) -> String {
         before = letter;
     }
 
+    // A name in TLA+ may start with a digit.
+    if snake.starts_with(|c: char| c.is_ascii_digit()) {
+        snake.insert(0, '_');
+    }
     // `_` alone is not a name in Rust.
     if KEYWORDS.contains(&snake.as_str()) || snake.chars().all(|c| c == '_') {
         snake.push('_');
@@ -162,6 +172,7 @@ mod tests {
             ("Phase2a", "phase2a"),
             ("A_B", "a_b"),
             ("ABC", "abc"),
+            ("2a", "_2a"),
             ("self", "self_"),
             ("type", "type_"),
             ("While", "while_"),

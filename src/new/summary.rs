@@ -98,6 +98,9 @@ impl Summary<'_> {
                 "note: modelfuzz guessed the values of these constants; check Fuzz.cfg: {guessed}"
             )?;
         }
+        for note in &outline.notes {
+            writeln!(out, "note: {note}")?;
+        }
 
         match mapping::crash_note(outline) {
             Some(note) if self.is_new => writeln!(out, "note: {note}"),

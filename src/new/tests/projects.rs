@@ -1,0 +1,307 @@
+//! Tests of the changes to the user's project.
+
+use std::fs;
+
+use cargo_metadata::MetadataCommand;
+
+use super::{LOCK, PACKAGE, Project};
+
+/// Returns the names of the packages in the workspace of a manifest. Cargo rejects a workspace whose
+/// packages do not fit together.
+fn members(project: &Project, manifest: &str) -> Vec<String> {
+    let metadata = MetadataCommand::new()
+        .manifest_path(project.path(manifest))
+        .no_deps()
+        .exec()
+        .unwrap_or_else(|error| panic!("{manifest}: {error}"));
+
+    let mut names: Vec<String> = Vec::new();
+    for package in metadata.packages {
+        names.push(package.name.to_string());
+    }
+    names.sort();
+    names
+}
+
+#[test]
+fn an_empty_folder_becomes_a_project_without_absolute_paths() {
+    let project = Project::with(&[("Lock.tla", LOCK)]);
+    let output = project.new_in("", "first").unwrap();
+    assert!(output.contains("wrote tests/first/main.rs\n"), "{output}");
+    project.new_in("tests", "b --spec=@/Lock.tla").unwrap();
+    project
+        .new_in("fuzz", "c --spec=@/Lock.tla --system=c")
+        .unwrap();
+    project
+        .new_in("fuzz/c", "d --spec=@/Lock.tla --system=go")
+        .unwrap();
+
+    assert_eq!(members(&project, "Cargo.toml").len(), 1);
+    assert_eq!(members(&project, "fuzz/Cargo.toml").len(), 3);
+    for entry in fs::read_dir(project.path("third_party/modelfuzz/crates")).unwrap() {
+        let manifest = entry.unwrap().path().join("Cargo.toml");
+        assert_eq!(members(&project, manifest.to_str().unwrap()).len(), 1);
+    }
+
+    let root = project.path("");
+    for (path, text) in project.files() {
+        for absolute in [root.to_str().unwrap(), env!("CARGO_MANIFEST_DIR")] {
+            assert!(!text.contains(absolute), "{}", path.display());
+        }
+    }
+}
+
+#[test]
+fn the_copy_of_the_library_stays_out_of_the_workspace() {
+    for (members_line, folder) in [
+        ("members = ['crates/shop']", "crates/shop"),
+        ("members = ['crates/*']", "crates/shop"),
+        ("members = ['*']", "shop"),
+    ] {
+        let project = Project::with(&[
+            (
+                "Cargo.toml",
+                &format!("[workspace]\n{members_line}\npackage.edition = '2018'\n"),
+            ),
+            (
+                &format!("{folder}/Cargo.toml"),
+                "[package]\nname = 'shop'\nedition.workspace = true\n",
+            ),
+            (&format!("{folder}/src/lib.rs"), ""),
+        ]);
+        project.new_in(folder, "lock").unwrap();
+
+        assert!(project.path("third_party/modelfuzz").is_dir());
+        assert_eq!(members(&project, "Cargo.toml"), ["shop"]);
+        let fuzz = format!("{folder}/fuzz/Cargo.toml");
+        assert_eq!(members(&project, &fuzz), ["shop-fuzz"]);
+        assert!(project.read(&fuzz).contains("edition = \"2018\""));
+
+        let error = project.new_in("", "other").unwrap_err();
+        assert!(error.contains("has no [package]\nhelp: run "), "{error}");
+    }
+}
+
+#[test]
+fn a_deleted_copy_of_the_library_is_written_again() {
+    let project = Project::with(&[]);
+    project.new_in("", "lock").unwrap();
+    let before = project.files();
+
+    fs::remove_dir_all(project.path("third_party")).unwrap();
+    project.new_in("", "lock").unwrap();
+    assert!(project.files() == before);
+}
+
+#[test]
+fn the_library_can_come_from_git_a_version_or_a_folder() {
+    for (option, in_package, in_fuzz) in [
+        (
+            "--git=file:///m --rev=v1",
+            r#"{ git = "file:///m", rev = "v1" }"#,
+            r#"{ git = "file:///m", rev = "v1", features = ["libfuzzer"] }"#,
+        ),
+        (
+            "--modelfuzz=0.3",
+            r#"{ version = "0.3" }"#,
+            r#"{ version = "0.3", features"#,
+        ),
+        (
+            "--modelfuzz=@/sources",
+            r#"{ path = "sources/crates/modelfuzz" }"#,
+            r#"{ path = "../sources/crates/modelfuzz", features"#,
+        ),
+    ] {
+        let project = Project::with(&[("sources/crates/modelfuzz/README.md", "")]);
+        project.new_in("", &format!("a {option}")).unwrap();
+        assert!(project.read("Cargo.toml").contains(in_package), "{option}");
+
+        // Later targets use the same library.
+        fs::remove_dir_all(project.path("fuzz")).unwrap();
+        project.new_in("", "b").unwrap();
+        assert!(project.read("fuzz/Cargo.toml").contains(in_fuzz));
+        assert!(!project.path("third_party").exists());
+
+        let error = project.new_in("", "c --modelfuzz=9").unwrap_err();
+        assert!(error.starts_with("the project already depends"), "{error}");
+    }
+}
+
+#[test]
+fn a_spec_can_be_added_and_changed_later() {
+    let project = Project::with(&[("Lock.tla", LOCK)]);
+    project.run("lock").unwrap();
+    let own_files =
+        || ["Cargo.toml", "fuzz/Cargo.toml", "tests/lock/main.rs"].map(|f| project.read(f));
+    let before = own_files();
+
+    let output = project.run("lock --spec=@/Lock.tla").unwrap();
+    assert!(
+        output.contains("a crash of a node is a failure"),
+        "{output}"
+    );
+    let module = project.read("tests/lock/spec/mod.rs");
+    assert!(module.contains("\"../../../Lock.tla\""), "{module}");
+    assert!(!project.path("tests/lock/spec/Lock.tla").exists());
+
+    let config = project.read("tests/lock/spec/Fuzz.cfg") + "INVARIANT Mine\n";
+    project.write("tests/lock/spec/Fuzz.cfg", &config);
+    let output = project.run("lock --spec=@/Lock.tla").unwrap();
+    assert!(output.starts_with("all generated files are up to date\n"));
+
+    let changed = LOCK.replace("Free", "Release").replace("Nil", "Nobody");
+    project.write("Lock.tla", &changed);
+    let output = project.run("lock --spec=@/Lock.tla").unwrap();
+    assert!(output.contains("warning: tests/lock/spec/Fuzz.cfg is outdated"));
+    assert!(
+        project
+            .read("tests/lock/spec/events.rs")
+            .contains("fn release()")
+    );
+    assert!(
+        project
+            .read("tests/lock/spec/Fuzz.cfg.new")
+            .contains("Nobody")
+    );
+    assert_eq!(project.read("tests/lock/spec/Fuzz.cfg"), config);
+    assert_eq!(own_files(), before);
+}
+
+#[test]
+fn a_changed_spec_updates_the_events_of_c_and_go() {
+    for (system, events) in [("c", "events.h"), ("go", "go/report.go")] {
+        let project = Project::with(&[("Lock.tla", LOCK)]);
+        let line = format!("lock --spec=@/Lock.tla --system={system}");
+        project.run(&line).unwrap();
+
+        project.write("Lock.tla", &LOCK.replace("Free", "Release"));
+        project.run("lock --spec=@/Lock.tla").unwrap();
+        assert!(
+            project
+                .read(&format!("fuzz/lock/{events}"))
+                .contains("Release")
+        );
+        assert!(!project.path("tests").exists());
+    }
+}
+
+#[test]
+fn an_error_changes_no_file() {
+    let binary = "[package]\nname = 'x'\n[[bin]]\nname = 'lock'\n";
+    for (path, text, expected) in [
+        ("tests/lock.rs", "", "tests/lock.rs already exists"),
+        ("tests/lock/notes", "", "tests/lock already exists"),
+        ("fuzz/Cargo.toml", binary, "already has the target `lock`"),
+        ("fuzz/Cargo.toml", "[package", "invalid TOML: "),
+        ("fuzz/Cargo.toml", "[workspace]", "has no [package]"),
+        (
+            "Cargo.toml",
+            "dev-dependencies = 3\n[package]\nname = 'x'\n",
+            "expected `dev-dependencies` to be a table",
+        ),
+    ] {
+        let project = Project::with(&[("Lock.tla", LOCK), (path, text)]);
+        let before = project.files();
+
+        let error = project.new_in("", "lock --spec=@/Lock.tla").unwrap_err();
+        assert!(error.contains(expected), "{error}");
+        assert_eq!(project.files(), before);
+    }
+}
+
+#[test]
+fn invalid_arguments_are_errors() {
+    let project = Project::with(&[("Lock.tla", LOCK)]);
+    project.run("old").unwrap();
+
+    for (line, expected) in [
+        (
+            "old",
+            "the target `old` already exists\nhelp: add or update",
+        ),
+        (
+            "old --spec=@/Lock.tla --system=c",
+            "tests/old already exists",
+        ),
+        ("Lock", "invalid value 'Lock' for '<NAME>': expected lower"),
+        ("lock --system=java", "[possible values: rust, c, go]"),
+        ("lock --system=c", "a target in C or Go needs a spec"),
+        ("lock --spec=nowhere.tla", "could not read nowhere.tla: "),
+        (
+            "lock --spec=@/Lock.tla --config=no.cfg",
+            "could not read no.cfg",
+        ),
+        ("lock --git=file:///m", "--rev <REVISION>"),
+        (
+            "lock --modelfuzz=no",
+            "invalid value 'no' for '--modelfuzz'",
+        ),
+    ] {
+        let error = project.new_in("", line).unwrap_err();
+        assert!(error.contains(expected), "{line}: {error}");
+    }
+}
+
+#[test]
+fn the_rest_of_each_manifest_does_not_change() {
+    let fuzz = "# mine\r\n[package]\r\nname = 'x' # so\r\n[features]\r\ndefault = [\"mine\"]\r\n\
+                [dependencies]\r\na = '1'\r\n[[bin]]\r\nname = 'b'\r\n[workspace]\r\n";
+    let package = format!("{PACKAGE}autotests = false # why\n");
+    let project = Project::with(&[
+        ("Lock.tla", LOCK),
+        ("Cargo.toml", &package),
+        ("fuzz/Cargo.toml", fuzz),
+    ]);
+    project.run("lock").unwrap();
+    project.run("other --spec=@/Lock.tla --system=c").unwrap();
+
+    let after = project.read("fuzz/Cargo.toml");
+    for line in fuzz.replace("\"mine\"", "\"mine\", \"other\"").lines() {
+        assert!(after.contains(line), "{line}: {after}");
+    }
+    assert_eq!(after.matches('\n').count(), after.matches("\r\n").count());
+    assert!(
+        after.contains("[profile.release]\r\ndebug-assertions = true\r\noverflow-checks = true")
+    );
+
+    let after = project.read("Cargo.toml");
+    assert!(after.starts_with(&package), "{after}");
+    assert!(after.contains("[[test]]\nname = \"lock\"\n"), "{after}");
+}
+
+#[test]
+#[cfg(unix)]
+fn a_manifest_keeps_its_permissions_and_links() {
+    use std::os::unix::fs::{PermissionsExt, symlink};
+
+    let project = Project::with(&[]);
+    let (link, real) = (project.path("Cargo.toml"), project.path("real.toml"));
+    symlink("real.toml", &link).unwrap();
+    let broken = project.run("lock").unwrap_err();
+    assert!(broken.starts_with("could not read "), "{broken}");
+
+    project.write("real.toml", PACKAGE);
+    fs::set_permissions(&real, fs::Permissions::from_mode(0o440)).unwrap();
+    let error = project.run("lock").unwrap_err();
+    assert!(error.ends_with("the file is read-only"), "{error}");
+    assert!(!project.path("tests").exists());
+
+    fs::set_permissions(&real, fs::Permissions::from_mode(0o640)).unwrap();
+    project.run("lock").unwrap();
+    assert!(link.is_symlink() && project.read("real.toml").contains("modelfuzz"));
+    let mode = fs::metadata(&real).unwrap().permissions().mode();
+    assert_eq!(mode & 0o777, 0o640);
+}
+
+#[test]
+fn targets_can_be_created_at_the_same_time() {
+    let project = Project::with(&[("Cargo.toml", PACKAGE)]);
+    std::thread::scope(|scope| {
+        for name in ["a", "b", "c", "d", "e", "f"] {
+            scope.spawn(|| project.run(name).unwrap());
+        }
+    });
+
+    let manifest = project.read("fuzz/Cargo.toml");
+    assert_eq!(manifest.matches("[[bin]]").count(), 6, "{manifest}");
+}
