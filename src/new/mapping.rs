@@ -129,13 +129,13 @@ fn unnamed_step(step: &str, spec: &str) -> String {
 }
 
 const CRASH: &str = r#"
-\* Nodes do not crash, because the spec has no action `Crash`. To enable crashes, remove
-\* `left_out_choices` from src/lib.rs. Then the simulated cluster reports the event Crash(i, kept).
-\* There are two solutions:
-\* - If an action for the restart already removes the state that a node loses, the crash itself
-\*   needs no action. Add "Crash" to `ignored_events` in src/lib.rs.
-\* - Otherwise, define Crash(i, kept) here. It removes the state that node i loses. If kept is TRUE,
-\*   the disk keeps all writes, otherwise only the synced writes. Define an action for the restart,
-\*   too.
-\* In both cases, report the event of the restart when a node starts again.
+\* The simulated cluster reports a crash as the event Crash(i, kept), but the spec has no such action.
+\* There are three solutions:
+\* - Define Crash(i, kept) here. It removes the state that node i loses. If kept is TRUE, the disk
+\*   keeps all writes, otherwise only the synced writes.
+\* - If an action for the restart already removes this state, the crash itself needs no action.
+\*   Call `.ignore_events(&["Crash"])` on the simulation.
+\* - Turn crashes off. Call `.leave_out(&[modelfuzz::Kind::Crash])` on the simulation.
+\* A target that was created with this spec starts with the third solution. A target in C or Go has
+\* the methods `ignored_events` and `left_out_choices` in src/lib.rs instead.
 "#;

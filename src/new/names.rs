@@ -2,7 +2,7 @@
 
 /// Names that a target cannot have. They are folders or features of a cargo-fuzz package, names
 /// that Rust reserves for crates, or folders in which cargo builds.
-const RESERVED: [&str; 14] = [
+const RESERVED: [&str; 15] = [
     "artifacts",
     "build",
     "corpus",
@@ -13,6 +13,7 @@ const RESERVED: [&str; 14] = [
     "fuzz_targets",
     "incremental",
     "main",
+    "modelfuzz",
     "src",
     "target",
     "test",
