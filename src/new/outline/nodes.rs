@@ -135,7 +135,7 @@ impl Nodes {
         }
 
         let mut nodes = self.values.iter();
-        nodes.all(|node| value.contains(node) == Ok(true))
+        !self.values.is_empty() && nodes.all(|node| value.contains(node) == Ok(true))
     }
 
     /// Returns whether an expression is the set of all sets of nodes.
