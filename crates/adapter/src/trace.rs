@@ -1,6 +1,7 @@
 //! Events, which a system reports while it executes a schedule, and the values that they contain.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
@@ -104,6 +105,9 @@ pub type Text = Cow<'static, str>;
 ///
 /// let entry = Value::record([("term", Value::Int(3)), ("value", Value::constant("Nil"))]);
 /// assert_eq!(Value::Seq(vec![entry]).to_string(), "<<[term |-> 3, value |-> Nil]>>");
+///
+/// let sets = vec![std::collections::BTreeSet::from([2, 1])];
+/// assert_eq!(Value::from(sets).to_string(), "<<{1, 2}>>");
 /// ```
 #[derive(Clone, Debug, Eq, PartialOrd, Ord)]
 pub enum Value {
@@ -189,6 +193,19 @@ impl From<&'static str> for Value {
 impl From<String> for Value {
     fn from(text: String) -> Value {
         Value::Str(text.into())
+    }
+}
+
+/// Converts a list to a sequence.
+impl<T: Into<Value>> From<Vec<T>> for Value {
+    fn from(items: Vec<T>) -> Value {
+        Value::Seq(items.into_iter().map(Into::into).collect())
+    }
+}
+
+impl<T: Into<Value>> From<BTreeSet<T>> for Value {
+    fn from(items: BTreeSet<T>) -> Value {
+        Value::Set(items.into_iter().map(Into::into).collect())
     }
 }
 

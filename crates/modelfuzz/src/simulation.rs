@@ -159,7 +159,7 @@ impl<N: Node<Options: Clone> + 'static> Target for Simulation<N> {
     }
 
     fn unused_choices(&self, _: &Options) -> Vec<Kind> {
-        if N::ORDERED_LINKS {
+        if N::ORDERED_LINKS || N::HAS_CONNECTIONS {
             vec![Kind::Duplicate, Kind::Reorder]
         } else {
             Vec::new()

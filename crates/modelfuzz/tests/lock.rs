@@ -1,9 +1,7 @@
 //! A complete target in one file: a lock server, its spec, and an injected bug that violates the
 //! spec.
 
-use modelfuzz::{
-    Boot, Context, Durable, Event, Node, NodeId, Simulation, SpecFiles, TestError, Value,
-};
+use modelfuzz::{Boot, Context, Durable, Event, Node, NodeId, Simulation, SpecFiles, Value};
 use serde::Serialize;
 
 const SPEC: &str = r"
@@ -200,25 +198,10 @@ fn simulation(forgetful: bool) -> Simulation<LockNode> {
 
 #[test]
 fn the_lock_server_follows_its_spec() {
-    let folder = tempfile::tempdir().unwrap();
-    let simulation = simulation(false);
-    modelfuzz::test(&simulation).failures(folder.path()).run();
+    modelfuzz::test(&simulation(false)).run();
 }
 
 #[test]
 fn the_injected_bug_is_found() {
-    let folder = tempfile::tempdir().unwrap();
-    let simulation = simulation(true);
-    let result = modelfuzz::test(&simulation)
-        .failures(folder.path())
-        .try_run();
-
-    let Err(TestError::Failure {
-        cause, explanation, ..
-    }) = result
-    else {
-        panic!("{result:?}");
-    };
-    assert!(cause.starts_with("conformance: "), "{cause}");
-    assert!(explanation.contains("Crash(i = n1, "), "{explanation}");
+    modelfuzz::test(&simulation(true)).expect_failure("conformance: ");
 }

@@ -207,7 +207,7 @@ fn a_panic_of_the_system_is_minimised() {
     assert!(text.contains("failure: crash: panic at test.rs:"), "{text}");
     assert!(text.contains("a duplicate"), "{text}");
 
-    // The last step is the delivery that panicked. It has no line for its message.
+    // The steps end with the message that caused the panic.
     let (steps, _) = text
         .split_once(
             "
@@ -215,12 +215,32 @@ fn a_panic_of_the_system_is_minimised() {
 failure",
         )
         .unwrap();
-    let last = steps.lines().last().unwrap();
-    assert!(
-        last.contains(". deliver ") && steps.lines().count() < 12,
-        "{text}"
-    );
+    assert!(steps.ends_with(" receives 1"), "{text}");
+    assert!(steps.lines().count() < 12, "{text}");
     assert!(!text.contains("heals"), "{text}");
+}
+
+#[test]
+fn an_expected_failure_is_not_stored() {
+    let folder = tempdir().unwrap();
+    let simulation = simulation(Bug::GoesBack);
+    let test = modelfuzz::test(&simulation).failures(folder.path());
+
+    test.expect_failure("values only grow");
+    assert_eq!(files(folder.path()).len(), 0);
+}
+
+#[test]
+#[should_panic = "expected a failure with `all nodes agree`\nmodelfuzz found"]
+fn a_failure_with_another_cause_is_not_expected() {
+    modelfuzz::test(&simulation(Bug::GoesBack)).expect_failure("all nodes agree");
+}
+
+#[test]
+#[should_panic = "but 5 schedules passed"]
+fn an_expected_failure_must_happen() {
+    let simulation = simulation(Bug::None);
+    modelfuzz::test(&simulation).runs(5).expect_failure("");
 }
 
 #[test]

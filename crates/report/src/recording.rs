@@ -121,7 +121,10 @@ impl Observer for Recording {
     }
 
     fn movement(&mut self, movement: &Movement) {
-        self.current_step().movements.push(movement.clone());
+        match &mut self.interrupted {
+            Some(step) => step.movements.push(movement.clone()),
+            None => self.current_step().movements.push(movement.clone()),
+        }
     }
 
     fn event(&mut self, event: &Event) {

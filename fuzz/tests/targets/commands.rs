@@ -246,10 +246,16 @@ fn replay_shows_where_an_execution_differs_from_the_recorded_one() {
 
     let text = folder.text(&file);
     folder.write("fixed", text.replace("# options --inject=vote_twice\n", ""));
-    let output = folder.micro_raft("replay fixed", DIFFERS);
-    output.prints("the execution differs from the recorded one at choice ");
-    output.prints("\n  recorded: ");
-    output.prints("\n  now:      ");
+    let output = folder.micro_raft("replay fixed", SUCCESS);
+    output.reports("the recorded failure no longer happens; the execution differs at choice ");
+
+    folder.write("changed", text.replacen("#> ", "#> Other", 1));
+    let output = folder.micro_raft("replay changed", DIFFERS);
+    output.prints("the execution differs from the recorded one ");
+    output.prints("
+  recorded: Other");
+    output.prints("
+  now:      ");
 
     folder.write("other-spec", text.replace("# spec 1:", "# spec 1:0"));
     let output = folder.micro_raft("replay other-spec", FAILURE);

@@ -274,7 +274,7 @@ fn a_schedule_cannot_send_escape_sequences_to_the_terminal() {
     for (head, code) in [
         ("target ", USAGE),
         ("options --view=", USAGE),
-        ("finding ", DIFFERS),
+        ("finding ", SUCCESS),
         ("nodes 3\nwrite ", USAGE),
     ] {
         folder.write("report", report(&format!("{head}\x1b[2J")));

@@ -22,6 +22,7 @@
 
 mod checks;
 mod clock;
+mod connections;
 pub mod foreign;
 mod network;
 mod node;

@@ -81,6 +81,11 @@ impl<M> Network<M> {
         self.links.iter_mut().skip(from.index() * nodes).take(nodes)
     }
 
+    /// Returns whether the link exists, and holds a message that waits for the sender's disk.
+    pub(super) fn has_waiting(&self, route: Route) -> bool {
+        route.to.0 < self.nodes && self.link(route).packets.iter().any(|packet| packet.waiting)
+    }
+
     /// Appends a message to its link and returns its number. If there is no such link, the message
     /// is lost.
     pub(super) fn send(&mut self, route: Route, message: M, waiting: bool) -> Option<u64> {

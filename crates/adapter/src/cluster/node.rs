@@ -125,6 +125,8 @@ pub struct Context<'a, N: Node> {
     pub(super) id: NodeId,
     pub(super) nodes: u8,
     pub(super) clock: &'a mut Clock<N>,
+    /// Whether the default of [`Node::timeout`] was called, so that the choice had no effect.
+    pub(super) ignores_timeouts: bool,
     pub(super) sent: &'a mut Vec<(NodeId, N::Message, SendWhen)>,
     pub(super) trace: &'a mut Vec<Event>,
 }
@@ -252,9 +254,14 @@ pub trait Node: Sized {
     /// called.
     const HAS_TICKS: bool = false;
 
-    /// Whether links deliver messages in order and exactly once, like TCP connections. If so, the
-    /// cluster never reorders or duplicates messages. It still drops them.
+    /// Whether links keep messages in order and never duplicate them. A link can still lose a
+    /// message and deliver the next message.
     const ORDERED_LINKS: bool = false;
+
+    /// Whether each pair of nodes has a connection, as with TCP. A connection delivers its messages
+    /// in order and without gaps, until it breaks or a node crashes. Then its remaining messages are
+    /// lost, and [`Node::connected`] announces a new connection.
+    const HAS_CONNECTIONS: bool = false;
 
     /// The side that is responsible for a panic in the node. Adapters keep the default.
     const OWNER: Owner = Owner::System;
@@ -268,6 +275,15 @@ pub trait Node: Sized {
         cx: &mut Context<'_, Self>,
     ) -> Self;
 
+    /// Handles a new connection to a peer, if the node has [`Node::HAS_CONNECTIONS`].
+    ///
+    /// The cluster calls this method on both nodes: after the first start, after a restart of one of
+    /// them, and when the choice `drop` has broken their connection. Nothing from an earlier
+    /// connection arrives afterwards.
+    fn connected(&mut self, peer: NodeId, cx: &mut Context<'_, Self>) {
+        let _ = (peer, cx);
+    }
+
     /// Handles a message.
     fn receive(&mut self, from: NodeId, message: Self::Message, cx: &mut Context<'_, Self>);
 
@@ -276,7 +292,7 @@ pub trait Node: Sized {
     ///
     /// If the node has a timer from [`Context::set_timer`], the cluster fires that timer instead.
     fn timeout(&mut self, cx: &mut Context<'_, Self>) {
-        let _ = cx;
+        cx.ignores_timeouts = true;
     }
 
     /// Returns whether the node can handle a tick now.

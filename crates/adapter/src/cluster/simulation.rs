@@ -124,11 +124,11 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Returns the number of nodes, including those that are down.
-    fn size(&self) -> u8 {
+    pub(super) fn size(&self) -> u8 {
         u8::try_from(self.hosts.len()).expect("`new` limits the number of nodes")
     }
 
-    fn is_up(&self, id: NodeId) -> bool {
+    pub(super) fn is_up(&self, id: NodeId) -> bool {
         self.node(id).is_some()
     }
 
@@ -154,10 +154,13 @@ impl<N: Node> Cluster<N> {
         for id in (0..self.size()).map(NodeId) {
             self.start(id, Boot::First, trace);
         }
+        if N::HAS_CONNECTIONS {
+            self.connect_all(trace);
+        }
     }
 
     /// Starts a node from its disk.
-    fn start(&mut self, id: NodeId, boot: Boot, trace: &mut Trace) {
+    pub(super) fn start(&mut self, id: NodeId, boot: Boot, trace: &mut Trace) {
         let nodes = self.size();
         let host = &mut self.hosts[id.index()];
         let mut cx = Context {
@@ -165,6 +168,7 @@ impl<N: Node> Cluster<N> {
             id,
             nodes,
             clock: &mut self.clock,
+            ignores_timeouts: false,
             sent: &mut self.sent,
             trace,
         };
@@ -189,6 +193,7 @@ impl<N: Node> Cluster<N> {
             id,
             nodes,
             clock: &mut self.clock,
+            ignores_timeouts: false,
             sent: &mut self.sent,
             trace,
         };
@@ -221,13 +226,16 @@ impl<N: Node> Cluster<N> {
         trace: &mut Trace,
         act: impl FnOnce(&mut N, &mut Context<'_, N>),
     ) {
+        self.sync_until_clean(id, trace);
+        self.call(id, trace, act);
+    }
+
+    pub(super) fn sync_until_clean(&mut self, id: NodeId, trace: &mut Trace) {
         for _ in 0..MAX_SYNCS {
             if !self.sync(id, trace) {
                 break;
             }
         }
-
-        self.call(id, trace, act);
     }
 
     /// Syncs the disk of a node if it is dirty, and releases the messages that waited for it.
@@ -257,7 +265,7 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Calls a running node and sends its messages.
-    fn call(
+    pub(super) fn call(
         &mut self,
         id: NodeId,
         trace: &mut Trace,
@@ -271,6 +279,7 @@ impl<N: Node> Cluster<N> {
             id,
             nodes,
             clock: &mut self.clock,
+            ignores_timeouts: false,
             sent: &mut self.sent,
             trace,
         };
@@ -282,8 +291,11 @@ impl<N: Node> Cluster<N> {
     /// Puts the messages that a node sent into the network.
     fn send_messages(&mut self, from: NodeId) {
         for (to, message, when) in self.sent.drain(..) {
-            let waits = when == SendWhen::AfterSync;
+            // On a connection, no message may pass a message that waits for the disk. Otherwise a
+            // crash would leave a gap.
             let route = Route { from, to };
+            let waits = when == SendWhen::AfterSync
+                || N::HAS_CONNECTIONS && self.network.has_waiting(route);
 
             // Describing a message takes time, so fuzz runs record nothing.
             let Some(movements) = &mut self.movements else {
@@ -439,7 +451,7 @@ impl<N: Node> Cluster<N> {
     }
 
     fn reorder(&mut self, link: LinkRef, depth: u8, trace: &mut Trace) -> Option<Choice> {
-        if N::ORDERED_LINKS {
+        if N::ORDERED_LINKS || N::HAS_CONNECTIONS {
             return None;
         }
         let route = self.pick_link(link, |route| self.holds(route, 2))?;
@@ -459,6 +471,12 @@ impl<N: Node> Cluster<N> {
     fn drop_messages(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
         let route = self.pick_link(link, |route| self.holds(route, 1))?;
 
+        if N::HAS_CONNECTIONS {
+            self.break_connection(route, trace);
+            let link = LinkRef::between(route.from, route.to);
+            return Some(Choice::Drop { link, count: 1 });
+        }
+
         let mut dropped = 0;
         while dropped < count && self.holds(route, 1) {
             self.drop_next(route, trace);
@@ -471,7 +489,7 @@ impl<N: Node> Cluster<N> {
         })
     }
 
-    fn drop_next(&mut self, route: Route, trace: &mut Trace) {
+    pub(super) fn drop_next(&mut self, route: Route, trace: &mut Trace) {
         self.release_message(route, 0, trace);
         let (number, message) = self.network.take(route);
 
@@ -480,7 +498,7 @@ impl<N: Node> Cluster<N> {
     }
 
     fn duplicate(&mut self, link: LinkRef, trace: &mut Trace) -> Option<Choice> {
-        if N::ORDERED_LINKS {
+        if N::ORDERED_LINKS || N::HAS_CONNECTIONS {
             return None;
         }
         let route = self.pick_link(link, |route| self.holds(route, 1))?;
@@ -498,12 +516,16 @@ impl<N: Node> Cluster<N> {
 
     fn time_out(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |_| true)?;
-        self.handle(id, trace, |node, cx| match cx.clock.take_next(id) {
-            Some(handler) => handler(node, cx),
-            None => node.timeout(cx),
+        let mut has_effect = self.hosts[id.index()].disk.is_dirty();
+        self.handle(id, trace, |node, cx| {
+            match cx.clock.take_next(id) {
+                Some(handler) => handler(node, cx),
+                None => node.timeout(cx),
+            }
+            has_effect |= !cx.ignores_timeouts;
         });
 
-        Some(Choice::Timeout {
+        has_effect.then_some(Choice::Timeout {
             node: NodeRef::to(id),
         })
     }
@@ -575,7 +597,11 @@ impl<N: Node> Cluster<N> {
 
     fn restart(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = node.resolve(self.size(), |id| !self.is_up(id))?;
-        self.start(id, Boot::Again, trace);
+        if N::HAS_CONNECTIONS {
+            self.restart_connected(id, trace);
+        } else {
+            self.start(id, Boot::Again, trace);
+        }
 
         Some(Choice::Restart {
             node: NodeRef::to(id),
@@ -615,7 +641,7 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Returns whether a link holds at least `count` messages.
-    fn holds(&self, route: Route, count: usize) -> bool {
+    pub(super) fn holds(&self, route: Route, count: usize) -> bool {
         self.network.len(route) >= count
     }
 }

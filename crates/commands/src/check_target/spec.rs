@@ -142,8 +142,11 @@ fn check_choices(unused: &[Kind], counts: &Counts) -> CheckResult {
                      use `Target::left_out_choices`"
                 ));
             }
-        } else if done == 0 && skipped > 0 && matches!(kind, Kind::Tick | Kind::Read) {
-            // Nodes have clocks and reads only if their adapter asks for them.
+        } else if done == 0
+            && skipped > 0
+            && matches!(kind, Kind::Tick | Kind::Timeout | Kind::Read)
+        {
+            // Nodes have clocks, timeouts and reads only if their adapter asks for them.
             result
                 .notes
                 .push(format!("{word}: had no effect in any of {skipped} cases"));

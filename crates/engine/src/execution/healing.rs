@@ -75,19 +75,36 @@ impl Repair<'_> {
     ///
     /// # Errors
     ///
-    /// Returns a failure if a condition is still false after `limit` choices, or if another check
-    /// fails before that.
+    /// Returns a failure if a condition is still false after `limit` choices or when the nodes are
+    /// idle, or if another check fails before that.
     pub fn check_healing(&mut self, limit: usize) -> Result<(), Failure> {
         self.heal()?;
 
         let end = self.index.saturating_add(limit);
         let nodes = self.nodes();
-        let mut turns = turns(&nodes).take(limit);
+        let mut turns = turns(&nodes);
+        // The nodes whose turn had no effect, since the last choice that had an effect.
+        let mut idle = Vec::new();
+
         while let Err(error) = self.execution.system.check_healed() {
-            // The limit on turns ends the loop even if no choice has an effect.
-            match turns.next() {
-                Some(node) if self.index < end => self.wait(node)?,
-                _ => return Err(not_healed(error.message(), limit)),
+            if self.index >= end {
+                let how_long = format!("for {limit} choices");
+                return Err(not_healed(error.message(), &how_long));
+            }
+            if nodes.iter().all(|node| idle.contains(node)) {
+                return Err(not_healed(
+                    error.message(),
+                    "until they had nothing left to do",
+                ));
+            }
+
+            let node = turns.next().expect("the turns never end");
+            let before = self.index;
+            self.wait(node)?;
+            if self.index == before {
+                idle.push(node);
+            } else {
+                idle.clear();
             }
         }
         Ok(())
@@ -130,14 +147,14 @@ fn turns(nodes: &[NodeRef]) -> impl Iterator<Item = NodeRef> {
 }
 
 /// Converts the message of a condition to a failure. The first line is the class.
-fn not_healed(message: &str, limit: usize) -> Failure {
+fn not_healed(message: &str, how_long: &str) -> Failure {
     let (detail, explanation) = message.split_once('\n').unwrap_or((message, ""));
     let class = Class {
         oracle: HEALING,
         detail: detail.to_owned(),
     };
     let reason = format!(
-        "after the schedule, all nodes ran without faults for {limit} choices, but the condition \
+        "after the schedule, all nodes ran without faults {how_long}, but the condition \
          stayed false\n{explanation}"
     );
 

@@ -5,6 +5,7 @@ mod healing;
 mod progress;
 
 use std::fmt;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 pub use crate::observer::{ModelState, Observer, Visit};
 
@@ -310,7 +311,14 @@ impl Execution {
         observer: &mut dyn Observer,
     ) -> Result<bool, Failure> {
         observer.before_choice(index, choice);
-        let applied = self.apply_unchecked(choice);
+
+        // The message that causes a panic is the most important message of the report.
+        let applied = catch_unwind(AssertUnwindSafe(|| self.apply_unchecked(choice)));
+        let applied = applied.unwrap_or_else(|panic| {
+            self.report_movements(observer);
+            resume_unwind(panic)
+        });
+
         self.check(index, choice, &applied, observer)?;
         Ok(applied != Applied::Skipped)
     }

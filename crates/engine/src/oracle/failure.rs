@@ -72,8 +72,14 @@ impl fmt::Display for Failure {
             None => writeln!(f, "  when the system started")?,
         }
 
-        writeln!(f, "  event: {}", shorten(&self.event))?;
-        for line in shorten(&self.reason).lines() {
+        // These checks are not about one event.
+        if ![CHECK, CRASH, HEALING].contains(&self.class.oracle) {
+            writeln!(f, "  event: {}", shorten(&self.event))?;
+        }
+
+        // The reason of a check starts with its class.
+        let reason = shorten(&self.reason);
+        for line in reason.lines().skip_while(|line| *line == self.class.detail) {
             writeln!(f, "  {line}")?;
         }
         Ok(())

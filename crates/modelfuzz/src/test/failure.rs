@@ -25,7 +25,7 @@ pub struct Found<'a> {
     pub executions: u64,
 }
 
-/// Minimises and stores a new failure, and returns its explanation.
+/// Minimises a new failure, stores it if there is a folder, and returns its explanation.
 ///
 /// # Errors
 ///
@@ -34,7 +34,7 @@ pub struct Found<'a> {
 pub fn report_new(
     runner: &mut Runner<'_>,
     found: &Found<'_>,
-    folder: &Path,
+    folder: Option<&Path>,
 ) -> Result<TestError, TestError> {
     let mut minimizer = Minimizer {
         runner,
@@ -63,9 +63,29 @@ pub fn report_new(
         );
     }
 
-    // The file has no events, because a fix changes them.
-    let file = ReproFile::new(runner.target, &runner.options, schedule).with_class(&failure.class);
-    report += &match stored::store(folder, &file) {
+    if minimized
+        .as_ref()
+        .is_some_and(|minimized| !minimized.complete)
+    {
+        report += "note: the minimiser reached its limit; `modelfuzz minimize` can continue
+";
+    }
+
+    if let Some(folder) = folder {
+        // The file has no events, because a fix changes them.
+        let file = ReproFile::new(runner.target, &runner.options, schedule);
+        report += &store(folder, &file.with_class(&failure.class));
+    }
+
+    Ok(TestError::Failure {
+        cause: failure.class.to_string(),
+        explanation: report,
+    })
+}
+
+/// Stores a schedule, and returns the line of the report about it.
+fn store(folder: &Path, file: &ReproFile) -> String {
+    match stored::store(folder, file) {
         Ok(path) => format!(
             "schedule: {} (commit this file to keep it as a regression test)",
             path.display()
@@ -75,12 +95,7 @@ pub fn report_new(
             folder.display(),
             file.text()
         ),
-    };
-
-    Ok(TestError::Failure {
-        cause: failure.class.to_string(),
-        explanation: report,
-    })
+    }
 }
 
 /// Runs a stored schedule, and returns the explanation if it fails.

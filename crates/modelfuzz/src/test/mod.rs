@@ -53,7 +53,7 @@ pub fn test(target: &dyn Target) -> Test<'_> {
         },
         budget: Budget::Runs(DEFAULT_RUNS),
         seed: 0,
-        failures: Path::new(FAILURES).join(target.name()),
+        failures: Some(Path::new(FAILURES).join(target.name())),
     }
 }
 
@@ -63,7 +63,8 @@ pub struct Test<'a> {
     target: ScopedTarget<'a>,
     budget: Budget,
     seed: u64,
-    failures: PathBuf,
+    /// The folder of stored failures, or `None` if the test expects a failure.
+    failures: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -145,7 +146,7 @@ impl Test<'_> {
 
     /// Sets the folder of stored failures. In `cargo test`, a relative path starts at the package.
     pub fn failures(mut self, folder: impl Into<PathBuf>) -> Self {
-        self.failures = folder.into();
+        self.failures = Some(folder.into());
         self
     }
 
@@ -166,10 +167,30 @@ impl Test<'_> {
         }
     }
 
-    /// Runs the test like [`Test::run`], but returns the result and reads no environment variables.
+    /// Checks that the search finds an injected bug, whose [cause](TestError::Failure) contains a
+    /// text. This test neither replays nor stores schedules.
     ///
-    /// Use this method to show that the test finds an injected bug. Pass a temporary folder to
-    /// [`Test::failures`] then, so that the schedule is not kept.
+    /// # Panics
+    ///
+    /// Panics if the search finds no failure, or a failure with another cause.
+    #[track_caller]
+    pub fn expect_failure(mut self, text: &str) {
+        self.failures = None;
+
+        match self.try_run() {
+            Err(TestError::Failure { cause, .. }) if cause.contains(text) => {}
+            Err(other) => panic!(
+                "expected a failure with `{text}`
+{other}"
+            ),
+            Ok(summary) => panic!(
+                "expected a failure with `{text}`, but {} schedules passed",
+                summary.executions
+            ),
+        }
+    }
+
+    /// Runs the test like [`Test::run`], but returns the result and reads no environment variables.
     ///
     /// # Errors
     ///
@@ -179,14 +200,16 @@ impl Test<'_> {
 
         let options = self.target.defaults();
         let mut runner = Runner::new(&self.target, &options)?;
-        let replayed = stored::replay_all(&self.target, &self.failures)?;
+        let replayed = match &self.failures {
+            Some(folder) => stored::replay_all(&self.target, folder)?,
+            None => 0,
+        };
         let search = self.search(&mut runner)?.statistics();
 
         if replayed == 0 && search.executions == 0 {
-            return Err(TestError::Setup(format!(
-                "the test ran no schedule, because its budget is 0 and {} has no stored schedule",
-                self.failures.display()
-            )));
+            return Err(TestError::setup(
+                "the test ran no schedule, because its budget is 0 and no schedule is stored",
+            ));
         }
         Ok(Summary {
             replayed,
@@ -227,7 +250,11 @@ impl Test<'_> {
                     schedule: plan.schedule(),
                     executions: run + 1,
                 };
-                return Err(failure::report_new(runner, &found, &self.failures)?);
+                return Err(failure::report_new(
+                    runner,
+                    &found,
+                    self.failures.as_deref(),
+                )?);
             }
         }
 

@@ -1,0 +1,100 @@
+//! Tests of the connections of the simulated cluster.
+
+use modelfuzz::{Boot, Context, Node, NodeId, Simulation, Value};
+
+/// A node that numbers the messages of each connection, and panics at a gap.
+#[derive(Default)]
+struct Counter<const CONNECTIONS: bool> {
+    /// The number of sent and of received messages, for each peer that is connected.
+    sessions: [Option<(u32, u32)>; 3],
+}
+
+impl<const CONNECTIONS: bool> Counter<CONNECTIONS> {
+    fn send_all(&mut self, after_sync: bool, cx: &mut Context<'_, Self>) {
+        for peer in cx.peers() {
+            let Some((sent, _)) = &mut self.sessions[peer.index()] else {
+                continue;
+            };
+
+            *sent += 1;
+            if after_sync {
+                cx.send_after_sync(peer, *sent);
+            } else {
+                cx.send(peer, *sent);
+            }
+        }
+    }
+}
+
+impl<const CONNECTIONS: bool> Node for Counter<CONNECTIONS> {
+    type Message = u32;
+    type Durable = ();
+    type Options = ();
+
+    const ORDERED_LINKS: bool = true;
+    const HAS_CONNECTIONS: bool = CONNECTIONS;
+
+    fn start(_: NodeId, _: u8, _: &(), _: Boot, _: &mut Context<'_, Self>) -> Self {
+        let session = (!CONNECTIONS).then_some((0, 0));
+        Counter {
+            sessions: [session; 3],
+        }
+    }
+
+    fn connected(&mut self, peer: NodeId, _: &mut Context<'_, Self>) {
+        self.sessions[peer.index()] = Some((0, 0));
+    }
+
+    /// Sends a message that waits for the disk, and then a message that does not.
+    fn write(&mut self, _: u64, cx: &mut Context<'_, Self>) {
+        cx.disk.write(());
+        self.send_all(true, cx);
+        self.send_all(false, cx);
+    }
+
+    fn synced(&mut self, cx: &mut Context<'_, Self>) {
+        self.send_all(false, cx);
+    }
+
+    fn receive(&mut self, from: NodeId, number: u32, _: &mut Context<'_, Self>) {
+        let session = self.sessions[from.index()].as_mut();
+        let (_, received) = session.expect("the peer is connected");
+
+        *received += 1;
+        assert!(number == *received, "a gap");
+    }
+
+    fn describe(number: &u32) -> Value {
+        Value::from(*number)
+    }
+}
+
+#[test]
+fn a_connection_has_no_gaps_and_always_returns() {
+    let simulation = Simulation::<Counter<true>>::new("connections")
+        .choices(60)
+        .after_healing("all nodes are connected", |cluster| {
+            let sessions = cluster.running().flat_map(|node| node.sessions);
+            sessions.flatten().count() == 6
+        });
+    modelfuzz::test(&simulation).runs(500).run();
+}
+
+#[test]
+fn an_ordered_link_has_gaps() {
+    let simulation = Simulation::<Counter<false>>::new("links");
+    modelfuzz::test(&simulation).expect_failure("a gap");
+}
+
+#[test]
+fn the_healing_ends_when_the_nodes_are_idle() {
+    let simulation = Simulation::<Counter<true>>::new("idle").after_healing("never", |_| false);
+    let folder = tempfile::tempdir().unwrap();
+    let error = modelfuzz::test(&simulation)
+        .failures(folder.path())
+        .try_run();
+
+    let text = error.unwrap_err().to_string();
+    assert!(text.contains("until they had nothing left to do"), "{text}");
+    assert!(!text.contains("timeout"), "{text}");
+}
