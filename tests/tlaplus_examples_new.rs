@@ -26,7 +26,7 @@ use modelfuzz_adapter::{Options, SpecFiles};
 use modelfuzz_engine::model::Model;
 use modelfuzz_tla::ast::{Expr, ExprKind, Quantifier};
 use modelfuzz_tla::loader::{Directories, Memory};
-use modelfuzz_tla::{Context, Evaluator, Occurrence, Spec, State, pretty};
+use modelfuzz_tla::{Context, Evaluator, Limits, Occurrence, Spec, State, pretty};
 use serde_json::Value;
 
 /// The models for which `new` fails, with a part of its error.
@@ -301,7 +301,7 @@ fn compare_steps(
     };
 
     for number in 0..STATES {
-        let (names, mut expected) = match successors(&spec, &mut evaluator, &state) {
+        let (names, mut expected) = match successors(&spec, &state) {
             Ok(steps) => steps,
             Err(_) if number > 0 => break,
             Err(reason) => return Ok(format!("steps not compared: {reason}")),
@@ -336,11 +336,14 @@ fn compare_steps(
 }
 
 /// Returns the names of the actions that change a state, and all successors of the state.
-fn successors(
-    spec: &Spec,
-    evaluator: &mut Evaluator,
-    state: &State,
-) -> Result<(BTreeSet<String>, Vec<State>), String> {
+fn successors(spec: &Spec, state: &State) -> Result<(BTreeSet<String>, Vec<State>), String> {
+    // Some models need minutes for one state.
+    let limits = Limits {
+        steps: 2_000_000,
+        ..Limits::default()
+    };
+    let mut evaluator = Evaluator::with_limits(spec, limits);
+
     let mut names = BTreeSet::new();
     let mut states = Vec::new();
     let result = evaluator.visit_successors(spec, state, &mut |name, next| {
