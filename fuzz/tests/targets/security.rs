@@ -8,7 +8,7 @@ use modelfuzz_adapter::schedule::Rng;
 use modelfuzz_libfuzzer::RECORDER_FOLDER;
 
 use crate::runner::{
-    CRASH, DIFFERS, FAILING_SCHEDULE, FAILURE, Folder, Output, SUCCESS, USAGE, bytes,
+    CRASH, FAILING_SCHEDULE, FAILURE, Folder, Output, SUCCESS, USAGE, bytes,
 };
 
 #[cfg(any(feature = "server", feature = "shared_library"))]
