@@ -252,10 +252,14 @@ fn replay_shows_where_an_execution_differs_from_the_recorded_one() {
     folder.write("changed", text.replacen("#> ", "#> Other", 1));
     let output = folder.micro_raft("replay changed", DIFFERS);
     output.prints("the execution differs from the recorded one ");
-    output.prints("
-  recorded: Other");
-    output.prints("
-  now:      ");
+    output.prints(
+        "
+  recorded: Other",
+    );
+    output.prints(
+        "
+  now:      ",
+    );
 
     folder.write("other-spec", text.replace("# spec 1:", "# spec 1:0"));
     let output = folder.micro_raft("replay other-spec", FAILURE);

@@ -53,6 +53,20 @@ impl Failure {
         self.class.oracle == SETUP
     }
 
+    /// Returns the lines that follow the class in a report: the event and the reason.
+    pub fn details(&self) -> String {
+        // These checks are not about one event. The reason of `CHECK` starts with its class.
+        match self.class.oracle {
+            CHECK => self
+                .reason
+                .split_once('\n')
+                .map_or("", |(_, rest)| rest)
+                .to_owned(),
+            CRASH | HEALING => self.reason.clone(),
+            _ => format!("event: {}\n{}", self.event, self.reason),
+        }
+    }
+
     /// Creates a failure without a choice. The execution adds the choice.
     pub fn new(class: Class, event: String, reason: String) -> Failure {
         Failure {
@@ -72,14 +86,7 @@ impl fmt::Display for Failure {
             None => writeln!(f, "  when the system started")?,
         }
 
-        // These checks are not about one event.
-        if ![CHECK, CRASH, HEALING].contains(&self.class.oracle) {
-            writeln!(f, "  event: {}", shorten(&self.event))?;
-        }
-
-        // The reason of a check starts with its class.
-        let reason = shorten(&self.reason);
-        for line in reason.lines().skip_while(|line| *line == self.class.detail) {
+        for line in shorten(&self.details()).lines() {
             writeln!(f, "  {line}")?;
         }
         Ok(())

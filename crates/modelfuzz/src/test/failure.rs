@@ -135,7 +135,11 @@ fn explain(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Explanation, 
         nodes: runner.options.nodes,
         variables: model.map_or(Vec::new(), |model| model.spec().variables().to_vec()),
     };
-    Ok(Explanation::new(subject, schedule, recording, failure))
+    let mut explanation = Explanation::new(subject, schedule, recording, failure);
+
+    // A test shows minimised schedules, so the page must not grey out any step.
+    explanation.cone.fill(true);
+    Ok(explanation)
 }
 
 /// Returns the steps and the failure as text, with the path of a page that draws them.

@@ -228,9 +228,9 @@ fn lines(explanation: &Explanation, position: usize, step: &Step) -> Vec<Line> {
     }
 
     if let Some(failure) = explanation.failure_at(position) {
-        let summary = format!("failure: {}\n  event: {}", failure.class, failure.event);
+        let summary = format!("failure: {}", failure.class);
         add_text(&mut lines, "failure", &summary);
-        for line in failure.reason.lines() {
+        for line in failure.details().lines() {
             add_text(&mut lines, "failure", &format!("  {line}"));
         }
     }
