@@ -253,14 +253,19 @@ def measure_check(args: argparse.Namespace, runs: int) -> str:
     return table(["spec", "distinct states", "modelfuzz", "TLC", "factor", "version of TLC"], rows)
 
 
-def measure_in_clone(command: str, code: int, runs: int) -> str:
-    """Measures a shell command in clean clones of the current commit."""
+def default_environment() -> dict[str, str]:
+    """Returns the environment of a user who has not configured cargo."""
     # CI and developers use these variables to change the build and the tests.
     settings = ("CARGO_BUILD", "CARGO_INCREMENTAL", "CARGO_PROFILE", "CARGO_TARGET")
     settings += ("RUSTFLAGS", "RUSTC_WRAPPER", "TLA")
     env = {name: value for name, value in os.environ.items() if not name.startswith(settings)}
     env.pop("CI", None)
+    return env
 
+
+def measure_in_clone(command: str, code: int, runs: int) -> str:
+    """Measures a shell command in clean clones of the current commit."""
+    env = default_environment()
     minutes, gigabytes = [], []
     for _ in range(runs):
         with tempfile.TemporaryDirectory() as folder:
@@ -288,6 +293,32 @@ def measure_first_run(_: argparse.Namespace, runs: int) -> str:
     command = re.search(r"^```sh main\n(.*)", readme, re.M)[1]
     # libFuzzer exits with 77 when it finds a failure.
     return measure_in_clone(command, 77, runs)
+
+
+def measure_first_test(args: argparse.Namespace, runs: int) -> str:
+    modelfuzz = (args.binaries or build("--package=modelfuzz-program")) / "modelfuzz"
+    example = PROJECT / "targets/automerge/tests/converge/main.rs"
+
+    without, with_test = [], []
+    for _ in range(runs):
+        with tempfile.TemporaryDirectory() as name:
+            folder = Path(name)
+
+            def cpu_seconds(*command: object, folder: Path = folder) -> float:
+                return run(list(command), (0,), folder, default_environment()).cpu_seconds
+
+            cpu_seconds("cargo", "init", "--lib", "--name=user")
+            cpu_seconds("cargo", "add", "--dev", "automerge@0.10")
+            without.append(cpu_seconds("cargo", "test"))
+
+            cpu_seconds("cargo", "clean")
+            cpu_seconds(modelfuzz, "new", "converge")
+            (folder / "tests/converge/main.rs").write_bytes(example.read_bytes())
+            with_test.append(cpu_seconds("cargo", "test"))
+
+    added = [after - before for before, after in zip(without, with_test, strict=True)]
+    row = [median_and_range(seconds, 0) for seconds in (without, with_test, added)]
+    return table(["only automerge", "with modelfuzz and its test", "added"], [row])
 
 
 def executions_until_failure(command: list, limit: int, runs: int) -> str:
@@ -355,6 +386,7 @@ SECTIONS = {
     "check": (measure_check, 3),
     "tests": (measure_tests, 1),
     "first-run": (measure_first_run, 1),
+    "first-test": (measure_first_test, 3),
     "known-bugs": (measure_known_bugs, 3),
     "injected-bugs": (measure_injected_bugs, 10),
     "random-runs": (measure_random_runs, 1),
