@@ -41,12 +41,12 @@ impl Changes {
     /// Returns an error if the file cannot be read, or if the user has edited both files.
     pub fn generate(&mut self, path: PathBuf, text: &str) -> Result<(), CommandError> {
         let text = generated::with_checksum(&path, text);
-        if self.try_generate(&path, &text)? {
+        if self.try_generate(&path, &path, &text)? {
             return Ok(());
         }
 
         let proposal = proposal_path(&path);
-        if !self.try_generate(&proposal, &text)? {
+        if !self.try_generate(&path, &proposal, &text)? {
             return Err(CommandError::usage(format!(
                 "you have edited both {} and {}\nhelp: merge them, and delete the second file",
                 path.display(),
@@ -57,10 +57,16 @@ impl Changes {
         Ok(())
     }
 
-    /// Returns false if the file is outdated, but has edits.
-    fn try_generate(&mut self, path: &Path, text: &str) -> Result<bool, CommandError> {
+    /// Writes the text for the file `original` to `path`. Returns false if the file there is outdated,
+    /// but has edits.
+    fn try_generate(
+        &mut self,
+        original: &Path,
+        path: &Path,
+        text: &str,
+    ) -> Result<bool, CommandError> {
         let update = match read(path)? {
-            Some(existing) => generated::update(&existing, text),
+            Some(existing) => generated::update(original, &existing, text),
             None => Update::Replace,
         };
 

@@ -64,6 +64,12 @@ impl Destination {
             .unwrap_or_else(|| "2024".to_owned())
     }
 
+    /// Returns whether the project is a package of the first edition, which is the default.
+    pub fn is_edition_2015(&self) -> bool {
+        let edition = self.package_value("edition");
+        self.package_value("name").is_some() && edition.is_none_or(|edition| edition == "2015")
+    }
+
     /// Reads a key of the table `package`, which may come from the workspace.
     fn package_value(&self, key: &str) -> Option<String> {
         let own = manifest_in(&self.root)?;

@@ -22,20 +22,17 @@ pub enum Update {
 
 /// Appends the checksum to the text of a file, as a comment.
 pub fn with_checksum(path: &Path, text: &str) -> String {
-    let is_tla = path
-        .extension()
-        .is_some_and(|end| end == "tla" || end == "cfg");
-    let comment = if is_tla { r"\*" } else { "//" };
+    let comment = if is_tla(path) { r"\*" } else { "//" };
     let text = text.trim_end();
-    format!("{text}\n\n{comment} {MARK} {}\n", checksum(text))
+    format!("{text}\n\n{comment} {MARK} {}\n", checksum(path, text))
 }
 
 /// Compares the text of an existing file with a new text. Both come from [`with_checksum`].
-pub fn update(existing: &str, new: &str) -> Update {
+pub fn update(path: &Path, existing: &str, new: &str) -> Update {
     let (text, recorded) = split(existing);
     if recorded == split(new).1 {
         Update::NotNeeded
-    } else if recorded == Some(&checksum(&text)) {
+    } else if recorded == Some(&checksum(path, &text)) {
         Update::Replace
     } else {
         Update::Conflict
@@ -53,9 +50,19 @@ fn split(file: &str) -> (String, Option<&str>) {
     (lines.join("\n"), recorded)
 }
 
-fn checksum(text: &str) -> String {
-    // git may change the ends of lines.
-    let text = text.trim_end().replace('\r', "");
+fn is_tla(path: &Path) -> bool {
+    path.extension()
+        .is_some_and(|end| end == "tla" || end == "cfg")
+}
+
+fn checksum(path: &Path, text: &str) -> String {
+    // git may change the ends of lines. Formatters change the layout of code, but in TLA+, the layout
+    // has a meaning.
+    let text = if is_tla(path) {
+        text.trim_end().replace('\r', "")
+    } else {
+        text.replace(|c: char| c.is_whitespace() || c == ',', "")
+    };
     format!("{:016x}", stable64(text.as_bytes()))
 }
 
@@ -65,8 +72,10 @@ mod tests {
 
     #[test]
     fn only_a_file_without_edits_is_replaced() {
-        let old = with_checksum("a.cfg".as_ref(), "INIT Init\n");
-        let new = with_checksum("a.cfg".as_ref(), "INIT Start\n");
+        let path = Path::new("a.cfg");
+        let update = |existing: &str, new: &str| update(path, existing, new);
+        let old = with_checksum(path, "INIT Init\n");
+        let new = with_checksum(path, "INIT Start\n");
 
         assert_eq!(update(&old, &old), Update::NotNeeded);
         assert_eq!(update(&old, &new), Update::Replace);
@@ -80,5 +89,13 @@ mod tests {
             assert_eq!(update(&edited, &new), Update::Conflict);
         }
         assert_eq!(update("INIT Init\n", &new), Update::Conflict);
+    }
+
+    #[test]
+    fn formatting_is_no_edit_of_code() {
+        let path = Path::new("a.rs");
+        let formatted = with_checksum(path, "f(a, b)").replace("a, b", "\n\ta,\n\tb,\n");
+        let new = with_checksum(path, "g()");
+        assert_eq!(update(path, &formatted, &new), Update::Replace);
     }
 }

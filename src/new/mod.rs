@@ -118,6 +118,13 @@ fn run_in(folder: &Path, args: &NewArgs, console: &mut Console<'_>) -> Ended {
         current_folder: &paths::real(folder),
     };
     summary.print(console.out)?;
+
+    // The target would still use the outdated files.
+    if !changes.conflicts.is_empty() {
+        return Err(CommandError::usage(
+            "the target is not up to date until you have merged the files with your edits",
+        ));
+    }
     Ok(Exit::Success.into())
 }
 

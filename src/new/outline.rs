@@ -65,6 +65,10 @@ pub struct Outline {
     pub guessed: Vec<String>,
     /// Whether the next-state relation has steps of an operator `Crash`.
     pub has_crash: bool,
+    /// The path and the text of the user's configuration, if the configuration has its own file.
+    pub source_config: Option<(PathBuf, String)>,
+    /// The hash of the next-state relation, from which the operators of events were made.
+    pub next_hash: u64,
     /// Further notes for the user, without the prefix `note: `.
     pub notes: Vec<String>,
 }
@@ -96,7 +100,13 @@ impl Outline {
             .map_err(|error| CommandError::usage(error.to_string()))?;
 
         let config = Some((&*path.to_string_lossy(), &*text));
-        Outline::read(&source.loader, &source.root, config).map_err(CommandError::usage)
+        let mut outline =
+            Outline::read(&source.loader, &source.root, config).map_err(CommandError::usage)?;
+
+        if path != spec {
+            outline.source_config = Some((path, text.to_string()));
+        }
+        Ok(outline)
     }
 
     /// Reads a spec. `root` is the file name of its root module, and `config` the name and text of
@@ -187,6 +197,8 @@ impl Outline {
             resizable_nodes: nodes.name.clone().filter(|_| nodes.is_resizable),
             config: format!("\\* The configuration for {node_count} node{plural}.\n{constants}"),
             guessed,
+            source_config: None,
+            next_hash: 0,
             notes: nodes.note.iter().cloned().chain(events.notes).collect(),
         }
     }
@@ -201,6 +213,8 @@ impl Outline {
                 error.render()
             )
         })?;
+
+        self.next_hash = model.spec().hash_next_actions();
 
         for (index, value) in nodes.values.iter().enumerate() {
             if !node_value(index, model.spec()).is_ok_and(|found| found == *value) {

@@ -1,12 +1,15 @@
 //! Changes the manifests of a project: those of its package, its workspace and its cargo-fuzz
 //! package. The rest of each manifest stays as it is.
 
+use std::path::Path;
+
 use toml_edit::{
     Array, ArrayOfTables, DocumentMut, InlineTable, Item, Table, TableLike, Value, value,
 };
 
 use super::crate_files::crate_name;
 use super::destination::is_excluded;
+use super::paths::{real, relative};
 
 /// The lock file of modelfuzz. A fuzz package starts with these versions if the project has no lock
 /// file, because modelfuzz is tested with them. Cargo removes the entries that it does not need.
@@ -79,7 +82,9 @@ pub fn prepare_fuzz_package(manifest: &mut DocumentMut, library: InlineTable) ->
 /// Makes the file of a test a binary of the cargo-fuzz package. `project` is the name of the
 /// project's library, if there is one.
 pub fn add_rust_target(manifest: &mut DocumentMut, name: &str, project: Option<&str>) -> Edited {
-    if let Some(project) = project {
+    if let Some(project) = project
+        && !has_renamed_dependency(manifest, project)
+    {
         let parent = InlineTable::from_iter([("path", "..")]);
         set_if_missing(manifest, &["dependencies"], project, parent)?;
     }
@@ -130,6 +135,43 @@ pub fn speed_up_go(manifest: &mut DocumentMut) -> Edited {
     settings.insert("opt-level", 1.into());
     set_if_missing(manifest, &["profile", "dev", "package"], "*", settings)?;
     Ok(())
+}
+
+/// Repeats the patches of a workspace, so that the fuzz package builds the same code. `from` and `to`
+/// are the folders of the two manifests.
+pub fn copy_patches(workspace: &DocumentMut, from: &Path, manifest: &mut DocumentMut, to: &Path) {
+    let Some(registries) = workspace.get("patch").and_then(Item::as_table_like) else {
+        return;
+    };
+
+    for (registry, patches) in registries.iter() {
+        for (name, patch) in patches
+            .as_table_like()
+            .iter()
+            .flat_map(|table| table.iter())
+        {
+            // Cargo reports a patch that is not a table.
+            let Ok(Value::InlineTable(mut patch)) = patch.clone().into_value() else {
+                continue;
+            };
+            if let Some(path) = patch.get("path").and_then(Value::as_str) {
+                patch.insert("path", relative(to, &real(&from.join(path))).into());
+            }
+
+            patch.decor_mut().clear();
+            set_if_missing(manifest, &["patch", registry], name, patch)
+                .expect("the new manifest has only these patches");
+        }
+    }
+}
+
+/// Returns whether a manifest depends on a package under another name. Cargo allows only one name.
+fn has_renamed_dependency(manifest: &DocumentMut, package: &str) -> bool {
+    let dependencies = manifest.get("dependencies").and_then(Item::as_table_like);
+    dependencies.is_some_and(|table| {
+        let mut packages = table.iter().filter_map(|(_, entry)| entry.get("package"));
+        packages.any(|name| name.as_str() == Some(package))
+    })
 }
 
 fn has_package(manifest: &DocumentMut) -> bool {

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use modelfuzz_tla::hash::stable64;
+
 use super::actions::{Action, Domain, Parameter};
 use super::mapping;
 use super::outline::Outline;
@@ -23,6 +25,8 @@ pub struct SpecFolder<'a> {
     /// For each module of the spec, its path relative to the folder. `None` if the folder gets a
     /// copy, because the module is not part of the project.
     paths: Vec<Option<String>>,
+    /// The relative path and the text of the user's configuration, if it is part of the project.
+    config: Option<(String, &'a str)>,
 }
 
 impl<'a> SpecFolder<'a> {
@@ -31,16 +35,25 @@ impl<'a> SpecFolder<'a> {
         // `include_str!` follows links before it resolves `..`.
         let folder = real(folder);
 
+        let include_path = |file: &Path| {
+            let path = relative(&folder, file);
+            let needs_escapes = path.contains(['"', '\\']);
+            (file.starts_with(project) && !needs_escapes).then_some(path)
+        };
+
         let mut paths = Vec::new();
         for file in &outline.files {
+            // The name of the file must be the name of the module, which a link can change.
             let module = real(&file.path);
-            let path = relative(&folder, &module);
-            let has_own_name = module.ends_with(&file.name);
-            let needs_escapes = path.contains(['"', '\\']);
-            let can_include = module.starts_with(project) && has_own_name && !needs_escapes;
-            paths.push(can_include.then_some(path));
+            paths.push(include_path(&module).filter(|_| module.ends_with(&file.name)));
         }
-        SpecFolder { outline, paths }
+
+        let config = outline.source_config.as_ref();
+        SpecFolder {
+            outline,
+            paths,
+            config: config.and_then(|(path, text)| Some((include_path(&real(path))?, &**text))),
+        }
     }
 
     /// Returns the files for a target in Rust, as pairs of name and text.
@@ -48,7 +61,7 @@ impl<'a> SpecFolder<'a> {
         let nodes = match self.outline.node_count {
             // Three nodes are the default.
             3 => String::new(),
-            nodes => format!(".nodes({nodes})"),
+            nodes => format!(".default_nodes({nodes})"),
         };
         let values = [("nodes", nodes), ("files", self.function())];
         let module = fill(include_str!("templates/spec.rs.txt"), &values);
@@ -105,7 +118,17 @@ impl<'a> SpecFolder<'a> {
             ),
         };
 
+        let mut checks = format!("check_next(&files, {:#018x})?;", outline.next_hash);
+        if let Some((path, text)) = &self.config {
+            checks += &format!(
+                "\n    let config = include_str!(\"{path}\");\n    \
+                 modelfuzz::generated::check_config(config, {:#018x})?;",
+                stable64(text.replace('\r', "").as_bytes())
+            );
+        }
+
         let values = [
+            ("checks", checks),
             ("module", outline.module.clone()),
             ("paths", paths),
             ("result", result),

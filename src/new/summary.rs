@@ -34,7 +34,10 @@ impl Summary<'_> {
                  help: set `debug-assertions = true` there, or `modelfuzz run` skips `debug_assert!`"
             )?;
         }
-        self.print_next_step(out)
+        if self.conflicts.is_empty() {
+            self.print_next_step(out)?;
+        }
+        Ok(())
     }
 
     fn shown(&self, path: &Path) -> String {
@@ -105,12 +108,12 @@ impl Summary<'_> {
         match mapping::crash_note(outline) {
             Some(note) if self.is_new => writeln!(out, "note: {note}"),
             // The code that turns crashes off belongs to the user.
-            Some(_) => writeln!(
+            Some(_) if !self.target.mentions_crashes() => writeln!(
                 out,
                 "note: the spec has no action `Crash`, so a crash of a node is a failure\n\
                  help: the end of {mapping}.tla explains how to describe or turn off crashes"
             ),
-            None => Ok(()),
+            _ => Ok(()),
         }
     }
 

@@ -133,6 +133,12 @@ impl<'a> TargetFiles<'a> {
 
         let project = self.destination.package_name();
         let is_new_package = !exists(&root.join("Cargo.toml"));
+        if self.destination.is_edition_2015() {
+            return Err(CommandError::usage(
+                "the package uses the edition 2015, but a target needs 2018 or later\n\
+                 help: set `edition` in Cargo.toml, or run the command in a new package for tests",
+            ));
+        }
         if is_new_package {
             changes.create_if_missing(root.join("src/lib.rs"), "//! The system under test.\n");
             changes.create_if_missing(root.join(".gitignore"), "/target\n");
@@ -196,7 +202,8 @@ impl<'a> TargetFiles<'a> {
         let fuzz = destination.fuzz();
         let path = fuzz.join("Cargo.toml");
 
-        if !exists(&path) {
+        let is_new = !exists(&path);
+        if is_new {
             // The new package is its own workspace, so it cannot be a member of another one.
             if destination.is_member(&fuzz) {
                 exclude(destination, &fuzz, changes)?;
@@ -218,8 +225,21 @@ impl<'a> TargetFiles<'a> {
         let new_manifest = fill(include_str!("templates/package.toml.txt"), &values);
         changes.edit_manifest(path, &new_manifest, |manifest| {
             package::prepare_fuzz_package(manifest, source.entry(&fuzz, Some("libfuzzer")))?;
+            if is_new && let Some(top) = manifest_in(destination.top()) {
+                package::copy_patches(&top, destination.top(), manifest, &fuzz);
+            }
             edit(manifest)
         })
+    }
+
+    /// Returns whether the user's code of the target ignores crashes or turns them off.
+    pub fn mentions_crashes(&self) -> bool {
+        let file = match self.system {
+            System::Rust => "main.rs",
+            System::C | System::Go => "src/lib.rs",
+        };
+        fs::read_to_string(self.folder().join(file))
+            .is_ok_and(|code| code.contains("Kind::Crash") || code.contains("\"Crash\""))
     }
 
     /// Returns whether the cargo-fuzz package is a member of the user's workspace. The package then

@@ -47,7 +47,8 @@ impl Value {
     /// | variant without data | string |
     /// | variant with data | record, with the name of the variant in the field `type` |
     ///
-    /// A `HashSet` has a random order, so convert it with `as_set`.
+    /// A `HashSet` has a random order, so convert it with `as_set`. An empty map becomes an empty
+    /// record, unless you convert it with `as_set`.
     ///
     /// # Panics
     ///
@@ -280,6 +281,7 @@ impl Serializer for Converter {
                 plain(NodeId(u8::try_from(number).expect("a node is a byte")))
             }
             (SET, Value::Seq(items) | Value::Set(items)) => plain(sorted_set(items)),
+            (SET, Value::Record(fields)) if fields.is_empty() => plain(Value::Set(Vec::new())),
             (SET, other) => Err(Error(format!(
                 "`as_set` expected a collection, found {other}"
             ))),
@@ -503,6 +505,12 @@ mod tests {
             value(Map(vec![(NodeId(1), 1), (NodeId(0), 2)])),
             "{<<n1, 2>>, <<n2, 1>>}"
         );
+    }
+
+    #[test]
+    fn an_empty_map_can_be_a_set() {
+        let set = as_set(&Map::<NodeId>(Vec::new()), Converter).unwrap();
+        assert_eq!(set.into_value(), Value::Set(Vec::new()));
     }
 
     #[test]

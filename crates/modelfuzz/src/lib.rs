@@ -65,6 +65,8 @@
 //! | `libfuzzer` | lets [`fuzz_target!`] define a binary; needs Linux and a C++ compiler |
 //! | `go` | adds the module `go`, which runs Go programs as nodes |
 
+#[doc(hidden)]
+pub mod generated;
 mod macros;
 mod simulation;
 mod test;

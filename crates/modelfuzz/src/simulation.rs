@@ -23,6 +23,8 @@ type SpecSource = Box<dyn Fn(u8) -> Result<SpecFiles, TargetError>>;
 pub struct Simulation<N: Node> {
     name: &'static str,
     defaults: Options,
+    /// Whether the user has set the number of nodes.
+    has_nodes: bool,
     node_options: N::Options,
     checks: Checks<N>,
     spec: Option<SpecSource>,
@@ -49,6 +51,7 @@ impl<N: Node> Simulation<N> {
                 model: false,
                 ..Options::default()
             },
+            has_nodes: false,
             node_options: options,
             checks: Checks::default(),
             spec: None,
@@ -60,6 +63,16 @@ impl<N: Node> Simulation<N> {
     /// Sets the number of nodes, from 1 to 16. The default is 3.
     pub fn nodes(mut self, nodes: u8) -> Self {
         self.defaults.nodes = nodes;
+        self.has_nodes = true;
+        self
+    }
+
+    /// Sets the number of nodes, unless [`Simulation::nodes`] sets it. Generated code calls this
+    /// method with the number of nodes in the configuration of the spec.
+    pub fn default_nodes(mut self, nodes: u8) -> Self {
+        if !self.has_nodes {
+            self.defaults.nodes = nodes;
+        }
         self
     }
 
@@ -128,7 +141,7 @@ impl<N: Node> Simulation<N> {
     }
 
     /// Removes kinds of choice from all schedules, for faults that the system need not survive. For
-    /// example, nodes never crash without [`Kind::Crash`].
+    /// example, nodes never crash without [`Kind::Crash`]. The healing still uses all kinds.
     pub fn leave_out(mut self, kinds: &[Kind]) -> Self {
         self.left_out.extend(kinds);
         if kinds.contains(&Kind::Crash) {

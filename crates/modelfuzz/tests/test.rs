@@ -9,7 +9,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use modelfuzz::{
-    Boot, Context, Event, Kind, Node, NodeId, Simulation, SpecFiles, Summary, TestError, Value,
+    Boot, Context, Event, Kind, Node, NodeId, Simulation, SpecFiles, Summary, Target, TestError,
+    Value,
 };
 use tempfile::tempdir;
 
@@ -26,6 +27,10 @@ enum Bug {
     OtherThreadPanics,
     /// The events depend on earlier executions.
     GlobalCounter,
+    /// The messages depend on earlier executions.
+    RandomMessages,
+    /// No node sends anything.
+    Silent,
     /// A check fails in only one execution.
     FailsOnce,
 }
@@ -38,8 +43,14 @@ struct Replica {
 
 impl Replica {
     fn spread(&self, cx: &mut Context<'_, Self>) {
+        static SENT: AtomicU64 = AtomicU64::new(0);
+
         for peer in cx.peers() {
-            cx.send(peer, self.highest);
+            match self.bug {
+                Bug::RandomMessages => cx.send(peer, SENT.fetch_add(1, Ordering::Relaxed)),
+                Bug::Silent => {}
+                _ => cx.send(peer, self.highest),
+            }
         }
     }
 }
@@ -202,6 +213,19 @@ fn a_cluster_that_does_not_recover_is_a_failure() {
 }
 
 #[test]
+fn the_healing_uses_choices_that_schedules_leave_out() {
+    let simulation = simulation(Bug::None).leave_out(&[Kind::Heal, Kind::Restart, Kind::Timeout]);
+    run(&simulation, tempdir().unwrap().path(), 50).unwrap();
+}
+
+#[test]
+fn the_nodes_of_the_user_win_over_the_nodes_of_the_spec() {
+    let nodes = |simulation: Simulation<Replica>| simulation.default_nodes(2).defaults().nodes;
+    assert_eq!(nodes(simulation(Bug::None)), 2);
+    assert_eq!(nodes(simulation(Bug::None).nodes(5)), 5);
+}
+
+#[test]
 fn a_panic_of_the_system_is_minimised() {
     let text = error(&simulation(Bug::Asserts)).to_string();
     assert!(text.contains("failure: crash: panic at test.rs:"), "{text}");
@@ -268,6 +292,10 @@ fn a_system_that_is_not_deterministic_has_no_verdict() {
     let folder = tempdir().unwrap();
     let message = setup_error(run(&simulation(Bug::GlobalCounter), folder.path(), 20));
     assert!(message.contains("first execution:  Count("), "{message}");
+
+    let random = Simulation::with_options("random", Bug::RandomMessages);
+    let message = setup_error(run(&random, folder.path(), 20));
+    assert!(message.contains("sends different messages"), "{message}");
 }
 
 #[test]
@@ -286,6 +314,10 @@ fn a_test_that_checks_nothing_does_not_pass() {
 
     let test = modelfuzz::test(&correct).failures(folder.path());
     setup_error(test.time(Duration::ZERO).try_run());
+
+    let idle = Simulation::with_options("idle", Bug::Silent);
+    let message = setup_error(run(&idle, folder.path(), 20));
+    assert!(message.starts_with("no node sent a message"), "{message}");
 
     let module = "---- MODULE S ----\nVARIABLE x\nInit == x = 0\nNext == x' = x\n====";
     let spec = SpecFiles::new(

@@ -130,3 +130,99 @@ fn timers_are_not_late_while_the_cluster_heals() {
     let test = modelfuzz::test(&simulation).failures(folder.path());
     test.runs(100).run();
 }
+
+/// A node that completes a write when its disk is synced. Only `n1` writes, and its timer is far away.
+struct Writer {
+    is_writing: bool,
+}
+
+impl Writer {
+    fn poll(&mut self, cx: &mut Context<'_, Self>) {
+        let delay = if cx.id() == NodeId(0) { 60_000 } else { 10 };
+        cx.set_timer(Duration::from_millis(delay), Self::poll);
+    }
+}
+
+impl Node for Writer {
+    type Message = ();
+    type Durable = ();
+    type Options = ();
+
+    fn start(_: NodeId, _: u8, _: &(), _: Boot, cx: &mut Context<'_, Self>) -> Self {
+        let mut node = Writer { is_writing: false };
+        node.poll(cx);
+        node
+    }
+
+    fn write(&mut self, _: u64, cx: &mut Context<'_, Self>) {
+        self.is_writing = true;
+        cx.disk.write(());
+        cx.emit(Event::new("Write"));
+    }
+
+    fn synced(&mut self, _: &mut Context<'_, Self>) {
+        self.is_writing = false;
+    }
+
+    fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
+
+    fn describe((): &()) -> Value {
+        Value::str("poll")
+    }
+}
+
+#[test]
+fn a_sync_does_not_wait_for_a_distant_timer() {
+    let simulation = Simulation::<Writer>::new("writer")
+        .choices(5)
+        .after_healing("all writes end", |cluster| {
+            cluster.running().all(|node| !node.is_writing)
+        });
+    modelfuzz::test(&simulation).runs(100).run();
+}
+
+/// A node without timers that trusts each peer whose last heartbeat is less than a second old.
+#[derive(Default)]
+struct Watcher {
+    heard: [Option<Duration>; 3],
+    trusted: usize,
+}
+
+impl Node for Watcher {
+    type Message = ();
+    type Durable = ();
+    type Options = ();
+
+    fn start(_: NodeId, _: u8, _: &(), _: Boot, _: &mut Context<'_, Self>) -> Self {
+        Watcher::default()
+    }
+
+    fn timeout(&mut self, cx: &mut Context<'_, Self>) {
+        let ages = self.heard.iter().flatten().map(|time| cx.now() - *time);
+        self.trusted = ages.filter(|age| *age < Duration::from_secs(1)).count();
+
+        for peer in cx.peers() {
+            cx.send(peer, ());
+        }
+    }
+
+    fn receive(&mut self, from: NodeId, (): (), cx: &mut Context<'_, Self>) {
+        self.heard[from.index()] = Some(cx.now());
+    }
+
+    fn write(&mut self, _: u64, _: &mut Context<'_, Self>) {}
+
+    fn describe((): &()) -> Value {
+        Value::str("heartbeat")
+    }
+}
+
+#[test]
+fn the_clock_does_not_jump_while_the_cluster_heals() {
+    let simulation = Simulation::<Watcher>::new("watcher")
+        .choices(20)
+        .after_healing("all nodes trust their peers", |cluster| {
+            cluster.running().all(|node| node.trusted == 2)
+        });
+    modelfuzz::test(&simulation).runs(100).run();
+}

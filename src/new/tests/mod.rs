@@ -66,8 +66,13 @@ impl Project {
             out: &mut out,
             err: &mut Vec::new(),
         };
-        run_in(&self.path(folder), &cli.args, &mut console).map_err(|error| error.to_string())?;
-        Ok(String::from_utf8(out).unwrap())
+        let result = run_in(&self.path(folder), &cli.args, &mut console);
+
+        let output = String::from_utf8(out).unwrap();
+        match result {
+            Ok(_) => Ok(output),
+            Err(error) => Err(format!("{output}{error}")),
+        }
     }
 
     /// Runs `modelfuzz new` without copying the library.

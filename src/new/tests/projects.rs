@@ -3,6 +3,7 @@
 use std::fs;
 
 use cargo_metadata::MetadataCommand;
+use toml_edit::DocumentMut;
 
 use super::{LOCK, PACKAGE, Project};
 
@@ -151,8 +152,8 @@ fn a_spec_can_be_added_and_changed_later() {
 
     let changed = LOCK.replace("Free", "Release").replace("Nil", "Nobody");
     project.write("Lock.tla", &changed);
-    let output = project.run("lock --spec=@/Lock.tla").unwrap();
-    assert!(output.contains("warning: tests/lock/spec/Fuzz.cfg is outdated"));
+    let error = project.run("lock --spec=@/Lock.tla").unwrap_err();
+    assert!(error.contains("warning: tests/lock/spec/Fuzz.cfg is outdated"));
     assert!(
         project
             .read("tests/lock/spec/events.rs")
@@ -189,6 +190,7 @@ fn a_changed_spec_updates_the_events_of_c_and_go() {
 fn an_error_changes_no_file() {
     let binary = "[package]\nname = 'x'\n[[bin]]\nname = 'lock'\n";
     for (path, text, expected) in [
+        ("Cargo.toml", "[package]\nname = 'x'", "the edition 2015"),
         ("tests/lock.rs", "", "tests/lock.rs already exists"),
         ("tests/lock/notes", "", "tests/lock already exists"),
         ("fuzz/Cargo.toml", binary, "already has the target `lock`"),
@@ -196,7 +198,7 @@ fn an_error_changes_no_file() {
         ("fuzz/Cargo.toml", "[workspace]", "has no [package]"),
         (
             "Cargo.toml",
-            "dev-dependencies = 3\n[package]\nname = 'x'\n",
+            "dev-dependencies = 3\n[package]\nname = 'x'\nedition = '2024'",
             "expected `dev-dependencies` to be a table",
         ),
     ] {
@@ -267,6 +269,31 @@ fn the_rest_of_each_manifest_does_not_change() {
     let after = project.read("Cargo.toml");
     assert!(after.starts_with(&package), "{after}");
     assert!(after.contains("[[test]]\nname = \"lock\"\n"), "{after}");
+}
+
+#[test]
+fn the_fuzz_package_builds_the_same_code_as_the_project() {
+    let patches =
+        "[patch.crates-io]\na = { path = 'forks/a' }\n[patch.crates-io.b]\ngit = 'file:///b'";
+    let project = Project::with(&[("Cargo.toml", &format!("{PACKAGE}{patches}"))]);
+    project.run("lock").unwrap();
+
+    let fuzz: DocumentMut = project.read("fuzz/Cargo.toml").parse().unwrap();
+    let patches = &fuzz["patch"]["crates-io"];
+    assert_eq!(patches["a"]["path"].as_str(), Some("../forks/a"));
+    assert_eq!(patches["b"]["git"].as_str(), Some("file:///b"));
+}
+
+#[test]
+fn a_renamed_project_is_not_added_again() {
+    let fuzz = "[package]\nname = 'x'\n[dependencies.system]\npackage = 'shop'\npath = '..'";
+    let project = Project::with(&[
+        ("Cargo.toml", PACKAGE),
+        ("src/lib.rs", ""),
+        ("fuzz/Cargo.toml", fuzz),
+    ]);
+    project.run("lock").unwrap();
+    assert_eq!(project.read("fuzz/Cargo.toml").matches("shop").count(), 1);
 }
 
 #[test]

@@ -173,8 +173,8 @@ impl<N: Node> Context<'_, N> {
     /// ```
     ///
     /// The schedule decides when the timer fires: the choice `timeout` fires the earliest timer of a
-    /// node. So a timer can be late, as in a process that pauses. A crash cancels all timers of the
-    /// node.
+    /// node. If the node has unsynced writes, the choice only syncs them. So a timer can be late, as
+    /// in a process that pauses. A crash cancels all timers of the node.
     ///
     /// # Panics
     ///

@@ -381,7 +381,10 @@ impl<N: Node> System for Cluster<N> {
     }
 
     fn nodes_with_timers(&self) -> Vec<NodeId> {
-        self.clock.waiting_nodes()
+        // A sync is due at once, so nodes with unsynced writes come first.
+        let mut nodes = self.clock.waiting_nodes();
+        nodes.sort_by_key(|id| !self.hosts[id.index()].disk.is_dirty());
+        nodes
     }
 
     fn watch_messages(&mut self, on: bool) {
@@ -517,13 +520,19 @@ impl<N: Node> Cluster<N> {
     fn time_out(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |_| true)?;
         let mut has_effect = self.hosts[id.index()].disk.is_dirty();
-        self.handle(id, trace, |node, cx| {
-            match cx.clock.take_next(id) {
-                Some(handler) => handler(node, cx),
-                None => node.timeout(cx),
-            }
-            has_effect |= !cx.ignores_timeouts;
-        });
+
+        if has_effect && self.clock.waiting_nodes().contains(&id) {
+            // A sync must be possible without a jump to a distant timer.
+            self.sync_until_clean(id, trace);
+        } else {
+            self.handle(id, trace, |node, cx| {
+                match cx.clock.take_next(id) {
+                    Some(handler) => handler(node, cx),
+                    None => node.timeout(cx),
+                }
+                has_effect |= !cx.ignores_timeouts;
+            });
+        }
 
         has_effect.then_some(Choice::Timeout {
             node: NodeRef::to(id),

@@ -78,6 +78,14 @@ impl Repair<'_> {
     /// Returns a failure if a condition is still false after `limit` choices or when the nodes are
     /// idle, or if another check fails before that.
     pub fn check_healing(&mut self, limit: usize) -> Result<(), Failure> {
+        // A cluster cannot heal without restarts or timeouts, even if its schedules have none.
+        let left_out = std::mem::take(&mut self.execution.left_out);
+        let result = self.heal_and_wait(limit);
+        self.execution.left_out = left_out;
+        result
+    }
+
+    fn heal_and_wait(&mut self, limit: usize) -> Result<(), Failure> {
         self.heal()?;
 
         let end = self.index.saturating_add(limit);
@@ -98,9 +106,9 @@ impl Repair<'_> {
                 ));
             }
 
-            let node = turns.next().expect("the turns never end");
+            let (round, node) = turns.next().expect("the turns never end");
             let before = self.index;
-            self.wait(node)?;
+            self.wait(round, node)?;
             if self.index == before {
                 idle.push(node);
             } else {
@@ -111,7 +119,7 @@ impl Repair<'_> {
     }
 
     /// Lets time pass until the next timer fires. `node` gets a timeout if it has set no timer.
-    fn wait(&mut self, node: NodeRef) -> Result<(), Failure> {
+    fn wait(&mut self, round: usize, node: NodeRef) -> Result<(), Failure> {
         let waiting = self.execution.system.nodes_with_timers();
         if let Some(first) = waiting.first() {
             // Timers fire on time and in order, as in a healthy cluster.
@@ -119,10 +127,9 @@ impl Repair<'_> {
                 node: NodeRef::to(*first),
             })?;
         } else {
-            self.apply(Choice::Tick {
-                node,
-                count: Choice::MAX_COUNT,
-            })?;
+            // Time passes slowly at first. After a long tick, nodes would suspect each other.
+            let count = round.min(usize::from(Choice::MAX_COUNT)) as u8;
+            self.apply(Choice::Tick { node, count })?;
         }
         self.deliver_all()?;
 
@@ -136,13 +143,13 @@ impl Repair<'_> {
     }
 }
 
-/// Returns the nodes in the order of their timeouts. In round `n`, each node has `n` turns in a row.
+/// Returns the rounds and nodes of all timeouts. In round `n`, each node has `n` turns in a row.
 /// With one turn per round, two candidates could always start elections of the same term.
-fn turns(nodes: &[NodeRef]) -> impl Iterator<Item = NodeRef> {
+fn turns(nodes: &[NodeRef]) -> impl Iterator<Item = (usize, NodeRef)> {
     (1..).flat_map(move |round| {
         nodes
             .iter()
-            .flat_map(move |node| std::iter::repeat_n(*node, round))
+            .flat_map(move |node| std::iter::repeat_n((round, *node), round))
     })
 }
 

@@ -211,6 +211,12 @@ impl Execution {
         Ok(())
     }
 
+    /// Returns the system to its initial state, without any check.
+    pub fn reset_system(&mut self) {
+        self.checkpoint = None;
+        self.system.reset(&mut Trace::new());
+    }
+
     /// Returns a hash of the current state of the system, if the system provides one.
     pub fn digest(&mut self) -> Option<u64> {
         self.system.digest()

@@ -116,8 +116,9 @@ pub fn report_stored(
     Ok(Some(TestError::Failure {
         cause: failure.class.to_string(),
         explanation: format!(
-            "a stored schedule of {} fails:\n\n{}schedule: {}",
+            "a stored schedule of {} fails with its {} nodes:\n\n{}schedule: {}",
             runner.target.name(),
+            runner.options.nodes,
             describe(&explanation, schedule),
             path.display()
         ),
@@ -128,12 +129,13 @@ fn explain(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Explanation, 
     let mut recording = Recording::new(schedule.0.len());
     let (failure, _) = runner.run(schedule, &mut recording)?;
 
-    let model = runner.execution.model();
+    let model = runner.execution().model();
+    let variables = model.map_or(Vec::new(), |model| model.spec().variables().to_vec());
     let subject = Subject {
         target: runner.target.name().to_owned(),
         options: Vec::new(),
         nodes: runner.options.nodes,
-        variables: model.map_or(Vec::new(), |model| model.spec().variables().to_vec()),
+        variables,
     };
     let mut explanation = Explanation::new(subject, schedule, recording, failure);
 

@@ -81,6 +81,9 @@ pub struct Summary {
     pub replayed: usize,
     /// The number of new schedules that passed.
     pub executions: u64,
+    /// The number of new schedules that the spec checked. The search runs some schedules without
+    /// the spec, because they are faster.
+    pub checked: u64,
     /// The number of distinct features that the new schedules reached.
     pub features: usize,
 }
@@ -158,17 +161,25 @@ impl Test<'_> {
     #[track_caller]
     pub fn run(self) {
         let name = self.target.name();
-        match self.with_environment().and_then(Test::try_run) {
-            Ok(summary) => println!(
-                "modelfuzz: {name} passed {} stored and {} new schedules, with {} features",
-                summary.replayed, summary.executions, summary.features
-            ),
+        let summary = match self.with_environment().and_then(Test::try_run) {
+            Ok(summary) => summary,
             Err(error) => panic!("{error}"),
+        };
+
+        println!(
+            "modelfuzz: {name} passed {} stored and {} new schedules, with {} features",
+            summary.replayed, summary.executions, summary.features
+        );
+        if summary.checked > 0 {
+            println!(
+                "modelfuzz: the spec checked {} new schedules",
+                summary.checked
+            );
         }
     }
 
     /// Checks that the search finds an injected bug, whose [cause](TestError::Failure) contains a
-    /// text. This test neither replays nor stores schedules.
+    /// text. This test neither replays nor stores schedules, and reads no environment variables.
     ///
     /// # Panics
     ///
@@ -198,12 +209,13 @@ impl Test<'_> {
     pub fn try_run(self) -> Result<Summary, TestError> {
         let _scope = Owner::Modelfuzz.enter();
 
-        let options = self.target.defaults();
-        let mut runner = Runner::new(&self.target, &options)?;
         let replayed = match &self.failures {
             Some(folder) => stored::replay_all(&self.target, folder)?,
             None => 0,
         };
+
+        // Only one system exists at a time, because nodes may own resources such as files.
+        let mut runner = Runner::new(&self.target, &self.target.defaults())?;
         let search = self.search(&mut runner)?.statistics();
 
         if replayed == 0 && search.executions == 0 {
@@ -214,6 +226,7 @@ impl Test<'_> {
         Ok(Summary {
             replayed,
             executions: search.executions,
+            checked: search.checked,
             features: search.features,
         })
     }
@@ -223,8 +236,8 @@ impl Test<'_> {
         let start = Instant::now();
         let options = runner.options.clone();
         let coverage = CoverageSource::default();
-        let mut search = Search::new(&self.target, &options, coverage, &mut runner.execution);
-        let mut sanity = SanityChecks::new(&self.target, &options)?;
+        let mut search = Search::new(&self.target, &options, coverage, runner.execution());
+        let mut sanity = SanityChecks::new(&self.target, &options);
 
         // Without this factor, seed 1 would repeat most schedules of seed 0.
         let first_seed = self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
@@ -241,7 +254,7 @@ impl Test<'_> {
             let mut failure =
                 runner.catch(|execution| search.run(execution, &mut plan, &mut |_, _| {}))?;
             if failure.is_none() {
-                failure = sanity.check(plan.schedule())?;
+                failure = sanity.check(runner, plan.schedule())?;
             }
 
             if let Some(failure) = failure {

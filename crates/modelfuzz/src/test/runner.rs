@@ -25,7 +25,8 @@ thread_local! {
 pub struct Runner<'a> {
     pub target: &'a dyn Target,
     pub options: Options,
-    pub execution: Execution,
+    /// The execution. It is only missing while the runner replaces it.
+    execution: Option<Execution>,
 }
 
 impl<'a> Runner<'a> {
@@ -36,8 +37,12 @@ impl<'a> Runner<'a> {
         Ok(Runner {
             target,
             options: options.clone(),
-            execution: Execution::new(target, options).map_err(TestError::setup)?,
+            execution: Some(Execution::new(target, options).map_err(TestError::setup)?),
         })
+    }
+
+    pub fn execution(&mut self) -> &mut Execution {
+        self.execution.as_mut().expect("the system has started")
     }
 
     /// Runs a schedule. Returns its failure and the choices that had an effect.
@@ -64,14 +69,11 @@ impl<'a> Runner<'a> {
         &mut self,
         run: impl FnOnce(&mut Execution) -> Result<(), Failure>,
     ) -> Result<Option<Failure>, TestError> {
-        IS_EXECUTING.set(true);
-        let outcome = panic::catch_unwind(AssertUnwindSafe(|| run(&mut self.execution)));
-        IS_EXECUTING.set(false);
+        let outcome = executing(|| run(self.execution()));
 
         // The hook also records a panic that the system caught.
         if let Some(panic) = PANIC.take() {
-            // The panic may have left the system in an inconsistent state.
-            *self = Runner::new(self.target, &self.options)?;
+            self.replace_system()?;
             return Ok(Some(panic));
         }
 
@@ -83,6 +85,33 @@ impl<'a> Runner<'a> {
             Err(panic) => panic::resume_unwind(panic),
         }
     }
+
+    /// Starts a new system, because a panic may have left the old system in an inconsistent state.
+    fn replace_system(&mut self) -> Result<(), TestError> {
+        let mut old = self.execution.take().expect("the system has started");
+
+        // A broken node may panic again when it is dropped, and two such panics at once would abort
+        // the process. A reset drops one node after the other.
+        let mut attempts = 0..=self.options.nodes;
+        if attempts.any(|_| executing(|| old.reset_system()).is_ok()) {
+            // The old nodes must release their resources before new nodes start.
+            drop(old);
+        } else {
+            std::mem::forget(old);
+        }
+        PANIC.take();
+
+        *self = Runner::new(self.target, &self.options)?;
+        Ok(())
+    }
+}
+
+/// Calls a function that runs the system. The hook records its panics in [`PANIC`].
+fn executing<T>(run: impl FnOnce() -> T) -> std::thread::Result<T> {
+    IS_EXECUTING.set(true);
+    let outcome = panic::catch_unwind(AssertUnwindSafe(run));
+    IS_EXECUTING.set(false);
+    outcome
 }
 
 fn install_panic_hook() {

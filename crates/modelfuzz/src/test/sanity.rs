@@ -1,9 +1,9 @@
-//! Checks that a test without a failure means something: the system is deterministic, and the spec
-//! has seen its events.
+//! Checks that a test without a failure means something: the system is deterministic, its nodes do
+//! something, and the spec has seen their events.
 
-use modelfuzz_adapter::cluster::EVENTS;
+use modelfuzz_adapter::cluster::{EVENTS, Moved, Movement};
 use modelfuzz_adapter::schedule::Schedule;
-use modelfuzz_adapter::trace::{Event, OBSERVATION};
+use modelfuzz_adapter::trace::{Event, OBSERVATION, Value};
 use modelfuzz_adapter::{Options, Target};
 use modelfuzz_engine::execution::Observer;
 use modelfuzz_engine::oracle::Failure;
@@ -19,76 +19,109 @@ const REPEATED_SCHEDULES: usize = 10;
 pub const DETERMINISM_HELP: &str = "help: look for a `HashMap` whose order is visible, random \
     numbers without a fixed seed, the real clock, threads, and global variables";
 
-pub struct SanityChecks<'a> {
-    /// A second system, so that the search keeps its checkpoint.
-    runner: Runner<'a>,
+pub struct SanityChecks {
     schedules: usize,
-    events: CheckedEvents,
+    ignored_events: &'static [&'static str],
+    /// Whether the target has a spec that has not seen an event of a node yet.
+    lacks_events: bool,
+    /// Whether the cluster has several nodes, and none has sent a message or reported an event yet.
+    lacks_activity: bool,
+    /// The messages of the current execution.
+    sent: Vec<Value>,
 }
 
-impl<'a> SanityChecks<'a> {
-    pub fn new(target: &'a dyn Target, options: &Options) -> Result<SanityChecks<'a>, TestError> {
-        Ok(SanityChecks {
-            runner: Runner::new(target, options)?,
+impl SanityChecks {
+    pub fn new(target: &dyn Target, options: &Options) -> SanityChecks {
+        SanityChecks {
             schedules: 0,
-            events: CheckedEvents {
-                ignored: target.ignored_events(),
-                is_missing: options.model,
-            },
-        })
+            ignored_events: target.ignored_events(),
+            lacks_events: options.model,
+            lacks_activity: options.nodes > 1,
+            sent: Vec::new(),
+        }
     }
 
     /// Runs a schedule that has passed again, if there is still something to check. Returns a failure
     /// that the search did not see, because the search runs some schedules without the spec.
-    pub fn check(&mut self, schedule: &Schedule) -> Result<Option<Failure>, TestError> {
+    pub fn check(
+        &mut self,
+        runner: &mut Runner<'_>,
+        schedule: &Schedule,
+    ) -> Result<Option<Failure>, TestError> {
         self.schedules += 1;
         let needs_repetition = self.schedules <= REPEATED_SCHEDULES;
-        if !needs_repetition && !self.events.is_missing {
+        if !needs_repetition && !self.lacks_events && !self.lacks_activity {
             return Ok(None);
         }
 
         let mut first = ExecutionLog::default();
-        let (failure, _) = self
-            .runner
-            .run(schedule, &mut (&mut first, &mut self.events))?;
+        let (failure, _) = runner.run(schedule, &mut (&mut first, &mut *self))?;
+        let first_sent = std::mem::take(&mut self.sent);
         if failure.is_some() || !needs_repetition {
             return Ok(failure);
         }
 
         let mut second = ExecutionLog::default();
-        let (failure, _) = self.runner.run(schedule, &mut second)?;
-        if failure.is_none() && first != second {
-            return Err(TestError::Setup(format!(
-                "{}{DETERMINISM_HELP}",
-                first.difference(&second)
-            )));
+        let (failure, _) = runner.run(schedule, &mut (&mut second, &mut *self))?;
+        let second_sent = std::mem::take(&mut self.sent);
+        if failure.is_some() {
+            return Ok(failure);
         }
-        Ok(failure)
+
+        let mut messages = first_sent.iter().zip(&second_sent);
+        let difference = if let Some((one, other)) = messages.find(|(one, other)| one != other) {
+            format!(
+                "the system is not deterministic: the same schedule sends different messages\n  \
+                 first execution:  {one}\n  \
+                 second execution: {other}\n"
+            )
+        } else if first != second {
+            first.difference(&second)
+        } else {
+            return Ok(None);
+        };
+        Err(TestError::Setup(difference + DETERMINISM_HELP))
     }
 
-    /// Returns an error if schedules ran, but the spec had nothing to check.
+    /// Returns an error if schedules ran, but there was nothing to check.
     pub fn finish(&self) -> Result<(), TestError> {
-        if self.schedules > 0 && self.events.is_missing {
+        let schedules = self.schedules;
+        if schedules > 0 && self.lacks_events {
             return Err(TestError::Setup(format!(
-                "the spec checked nothing, because no node reported an event in {} schedules\n\
-                 help: report an event for each step of the spec, for example with `cx.emit`",
-                self.schedules
+                "the spec checked nothing, because no node reported an event in {schedules} \
+                 schedules\n\
+                 help: report an event for each step of the spec, for example with `cx.emit`"
+            )));
+        }
+        if schedules > 0 && self.lacks_activity {
+            return Err(TestError::Setup(format!(
+                "no node sent a message to another node or reported an event in {schedules} \
+                 schedules\n\
+                 help: call your code in the methods of `Node`, and pass its messages to `cx.send`"
             )));
         }
         Ok(())
     }
 }
 
-/// An observer that waits for the first event of a node that the spec must check.
-struct CheckedEvents {
-    ignored: &'static [&'static str],
-    is_missing: bool,
-}
+impl Observer for SanityChecks {
+    fn watches_messages(&self) -> bool {
+        true
+    }
 
-impl Observer for CheckedEvents {
+    fn movement(&mut self, movement: &Movement) {
+        if let Moved::Sent { content, .. } = &movement.what {
+            self.sent.push(content.clone());
+            self.lacks_activity = false;
+        }
+    }
+
     fn event(&mut self, event: &Event) {
         let name = &*event.name;
-        self.is_missing &=
-            EVENTS.contains(&name) || self.ignored.contains(&name) || name.starts_with(OBSERVATION);
+        if !EVENTS.contains(&name) {
+            self.lacks_activity = false;
+            self.lacks_events &=
+                self.ignored_events.contains(&name) || name.starts_with(OBSERVATION);
+        }
     }
 }

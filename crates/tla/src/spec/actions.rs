@@ -2,7 +2,10 @@
 
 use super::Spec;
 use super::configure::find_def;
-use crate::compile::{Compiler, NextAction, Relation};
+use crate::ast::Pattern;
+use crate::compile::{Compiler, Context, NextAction, Relation};
+use crate::hash::stable64;
+use crate::pretty;
 
 impl Spec {
     /// Returns the names of the actions in the next-state relation, in order. These are the names
@@ -56,6 +59,31 @@ impl Spec {
             return Vec::new();
         }
         self.with_relation(|compiler, relation| compiler.next_actions(relation))
+    }
+
+    /// Returns a stable hash of [`Spec::next_actions`]. The hash changes with the
+    /// actions, their parameters and the conditions around them, but not with their bodies.
+    pub fn hash_next_actions(&self) -> u64 {
+        let mut parts = Vec::new();
+        for action in self.next_actions() {
+            parts.push(format!("{}({})", action.name, action.parameters.join(", ")));
+            for occurrence in &action.occurrences {
+                for context in &occurrence.context {
+                    match context {
+                        Context::Exists { bound, .. } => {
+                            let (Pattern::Names(names) | Pattern::Tuple(names)) = &bound.pattern;
+                            parts.extend(names.iter().map(|name| name.name.to_string()));
+                            parts.extend(bound.set.iter().map(pretty::expression));
+                        }
+                        Context::Conjuncts { before, after } => {
+                            parts.extend(before.iter().chain(after).map(pretty::expression));
+                        }
+                    }
+                }
+                parts.push(pretty::expression(&occurrence.step));
+            }
+        }
+        stable64(parts.join("\n").as_bytes())
     }
 
     /// Calls `work` with the next-state relation, which must exist.

@@ -30,4 +30,4 @@ pub fn start(i: NodeId, doc: impl Into<Value>) -> Event {
     Event::new("StartEvent").with("i", i).with("doc", doc)
 }
 
-// `modelfuzz new` replaces this file unless you edit it. Checksum: 8033e3b73b292a69
+// `modelfuzz new` replaces this file unless you edit it. Checksum: 3dc22a2befc6eb56

@@ -1,0 +1,65 @@
+//! Tests with nodes that own a resource, such as the folder of a database.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+
+use modelfuzz::{Boot, Context, Node, NodeId, Simulation, Value};
+
+thread_local! {
+    static LOCKED: RefCell<BTreeSet<NodeId>> = RefCell::default();
+}
+
+/// A node that holds a lock while it exists. After a bug in `write`, its destructor panics, too.
+struct Owner {
+    id: NodeId,
+    is_broken: bool,
+}
+
+impl Node for Owner {
+    type Message = ();
+    type Durable = ();
+    type Options = ();
+
+    fn start(id: NodeId, _: u8, _: &(), _: Boot, _: &mut Context<'_, Self>) -> Self {
+        let is_free = LOCKED.with_borrow_mut(|locked| locked.insert(id));
+        assert!(is_free, "two clusters exist at the same time");
+
+        let is_broken = false;
+        Owner { id, is_broken }
+    }
+
+    fn write(&mut self, value: u64, cx: &mut Context<'_, Self>) {
+        self.is_broken = true;
+        assert!(value < 30, "the real bug");
+        self.is_broken = false;
+
+        for peer in cx.peers() {
+            cx.send(peer, ());
+        }
+    }
+
+    fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
+
+    fn describe((): &()) -> Value {
+        Value::str("hello")
+    }
+}
+
+impl Drop for Owner {
+    fn drop(&mut self) {
+        LOCKED.with_borrow_mut(|locked| locked.remove(&self.id));
+        assert!(!self.is_broken, "a mutex is poisoned");
+    }
+}
+
+#[test]
+fn only_one_cluster_exists_at_a_time() {
+    let simulation = Simulation::<Owner>::new("owner").choices(3);
+    modelfuzz::test(&simulation).runs(20).run();
+}
+
+#[test]
+fn a_panic_in_a_destructor_does_not_hide_the_bug() {
+    let simulation = Simulation::<Owner>::new("owner");
+    modelfuzz::test(&simulation).expect_failure("the real bug");
+}
