@@ -194,7 +194,8 @@ fn describe(proposal: &Proposal, reports: &[LogReport]) -> String {
     if !proposal.has_all_actions() {
         text += "help: if an event is no step of the spec, skip it with --ignore=EVENT\n";
     }
-    if proposal.reached_limit {
+    let is_rejected = reports.iter().any(|one| one.verdict != Verdict::Accepted);
+    if proposal.reached_limit && (is_rejected || !proposal.has_all_actions()) {
         text += "note: the search reached its limit; a higher --effort may find a better mapping\n";
     }
     text

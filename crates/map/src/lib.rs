@@ -90,6 +90,8 @@ pub enum MapError {
     Spec(LoadError),
     /// A log has an error, or it has no events.
     Log(InputError),
+    /// There is no log.
+    NoLogs,
     /// The next-state relation calls no action with a name.
     NoActions,
 }
@@ -99,6 +101,7 @@ impl fmt::Display for MapError {
         match self {
             MapError::Spec(error) => error.fmt(f),
             MapError::Log(error) => error.fmt(f),
+            MapError::NoLogs => f.write_str("no log given"),
             MapError::NoActions => f.write_str(
                 "found no action in the next-state relation\n\
                  help: define an operator for each kind of step, as in `Next == Send \\/ Receive`",
@@ -147,7 +150,7 @@ impl Proposal {
 fn comments(case: &Case) -> String {
     let mut lines = Vec::new();
     if case.actions.is_empty() {
-        lines.push("No action explains these lines, so they are no steps of the spec.".to_owned());
+        lines.push("No action explains these lines.".to_owned());
     }
     for tie in &case.ties {
         lines.push(format!("This fits the logs as well: {tie}"));
@@ -176,6 +179,10 @@ pub fn propose(
     runs: Vec<Vec<Log<'_>>>,
     settings: Settings,
 ) -> Result<Proposal, MapError> {
+    if runs.is_empty() || runs.iter().any(Vec::is_empty) {
+        return Err(MapError::NoLogs);
+    }
+
     let mut spec = Spec::load(files.loader, files.root, files.config).map_err(MapError::Spec)?;
     let initial = initial_states(&spec).map_err(MapError::Spec)?;
 

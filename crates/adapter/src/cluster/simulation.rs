@@ -2,6 +2,8 @@
 
 use std::ops::RangeInclusive;
 
+use super::checks::Checks;
+use super::clock::Clock;
 use super::network::{Network, Route};
 use super::node::{Boot, Context, Disk, Node, SendWhen};
 use super::system::{Applied, Moved, Movement, Pending, System};
@@ -60,6 +62,8 @@ pub struct Cluster<N: Node> {
     pub(super) options: N::Options,
     pub(super) hosts: Vec<Host<N>>,
     pub(super) network: Network<N::Message>,
+    pub(super) clock: Clock<N>,
+    checks: Checks<N>,
     /// The messages that the node sent in the current call. The vector is reused to avoid
     /// allocations.
     sent: Vec<(NodeId, N::Message, SendWhen)>,
@@ -85,6 +89,8 @@ impl<N: Node> Cluster<N> {
             options,
             hosts: (0..nodes).map(|_| Host::default()).collect(),
             network: Network::new(nodes),
+            clock: Clock::new(),
+            checks: Checks::default(),
             sent: Vec::new(),
             writes: 0,
             reads: 0,
@@ -92,6 +98,22 @@ impl<N: Node> Cluster<N> {
         };
         cluster.start_all(&mut Trace::new());
         Ok(cluster)
+    }
+
+    /// Sets the conditions that the cluster must fulfil.
+    #[must_use]
+    pub fn with_checks(self, checks: Checks<N>) -> Cluster<N> {
+        Cluster { checks, ..self }
+    }
+
+    /// Iterates over the nodes that are not down.
+    pub fn running(&self) -> impl Iterator<Item = &N> + Clone {
+        self.hosts.iter().filter_map(|host| host.node.as_ref())
+    }
+
+    /// Iterates over the synced contents of all disks, including those of nodes that are down.
+    pub fn disks(&self) -> impl ExactSizeIterator<Item = &N::Durable> + Clone {
+        self.hosts.iter().map(|host| host.disk.contents())
     }
 
     /// Returns a node, or `None` if it is down or does not exist.
@@ -102,11 +124,11 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Returns the number of nodes, including those that are down.
-    fn size(&self) -> u8 {
+    pub(super) fn size(&self) -> u8 {
         u8::try_from(self.hosts.len()).expect("`new` limits the number of nodes")
     }
 
-    fn is_up(&self, id: NodeId) -> bool {
+    pub(super) fn is_up(&self, id: NodeId) -> bool {
         self.node(id).is_some()
     }
 
@@ -116,6 +138,7 @@ impl<N: Node> Cluster<N> {
 
         // Messages are types of the system, so dropping them can run its code.
         N::OWNER.run(|| self.network.reset());
+        N::OWNER.run(|| self.clock = Clock::new());
         self.writes = 0;
         self.reads = 0;
         if let Some(movements) = &mut self.movements {
@@ -131,14 +154,21 @@ impl<N: Node> Cluster<N> {
         for id in (0..self.size()).map(NodeId) {
             self.start(id, Boot::First, trace);
         }
+        if N::HAS_CONNECTIONS {
+            self.connect_all(trace);
+        }
     }
 
     /// Starts a node from its disk.
-    fn start(&mut self, id: NodeId, boot: Boot, trace: &mut Trace) {
+    pub(super) fn start(&mut self, id: NodeId, boot: Boot, trace: &mut Trace) {
         let nodes = self.size();
         let host = &mut self.hosts[id.index()];
         let mut cx = Context {
             disk: &mut host.disk,
+            id,
+            nodes,
+            clock: &mut self.clock,
+            ignores_timeouts: false,
             sent: &mut self.sent,
             trace,
         };
@@ -150,6 +180,7 @@ impl<N: Node> Cluster<N> {
     /// Crashes a node. Messages that wait for its disk are discarded, and its other messages stay
     /// in the network.
     fn crash(&mut self, id: NodeId, unsynced: Unsynced, trace: &mut Trace) {
+        let nodes = self.size();
         let host = &mut self.hosts[id.index()];
         match unsynced {
             Unsynced::Lost => host.disk.lose_unsynced(),
@@ -159,6 +190,10 @@ impl<N: Node> Cluster<N> {
         let node = host.node.take().expect("only running nodes crash");
         let mut cx = Context {
             disk: &mut host.disk,
+            id,
+            nodes,
+            clock: &mut self.clock,
+            ignores_timeouts: false,
             sent: &mut self.sent,
             trace,
         };
@@ -167,6 +202,7 @@ impl<N: Node> Cluster<N> {
         // A node that crashes may still report events, but it cannot write or send.
         host.disk.lose_unsynced();
         self.sent.clear();
+        N::OWNER.run(|| self.clock.cancel_all(id));
 
         if self.movements.is_some() {
             for (to, message) in self.network.waiting(id) {
@@ -190,13 +226,16 @@ impl<N: Node> Cluster<N> {
         trace: &mut Trace,
         act: impl FnOnce(&mut N, &mut Context<'_, N>),
     ) {
+        self.sync_until_clean(id, trace);
+        self.call(id, trace, act);
+    }
+
+    pub(super) fn sync_until_clean(&mut self, id: NodeId, trace: &mut Trace) {
         for _ in 0..MAX_SYNCS {
             if !self.sync(id, trace) {
                 break;
             }
         }
-
-        self.call(id, trace, act);
     }
 
     /// Syncs the disk of a node if it is dirty, and releases the messages that waited for it.
@@ -226,16 +265,21 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Calls a running node and sends its messages.
-    fn call(
+    pub(super) fn call(
         &mut self,
         id: NodeId,
         trace: &mut Trace,
         act: impl FnOnce(&mut N, &mut Context<'_, N>),
     ) {
+        let nodes = self.size();
         let host = &mut self.hosts[id.index()];
         let node = host.node.as_mut().expect("only running nodes are called");
         let mut cx = Context {
             disk: &mut host.disk,
+            id,
+            nodes,
+            clock: &mut self.clock,
+            ignores_timeouts: false,
             sent: &mut self.sent,
             trace,
         };
@@ -247,8 +291,11 @@ impl<N: Node> Cluster<N> {
     /// Puts the messages that a node sent into the network.
     fn send_messages(&mut self, from: NodeId) {
         for (to, message, when) in self.sent.drain(..) {
-            let waits = when == SendWhen::AfterSync;
+            // On a connection, no message may pass a message that waits for the disk. Otherwise a
+            // crash would leave a gap.
             let route = Route { from, to };
+            let waits = when == SendWhen::AfterSync
+                || N::HAS_CONNECTIONS && self.network.has_waiting(route);
 
             // Describing a message takes time, so fuzz runs record nothing.
             let Some(movements) = &mut self.movements else {
@@ -321,7 +368,23 @@ impl<N: Node> System for Cluster<N> {
                 N::OWNER.run(|| node.check())?;
             }
         }
-        Ok(())
+        self.checks.check_invariants(self)
+    }
+
+    fn healing_choices(&self) -> Option<usize> {
+        let checks = &self.checks;
+        checks.needs_healing().then_some(checks.healing_choices)
+    }
+
+    fn check_healed(&mut self) -> Result<(), CheckError> {
+        self.checks.check_healed(self)
+    }
+
+    fn nodes_with_timers(&self) -> Vec<NodeId> {
+        // A sync is due at once, so nodes with unsynced writes come first.
+        let mut nodes = self.clock.waiting_nodes();
+        nodes.sort_by_key(|id| !self.hosts[id.index()].disk.is_dirty());
+        nodes
     }
 
     fn watch_messages(&mut self, on: bool) {
@@ -391,7 +454,7 @@ impl<N: Node> Cluster<N> {
     }
 
     fn reorder(&mut self, link: LinkRef, depth: u8, trace: &mut Trace) -> Option<Choice> {
-        if N::ORDERED_LINKS {
+        if N::ORDERED_LINKS || N::HAS_CONNECTIONS {
             return None;
         }
         let route = self.pick_link(link, |route| self.holds(route, 2))?;
@@ -411,6 +474,12 @@ impl<N: Node> Cluster<N> {
     fn drop_messages(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
         let route = self.pick_link(link, |route| self.holds(route, 1))?;
 
+        if N::HAS_CONNECTIONS {
+            self.break_connection(route, trace);
+            let link = LinkRef::between(route.from, route.to);
+            return Some(Choice::Drop { link, count: 1 });
+        }
+
         let mut dropped = 0;
         while dropped < count && self.holds(route, 1) {
             self.drop_next(route, trace);
@@ -423,7 +492,7 @@ impl<N: Node> Cluster<N> {
         })
     }
 
-    fn drop_next(&mut self, route: Route, trace: &mut Trace) {
+    pub(super) fn drop_next(&mut self, route: Route, trace: &mut Trace) {
         self.release_message(route, 0, trace);
         let (number, message) = self.network.take(route);
 
@@ -432,7 +501,7 @@ impl<N: Node> Cluster<N> {
     }
 
     fn duplicate(&mut self, link: LinkRef, trace: &mut Trace) -> Option<Choice> {
-        if N::ORDERED_LINKS {
+        if N::ORDERED_LINKS || N::HAS_CONNECTIONS {
             return None;
         }
         let route = self.pick_link(link, |route| self.holds(route, 1))?;
@@ -450,17 +519,38 @@ impl<N: Node> Cluster<N> {
 
     fn time_out(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = self.pick_node(node, |_| true)?;
-        self.handle(id, trace, N::timeout);
+        let mut has_effect = self.hosts[id.index()].disk.is_dirty();
 
-        Some(Choice::Timeout {
+        if has_effect && self.clock.waiting_nodes().contains(&id) {
+            // A sync must be possible without a jump to a distant timer.
+            self.sync_until_clean(id, trace);
+        } else {
+            self.handle(id, trace, |node, cx| {
+                match cx.clock.take_next(id) {
+                    Some(handler) => handler(node, cx),
+                    None => node.timeout(cx),
+                }
+                has_effect |= !cx.ignores_timeouts;
+            });
+        }
+
+        has_effect.then_some(Choice::Timeout {
             node: NodeRef::to(id),
         })
     }
 
     fn tick(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
-        let id = self.pick_node(node, N::accepts_tick)?;
-        for _ in 0..count {
-            self.handle(id, trace, N::tick);
+        // A tick is also possible if it only advances the clock.
+        let has_clock = self.clock.is_used();
+        let id = self.pick_node(node, |node| has_clock || node.accepts_tick())?;
+        if has_clock {
+            self.clock.tick(count);
+        }
+
+        if self.fulfils(id, N::accepts_tick) {
+            for _ in 0..count {
+                self.handle(id, trace, N::tick);
+            }
         }
 
         Some(Choice::Tick {
@@ -516,7 +606,11 @@ impl<N: Node> Cluster<N> {
 
     fn restart(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
         let id = node.resolve(self.size(), |id| !self.is_up(id))?;
-        self.start(id, Boot::Again, trace);
+        if N::HAS_CONNECTIONS {
+            self.restart_connected(id, trace);
+        } else {
+            self.start(id, Boot::Again, trace);
+        }
 
         Some(Choice::Restart {
             node: NodeRef::to(id),
@@ -556,7 +650,7 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Returns whether a link holds at least `count` messages.
-    fn holds(&self, route: Route, count: usize) -> bool {
+    pub(super) fn holds(&self, route: Route, count: usize) -> bool {
         self.network.len(route) >= count
     }
 }
