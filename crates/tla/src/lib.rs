@@ -104,8 +104,8 @@ pub use modelfuzz_syntax::{
     is_standard, load_modules, nearest, parse_config, parse_expression, parse_module, shorten,
 };
 pub use spec::{
-    ActionId, Declarations, Definition, Definitions, ExprId, LoadError, Possible, Spec,
-    UncheckedParameter, check_modules,
+    ActionId, Declarations, Definition, ExprId, LoadError, Possible, Spec, UncheckedParameter,
+    check_modules,
 };
 pub use state::State;
 

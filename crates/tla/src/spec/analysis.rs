@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use super::{ActionId, Spec};
-use crate::ast::{Module, OpDef, Unit};
-use crate::cfg::Config;
 use crate::compile::ir;
 use crate::hash::{Map, Set};
 use crate::level::Level;
@@ -14,51 +12,6 @@ use crate::resolve::tree::{
     Pattern, Quantifier,
 };
 use crate::source::Span;
-
-/// The operators that the modules of a spec define, as syntax trees.
-#[derive(Debug, Default)]
-pub struct Definitions {
-    by_name: Map<Rc<str>, OpDef>,
-    replaced: Map<Rc<str>, Rc<str>>,
-}
-
-impl Definitions {
-    /// Collects the operators of `modules`, except standard modules and those that `hidden`
-    /// accepts.
-    pub fn new(
-        modules: &[Module],
-        config: &Config,
-        hidden: impl Fn(&OpDef) -> bool,
-    ) -> Definitions {
-        let mut by_name = Map::default();
-        for module in modules.iter().filter(|module| !module.standard) {
-            for unit in &module.units {
-                if let Unit::Operator(def) = unit
-                    && !hidden(def)
-                {
-                    by_name
-                        .entry(def.name.name.clone())
-                        .or_insert_with(|| def.clone());
-                }
-            }
-        }
-
-        let pairs = config.substitutions.iter();
-        let replaced = pairs
-            .map(|pair| (pair.name.name.clone(), pair.replacement.name.clone()))
-            .collect();
-        Definitions { by_name, replaced }
-    }
-
-    /// Returns the operator of this name, or the operator that replaces it in the configuration.
-    pub fn get(&self, name: &str) -> Option<&OpDef> {
-        let replacement = self
-            .replaced
-            .get(name)
-            .and_then(|other| self.by_name.get(other));
-        replacement.or_else(|| self.by_name.get(name))
-    }
-}
 
 impl Spec {
     /// Returns the places of the conditions of an action, without duplicates. Conditions are the

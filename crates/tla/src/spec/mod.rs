@@ -25,7 +25,7 @@ mod configure;
 mod declarations;
 
 pub use super::compile::ir::{ActionId, ExprId};
-pub use analysis::{Definitions, UncheckedParameter};
+pub use analysis::UncheckedParameter;
 pub use declarations::Declarations;
 
 /// A spec with its configuration: loaded, resolved and compiled.
