@@ -18,7 +18,12 @@ pub fn files(nodes: u8) -> Result<SpecFiles, TargetError> {
         "../../../Sync.tla",
     );
 
+    // Outdated files could allow steps that the spec forbids.
+    modelfuzz::generated::check_next(&files, 0x1e38b3ec64d4b2c9)?;
+    let config = include_str!("../../../Sync.cfg");
+    modelfuzz::generated::check_config(config, 0x50b4adddae7d1505)?;
+
     files.with_nodes("Peer", nodes)
 }
 
-// `modelfuzz new` replaces this file unless you edit it. Checksum: 5217373abdaa76fb
+// `modelfuzz new` replaces this file unless you edit it. Checksum: 48fcadf6d2b582a1
