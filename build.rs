@@ -1,5 +1,5 @@
-//! Embeds the sources of the library `modelfuzz` in the program. `modelfuzz new` copies them into the
-//! user's project.
+//! Embeds the sources of the library `modelfuzz` in the program. `modelfuzz new` copies them into
+//! the user's project.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};

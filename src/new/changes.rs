@@ -33,8 +33,8 @@ impl Changes {
         }
     }
 
-    /// Writes a file that depends on the spec. If the user has edited the file, the new text goes to
-    /// a file whose name ends with `.new`.
+    /// Writes a file that depends on the spec. If the user has edited the file, the new text goes
+    /// to a file whose name ends with `.new`.
     ///
     /// # Errors
     ///
@@ -57,8 +57,8 @@ impl Changes {
         Ok(())
     }
 
-    /// Writes the text for the file `original` to `path`. Returns false if the file there is outdated,
-    /// but has edits.
+    /// Writes the text for the file `original` to `path`. Returns false if the file there is
+    /// outdated, but has edits.
     fn try_generate(
         &mut self,
         original: &Path,

@@ -19,8 +19,8 @@ pub struct Destination {
 }
 
 impl Destination {
-    /// Finds the project of a folder: the nearest parent with `Cargo.toml` or `fuzz/Cargo.toml`, else
-    /// the folder itself. The packages in `fuzz` are no projects.
+    /// Finds the project of a folder: the nearest parent with `Cargo.toml` or `fuzz/Cargo.toml`,
+    /// else the folder itself. The packages in `fuzz` are no projects.
     pub fn around(folder: &Path) -> Destination {
         let folder = real(folder);
         let with_fuzz = nearest_with(&folder, "fuzz/Cargo.toml");

@@ -56,8 +56,8 @@ fn is_tla(path: &Path) -> bool {
 }
 
 fn checksum(path: &Path, text: &str) -> String {
-    // git may change the ends of lines. Formatters change the layout of code, but in TLA+, the layout
-    // has a meaning.
+    // git may change the ends of lines. Formatters change the layout of code, but in TLA+, the
+    // layout has a meaning.
     let text = if is_tla(path) {
         text.trim_end().replace('\r', "")
     } else {

@@ -102,8 +102,8 @@ pub fn files(name: &str) -> Vec<(String, String)> {
     files
 }
 
-/// Returns the text of [`EVENTS_FILE`], which has a function for each action except `Crash`. The simulated
-/// cluster reports crashes.
+/// Returns the text of [`EVENTS_FILE`], which has a function for each action except `Crash`. The
+/// simulated cluster reports crashes.
 pub fn events(outline: &Outline, name: &str) -> String {
     let mut text = format!("package main\n\nimport \"{name}/modelfuzz\"\n");
     for (name, action) in outline.named_actions() {

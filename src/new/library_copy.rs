@@ -55,8 +55,8 @@ pub fn files() -> Vec<(String, String)> {
 
 /// Returns the manifest of a crate without references to our workspace, and without tests.
 ///
-/// The copy cannot be a workspace itself, because cargo may count its crates as members of the user's
-/// workspace.
+/// The copy cannot be a workspace itself, because cargo may count its crates as members of the
+/// user's workspace.
 fn standalone_manifest(text: &str, workspace: &Item) -> String {
     let mut manifest: DocumentMut = text.parse().expect("cargo has read the manifest");
     for key in ["dev-dependencies", "bench", "test", "lints"] {

@@ -4,7 +4,7 @@ mod draft;
 mod guess;
 mod nodes;
 #[cfg(test)]
-mod tests;
+pub mod tests;
 
 use std::path::{Path, PathBuf};
 

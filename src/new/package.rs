@@ -137,8 +137,8 @@ pub fn speed_up_go(manifest: &mut DocumentMut) -> Edited {
     Ok(())
 }
 
-/// Repeats the patches of a workspace, so that the fuzz package builds the same code. `from` and `to`
-/// are the folders of the two manifests.
+/// Repeats the patches of a workspace, so that the fuzz package builds the same code. `from` and
+/// `to` are the folders of the two manifests.
 pub fn copy_patches(workspace: &DocumentMut, from: &Path, manifest: &mut DocumentMut, to: &Path) {
     let Some(registries) = workspace.get("patch").and_then(Item::as_table_like) else {
         return;

@@ -37,8 +37,8 @@ pub fn lock(root: &Path) -> Option<File> {
     Some(folder)
 }
 
-/// The new text of a file. The text is in a temporary file until [`Replacement::finish`] replaces the
-/// old file.
+/// The new text of a file. The text is in a temporary file until [`Replacement::finish`] replaces
+/// the old file.
 ///
 /// The new file has the permissions of the old file, and links to the file stay links.
 #[derive(Debug)]

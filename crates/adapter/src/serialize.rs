@@ -60,8 +60,8 @@ impl Value {
 }
 
 impl Event {
-    /// Converts a struct or a variant of an enum. The name of the struct or variant becomes the name
-    /// of the event.
+    /// Converts a struct or a variant of an enum. The name of the struct or variant becomes the
+    /// name of the event.
     ///
     /// ```
     /// use modelfuzz_adapter::node::NodeId;

@@ -89,7 +89,8 @@ impl Driver {
         let settings = &line.settings;
         let mut runner = Runner::without_panic_hook(target, &settings.options)?;
 
-        // This flag marks the child process of `-set_cover_merge`. `-merge` reads only new features.
+        // This flag marks the child process of `-set_cover_merge`. `-merge` reads only new
+        // features.
         let mut search = runner.new_search(settings.coverage);
         if line.number("merge_inner") == Some(2) {
             search.report_all_features();

@@ -1,7 +1,8 @@
 //! Checks that the files which `modelfuzz new` has generated still fit the user's spec.
 //!
-//! A target reads the modules of a spec from their place, so it sees each change of an action. But the
-//! mapping module repeats the next-state relation, and `Fuzz.cfg` repeats the user's configuration.
+//! A target reads the modules of a spec from their place, so it sees each change of an action. But
+//! the mapping module repeats the next-state relation, and `Fuzz.cfg` repeats the user's
+//! configuration.
 
 use modelfuzz_adapter::{SpecFiles, TargetError};
 use modelfuzz_tla::Spec;

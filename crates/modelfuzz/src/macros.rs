@@ -38,8 +38,8 @@ fn file_name(path: &str) -> &str {
 /// ```
 ///
 /// The argument is a [`Simulation`](crate::Simulation) or another [`Target`](crate::Target). The
-/// macro has no effect in `cargo test`, so one file can be both a test and a fuzz target. The binary
-/// needs the feature `libfuzzer`.
+/// macro has no effect in `cargo test`, so one file can be both a test and a fuzz target. The
+/// binary needs the feature `libfuzzer`.
 #[macro_export]
 macro_rules! fuzz_target {
     ($target:expr $(,)?) => {

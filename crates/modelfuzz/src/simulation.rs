@@ -97,8 +97,8 @@ impl<N: Node> Simulation<N> {
 
     /// Adds a condition that must become true after the cluster has healed.
     ///
-    /// After each schedule, modelfuzz restarts all nodes and repairs the network. Then it delivers all
-    /// messages and fires timers in order, until all these conditions hold at the same time. A
+    /// After each schedule, modelfuzz restarts all nodes and repairs the network. Then it delivers
+    /// all messages and fires timers in order, until all these conditions hold at the same time. A
     /// condition may be false at first, so it must return its result instead of asserting.
     pub fn after_healing<V: Verdict>(
         mut self,
@@ -110,7 +110,8 @@ impl<N: Node> Simulation<N> {
     }
 
     /// Sets the number of choices within which the conditions of [`Simulation::after_healing`] must
-    /// become true. The default is 2,000. A system with short timers and long timeouts may need more.
+    /// become true. The default is 2,000. A system with short timers and long timeouts may need
+    /// more.
     pub fn healing_choices(mut self, choices: usize) -> Self {
         self.checks.healing_choices = choices;
         self
@@ -132,8 +133,8 @@ impl<N: Node> Simulation<N> {
         self
     }
 
-    /// Names events that need no action in the spec. `DropMessage` and `DuplicateMessage` never need
-    /// an action. If the spec has an action for an event, the spec still checks the event.
+    /// Names events that need no action in the spec. `DropMessage` and `DuplicateMessage` never
+    /// need an action. If the spec has an action for an event, the spec still checks the event.
     pub fn ignore_events(mut self, names: &[&'static str]) -> Self {
         // `Target::ignored_events` returns a static slice, and a program creates few simulations.
         self.ignored_events = [self.ignored_events, names].concat().leak();

@@ -131,7 +131,8 @@ fn timers_are_not_late_while_the_cluster_heals() {
     test.runs(100).run();
 }
 
-/// A node that completes a write when its disk is synced. Only `n1` writes, and its timer is far away.
+/// A node that completes a write when its disk is synced. Only `n1` writes, and its timer is far
+/// away.
 struct Writer {
     is_writing: bool,
 }

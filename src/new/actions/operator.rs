@@ -137,8 +137,8 @@ impl Operator<'_> {
         vec![exists.into()]
     }
 
-    /// Returns whether each value of a field's type is in the set of a bound. For example, a node of
-    /// the cluster is always in the set of all nodes.
+    /// Returns whether each value of a field's type is in the set of a bound. For example, a node
+    /// of the cluster is always in the set of all nodes.
     fn type_implies(&self, bound: &Bound, value: Option<&Value>) -> bool {
         let (Pattern::Names(names), Some(value)) = (&bound.pattern, value) else {
             return false;

@@ -67,7 +67,8 @@ impl Nodes {
         let (name, members) = node_set(spec, declarations).unzip();
         let members = members.unwrap_or_default();
 
-        // If the configuration uses the names of events, its author has decided which node is which.
+        // If the configuration uses the names of events, its author has decided which node is
+        // which.
         let numbered = numbered_nodes(&draft.config);
         let is_numbered = !numbered.is_empty() && members.iter().all(|one| numbered.contains(one));
 

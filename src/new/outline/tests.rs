@@ -13,7 +13,7 @@ use crate::new::mapping;
 use crate::new::outline::Outline;
 
 /// A spec with parameters of all types and with a step that has no name.
-const VOTES: &str = r#"---- MODULE Votes ----
+pub const VOTES: &str = r#"---- MODULE Votes ----
 EXTENDS Naturals
 CONSTANTS Server, Max, Value, Nil
 VARIABLES term, messages, leader

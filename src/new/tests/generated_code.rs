@@ -6,31 +6,7 @@ use std::process::Command;
 
 use super::Project;
 use crate::new::names;
-
-/// A spec with parameters of all types and with a step that has no name.
-const VOTES: &str = r#"---- MODULE Votes ----
-EXTENDS Naturals
-CONSTANTS Server, Max, Value, Nil
-VARIABLES term, messages, leader
-vars == <<term, messages, leader>>
-Init == term = [i \in Server |-> 0] /\ messages = {} /\ leader = Nil
-Timeout(i) == term[i] < Max /\ term' = [term EXCEPT ![i] = @ + 1] /\ UNCHANGED <<messages, leader>>
-Receive(m) == m \in messages /\ messages' = messages \ {m} /\ UNCHANGED <<term, leader>>
-Send(i, v, n, all, yes) ==
-  messages' = messages \cup {[from |-> i, value |-> v]} /\ UNCHANGED <<term, leader>>
-Steps ==
-  \/ \E i \in Server : Timeout(i)
-  \/ \E m \in messages : Receive(m)
-Next ==
-  \/ Steps
-  \/ \E i \in Server, v \in Value : \E n \in 1..3, all \in SUBSET Server, yes \in BOOLEAN :
-       leader = Nil /\ Send(i, v, n, all, yes)
-  \/ /\ leader = Nil
-     /\ leader' = CHOOSE i \in Server : TRUE
-     /\ UNCHANGED <<term, messages>>
-Spec == Init /\ [][Next]_vars
-====
-"#;
+use crate::new::outline::tests::VOTES;
 
 /// The file with the events for each language.
 const EVENTS: [(&str, &str); 3] = [

@@ -7,8 +7,8 @@ use toml_edit::DocumentMut;
 
 use super::{LOCK, PACKAGE, Project};
 
-/// Returns the names of the packages in the workspace of a manifest. Cargo rejects a workspace whose
-/// packages do not fit together.
+/// Returns the names of the packages in the workspace of a manifest. Cargo rejects a workspace
+/// whose packages do not fit together.
 fn members(project: &Project, manifest: &str) -> Vec<String> {
     let metadata = MetadataCommand::new()
         .manifest_path(project.path(manifest))

@@ -12,7 +12,8 @@ const HEALING_CHOICES: usize = 2000;
 /// The result of a condition: a `bool`, or a `Result` whose error explains why the condition is
 /// false.
 pub trait Verdict {
-    /// Returns `None` if the condition holds. Otherwise returns the explanation, which may be empty.
+    /// Returns `None` if the condition holds. Otherwise returns the explanation, which may be
+    /// empty.
     fn violation(self) -> Option<String>;
 }
 

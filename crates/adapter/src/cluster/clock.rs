@@ -11,8 +11,8 @@ use std::time::Duration;
 use super::node::{Context, Node};
 use crate::node::NodeId;
 
-/// The time that passes in the choice `tick` with the count 1. Each higher count multiplies the time
-/// by four, so the count 8 gives about 16 seconds.
+/// The time that passes in the choice `tick` with the count 1. Each higher count multiplies the
+/// time by four, so the count 8 gives about 16 seconds.
 const SHORTEST_TICK: Duration = Duration::from_millis(1);
 
 /// A timer that [`Context::set_timer`] has set.

@@ -1,7 +1,7 @@
 //! Connections between nodes, for systems with [`Node::HAS_CONNECTIONS`].
 //!
-//! A connection is the pair of links between two nodes. If a connection loses a message, it loses all
-//! its messages, and both nodes learn that a new connection begins.
+//! A connection is the pair of links between two nodes. If a connection loses a message, it loses
+//! all its messages, and both nodes learn that a new connection begins.
 
 use super::network::Route;
 use super::node::{Boot, Node};

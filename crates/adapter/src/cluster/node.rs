@@ -172,9 +172,9 @@ impl<N: Node> Context<'_, N> {
     /// }
     /// ```
     ///
-    /// The schedule decides when the timer fires: the choice `timeout` fires the earliest timer of a
-    /// node. If the node has unsynced writes, the choice only syncs them. So a timer can be late, as
-    /// in a process that pauses. A crash cancels all timers of the node.
+    /// The schedule decides when the timer fires: the choice `timeout` fires the earliest timer of
+    /// a node. If the node has unsynced writes, the choice only syncs them. So a timer can be late,
+    /// as in a process that pauses. A crash cancels all timers of the node.
     ///
     /// # Panics
     ///
@@ -259,8 +259,8 @@ pub trait Node: Sized {
     const ORDERED_LINKS: bool = false;
 
     /// Whether each pair of nodes has a connection, as with TCP. A connection delivers its messages
-    /// in order and without gaps, until it breaks or a node crashes. Then its remaining messages are
-    /// lost, and [`Node::connected`] announces a new connection.
+    /// in order and without gaps, until it breaks or a node crashes. Then its remaining messages
+    /// are lost, and [`Node::connected`] announces a new connection.
     const HAS_CONNECTIONS: bool = false;
 
     /// The side that is responsible for a panic in the node. Adapters keep the default.
@@ -277,8 +277,8 @@ pub trait Node: Sized {
 
     /// Handles a new connection to a peer, if the node has [`Node::HAS_CONNECTIONS`].
     ///
-    /// The cluster calls this method on both nodes: after the first start, after a restart of one of
-    /// them, and when the choice `drop` has broken their connection. Nothing from an earlier
+    /// The cluster calls this method on both nodes: after the first start, after a restart of one
+    /// of them, and when the choice `drop` has broken their connection. Nothing from an earlier
     /// connection arrives afterwards.
     fn connected(&mut self, peer: NodeId, cx: &mut Context<'_, Self>) {
         let _ = (peer, cx);

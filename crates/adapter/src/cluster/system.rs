@@ -103,8 +103,8 @@ pub trait System {
         None
     }
 
-    /// Checks the conditions that must become true after the cluster has healed. The execution calls
-    /// this method until it succeeds, and fires timers and delivers messages in between.
+    /// Checks the conditions that must become true after the cluster has healed. The execution
+    /// calls this method until it succeeds, and fires timers and delivers messages in between.
     ///
     /// # Errors
     ///

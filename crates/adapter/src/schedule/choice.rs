@@ -77,8 +77,8 @@ pub enum Choice {
         /// The node. It must be running.
         node: NodeRef,
     },
-    /// Advances a node's clock by `count` ticks. Only some systems have ticks. If nodes read the clock
-    /// of the simulated cluster, this clock advances by 4^(`count` - 1) milliseconds.
+    /// Advances a node's clock by `count` ticks. Only some systems have ticks. If nodes read the
+    /// clock of the simulated cluster, this clock advances by 4^(`count` - 1) milliseconds.
     Tick {
         /// The node. It must be running.
         node: NodeRef,

@@ -284,8 +284,8 @@ impl Execution {
         }
     }
 
-    /// Ends an execution after `count` choices. Heals the cluster if the system has conditions for a
-    /// healed cluster, or if the options ask for progress.
+    /// Ends an execution after `count` choices. Heals the cluster if the system has conditions for
+    /// a healed cluster, or if the options ask for progress.
     pub(crate) fn end(&mut self, count: usize, observer: &mut dyn Observer) -> Result<(), Failure> {
         let healing_choices = self.system.healing_choices();
         let needs_progress = self.selection.has(Kind::Progress);

@@ -68,8 +68,8 @@ impl Progress {
 }
 
 impl Repair<'_> {
-    /// Heals the cluster, and then fires timers, delivers messages and requests writes until a write
-    /// succeeds.
+    /// Heals the cluster, and then fires timers, delivers messages and requests writes until a
+    /// write succeeds.
     ///
     /// # Errors
     ///

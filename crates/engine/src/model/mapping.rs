@@ -375,8 +375,8 @@ fn convert_all(items: &[Value], spec: &Spec) -> Result<Vec<Tla>, MappingError> {
     items.iter().map(|item| convert(item, spec)).collect()
 }
 
-/// The name of a sequence of all nodes. A mapping module defines it if the spec uses the names `n1`,
-/// `n2` and so on for something else, such as the labels of PlusCal.
+/// The name of a sequence of all nodes. A mapping module defines it if the spec uses the names
+/// `n1`, `n2` and so on for something else, such as the labels of PlusCal.
 pub const NODE_SEQUENCE: &str = "ClusterNodes";
 
 /// Returns the value that the spec has for a node. The first node has the index 0.

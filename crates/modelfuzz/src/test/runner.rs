@@ -1,7 +1,7 @@
 //! Runs schedules in the thread of a test. A panic of the system is a failure like any other.
 //!
-//! Other tests run in the same process at the same time. So the panic hook only handles a panic in a
-//! thread that is running a schedule, and passes all other panics on.
+//! Other tests run in the same process at the same time. So the panic hook only handles a panic in
+//! a thread that is running a schedule, and passes all other panics on.
 
 use std::cell::{Cell, RefCell};
 use std::panic::{self, AssertUnwindSafe};

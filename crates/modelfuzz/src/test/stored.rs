@@ -72,7 +72,8 @@ fn read(target: &dyn Target, path: &Path) -> Result<(Schedule, Options), String>
     modelfuzz_cli::regular(path).map_err(|error| error.to_string())?;
     let bytes = fs::read(path).map_err(|error| error.to_string())?;
 
-    // Any bytes are an input of libFuzzer, so a damaged file would silently become another schedule.
+    // Any bytes are an input of libFuzzer, so a damaged file would silently become another
+    // schedule.
     if !ReproFile::is_text(&bytes) {
         return Err(
             "expected a schedule as text, which starts with `# modelfuzz schedule`\n\

@@ -308,7 +308,8 @@ impl<'t> Writer<'_, 't> {
         None
     }
 
-    /// Collects the names of a definition among `members`, and among the members of their instances.
+    /// Collects the names of a definition among `members`, and among the members of their
+    /// instances.
     fn collect_names(
         &self,
         wanted: DefId,
