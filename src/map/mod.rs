@@ -41,7 +41,12 @@ pub struct MapArgs {
     #[arg(long, value_name = "FILE.tla")]
     out: Option<PathBuf>,
     /// Limit of the search, in units of 100 million steps of the evaluator
-    #[arg(long, value_name = "N", default_value_t = Settings::default().max_work / WORK_PER_EFFORT, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = Settings::default().max_work / WORK_PER_EFFORT,
+        value_parser = clap::value_parser!(u64).range(1..=1_000_000)
+    )]
     effort: u64,
 }
 
@@ -125,7 +130,8 @@ fn module_name(args: &MapArgs, files: &SpecFiles<'_>) -> Result<String, CommandE
     match file.strip_suffix(".tla") {
         Some(name) if is_name(name) && !is_taken(name) => Ok(name.to_owned()),
         _ => Err(CommandError::usage(format!(
-            "invalid value '{}' for '--out': expected the name of a new module, such as {}Mapping.tla",
+            "invalid value '{}' for '--out': expected the name of a new module, such as \
+             {}Mapping.tla",
             path.display(),
             files.module()
         ))),

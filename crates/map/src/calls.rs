@@ -28,8 +28,8 @@ pub(crate) enum Scope {
     Exists {
         pattern: String,
         set: String,
-        /// Whether the set is an interval, or a constant set of numbers. Such a set often only keeps
-        /// the model checker's search small.
+        /// Whether the set is an interval, or a constant set of numbers. Such a set often only
+        /// keeps the model checker's search small.
         is_bound: bool,
     },
     /// `conjunct /\ ...`
@@ -141,7 +141,10 @@ fn scopes(context: &Context) -> Vec<Scope> {
             let is_interval = bound.set.as_ref().is_some_and(
                 |set| matches!(&*set.kind, ExprKind::Apply { op, .. } if &*op.name.name == ".."),
             );
-            let has_numbers = matches!(superset, Some((_, Value::Set(set))) if matches!(set.as_slice(), [Value::Int(_), ..]));
+            let has_numbers = match superset {
+                Some((_, Value::Set(set))) => matches!(set.as_slice(), [Value::Int(_), ..]),
+                _ => false,
+            };
             let is_bound = is_interval || has_numbers;
 
             vec![Scope::Exists {

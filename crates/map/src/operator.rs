@@ -40,7 +40,7 @@ pub struct Case {
     pub actions: Vec<(String, usize)>,
     /// Other actions or arguments that fit the logs as well.
     pub ties: Vec<String>,
-    /// The conditions of the next-state relation that the operator leaves out, such as `v \in 1..3`.
+    /// The conditions of the next-state relation that are left out, such as `v \in 1..3`.
     pub left_out: Vec<String>,
 }
 
