@@ -1,6 +1,7 @@
 //! Events, which a system reports while it executes a schedule, and the values that they contain.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
@@ -26,8 +27,8 @@ pub type Trace = Vec<Event>;
 /// use modelfuzz_adapter::trace::{Event, Value};
 ///
 /// let event = Event::new("Timeout")
-///     .with("i", Value::Node(NodeId(0)))
-///     .with("term", Value::Int(2));
+///     .with("i", NodeId(0))
+///     .with("term", 2);
 /// assert_eq!(event.to_string(), "Timeout(i = n1, term = 2)");
 /// assert_eq!(event.field("term"), Some(&Value::Int(2)));
 /// ```
@@ -54,8 +55,8 @@ impl Event {
 
     /// Adds a field.
     #[must_use]
-    pub fn with(mut self, name: impl Into<Text>, value: Value) -> Event {
-        self.fields.push((name.into(), value));
+    pub fn with(mut self, name: impl Into<Text>, value: impl Into<Value>) -> Event {
+        self.fields.push((name.into(), value.into()));
         self
     }
 
@@ -104,6 +105,9 @@ pub type Text = Cow<'static, str>;
 ///
 /// let entry = Value::record([("term", Value::Int(3)), ("value", Value::constant("Nil"))]);
 /// assert_eq!(Value::Seq(vec![entry]).to_string(), "<<[term |-> 3, value |-> Nil]>>");
+///
+/// let sets = vec![std::collections::BTreeSet::from([2, 1])];
+/// assert_eq!(Value::from(sets).to_string(), "<<{1, 2}>>");
 /// ```
 #[derive(Clone, Debug, Eq, PartialOrd, Ord)]
 pub enum Value {
@@ -167,6 +171,62 @@ impl Value {
         }
     }
 }
+
+impl From<bool> for Value {
+    fn from(truth: bool) -> Value {
+        Value::Bool(truth)
+    }
+}
+
+impl From<NodeId> for Value {
+    fn from(node: NodeId) -> Value {
+        Value::Node(node)
+    }
+}
+
+impl From<&'static str> for Value {
+    fn from(text: &'static str) -> Value {
+        Value::str(text)
+    }
+}
+
+impl From<String> for Value {
+    fn from(text: String) -> Value {
+        Value::Str(text.into())
+    }
+}
+
+/// Converts a list to a sequence.
+impl<T: Into<Value>> From<Vec<T>> for Value {
+    fn from(items: Vec<T>) -> Value {
+        Value::Seq(items.into_iter().map(Into::into).collect())
+    }
+}
+
+impl<T: Into<Value>> From<BTreeSet<T>> for Value {
+    fn from(items: BTreeSet<T>) -> Value {
+        Value::Set(items.into_iter().map(Into::into).collect())
+    }
+}
+
+macro_rules! from_integers {
+    ($($type:ty),*) => {$(
+        /// Converts an integer. A number that does not fit into `i64` becomes a string, so that
+        /// different numbers stay different.
+        impl From<$type> for Value {
+            fn from(number: $type) -> Value {
+                match TryInto::<i64>::try_into(number).ok() {
+                    Some(number) => Value::Int(number),
+                    None => number.to_string().into(),
+                }
+            }
+        }
+    )*};
+}
+
+from_integers!(
+    i8, i16, i32, i64, i128, isize, u8, u16, u32, u64, u128, usize
+);
 
 /// Compares names. Equal names usually have the same address, which is faster to compare than their
 /// text.

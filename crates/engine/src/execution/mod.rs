@@ -1,15 +1,18 @@
 //! Executions: a system runs a schedule, and the model and the oracles check every event.
 
 mod checkpoint;
+mod healing;
 mod progress;
 
 use std::fmt;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 pub use crate::observer::{ModelState, Observer, Visit};
 
 use crate::model::{MAX_SYMMETRIC_NODES, Model};
 use crate::oracle::{Failure, Oracles, wrong};
 use checkpoint::Checkpoint;
+use healing::Repair;
 use modelfuzz_adapter::cluster::{Applied, System};
 use modelfuzz_adapter::observation::{Observation, Observe};
 use modelfuzz_adapter::oracle::{Kind, Selection};
@@ -208,6 +211,12 @@ impl Execution {
         Ok(())
     }
 
+    /// Returns the system to its initial state, without any check.
+    pub fn reset_system(&mut self) {
+        self.checkpoint = None;
+        self.system.reset(&mut Trace::new());
+    }
+
     /// Returns a hash of the current state of the system, if the system provides one.
     pub fn digest(&mut self) -> Option<u64> {
         self.system.digest()
@@ -264,10 +273,27 @@ impl Execution {
         }
     }
 
-    /// Ends an execution after `count` choices. Checks progress if the options ask for it.
+    /// Ends an execution after `count` choices. Heals the cluster if the system has conditions for
+    /// a healed cluster, or if the options ask for progress.
     pub(crate) fn end(&mut self, count: usize, observer: &mut dyn Observer) -> Result<(), Failure> {
-        if self.selection.has(Kind::Progress) {
-            self.check_progress(count, observer)?;
+        let healing_choices = self.system.healing_choices();
+        let needs_progress = self.selection.has(Kind::Progress);
+        let mut repair = Repair {
+            execution: self,
+            observer,
+            index: count,
+        };
+
+        // Failures name the last choice of the schedule, because the later choices are not stored.
+        let at_end = |failure| Failure {
+            choice: count.checked_sub(1),
+            ..failure
+        };
+        if let Some(limit) = healing_choices {
+            repair.check_healing(limit).map_err(at_end)?;
+        }
+        if needs_progress {
+            repair.check_progress().map_err(at_end)?;
         }
         Ok(())
     }
@@ -279,7 +305,15 @@ impl Execution {
         choice: Choice,
         observer: &mut dyn Observer,
     ) -> Result<bool, Failure> {
-        let applied = self.apply_unchecked(choice);
+        observer.before_choice(index, choice);
+
+        // The message that causes a panic is the most important message of the report.
+        let applied = catch_unwind(AssertUnwindSafe(|| self.apply_unchecked(choice)));
+        let applied = applied.unwrap_or_else(|panic| {
+            self.report_movements(observer);
+            resume_unwind(panic)
+        });
+
         self.check(index, choice, &applied, observer)?;
         Ok(applied != Applied::Skipped)
     }

@@ -53,6 +53,20 @@ impl Failure {
         self.class.oracle == SETUP
     }
 
+    /// Returns the lines that follow the class in a report: the event and the reason.
+    pub fn details(&self) -> String {
+        // These checks are not about one event. The reason of `CHECK` starts with its class.
+        match self.class.oracle {
+            CHECK => self
+                .reason
+                .split_once('\n')
+                .map_or("", |(_, rest)| rest)
+                .to_owned(),
+            CRASH | HEALING => self.reason.clone(),
+            _ => format!("event: {}\n{}", self.event, self.reason),
+        }
+    }
+
     /// Creates a failure without a choice. The execution adds the choice.
     pub fn new(class: Class, event: String, reason: String) -> Failure {
         Failure {
@@ -72,8 +86,7 @@ impl fmt::Display for Failure {
             None => writeln!(f, "  when the system started")?,
         }
 
-        writeln!(f, "  event: {}", shorten(&self.event))?;
-        for line in shorten(&self.reason).lines() {
+        for line in shorten(&self.details()).lines() {
             writeln!(f, "  {line}")?;
         }
         Ok(())
@@ -119,6 +132,9 @@ fn panic_class(message: &str, place: Option<(&str, u32)>) -> String {
     let name = file.rsplit(['/', '\\']).next().unwrap_or(file);
     format!("panic at {name}:{line}: {first}")
 }
+
+/// The name of the oracle for conditions that must become true after the cluster has healed.
+pub const HEALING: &str = "healing";
 
 /// The name of the oracle for checks inside the system.
 pub const CHECK: &str = "check";

@@ -1,0 +1,55 @@
+//! Records which choices of an execution had an effect.
+
+use modelfuzz_adapter::cluster::Applied;
+use modelfuzz_adapter::oracle::Kind;
+use modelfuzz_adapter::schedule::{Choice, Schedule};
+
+use super::FailedRun;
+use crate::observer::Observer;
+use crate::oracle::{Class, HEALING};
+
+/// An observer that records how the system applied each choice.
+#[derive(Debug, Default)]
+pub struct AppliedChoices {
+    /// The choices that had an effect, with their indices.
+    done: Vec<(usize, Choice)>,
+    /// The choice that the system has begun, but not completed.
+    interrupted: Option<(usize, Choice)>,
+    last_index: Option<usize>,
+}
+
+impl AppliedChoices {
+    /// Returns the index of the last choice that the system began.
+    pub fn last_index(&self) -> Option<usize> {
+        self.last_index
+    }
+
+    /// Combines the class of a failure with the choices that led to the failure.
+    pub fn failed_run(self, schedule: &Schedule, class: Class) -> FailedRun {
+        // The healing belongs to the check for these failures. For other failures, its choices are
+        // ordinary causes, which the minimiser should see.
+        let is_about_healing = [HEALING, Kind::Progress.name()].contains(&class.oracle);
+
+        let mut done = Vec::new();
+        for (index, choice) in self.done.into_iter().chain(self.interrupted) {
+            if index < schedule.0.len() || !is_about_healing {
+                done.push(choice);
+            }
+        }
+        FailedRun { class, done }
+    }
+}
+
+impl Observer for AppliedChoices {
+    fn before_choice(&mut self, index: usize, choice: Choice) {
+        self.interrupted = Some((index, choice));
+        self.last_index = Some(index);
+    }
+
+    fn choice(&mut self, index: usize, _: Choice, applied: &Applied) {
+        self.interrupted = None;
+        if let Applied::Done(done) = applied {
+            self.done.push((index, *done));
+        }
+    }
+}

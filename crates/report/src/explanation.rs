@@ -1,0 +1,307 @@
+//! A recorded execution with its failure and the steps that can have led to the failure.
+
+use std::collections::BTreeSet;
+
+use modelfuzz_adapter::cluster::Moved;
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, Schedule};
+use modelfuzz_engine::model::INTERNAL_ACTION;
+use modelfuzz_engine::oracle::{CHECK, CRASH, Failure, HEALING, INVARIANT};
+use modelfuzz_tla::State;
+use modelfuzz_tla::value::Symbol;
+
+use super::recording::{Message, Messages, Recording, SpecStep, Step, add_implied_messages, ends};
+
+/// A description of the system that was run.
+#[derive(Clone, Debug, Default)]
+pub struct Subject {
+    /// The name of the target.
+    pub target: String,
+    /// The options that differ from the defaults, as arguments.
+    pub options: Vec<String>,
+    /// The number of nodes.
+    pub nodes: u8,
+    /// The variables of the spec, in the order of its states. There are none without a model.
+    pub variables: Vec<Symbol>,
+}
+
+/// An execution, ready to be printed in different formats.
+#[derive(Debug)]
+pub struct Explanation {
+    /// The system that was run.
+    pub subject: Subject,
+    /// The start of the system, then one step for each choice.
+    pub steps: Vec<Step>,
+    /// The failure, if there is one.
+    pub failure: Option<Failure>,
+    /// The position in `steps` where the failure happened.
+    pub violation: Option<usize>,
+    /// For each step whether it can have led to the failure. Without a failure, all are true.
+    pub cone: Vec<bool>,
+    /// The number of choices in the schedule.
+    pub choices: usize,
+    initial: Vec<State>,
+    rejected: Option<(Option<State>, State)>,
+    messages: Messages,
+}
+
+impl Explanation {
+    /// Combines the recording of an execution with its failure.
+    pub fn new(
+        subject: Subject,
+        schedule: &Schedule,
+        recording: Recording,
+        failure: Option<Failure>,
+    ) -> Explanation {
+        let Recording {
+            initial,
+            mut steps,
+            interrupted,
+            rejected,
+            ..
+        } = recording;
+        steps.extend(interrupted);
+        let violation = failure.as_ref().map(|failure| failed_step(failure, &steps));
+
+        add_implied_messages(&mut steps);
+        let messages = Messages::new(&steps);
+
+        // A condition over all nodes can depend on each step, even without any message.
+        let is_global = |failure: &Failure| [CHECK, HEALING].contains(&failure.class.oracle);
+        let cone = if failure.as_ref().is_some_and(is_global) {
+            vec![true; steps.len()]
+        } else {
+            causal_cone(&steps, &messages, violation)
+        };
+
+        let choices = schedule.0.len();
+        Explanation {
+            subject,
+            steps,
+            failure,
+            violation,
+            cone,
+            choices,
+            initial,
+            rejected,
+            messages,
+        }
+    }
+
+    /// Returns all nodes.
+    pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (0..self.subject.nodes).map(NodeId)
+    }
+
+    /// Returns all messages, sorted by number.
+    pub fn messages(&self) -> impl Iterator<Item = &Message> {
+        self.messages.iter()
+    }
+
+    /// Returns the message with this number.
+    pub fn message(&self, number: u64) -> Option<&Message> {
+        self.messages.get(number)
+    }
+
+    /// Returns whether the step at this position can have led to the failure.
+    pub fn matters(&self, position: usize) -> bool {
+        self.cone[position]
+    }
+
+    /// Returns the failure if it happened in the step at this position.
+    pub fn failure_at(&self, position: usize) -> Option<&Failure> {
+        self.failure
+            .as_ref()
+            .filter(|_| self.violation == Some(position))
+    }
+
+    /// Returns a behaviour of the spec that matches the events: the states, and the action that led
+    /// to each state. If the failure is a violated invariant, the last state violates it.
+    pub fn followed(&self) -> (Vec<State>, Vec<String>) {
+        // The states are collected from the last one to the first one.
+        let (mut states, mut actions) = self.violating_states();
+        for recorded in self.steps.iter().flat_map(|step| &step.events).rev() {
+            // Going backwards, the step of the event comes first, then the internal steps before
+            // it.
+            let mut internal = false;
+            loop {
+                let leads_here = |step: &&SpecStep| {
+                    step.internal == internal
+                        && states.last().is_none_or(|state| *state == step.after)
+                };
+                let Some(step) = recorded.steps.iter().find(leads_here) else {
+                    break;
+                };
+
+                if states.is_empty() {
+                    states.push(step.after.clone());
+                }
+                states.push(step.before.clone());
+                actions.push(if internal {
+                    INTERNAL_ACTION.to_owned()
+                } else {
+                    recorded.event.name.to_string()
+                });
+                internal = true;
+            }
+        }
+
+        // No event led to a step, so the behaviour is only an initial state.
+        if states.is_empty() {
+            states.extend(self.initial.first().cloned());
+        }
+        actions.push("Init".to_owned());
+
+        states.reverse();
+        actions.reverse();
+        (states, actions)
+    }
+
+    /// Returns the state that violates an invariant, then the state before it.
+    fn violating_states(&self) -> (Vec<State>, Vec<String>) {
+        let (Some(failure), Some((before, after))) = (&self.failure, &self.rejected) else {
+            return (Vec::new(), Vec::new());
+        };
+        if failure.class.oracle != INVARIANT {
+            return (Vec::new(), Vec::new());
+        }
+
+        match before {
+            Some(before) => {
+                let action = failure.event.chars().take_while(|c| *c != '(').collect();
+                (vec![after.clone(), before.clone()], vec![action])
+            }
+            None => (vec![after.clone()], Vec::new()),
+        }
+    }
+}
+
+/// Returns the position of the step that failed.
+fn failed_step(failure: &Failure, steps: &[Step]) -> usize {
+    // An execution ends at its failure, unless the system catches its own panic.
+    let last = steps.len() - 1;
+    if failure.class.oracle != CRASH {
+        return last;
+    }
+
+    // Step 0 is the start, so the choice with index 0 is step 1.
+    let number = failure.choice.map_or(0, |index| index + 1);
+    let position = steps.iter().position(|step| step.number == number);
+    position.unwrap_or(last)
+}
+
+/// Returns for each step whether it can have led to the failure (happened-before relation, Lamport,
+/// 1978). A loss or a reordering also counts if it decided which message a later step received.
+fn causal_cone(steps: &[Step], messages: &Messages, violation: Option<usize>) -> Vec<bool> {
+    let Some(violation) = violation else {
+        return vec![true; steps.len()];
+    };
+
+    let mut past = Past {
+        // Every step depends on the start of the system, at position 0.
+        needed: BTreeSet::from([0, violation]),
+        ..Past::default()
+    };
+    let mut cone = vec![false; steps.len()];
+    for (position, step) in steps.iter().enumerate().take(violation + 1).rev() {
+        if past.includes(position, step) {
+            cone[position] = true;
+            past.add(step, messages);
+        }
+    }
+    cone
+}
+
+/// The causes that are known so far, while the steps are visited backwards.
+#[derive(Debug, Default)]
+struct Past {
+    /// Positions of steps that sent or copied a relevant message.
+    needed: BTreeSet<usize>,
+    /// The nodes whose earlier steps are relevant.
+    nodes: BTreeSet<NodeId>,
+    /// The links whose earlier losses and reorderings are relevant.
+    links: BTreeSet<(NodeId, NodeId)>,
+}
+
+impl Past {
+    /// Returns whether a step can have influenced one of the later steps that were added.
+    fn includes(&self, position: usize, step: &Step) -> bool {
+        let on_link = match step.choice {
+            Some(Choice::Drop { link, .. } | Choice::Reorder { link, .. }) if step.done => {
+                self.links.contains(&ends(link))
+            }
+            _ => false,
+        };
+
+        self.needed.contains(&position)
+            || on_link
+            || active_nodes(step)
+                .iter()
+                .any(|node| self.nodes.contains(node))
+    }
+
+    /// Makes the causes of a step relevant: the past of its nodes, and the origins of its messages.
+    fn add(&mut self, step: &Step, messages: &Messages) {
+        self.nodes.extend(active_nodes(step));
+
+        for movement in &step.movements {
+            match movement.what {
+                Moved::Sent { .. } => continue,
+                Moved::Copied { of } => self
+                    .needed
+                    .extend(messages.get(of).map(|message| message.sent)),
+                Moved::Delivered | Moved::Lost | Moved::Unsent => {
+                    self.links.insert((movement.from, movement.to));
+                    let Some(message) = messages.get(movement.message) else {
+                        continue;
+                    };
+                    self.needed.insert(message.sent);
+                    self.needed
+                        .extend(message.copied.map(|(_, position)| position));
+                }
+            }
+        }
+    }
+}
+
+/// Returns the nodes that did something in a step.
+pub(super) fn active_nodes(step: &Step) -> Vec<NodeId> {
+    let mut nodes: Vec<NodeId> = Vec::new();
+    if step.done
+        && let Some(node) = step.choice.and_then(choice_node)
+    {
+        nodes.push(node);
+    }
+
+    for movement in &step.movements {
+        let node = match movement.what {
+            Moved::Sent { .. } => movement.from,
+            Moved::Delivered => movement.to,
+            Moved::Copied { .. } | Moved::Lost | Moved::Unsent => continue,
+        };
+        if !nodes.contains(&node) {
+            nodes.push(node);
+        }
+    }
+    nodes
+}
+
+/// Returns the node of a choice that concerns one node and no message.
+pub(super) fn choice_node(choice: Choice) -> Option<NodeId> {
+    match choice {
+        Choice::Timeout { node }
+        | Choice::Tick { node, .. }
+        | Choice::Write { node, .. }
+        | Choice::Read { node }
+        | Choice::Crash { node, .. }
+        | Choice::Restart { node }
+        | Choice::Disk { node, .. }
+        | Choice::Late { node, .. } => Some(NodeId(node.0)),
+        Choice::Deliver { .. }
+        | Choice::Reorder { .. }
+        | Choice::Drop { .. }
+        | Choice::Duplicate { .. }
+        | Choice::Partition { .. }
+        | Choice::Heal => None,
+    }
+}

@@ -1,0 +1,389 @@
+//! An execution as an HTML page without external resources: rows of text next to a diagram of the
+//! nodes.
+//!
+//! The text is wrapped here, and all lines have the same height. So the height of each row is
+//! known, and the diagram (an SVG without text) fits the rows with any font.
+
+mod diagram;
+
+use diagram::{Lanes, draw};
+use modelfuzz_adapter::cluster::Moved;
+use modelfuzz_cli::{escape, quoted};
+use modelfuzz_tla::state_changes;
+use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
+
+use super::explanation::Explanation;
+use super::recording::{RecordedEvent, Step};
+
+/// Returns the page.
+pub fn html(explanation: &Explanation) -> String {
+    let rows = rows(explanation);
+    let lanes = Lanes::new(explanation.subject.nodes);
+    let title = escape(&format!(
+        "{}: {}",
+        explanation.subject.target,
+        verdict(explanation)
+    ));
+
+    let mut page = String::new();
+    page.push_str(&format!(
+        "<!DOCTYPE html>\n\
+         <html lang=\"en\">\n\
+         <head>\n\
+         <meta charset=\"utf-8\">\n\
+         <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src \
+         'unsafe-inline'; script-src 'unsafe-inline'\">\n\
+         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
+         <title>{title}</title>\n\
+         <style>\n\
+         {}</style>\n\
+         </head>\n\
+         <body>\n",
+        include_str!("style.css")
+    ));
+    add_header(explanation, &mut page);
+
+    push_line!(page, "<main>");
+    lanes.add_names(explanation, &mut page);
+    push_line!(page, "<div class=\"chart\">");
+    for row in &rows {
+        row.add(&lanes, &mut page);
+    }
+    draw(explanation, &rows, &lanes, &mut page);
+
+    page.push_str(&format!(
+        "</div>\n</main>\n<script>\n{}</script>\n</body>\n</html>\n",
+        include_str!("script.js")
+    ));
+    page
+}
+
+fn verdict(explanation: &Explanation) -> String {
+    match &explanation.failure {
+        Some(failure) => failure.class.to_string(),
+        None => "no failure".to_owned(),
+    }
+}
+
+fn add_header(explanation: &Explanation, page: &mut String) {
+    let subject = &explanation.subject;
+    let mut command = subject.target.clone();
+    for option in &subject.options {
+        command += &format!(" {}", quoted(option));
+    }
+    push_line!(page, "<header>\n<h1>{}</h1>", escape(&command));
+
+    let class = if explanation.failure.is_some() {
+        "verdict bad"
+    } else {
+        "verdict"
+    };
+    page.push_str(&format!(
+        "<p class=\"{class}\">{}",
+        escape(&verdict(explanation))
+    ));
+    if let Some(position) = explanation.violation {
+        let step = &explanation.steps[position];
+        page.push_str(&format!(
+            " <a id=\"violation\" href=\"#step-{0}\">at step {0}</a>",
+            step.number
+        ));
+    }
+
+    page.push_str(
+        "</p>\n\
+         <p class=\"keys\">Keys: <kbd>j</kbd> next step, <kbd>k</kbd> previous step, <kbd>n</kbd> \
+         and <kbd>p</kbd> the same among the steps that can have led to the failure, <kbd>v</kbd> \
+         the failure, <kbd>a</kbd> all steps.<br>\n\
+         Dot: the node acts. Diamond: a request of the client, or a crash, restart, loss or \
+         partition. Arrow: a message (dashed: a copy, cross: lost, ring: still in the network). \
+         Grey band: the node is down. Coloured bands: the two sides of a partition.</p>\n\
+         </header>\n\
+         <input type=\"checkbox\" id=\"all\"><label for=\"all\">highlight all steps, not only \
+         those that can have led to the failure</label>\n",
+    );
+}
+
+/// The height of a line in pixels, as in `style.css`.
+const LINE_HEIGHT: usize = 18;
+
+/// The space above and below the lines of a row in pixels, as in `style.css`.
+const PADDING: usize = 6;
+
+/// The maximum width of a line in columns.
+const MAX_COLUMNS: usize = 110;
+
+/// The maximum number of lines for an event or a change. A tooltip shows the whole text.
+const MAX_LINES: usize = 3;
+
+/// The maximum number of columns for the content of a message. The tooltips of arrows show the
+/// whole content.
+const MAX_CONTENT_COLUMNS: usize = 80;
+
+/// The row of a step.
+#[derive(Debug)]
+struct Row {
+    number: usize,
+    lines: Vec<Line>,
+    /// The distance from the top of the diagram in pixels.
+    top: usize,
+    /// The height in pixels.
+    height: usize,
+    /// Whether the step can have led to the failure.
+    matters: bool,
+    /// Whether the failure happened in this step.
+    violation: bool,
+}
+
+/// A line of text.
+#[derive(Debug)]
+struct Line {
+    /// The class in `style.css`.
+    class: &'static str,
+    text: String,
+    /// The whole text, if `text` is only the start.
+    tooltip: Option<String>,
+}
+
+impl Row {
+    /// Returns the vertical position of the step in the diagram: the middle of the first line.
+    fn middle(&self) -> usize {
+        self.top + PADDING + LINE_HEIGHT / 2
+    }
+
+    fn bottom(&self) -> usize {
+        self.top + self.height
+    }
+
+    fn add(&self, lanes: &Lanes, page: &mut String) {
+        let Row {
+            number,
+            lines,
+            height,
+            matters,
+            violation,
+            ..
+        } = self;
+        let class = if *matters { "row in" } else { "row out" };
+        let violation = if *violation { " violation" } else { "" };
+        push_line!(
+            page,
+            "<section id=\"step-{number}\" class=\"{class}{violation}\" \
+             style=\"height:{height}px\">"
+        );
+        push_line!(
+            page,
+            "<a class=\"number\" href=\"#step-{number}\">{number}</a>"
+        );
+
+        push_line!(
+            page,
+            "<div class=\"text\" style=\"left:{}px\">",
+            lanes.text()
+        );
+        for line in lines {
+            let tooltip = match &line.tooltip {
+                Some(text) => format!(" title=\"{}\"", escape(text)),
+                None => String::new(),
+            };
+            push_line!(
+                page,
+                "<div class=\"{}\"{tooltip}>{}</div>",
+                line.class,
+                escape(&line.text)
+            );
+        }
+        push_line!(page, "</div>\n</section>");
+    }
+}
+
+fn rows(explanation: &Explanation) -> Vec<Row> {
+    let mut rows = Vec::new();
+    let mut top = 0;
+
+    for (position, step) in explanation.steps.iter().enumerate() {
+        let lines = lines(explanation, position, step);
+        let height = lines.len() * LINE_HEIGHT + 2 * PADDING;
+        rows.push(Row {
+            number: step.number,
+            lines,
+            top,
+            height,
+            matters: explanation.matters(position),
+            violation: explanation.violation == Some(position),
+        });
+        top += height;
+    }
+    rows
+}
+
+fn lines(explanation: &Explanation, position: usize, step: &Step) -> Vec<Line> {
+    let mut lines = Vec::new();
+    let class = if step.done { "choice" } else { "skipped" };
+    add_text(&mut lines, class, &step.title());
+
+    add_messages(explanation, step, &mut lines);
+    for event in &step.events {
+        add_event(explanation, event, &mut lines);
+    }
+
+    if let Some(failure) = explanation.failure_at(position) {
+        let summary = format!("failure: {}", failure.class);
+        add_text(&mut lines, "failure", &summary);
+        for line in failure.details().lines() {
+            add_text(&mut lines, "failure", &format!("  {line}"));
+        }
+    }
+    lines
+}
+
+fn add_text(lines: &mut Vec<Line>, class: &'static str, text: &str) {
+    lines.extend(wrap(text, MAX_COLUMNS).into_iter().map(|text| Line {
+        class,
+        text,
+        tooltip: None,
+    }));
+}
+
+/// Adds the first lines of a text that may be long.
+fn add_start(lines: &mut Vec<Line>, class: &'static str, text: &str) {
+    // Four columns stay free for ` ...`.
+    let mut start = wrap(text, MAX_COLUMNS - 4);
+    let mut tooltip = None;
+    if start.len() > MAX_LINES {
+        start.truncate(MAX_LINES);
+        start[MAX_LINES - 1].push_str(" ...");
+        tooltip = Some(text.to_owned());
+    }
+
+    for text in start {
+        lines.push(Line {
+            class,
+            text,
+            tooltip: tooltip.clone(),
+        });
+    }
+}
+
+fn add_messages(explanation: &Explanation, step: &Step, lines: &mut Vec<Line>) {
+    let mut sent = Vec::new();
+    for movement in &step.movements {
+        let number = movement.message;
+        let text = match movement.what {
+            Moved::Sent { .. } => {
+                sent.push(format!("m{number}->{}", movement.to));
+                continue;
+            }
+            Moved::Copied { of } => format!("m{number} is a copy of m{of}"),
+            Moved::Delivered => format!("{} receives m{number}", movement.to),
+            Moved::Lost => format!("m{number} is lost"),
+            Moved::Unsent => format!("m{number} is lost in the crash"),
+        };
+
+        // A system with its own network may not have reported that it sent the message.
+        let Some(message) = explanation.message(number) else {
+            add_text(lines, "message", &text);
+            continue;
+        };
+
+        let sent = explanation.steps[message.sent].number;
+        let content = &message.content;
+        let cut: String = content.chars().take(MAX_CONTENT_COLUMNS).collect();
+        let more = if cut.len() < content.len() { "..." } else { "" };
+        add_text(
+            lines,
+            "message",
+            &format!("{text}, sent at {sent}: {cut}{more}"),
+        );
+    }
+
+    if !sent.is_empty() {
+        add_text(lines, "message", &format!("sends {}", sent.join(", ")));
+    }
+}
+
+fn add_event(
+    explanation: &Explanation,
+    RecordedEvent { event, steps }: &RecordedEvent,
+    lines: &mut Vec<Line>,
+) {
+    add_start(lines, "event", &event.to_string());
+
+    for (index, step) in steps.iter().enumerate() {
+        if index > 0 {
+            add_text(
+                lines,
+                "change",
+                &format!("  or by another step of {}:", event.name),
+            );
+        }
+        for change in state_changes(&explanation.subject.variables, &step.before, &step.after) {
+            add_start(lines, "change", &format!("  {change}"));
+        }
+    }
+}
+
+/// The indentation of wrapped lines.
+const CONTINUED: &str = "    ";
+
+/// Wraps text into lines of at most `columns` columns, if possible at spaces.
+fn wrap(text: &str, columns: usize) -> Vec<String> {
+    let mut lines = Vec::new();
+    for line in text.lines() {
+        let mut rest = line.to_owned();
+        while rest.width() > columns {
+            let tail = rest.split_off(break_position(&rest, columns));
+            lines.push(rest.trim_end().to_owned());
+            rest = format!("{CONTINUED}{}", tail.trim_start());
+        }
+        lines.push(rest);
+    }
+    lines
+}
+
+/// Returns the index where a line that is too wide is broken: after the last space in the second
+/// half, or at the limit.
+fn break_position(line: &str, columns: usize) -> usize {
+    let mut width = 0;
+    let mut full = line.len();
+    let mut space = None;
+    for (at, c) in line.char_indices() {
+        width += c.width().unwrap_or(1);
+        if width > columns {
+            full = at;
+            break;
+        }
+        if c == ' ' && width > columns / 2 {
+            space = Some(at + 1);
+        }
+    }
+
+    // A line must contain more than its indentation. Otherwise, `wrap` would not end.
+    let least = line
+        .char_indices()
+        .nth(CONTINUED.len() + 1)
+        .map_or(line.len(), |(at, _)| at);
+    space.unwrap_or(full).max(least)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_lines_are_wrapped() {
+        assert_eq!(
+            wrap("one two three four", 10),
+            ["one two", "    three", "    four"]
+        );
+        assert_eq!(
+            wrap("aaaaaaaaaaaaaaaaaaaa", 10),
+            ["aaaaaaaaaa", "    aaaaaa", "    aaaa"]
+        );
+        assert_eq!(wrap("a\n\n b", 10), ["a", "", " b"]);
+        let wide = wrap(&"漢".repeat(40), 10);
+        assert!(wide.iter().all(|line| line.width() <= 10), "{wide:?}");
+        assert_eq!(wide.concat().matches('漢').count(), 40);
+        assert!(wrap("", 10).is_empty());
+    }
+}

@@ -1,0 +1,299 @@
+//! Records an execution with its messages, events and spec states.
+
+use modelfuzz_adapter::cluster::{Applied, Moved, Movement};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, LinkRef};
+use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz_engine::execution::{ModelState, Observer, Visit};
+use modelfuzz_engine::model::INTERNAL_ACTION;
+use modelfuzz_tla::State;
+
+/// The start of the system or a choice, with everything that it caused.
+#[derive(Debug)]
+pub struct Step {
+    /// 0 for the start, otherwise the number of the choice from 1.
+    pub number: usize,
+    /// The choice as the system applied it, or as the schedule has it if it had no effect. The
+    /// start has no choice.
+    pub choice: Option<Choice>,
+    /// Whether the choice had an effect.
+    pub done: bool,
+    /// The movements of messages, in order.
+    pub movements: Vec<Movement>,
+    /// The events, in order.
+    pub events: Vec<RecordedEvent>,
+}
+
+/// An event and the steps of the spec that match it.
+#[derive(Debug)]
+pub struct RecordedEvent {
+    /// The event.
+    pub event: Event,
+    /// The matching steps. There are none if the model ignores the event or rejects it.
+    pub steps: Vec<SpecStep>,
+}
+
+/// A step of the spec.
+#[derive(Debug)]
+pub struct SpecStep {
+    /// The state before the step.
+    pub before: State,
+    /// The state after the step.
+    pub after: State,
+    /// Whether this is an internal step, which has no event. Internal steps come before the step of
+    /// the event.
+    pub internal: bool,
+}
+
+/// Records an execution for an [`Explanation`](super::Explanation).
+#[derive(Debug)]
+pub struct Recording {
+    choices: usize,
+    pub(super) initial: Vec<State>,
+    pub(super) steps: Vec<Step>,
+    /// The step of a choice that the system has begun, but not completed.
+    pub(super) interrupted: Option<Step>,
+    /// The states before and after a step that the model rejected.
+    pub(super) rejected: Option<(Option<State>, State)>,
+}
+
+impl Recording {
+    /// Creates a recording for a schedule of `choices` choices.
+    ///
+    /// The execution may add choices of its own. They are recorded only if they have an effect.
+    pub fn new(choices: usize) -> Recording {
+        Recording {
+            choices,
+            initial: Vec::new(),
+            steps: vec![Step::new(0, None, true)],
+            interrupted: None,
+            rejected: None,
+        }
+    }
+
+    fn current_step(&mut self) -> &mut Step {
+        self.steps
+            .last_mut()
+            .expect("a recording begins with the start of the system")
+    }
+}
+
+impl Step {
+    pub(super) fn new(number: usize, choice: Option<Choice>, done: bool) -> Step {
+        Step {
+            number,
+            choice,
+            done,
+            movements: Vec::new(),
+            events: Vec::new(),
+        }
+    }
+
+    /// Returns the choice as text, or `start`.
+    pub fn title(&self) -> String {
+        match self.choice {
+            Some(choice) if self.done => choice.to_string(),
+            Some(choice) => format!("{choice} (no effect)"),
+            None => "start".to_owned(),
+        }
+    }
+}
+
+impl Observer for Recording {
+    fn before_choice(&mut self, index: usize, choice: Choice) {
+        self.interrupted = Some(Step::new(index + 1, Some(choice), true));
+    }
+
+    fn choice(&mut self, index: usize, choice: Choice, applied: &Applied) {
+        self.interrupted = None;
+        match applied {
+            Applied::Done(done) => self.steps.push(Step::new(index + 1, Some(*done), true)),
+            Applied::Skipped if index < self.choices => {
+                self.steps.push(Step::new(index + 1, Some(choice), false))
+            }
+            // The execution added this choice to heal the cluster. It is not part of the schedule.
+            Applied::Skipped => {}
+        }
+    }
+
+    fn watches_messages(&self) -> bool {
+        true
+    }
+
+    fn movement(&mut self, movement: &Movement) {
+        match &mut self.interrupted {
+            Some(step) => step.movements.push(movement.clone()),
+            None => self.current_step().movements.push(movement.clone()),
+        }
+    }
+
+    fn event(&mut self, event: &Event) {
+        self.current_step().events.push(RecordedEvent {
+            event: event.clone(),
+            steps: Vec::new(),
+        });
+    }
+
+    fn visit(&mut self, visit: Visit<'_>) {
+        let after = visit.after.to_state();
+        let Some(before) = visit.before else {
+            self.initial.push(after);
+            return;
+        };
+
+        if let Some(event) = self.current_step().events.last_mut() {
+            let internal = visit.action == INTERNAL_ACTION;
+            event.steps.push(SpecStep {
+                before: before.to_state(),
+                after,
+                internal,
+            });
+        }
+    }
+
+    fn rejected(&mut self, visit: Visit<'_>) {
+        self.rejected = Some((
+            visit.before.map(ModelState::to_state),
+            visit.after.to_state(),
+        ));
+    }
+}
+
+/// A message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Message {
+    /// The number of the message, from 1.
+    pub number: u64,
+    /// The sender.
+    pub from: NodeId,
+    /// The receiver.
+    pub to: NodeId,
+    /// The content as text.
+    pub content: String,
+    /// The position of the step that sent the message, or the original of a copy.
+    pub sent: usize,
+    /// For a copy, the number of the original and the position of the step that made the copy.
+    pub copied: Option<(u64, usize)>,
+    /// Whether the message waited until the disk of its sender was synced.
+    pub waits: bool,
+    /// The end of the message.
+    pub end: End,
+}
+
+/// The end of a message, with the position of the step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum End {
+    /// The message is still in the network.
+    Pending,
+    /// The message was delivered.
+    Delivered(usize),
+    /// The message was dropped, or its receiver was down.
+    Lost(usize),
+    /// The sender crashed before it sent the message.
+    Unsent(usize),
+}
+
+/// The messages of an execution, sorted by number.
+#[derive(Debug, Default)]
+pub(super) struct Messages(Vec<Message>);
+
+impl Messages {
+    pub(super) fn new(steps: &[Step]) -> Messages {
+        let mut messages = Messages::default();
+        for (position, step) in steps.iter().enumerate() {
+            for movement in &step.movements {
+                messages.add(movement, position);
+            }
+        }
+        messages
+    }
+
+    pub(super) fn get(&self, number: u64) -> Option<&Message> {
+        Some(&self.0[self.index(number)?])
+    }
+
+    fn index(&self, number: u64) -> Option<usize> {
+        self.0
+            .binary_search_by_key(&number, |message| message.number)
+            .ok()
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Message> {
+        self.0.iter()
+    }
+
+    /// Records a movement of the step at position `at`.
+    ///
+    /// Systems with their own network report movements, too. So a number may be unknown.
+    fn add(&mut self, movement: &Movement, at: usize) {
+        let mut message = Message {
+            number: movement.message,
+            from: movement.from,
+            to: movement.to,
+            content: String::new(),
+            sent: at,
+            copied: None,
+            waits: false,
+            end: End::Pending,
+        };
+
+        match &movement.what {
+            Moved::Sent { content, waits } => {
+                message.content = content.to_string();
+                message.waits = *waits;
+                self.0.push(message);
+            }
+            Moved::Copied { of } => {
+                if let Some(original) = self.get(*of) {
+                    message.content = original.content.clone();
+                    message.sent = original.sent;
+                }
+                message.copied = Some((*of, at));
+                self.0.push(message);
+            }
+            Moved::Delivered => self.end(message.number, End::Delivered(at)),
+            Moved::Lost => self.end(message.number, End::Lost(at)),
+            Moved::Unsent => self.end(message.number, End::Unsent(at)),
+        }
+    }
+
+    fn end(&mut self, number: u64, end: End) {
+        if let Some(index) = self.index(number) {
+            self.0[index].end = end;
+        }
+    }
+}
+
+/// Adds a message to each delivery of a system that does not report movements of messages.
+pub(super) fn add_implied_messages(steps: &mut [Step]) {
+    if steps.iter().any(|step| !step.movements.is_empty()) {
+        return;
+    }
+
+    let mut message = 0;
+    for step in steps.iter_mut().filter(|step| step.done) {
+        let Some(Choice::Deliver { link, .. }) = step.choice else {
+            continue;
+        };
+
+        message += 1;
+        let (from, to) = ends(link);
+        let sent = Moved::Sent {
+            content: Value::constant("a message"),
+            waits: false,
+        };
+        for what in [sent, Moved::Delivered] {
+            step.movements.push(Movement {
+                message,
+                from,
+                to,
+                what,
+            });
+        }
+    }
+}
+
+/// Returns the sender and the receiver of a link that the system used.
+pub(super) fn ends(LinkRef(link): LinkRef) -> (NodeId, NodeId) {
+    (NodeId(link >> 4), NodeId(link & 15))
+}

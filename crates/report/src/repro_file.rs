@@ -1,0 +1,497 @@
+//! Text files that reproduce a failure years later: a schedule with its options, its events and its
+//! failure.
+//!
+//! A file contains a schedule in its [text form](modelfuzz_adapter::schedule::text). Comments at
+//! the start and after each choice contain the rest:
+//!
+//! ```text
+//! # modelfuzz schedule, format 1
+//! # target raft_rs
+//! # nodes 5
+//! # options --nodes=5
+//! # spec 1:8f3d0c5b7a9e1f24        version of the hash, and XXH3-64 of the modules
+//! # config 1:02a4b1c93d5e6f70      the same for the configuration
+//! # finding conformance: ...       the class of the failure
+//! #> Event(...)                    an event of the start, or of the choice above
+//! #= 51b0e2f7a3c4d689              XXH3-64 of the spec states that match these events
+//! timeout n1
+//! #> Timeout(...)
+//! #= ...
+//! ```
+//!
+//! The first line distinguishes the file from an input of libFuzzer, which may contain any bytes.
+//! All commands accept both.
+
+use std::fmt;
+
+use modelfuzz_adapter::schedule::Schedule;
+use modelfuzz_adapter::schedule::text::TextError;
+use modelfuzz_adapter::{Options, SpecFiles, Target};
+use modelfuzz_engine::oracle::{Class, Failure};
+use modelfuzz_tla::hash::{STABLE_VERSION, stable64};
+
+use super::execution_log::{ExecutionLog, LoggedStep};
+
+/// The start of the first line. The number of the format follows.
+const MAGIC: &str = "# modelfuzz schedule, format ";
+
+/// The only format so far.
+const FORMAT: u32 = 1;
+
+/// Replaces the hash of spec states in steps without any.
+const NO_STATES: &str = "-";
+
+/// A schedule with everything that is needed to run it again and to compare the executions.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ReproFile {
+    /// The name of the target.
+    pub target: Option<String>,
+    /// The options that differ from the defaults, as arguments. They are not checked and may name
+    /// code.
+    pub options: Vec<String>,
+    /// The class of the failure.
+    pub failure: Option<String>,
+    /// The schedule.
+    pub schedule: Schedule,
+    /// The number of nodes, as text.
+    pub nodes: Option<String>,
+    spec: Option<String>,
+    config: Option<String>,
+    /// The recorded start of the system, then one step for each executed choice. Empty if nothing
+    /// was recorded.
+    pub steps: Vec<RecordedStep>,
+}
+
+/// The recorded effects of the start of the system or of one choice.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RecordedStep {
+    events: Vec<String>,
+    /// The hash of the spec states in hexadecimal, or [`NO_STATES`].
+    states: String,
+}
+
+/// An error in the text of a [`ReproFile`].
+#[derive(Debug)]
+pub enum ReproFileError {
+    /// The first line names a format that this version cannot read.
+    Format(String),
+    /// A line is not a choice.
+    Schedule(TextError),
+}
+
+impl fmt::Display for ReproFileError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ReproFileError::Format(format) => write!(
+                f,
+                "unsupported format '{format}': this version reads format {FORMAT}; use the \
+                 version of modelfuzz that wrote the file, or a newer one"
+            ),
+            ReproFileError::Schedule(error) => error.fmt(f),
+        }
+    }
+}
+
+impl std::error::Error for ReproFileError {}
+
+impl ReproFile {
+    /// Creates the contents of a file for a schedule that has not been executed. The caller
+    /// adds [`ReproFile::options`] if the options are not the defaults of the target.
+    pub fn new(target: &dyn Target, options: &Options, schedule: &Schedule) -> ReproFile {
+        let mut file = ReproFile {
+            target: Some(target.name().to_owned()),
+            schedule: schedule.clone(),
+            nodes: Some(options.nodes.to_string()),
+            ..ReproFile::default()
+        };
+
+        // A missing spec is reported when the execution is set up.
+        if options.model
+            && let Ok(files) = target.spec(options)
+        {
+            file.spec = Some(hash_files(&files, |name| name != files.config));
+            file.config = Some(hash_files(&files, |name| name == files.config));
+        }
+        file
+    }
+
+    /// Replaces the schedule.
+    #[must_use]
+    pub fn with_schedule(self, schedule: Schedule) -> ReproFile {
+        ReproFile { schedule, ..self }
+    }
+
+    /// Adds the events and the failure of an execution.
+    #[must_use]
+    pub fn with_execution(self, log: &ExecutionLog, failure: Option<&Failure>) -> ReproFile {
+        let steps = log.steps.iter().map(RecordedStep::new).collect();
+        ReproFile {
+            steps,
+            failure: failure.map(|failure| one_line(&failure.class.to_string())),
+            ..self
+        }
+    }
+
+    /// Adds the class of a failure whose events are not known.
+    #[must_use]
+    pub fn with_class(self, class: &Class) -> ReproFile {
+        ReproFile {
+            failure: Some(one_line(&class.to_string())),
+            ..self
+        }
+    }
+
+    /// Returns whether the bytes of a file have this format.
+    pub fn is_text(bytes: &[u8]) -> bool {
+        bytes.starts_with(MAGIC.as_bytes())
+    }
+
+    /// Parses the text of a file.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the schedule is invalid or the format is newer than this version.
+    pub fn parse(text: &str) -> Result<ReproFile, ReproFileError> {
+        let first = text.lines().next().unwrap_or("");
+        let format = first.strip_prefix(MAGIC).unwrap_or("").trim();
+        if format != FORMAT.to_string() {
+            return Err(ReproFileError::Format(format.to_owned()));
+        }
+
+        let schedule = text.parse().map_err(ReproFileError::Schedule)?;
+        let mut file = ReproFile {
+            schedule,
+            ..ReproFile::default()
+        };
+
+        let mut step = RecordedStep::default();
+        // Comments after the head are ordinary comments.
+        let mut is_head = true;
+        for line in text.lines().skip(1) {
+            is_head &= line.is_empty() || line.starts_with("# ");
+
+            if let Some(event) = line.strip_prefix("#> ") {
+                step.events.push(event.to_owned());
+            } else if let Some(states) = line.strip_prefix("#= ") {
+                // This line ends a step.
+                states.trim().clone_into(&mut step.states);
+                file.steps.push(std::mem::take(&mut step));
+            } else if is_head
+                && let Some(comment) = line.strip_prefix("# ")
+                && let Some((key, value)) = comment.split_once(' ')
+            {
+                file.set(key, value.trim());
+            }
+        }
+
+        Ok(file)
+    }
+
+    fn set(&mut self, key: &str, value: &str) {
+        let text = Some(value.to_owned());
+        match key {
+            "target" => self.target = text,
+            "nodes" => self.nodes = text,
+            "spec" => self.spec = text,
+            "config" => self.config = text,
+            "finding" => self.failure = text,
+            "options" => self.options = value.split_whitespace().map(str::to_owned).collect(),
+            _ => {}
+        }
+    }
+
+    /// Lists what has changed since the file was written: the spec, its configuration, the number
+    /// of nodes.
+    pub fn changes(&self, now: &ReproFile) -> Vec<String> {
+        let mut changes = Vec::new();
+        for (name, recorded, current) in [
+            ("spec", &self.spec, &now.spec),
+            ("configuration", &self.config, &now.config),
+            ("number of nodes", &self.nodes, &now.nodes),
+        ] {
+            let (Some(recorded), Some(current)) = (recorded, current) else {
+                continue;
+            };
+
+            // Hashes of different versions cannot be compared.
+            if recorded != current && hash_version(recorded) == hash_version(current) {
+                changes.push(format!(
+                    "the {name} has changed since the schedule was recorded"
+                ));
+            }
+        }
+        changes
+    }
+
+    /// Describes the first difference between this recorded execution and a new one.
+    pub fn difference(&self, now: &ReproFile) -> Option<String> {
+        let no_step = RecordedStep::default();
+        for (number, recorded) in self.steps.iter().enumerate() {
+            let current = now.steps.get(number).unwrap_or(&no_step);
+            if let Some(difference) = recorded.difference(current) {
+                return Some(format!("{}, {difference}", self.describe_step(number)));
+            }
+        }
+
+        // A file with only a schedule does not claim that there is no failure.
+        let has_no_result = self.steps.is_empty() && self.failure.is_none();
+        if has_no_result || self.failure == now.failure {
+            return None;
+        }
+        Some(format!(
+            "in the failure\n  recorded: {}\n  now:      {}",
+            self.failure.as_deref().unwrap_or("no failure"),
+            now.failure.as_deref().unwrap_or("no failure")
+        ))
+    }
+
+    fn describe_step(&self, number: usize) -> String {
+        if number == 0 {
+            return "when the system starts".to_owned();
+        }
+
+        match self.schedule.0.get(number - 1) {
+            Some(choice) => format!("at choice {number} ({choice})"),
+            None => "after the schedule, when all nodes and links are repaired".to_owned(),
+        }
+    }
+
+    /// Returns the text of the file.
+    pub fn text(&self) -> String {
+        let mut text = format!("{MAGIC}{FORMAT}\n");
+        let options = Some(self.options.join(" ")).filter(|options| !options.is_empty());
+        let head = [
+            ("target", &self.target),
+            ("nodes", &self.nodes),
+            ("options", &options),
+            ("spec", &self.spec),
+            ("config", &self.config),
+            ("finding", &self.failure),
+        ];
+        for (key, value) in head {
+            if let Some(value) = value {
+                push_line!(text, "# {key} {value}");
+            }
+        }
+
+        // The first step is the start of the system. Each other step follows its choice.
+        let mut steps = self.steps.iter();
+        text.extend(steps.next().map(RecordedStep::text));
+        for choice in &self.schedule.0 {
+            push_line!(text, "{choice}");
+            text.extend(steps.next().map(RecordedStep::text));
+        }
+
+        // The check for progress adds steps after the schedule.
+        text.extend(steps.map(RecordedStep::text));
+        text
+    }
+}
+
+impl RecordedStep {
+    fn new(step: &LoggedStep) -> RecordedStep {
+        let bytes: Vec<u8> = step
+            .states
+            .iter()
+            .flat_map(|state| state.to_le_bytes())
+            .collect();
+        let states = if bytes.is_empty() {
+            NO_STATES.to_owned()
+        } else {
+            format!("{:016x}", stable64(&bytes))
+        };
+
+        RecordedStep {
+            events: step.events.clone(),
+            states,
+        }
+    }
+
+    fn text(&self) -> String {
+        let events: String = self
+            .events
+            .iter()
+            .map(|event| format!("#> {event}\n"))
+            .collect();
+        format!("{events}#= {}\n", self.states)
+    }
+
+    fn difference(&self, now: &RecordedStep) -> Option<String> {
+        for number in 0..self.events.len().max(now.events.len()) {
+            let (then, now) = (self.events.get(number), now.events.get(number));
+            if then != now {
+                return Some(format!(
+                    "event {}\n  recorded: {}\n  now:      {}",
+                    number + 1,
+                    then.map_or("(no event)", String::as_str),
+                    now.map_or("(no event)", String::as_str)
+                ));
+            }
+        }
+
+        // An execution without the model has no states to compare.
+        if self.states == now.states || self.states == NO_STATES || now.states == NO_STATES {
+            return None;
+        }
+        Some("the events are the same, but the spec reaches other states".to_owned())
+    }
+}
+
+/// Returns the versioned hash of the files that `select` accepts by name.
+fn hash_files(files: &SpecFiles, select: impl Fn(&str) -> bool) -> String {
+    let mut bytes = Vec::new();
+    for (name, text) in files.files.iter().filter(|(name, _)| select(name)) {
+        for part in [name, text] {
+            // The lengths keep the borders between names and texts in the hash.
+            bytes.extend((part.len() as u64).to_le_bytes());
+            bytes.extend(part.as_bytes());
+        }
+    }
+    format!("{STABLE_VERSION}:{:016x}", stable64(&bytes))
+}
+
+fn hash_version(hash: &str) -> Option<&str> {
+    hash.split_once(':').map(|(version, _)| version)
+}
+
+fn one_line(text: &str) -> String {
+    text.replace(['\n', '\r'], " ")
+}
+
+#[cfg(test)]
+mod tests {
+    use modelfuzz_adapter::TargetError;
+    use modelfuzz_adapter::cluster::{Applied, System};
+    use modelfuzz_adapter::schedule::{Choice, NodeRef};
+    use modelfuzz_adapter::trace::Event;
+    use modelfuzz_engine::execution::Observer;
+
+    use super::*;
+
+    /// A target that has only a name and a spec.
+    struct Toy;
+
+    impl Target for Toy {
+        fn name(&self) -> &'static str {
+            "toy"
+        }
+
+        fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
+            Ok(SpecFiles::new([("T.tla", "")], "T.tla", ("T.cfg", "")))
+        }
+
+        fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
+            Err("the tests run no system".into())
+        }
+    }
+
+    fn file(events: &[&'static str]) -> ReproFile {
+        let choice = Choice::Write {
+            node: NodeRef(0),
+            count: 1,
+        };
+        let options = Options {
+            nodes: 4,
+            ..Options::default()
+        };
+
+        let mut log = ExecutionLog::default();
+        log.event(&Event::new("Start"));
+        log.choice(0, choice, &Applied::Done(choice));
+        for name in events {
+            log.event(&Event::new(*name));
+        }
+
+        let class = Class {
+            oracle: "crash",
+            detail: "panic".to_owned(),
+        };
+        let failure = Failure::new(class, String::new(), String::new());
+        let mut file = ReproFile::new(&Toy, &options, &Schedule(vec![choice; 2]));
+        file.options = vec!["--nodes=4".to_owned()];
+        file.with_execution(&log, Some(&failure))
+    }
+
+    #[test]
+    fn files_survive_a_round_trip() {
+        let file = file(&["Add", "Add"]);
+        let text = file.text();
+        assert!(text.starts_with(
+            "# modelfuzz schedule, format 1\n\
+             # target toy\n\
+             # nodes 4\n\
+             # options --nodes=4\n\
+             # spec 1:"
+        ));
+        assert_eq!(ReproFile::parse(&text).unwrap(), file, "{text}");
+        assert!(
+            ReproFile::is_text(text.as_bytes()) && !ReproFile::is_text(&file.schedule.to_bytes())
+        );
+    }
+
+    #[test]
+    fn only_comments_at_the_start_have_a_meaning() {
+        let text = "# modelfuzz schedule, format 1\n\
+                    # options --nodes=4   --speed=fast \n\n\
+                    # target toy\n\
+                    heal\n\
+                    # target practice: n1 is the target of all writes\n\
+                    # options are few here\n\
+                    write n1 1\n";
+        let file = ReproFile::parse(text).unwrap();
+        assert_eq!(file.options, ["--nodes=4", "--speed=fast"]);
+        assert_eq!(
+            (file.target.as_deref(), file.schedule.0.len()),
+            (Some("toy"), 2)
+        );
+    }
+
+    #[test]
+    fn the_first_difference_is_described() {
+        let (then, now) = (file(&["Add", "Add"]), file(&["Add", "Sub"]));
+        assert_eq!(then.difference(&then), None);
+        let difference = then.difference(&now).unwrap();
+        assert_eq!(
+            difference,
+            "at choice 1 (write n1 1), event 2\n  recorded: Add()\n  now:      Sub()"
+        );
+
+        let fixed = ReproFile {
+            failure: None,
+            ..then.clone()
+        };
+        assert!(
+            then.difference(&fixed)
+                .unwrap()
+                .contains("recorded: crash: panic\n  now:      no failure")
+        );
+
+        let other = ReproFile {
+            spec: Some("1:00".to_owned()),
+            config: Some("2:00".to_owned()),
+            ..then.clone()
+        };
+        assert_eq!(
+            then.changes(&other),
+            ["the spec has changed since the schedule was recorded"]
+        );
+    }
+
+    #[test]
+    fn newer_formats_are_errors() {
+        let message = ReproFile::parse("# modelfuzz schedule, format 2\n")
+            .unwrap_err()
+            .to_string();
+        assert!(
+            message.starts_with("unsupported format '2': this version reads format 1; use "),
+            "{message}"
+        );
+
+        assert!(
+            ReproFile::parse("# modelfuzz schedule, format 1\nwrite n1 x\n")
+                .unwrap_err()
+                .to_string()
+                .contains("line 2")
+        );
+    }
+}

@@ -1,0 +1,101 @@
+//! Tests of the command. The tutorial and `.ci/installed` also compile and run its projects.
+
+mod generated_code;
+mod projects;
+
+use std::fs;
+use std::path::PathBuf;
+
+use clap::Parser;
+use tempfile::TempDir;
+
+use super::*;
+
+const LOCK: &str = r"---- MODULE Lock ----
+CONSTANTS Node, Nil
+VARIABLES holder
+Init == holder = Nil
+Grant(i) == holder = Nil /\ holder' = i
+Free == holder # Nil /\ holder' = Nil
+Next == Free \/ \E i \in Node : Grant(i)
+====";
+
+const PACKAGE: &str = "[package]\nname = \"shop\"\nedition = \"2021\"\n";
+
+#[derive(Parser)]
+struct TestCli {
+    #[command(flatten)]
+    args: NewArgs,
+}
+
+/// A temporary folder with the files of a user.
+struct Project(TempDir);
+
+impl Project {
+    fn with(files: &[(&str, &str)]) -> Project {
+        let project = Project(TempDir::new().unwrap());
+        for (path, text) in files {
+            project.write(path, text);
+        }
+        project
+    }
+
+    fn path(&self, path: &str) -> PathBuf {
+        self.0.path().join(path)
+    }
+
+    fn write(&self, path: &str, text: &str) {
+        fs::create_dir_all(self.path(path).parent().unwrap()).unwrap();
+        fs::write(self.path(path), text).unwrap();
+    }
+
+    fn read(&self, path: &str) -> String {
+        fs::read_to_string(self.path(path)).expect(path)
+    }
+
+    /// Runs `modelfuzz new` in a folder of the project, and returns the output or the error. `@`
+    /// stands for the folder of the project.
+    fn new_in(&self, folder: &str, line: &str) -> Result<String, String> {
+        let root = self.0.path().to_str().unwrap();
+        let words = line.split(' ').map(|word| word.replace('@', root));
+        let cli = TestCli::try_parse_from(std::iter::once("new".to_owned()).chain(words))
+            .map_err(|error| error.to_string())?;
+
+        let mut out = Vec::new();
+        let mut console = Console {
+            out: &mut out,
+            err: &mut Vec::new(),
+        };
+        let result = run_in(&self.path(folder), &cli.args, &mut console);
+
+        let output = String::from_utf8(out).unwrap();
+        match result {
+            Ok(_) => Ok(output),
+            Err(error) => Err(format!("{output}{error}")),
+        }
+    }
+
+    /// Runs `modelfuzz new` without copying the library.
+    fn run(&self, line: &str) -> Result<String, String> {
+        self.new_in("", &format!("{line} --modelfuzz=0.1"))
+    }
+
+    /// Returns the paths and the texts of all files.
+    fn files(&self) -> Vec<(PathBuf, String)> {
+        let mut files = Vec::new();
+        let mut folders = vec![self.0.path().to_owned()];
+        while let Some(folder) = folders.pop() {
+            for entry in fs::read_dir(folder).unwrap() {
+                let path = entry.unwrap().path();
+                if path.is_dir() {
+                    folders.push(path);
+                } else {
+                    files.push((path.clone(), fs::read_to_string(path).unwrap()));
+                }
+            }
+        }
+
+        files.sort();
+        files
+    }
+}
