@@ -21,6 +21,6 @@ Copy(n, k, v) ==
   /\ v > data[n][k]
   /\ data' = [data EXCEPT ![n][k] = v]
 
-Next == \E n \in Node, k \in Key, v \in 1..3 : Write(n, k, v) \/ Copy(n, k, v)
+Next == \E n \in Node, k \in Key, v \in Nat : Write(n, k, v) \/ Copy(n, k, v)
 
 =============================================================================

@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use super::actions::Domain;
 use super::changes::proposal_path;
 use super::outline::Outline;
 use super::paths::relative;
@@ -101,6 +102,15 @@ impl Summary<'_> {
                 "note: modelfuzz guessed the values of these constants; check Fuzz.cfg: {guessed}"
             )?;
         }
+        let bounds = bounds_of_numbers(outline);
+        if !bounds.is_empty() {
+            writeln!(
+                out,
+                "note: an event fails if its number is not in the set from the spec: {}\n\
+                 help: if a set only keeps the model small for TLC, replace it by `Nat`",
+                bounds.join(", ")
+            )?;
+        }
         for note in &outline.notes {
             writeln!(out, "note: {note}")?;
         }
@@ -141,4 +151,20 @@ impl Summary<'_> {
         };
         writeln!(out, "\n{step}")
     }
+}
+
+/// Lists the conditions such as `v \in 1..3`. The values of clients soon exceed these sets.
+fn bounds_of_numbers(outline: &Outline) -> Vec<String> {
+    let mut bounds = Vec::new();
+    for parameter in outline.actions.iter().flat_map(|action| &action.parameters) {
+        let is_bounded = parameter.domain == Domain::Integer
+            && !parameter.is_determined
+            && !["Nat", "Int"].contains(&parameter.range.as_str());
+
+        let condition = parameter.condition();
+        if is_bounded && !bounds.contains(&condition) {
+            bounds.push(condition);
+        }
+    }
+    bounds
 }

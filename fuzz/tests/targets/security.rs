@@ -7,7 +7,9 @@ use std::process::Command;
 use modelfuzz_adapter::schedule::Rng;
 use modelfuzz_libfuzzer::RECORDER_FOLDER;
 
-use crate::runner::{CRASH, FAILING_SCHEDULE, FAILURE, Folder, Output, SUCCESS, USAGE, bytes};
+use crate::runner::{
+    CRASH, DIFFERS, FAILING_SCHEDULE, FAILURE, Folder, Output, SUCCESS, USAGE, bytes,
+};
 
 #[cfg(any(feature = "server", feature = "shared_library"))]
 const REFUSAL: &str = "only the command line may set";

@@ -137,6 +137,19 @@ fn a_spec_outside_of_the_project_is_copied() {
 }
 
 #[test]
+fn a_bound_for_tlc_gets_a_note() {
+    let note = "is not in the set from the spec: n \\in 1..3\n";
+    assert!(create(VOTES, "votes", "rust").1.contains(note));
+
+    let unbounded = VOTES.replace("1..3", "Nat");
+    assert!(
+        !create(&unbounded, "votes", "rust")
+            .1
+            .contains("not in the set")
+    );
+}
+
+#[test]
 fn a_spec_without_crashes_turns_crashes_off() {
     let with = |action: &str| {
         let definition = format!("{action}(i) == leader' = Nil /\\ UNCHANGED <<term, messages>>");
