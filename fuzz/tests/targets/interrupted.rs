@@ -469,8 +469,10 @@ fn two_runs_share_a_corpus() {
 #[test]
 fn a_disk_that_becomes_full() {
     let corpus = Corpus::new();
+
+    // With the file `filling`, the disk is full before the log needs its second block.
     let script = r#"
-        cp -r corpus found mounted; cd mounted
+        cp -r corpus found mounted; cd mounted; head -c 100000 /dev/zero > filling
         "$0" corpus -artifact_prefix=found/ -seed=1 -runs=1000 --coverage=view --log=log
         cd ..; cp mounted/log log
         cp -r mounted/corpus after; ls -A mounted/found > left"#;
