@@ -81,9 +81,6 @@ pub struct Summary {
     pub replayed: usize,
     /// The number of new schedules that passed.
     pub executions: u64,
-    /// The number of new schedules that the spec checked. The search runs some schedules without
-    /// the spec, because they are faster.
-    pub checked: u64,
     /// The number of distinct features that the new schedules reached.
     pub features: usize,
 }
@@ -170,12 +167,6 @@ impl Test<'_> {
             "modelfuzz: {name} passed {} stored and {} new schedules, with {} features",
             summary.replayed, summary.executions, summary.features
         );
-        if summary.checked > 0 {
-            println!(
-                "modelfuzz: the spec checked {} new schedules",
-                summary.checked
-            );
-        }
     }
 
     /// Checks that the search finds an injected bug, whose [cause](TestError::Failure) contains a
@@ -226,7 +217,6 @@ impl Test<'_> {
         Ok(Summary {
             replayed,
             executions: search.executions,
-            checked: search.checked,
             features: search.features,
         })
     }

@@ -41,9 +41,8 @@ impl SanityChecks {
         }
     }
 
-    /// Runs a schedule that has passed again, if there is still something to check. Returns a
-    /// failure that the search did not see, because the search runs some schedules without the
-    /// spec.
+    /// Runs a schedule that has passed again, if there is still something to check. Returns the
+    /// failure if the schedule fails this time.
     pub fn check(
         &mut self,
         runner: &mut Runner<'_>,
