@@ -41,7 +41,7 @@ impl Value {
     /// | `bool`, integer, string, [`NodeId`] | Boolean, integer, string, node |
     /// | float, or integer beyond `i64` | string |
     /// | `None`, `Some(x)` | the constant `Nil`, `x` |
-    /// | sequence, tuple, set | sequence, or a set with [`as_set`](crate::as_set) |
+    /// | sequence, tuple, set | sequence, or a set with [`as_set`] |
     /// | struct, or map with strings as keys | record |
     /// | other map | set of pairs |
     /// | variant without data | string |
