@@ -138,10 +138,10 @@ fn a_spec_outside_of_the_project_is_copied() {
 
 #[test]
 fn a_bound_for_tlc_gets_a_note() {
-    let note = "is not in the set from the spec: n \\in 1..3\n";
+    let note = "is not in the set from the spec: v \\in Value, n \\in 1..3\n";
     assert!(create(VOTES, "votes", "rust").1.contains(note));
 
-    let unbounded = VOTES.replace("1..3", "Nat");
+    let unbounded = VOTES.replace("1..3", "Nat").replace("in Value", "in Int");
     assert!(
         !create(&unbounded, "votes", "rust")
             .1
