@@ -141,7 +141,7 @@ fn a_bound_for_tlc_gets_a_note() {
     let note = "is not in the set from the spec: v \\in Value, n \\in 1..3\n";
     assert!(create(VOTES, "votes", "rust").1.contains(note));
 
-    let unbounded = VOTES.replace("1..3", "Nat").replace("in Value", "in Int");
+    let unbounded = VOTES.replace("1..3", "Nat").replace("in Value", "in Nat");
     assert!(
         !create(&unbounded, "votes", "rust")
             .1
