@@ -197,12 +197,7 @@ impl<'t> Splitter<'_, 't> {
         let mut inner = env.clone();
         let mut bounds = Vec::new();
         for binder in binders {
-            let mut bindings = Vec::new();
-            for local in binder.locals() {
-                let (_, binding) = self.compiler.new_slot();
-                inner = inner.with(*local, binding.clone());
-                bindings.push(binding);
-            }
+            let bindings = self.compiler.bind_slots(binder, &mut inner);
             bounds.push(Around::Exists(binder, env.clone(), bindings));
         }
 

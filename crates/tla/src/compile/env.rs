@@ -4,7 +4,9 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use crate::resolve::tree::{self, Arg, Callee, ExprKind, InstanceId, Lambda, LocalId, Operator};
+use crate::resolve::tree::{
+    self, Arg, Binder, Callee, ExprKind, InstanceId, Lambda, LocalId, Operator,
+};
 use crate::source::Span;
 use crate::value::Value;
 
@@ -264,6 +266,21 @@ impl<'t> Compiler<'t> {
         let slot = self.frame.slot();
         let depth = self.frame.depth;
         (slot, Rc::new(Binding::Slot { slot, depth }))
+    }
+
+    /// Adds a new slot to `env` for each name of a binder, and returns the bindings of the slots.
+    pub(super) fn bind_slots(
+        &mut self,
+        binder: &Binder,
+        env: &mut Env<'t>,
+    ) -> Vec<Rc<Binding<'t>>> {
+        let mut bindings = Vec::new();
+        for local in binder.locals() {
+            let (_, binding) = self.new_slot();
+            *env = env.with(*local, binding.clone());
+            bindings.push(binding);
+        }
+        bindings
     }
 
     /// Returns the bindings of the arguments of a call. New bindings are added to `fresh`.

@@ -144,12 +144,7 @@ impl<'c, 't> Writer<'c, 't> {
         let mut inner = env.clone();
         let mut bounds = Vec::new();
         for binder in binders {
-            let mut bindings = Vec::new();
-            for local in binder.locals() {
-                let (_, binding) = self.compiler.new_slot();
-                inner = inner.with(*local, binding.clone());
-                bindings.push(binding);
-            }
+            let bindings = self.compiler.bind_slots(binder, &mut inner);
             bounds.push(self.bound(binder, env, &bindings)?);
         }
 
