@@ -163,6 +163,10 @@ impl System for ScopedSystem {
     fn take_movements(&mut self) -> Vec<Movement> {
         self.owner.run(|| self.system.take_movements())
     }
+
+    fn take_output(&mut self) -> Vec<(NodeId, String)> {
+        self.owner.run(|| self.system.take_output())
+    }
 }
 
 impl Drop for ScopedSystem {

@@ -92,6 +92,9 @@ pub struct ReplayArgs {
     /// Write to this file instead of standard output
     #[arg(long, value_name = "PATH")]
     pub out: Option<String>,
+    /// Show the lines that servers print under each choice
+    #[arg(long)]
+    pub output: bool,
     #[expect(missing_docs, reason = "clap would show the comment as help")]
     #[command(flatten)]
     pub execution: ExecutionArgs,

@@ -205,7 +205,9 @@ impl Minimizer<'_> {
         in_child: bool,
     ) -> Result<ReproFile, CommandError> {
         if in_child {
-            let file = self.settings.repro_file(self.target, &minimized.schedule);
+            let file =
+                self.settings
+                    .repro_file(self.target, self.runner.nodes(), &minimized.schedule);
             return Ok(file.with_class(&minimized.class));
         }
         self.runner.repro_file(self.settings, &minimized.schedule)

@@ -12,7 +12,7 @@ use super::schedule_files::{self as files, Input};
 use crate::ExecutionLog;
 use modelfuzz_report::{
     Explanation, Recording, Subject, TRACE_MODULE, html, itf, mermaid, ndjson, shiviz, text,
-    trace_spec,
+    text_with_output, trace_spec,
 };
 
 /// Runs the command.
@@ -25,6 +25,12 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
             "this format shows the states of the spec, so it cannot be used with '--no-model'",
         ));
     }
+    if args.output && !matches!(args.format, ReplayFormat::Text | ReplayFormat::Html) {
+        return Err(CommandError::usage(
+            "this format cannot show the output of nodes: use '--output' with '--format=text' or \
+             '--format=html'",
+        ));
+    }
     if args.format == ReplayFormat::Tla {
         return write_trace_spec(target, &input, args.out.as_deref(), console);
     }
@@ -35,7 +41,10 @@ pub(super) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
         ReplayFormat::Schedule => (format!("{}\n", input.schedule), Exit::Success),
         ReplayFormat::Script => (script(target, &input)?, Exit::Success),
         ReplayFormat::Events => print_events(target, &input, console)?,
-        ReplayFormat::Text => print_steps(target, &input, console)?,
+        ReplayFormat::Text if args.output => {
+            print_steps(target, &input, text_with_output, console)?
+        }
+        ReplayFormat::Text => print_steps(target, &input, text, console)?,
         ReplayFormat::Html => render(target, &input, html)?,
         ReplayFormat::Mermaid => render(target, &input, mermaid)?,
         ReplayFormat::Shiviz => render(target, &input, shiviz)?,
@@ -99,6 +108,7 @@ fn print_events(
 fn print_steps(
     target: &dyn Target,
     input: &Input,
+    format: fn(&Explanation) -> String,
     console: &mut Console<'_>,
 ) -> Result<(String, Exit), CommandError> {
     let mut runner = input.runner(target)?;
@@ -114,7 +124,7 @@ fn print_steps(
         recording,
         failure.clone(),
     );
-    let mut text = text(&explanation);
+    let mut text = format(&explanation);
 
     if first != second || failure != second_failure {
         text += &format!("\n{}", first.difference(&second));
@@ -127,7 +137,7 @@ fn print_steps(
     };
     let now = input
         .settings
-        .repro_file(target, &input.schedule)
+        .repro_file(target, runner.nodes(), &input.schedule)
         .with_execution(&first, failure.as_ref());
     for change in then.changes(&now) {
         writeln!(console.err, "note: {change}")?;
@@ -158,7 +168,7 @@ fn subject(target: &dyn Target, input: &Input, runner: &Runner<'_>) -> Subject {
     Subject {
         target: target.name().to_owned(),
         options: input.settings.to_args(target),
-        nodes: input.settings.options.nodes,
+        nodes: runner.nodes(),
         variables: runner.variables().to_vec(),
     }
 }

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use modelfuzz_adapter::cluster::{Applied, Movement};
+use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_adapter::{Options, Owner, Target};
@@ -193,8 +194,13 @@ impl<'a> Runner<'a> {
         let mut log = ExecutionLog::default();
         let failure = self.run(schedule, &mut log)?;
         Ok(settings
-            .repro_file(self.target, schedule)
+            .repro_file(self.target, self.nodes(), schedule)
             .with_execution(&log, failure.as_ref()))
+    }
+
+    /// Returns the number of nodes of the system. It may differ from [`Options::nodes`].
+    pub fn nodes(&self) -> u8 {
+        self.execution.nodes()
     }
 
     /// Returns a hash of the system after the last schedule, if the system provides one.
@@ -272,6 +278,8 @@ impl<'a> ChoiceCounter<'a> {
     }
 }
 
+// A method that is not forwarded would silently do nothing.
+#[deny(clippy::missing_trait_methods)]
 impl Observer for ChoiceCounter<'_> {
     fn before_choice(&mut self, index: usize, choice: Choice) {
         self.choice.store(index, Ordering::Relaxed);
@@ -288,6 +296,10 @@ impl Observer for ChoiceCounter<'_> {
 
     fn movement(&mut self, movement: &Movement) {
         self.observer.movement(movement);
+    }
+
+    fn output(&mut self, node: NodeId, line: &str) {
+        self.observer.output(node, line);
     }
 
     fn event(&mut self, event: &Event) {

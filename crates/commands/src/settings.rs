@@ -52,9 +52,11 @@ impl Settings {
         args
     }
 
-    /// Returns the text file for a schedule that runs with these settings.
-    pub fn repro_file(&self, target: &dyn Target, schedule: &Schedule) -> ReproFile {
+    /// Returns the text file for a schedule that runs with these settings, in a system with `nodes`
+    /// nodes.
+    pub fn repro_file(&self, target: &dyn Target, nodes: u8, schedule: &Schedule) -> ReproFile {
         let mut file = ReproFile::new(target, &self.options, schedule);
+        file.nodes = Some(nodes.to_string());
         file.options = self.to_args(target);
         file
     }

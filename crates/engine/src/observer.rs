@@ -1,6 +1,7 @@
 //! Observers see everything that happens in an execution.
 
 use modelfuzz_adapter::cluster::{Applied, Movement};
+use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Choice;
 use modelfuzz_adapter::trace::Event;
 use modelfuzz_tla::State;
@@ -68,8 +69,8 @@ pub trait Observer {
         let _ = (index, choice, applied);
     }
 
-    /// Returns whether the observer needs [`Observer::movement`]. The execution asks once, at its
-    /// start.
+    /// Returns whether the observer needs [`Observer::movement`] or [`Observer::output`]. The
+    /// execution asks once, at its start.
     fn watches_messages(&self) -> bool {
         false
     }
@@ -78,6 +79,11 @@ pub trait Observer {
     /// its events. Some systems do not report movements.
     fn movement(&mut self, movement: &Movement) {
         let _ = movement;
+    }
+
+    /// Reports a line that a node has printed. The lines of a choice come before its events.
+    fn output(&mut self, node: NodeId, line: &str) {
+        let _ = (node, line);
     }
 
     /// Reports an event of the system. The visits that it causes follow.
@@ -118,6 +124,11 @@ impl<A: Observer + ?Sized, B: Observer + ?Sized> Observer for (&mut A, &mut B) {
     fn movement(&mut self, movement: &Movement) {
         self.0.movement(movement);
         self.1.movement(movement);
+    }
+
+    fn output(&mut self, node: NodeId, line: &str) {
+        self.0.output(node, line);
+        self.1.output(node, line);
     }
 
     fn event(&mut self, event: &Event) {

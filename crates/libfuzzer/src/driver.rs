@@ -96,6 +96,7 @@ impl Driver {
             search.report_all_features();
         }
 
+        let file = settings.repro_file(target, runner.nodes(), &Schedule::default());
         Ok(Driver {
             search,
             runner,
@@ -104,12 +105,17 @@ impl Driver {
             log,
             status: Status::new(line.is_quiet()),
             causes: Causes::new(target, line),
-            file: settings.repro_file(target, &Schedule::default()),
+            file,
             loaded: Set::default(),
             is_searching: false,
             start: Instant::now(),
             next_folder_check: FOLDER_CHECK_INTERVAL,
         })
+    }
+
+    /// Returns the text file of a failure, without choices.
+    pub(crate) fn file(&self) -> &ReproFile {
+        &self.file
     }
 
     /// Executes one input and sets the counters of its features. Returns the result for libFuzzer.

@@ -26,12 +26,17 @@ struct Context {
 }
 
 /// Sets the target and the settings of the run. Only the first call has an effect.
-pub(crate) fn install(target: &dyn Target, settings: &Settings, artifacts: Artifacts) {
+pub(crate) fn install(
+    target: &dyn Target,
+    settings: &Settings,
+    file: ReproFile,
+    artifacts: Artifacts,
+) {
     CONTEXT.get_or_init(|| Context {
         target: target.name(),
         options: settings.to_args(target),
         choices: settings.options.choices,
-        file: settings.repro_file(target, &Schedule::default()),
+        file,
         artifacts,
     });
 }

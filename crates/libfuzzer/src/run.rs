@@ -6,7 +6,6 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::UNIX_EPOCH;
 
-use modelfuzz_adapter::schedule::Schedule;
 use modelfuzz_adapter::schedule::codec::CHOICE_BYTES;
 use modelfuzz_adapter::{Owner, ScopedTarget, Target};
 use modelfuzz_cli::{
@@ -212,10 +211,6 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
         for message in input_recorder::recover(line.artifacts.prefix())? {
             print_message(message);
         }
-
-        let file = settings.repro_file(target, &Schedule::default());
-        let capacity = settings.options.choices.saturating_mul(CHOICE_BYTES);
-        input_recorder::install(line.artifacts.clone(), capacity, file.text());
         warn_about_left_out_choices(target, settings);
     }
 
@@ -226,9 +221,15 @@ fn prepare(target: &'static dyn Target, line: &CommandLine) -> Result<(), Comman
     signals::install().map_err(failed)?;
 
     let driver = Driver::new(target, line, variable(DEBUG_PATH_VARIABLE), log)?;
+    let file = driver.file().clone();
     driver::install(driver, line.folders.clone());
 
-    report::install(target, settings, line.artifacts.clone());
+    if line.folders.is_some() {
+        let capacity = settings.options.choices.saturating_mul(CHOICE_BYTES);
+        input_recorder::install(line.artifacts.clone(), capacity, file.text());
+    }
+
+    report::install(target, settings, file, line.artifacts.clone());
     report::install_panic_hook();
     #[cfg(not(any(fuzzing, sanitized)))]
     crate::sanitizer::install(line);

@@ -19,7 +19,7 @@ pub struct Subject {
     pub target: String,
     /// The options that differ from the defaults, as arguments.
     pub options: Vec<String>,
-    /// The number of nodes.
+    /// The number of nodes that the system has, which may differ from the options.
     pub nodes: u8,
     /// The variables of the spec, in the order of its states. There are none without a model.
     pub variables: Vec<Symbol>,
@@ -283,6 +283,12 @@ pub(super) fn active_nodes(step: &Step) -> Vec<NodeId> {
             nodes.push(node);
         }
     }
+
+    for node in step.crashed_nodes() {
+        if !nodes.contains(&node) {
+            nodes.push(node);
+        }
+    }
     nodes
 }
 
@@ -296,7 +302,12 @@ pub(super) fn choice_node(choice: Choice) -> Option<NodeId> {
         | Choice::Crash { node, .. }
         | Choice::Restart { node }
         | Choice::Disk { node, .. }
-        | Choice::Late { node, .. } => Some(NodeId(node.0)),
+        | Choice::Late { node, .. }
+        | Choice::CrashAt { node, .. }
+        | Choice::Tear { node, .. }
+        | Choice::Slow { node, .. }
+        | Choice::Jump { node, .. }
+        | Choice::Upgrade { node } => Some(NodeId(node.0)),
         Choice::Deliver { .. }
         | Choice::Reorder { .. }
         | Choice::Drop { .. }

@@ -31,5 +31,5 @@ pub use ndjson::{VERSION as NDJSON_VERSION, ndjson};
 pub use recording::{End, Message, RecordedEvent, Recording, SpecStep, Step};
 pub use repro_file::{RecordedStep, ReproFile, ReproFileError};
 pub use shiviz::shiviz;
-pub use text::{itf, text};
+pub use text::{itf, text, text_with_output};
 pub use trace_spec::{MODULE as TRACE_MODULE, TraceSpecError, trace_spec};

@@ -52,7 +52,12 @@ fn draw(explanation: &Explanation, step: &Step, out: &mut String) {
             choice @ (Choice::Crash { .. }
             | Choice::Restart { .. }
             | Choice::Disk { .. }
-            | Choice::Late { .. }),
+            | Choice::Late { .. }
+            | Choice::CrashAt { .. }
+            | Choice::Tear { .. }
+            | Choice::Slow { .. }
+            | Choice::Jump { .. }
+            | Choice::Upgrade { .. }),
         ) => arrow(out, "fuzzer", choice, &title),
         Some(
             Choice::Partition { .. }

@@ -3,7 +3,8 @@
 use modelfuzz_adapter::cluster::{Applied, Moved, Movement};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, LinkRef};
-use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz_adapter::trace::{Event, Fields, Value};
+use modelfuzz_cli::printable;
 use modelfuzz_engine::execution::{ModelState, Observer, Visit};
 use modelfuzz_engine::model::INTERNAL_ACTION;
 use modelfuzz_tla::State;
@@ -22,6 +23,8 @@ pub struct Step {
     pub movements: Vec<Movement>,
     /// The events, in order.
     pub events: Vec<RecordedEvent>,
+    /// The lines that nodes printed, in order. They have no control characters except tabs.
+    pub output: Vec<(NodeId, String)>,
 }
 
 /// An event and the steps of the spec that match it.
@@ -86,7 +89,26 @@ impl Step {
             done,
             movements: Vec::new(),
             events: Vec::new(),
+            output: Vec::new(),
         }
+    }
+
+    /// Returns the nodes that crashed in this step. After `crash-at`, this can be any step.
+    pub(super) fn crashed_nodes(&self) -> Vec<NodeId> {
+        let mut nodes = Vec::new();
+        if let Some(Choice::Crash { node, .. } | Choice::Tear { node, .. }) = self.choice
+            && self.done
+        {
+            nodes.push(NodeId(node.0));
+        }
+
+        for RecordedEvent { event, .. } in &self.events {
+            if event.name == "Crash" {
+                nodes.extend(Fields(&event.fields).get("i").and_then(Value::to_node));
+            }
+        }
+        nodes.dedup();
+        nodes
     }
 
     /// Returns the choice as text, or `start`.
@@ -124,6 +146,15 @@ impl Observer for Recording {
         match &mut self.interrupted {
             Some(step) => step.movements.push(movement.clone()),
             None => self.current_step().movements.push(movement.clone()),
+        }
+    }
+
+    fn output(&mut self, node: NodeId, line: &str) {
+        // A line break could let the text of a server pass for a line of the report.
+        let line = printable(line.trim_end()).replace('\n', " ");
+        match &mut self.interrupted {
+            Some(step) => step.output.push((node, line)),
+            None => self.current_step().output.push((node, line)),
         }
     }
 

@@ -115,7 +115,12 @@ impl Log {
             | Choice::Heal
             | Choice::Reorder { .. }
             | Choice::Disk { .. }
-            | Choice::Late { .. } => Some(FUZZER),
+            | Choice::Late { .. }
+            | Choice::CrashAt { .. }
+            | Choice::Tear { .. }
+            | Choice::Slow { .. }
+            | Choice::Jump { .. }
+            | Choice::Upgrade { .. } => Some(FUZZER),
             Choice::Deliver { .. }
             | Choice::Drop { .. }
             | Choice::Duplicate { .. }

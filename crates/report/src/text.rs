@@ -12,12 +12,21 @@ const HEALING_STEPS: usize = 12;
 
 /// Returns the steps of an execution and its failure as text.
 pub fn text(explanation: &Explanation) -> String {
+    print(explanation, false)
+}
+
+/// Returns the same text as [`text`], with the lines that the nodes printed in each step.
+pub fn text_with_output(explanation: &Explanation) -> String {
+    print(explanation, true)
+}
+
+fn print(explanation: &Explanation, shows_output: bool) -> String {
     let steps = &explanation.steps;
     let (schedule, healing) =
         steps.split_at(steps.partition_point(|step| step.number <= explanation.choices));
 
     let mut text = String::new();
-    add_steps(explanation, schedule, &mut text);
+    add_steps(explanation, schedule, shows_output, &mut text);
     if !healing.is_empty() {
         push_line!(text, "after the schedule, the cluster heals:");
     }
@@ -25,11 +34,25 @@ pub fn text(explanation: &Explanation) -> String {
     // A cluster that does not recover takes thousands of steps.
     if healing.len() > 3 * HEALING_STEPS {
         let end = healing.len() - HEALING_STEPS;
-        add_steps(explanation, &healing[..HEALING_STEPS], &mut text);
+        add_steps(
+            explanation,
+            &healing[..HEALING_STEPS],
+            shows_output,
+            &mut text,
+        );
         push_line!(text, "      ({} more choices)", end - HEALING_STEPS);
-        add_steps(explanation, &healing[end..], &mut text);
+        add_steps(explanation, &healing[end..], shows_output, &mut text);
     } else {
-        add_steps(explanation, healing, &mut text);
+        add_steps(explanation, healing, shows_output, &mut text);
+    }
+
+    let printed: usize = steps.iter().map(|step| step.output.len()).sum();
+    if printed > 0 && !shows_output {
+        push_line!(
+            text,
+            "\nthe nodes printed {}; to see the output, replay with --output",
+            lines_of_output(printed)
+        );
     }
 
     match &explanation.failure {
@@ -39,7 +62,13 @@ pub fn text(explanation: &Explanation) -> String {
     text
 }
 
-fn add_steps(explanation: &Explanation, steps: &[Step], text: &mut String) {
+/// Returns a text such as `2 lines of output`.
+pub(super) fn lines_of_output(count: usize) -> String {
+    let noun = if count == 1 { "line" } else { "lines" };
+    format!("{count} {noun} of output")
+}
+
+fn add_steps(explanation: &Explanation, steps: &[Step], shows_output: bool, text: &mut String) {
     for step in steps {
         if step.choice.is_some() {
             push_line!(text, "{:>4}. {}", step.number, step.title());
@@ -54,6 +83,12 @@ fn add_steps(explanation: &Explanation, steps: &[Step], text: &mut String) {
             if let Some(message) = explanation.message(movement.message) {
                 let content = shorten(&message.content);
                 push_line!(text, "       {} {verb} {content}", message.to);
+            }
+        }
+
+        if shows_output {
+            for (node, line) in &step.output {
+                push_line!(text, "       {node} | {line}");
             }
         }
 

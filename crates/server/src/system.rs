@@ -292,6 +292,11 @@ impl Servers {
             Choice::Heal => self.heal(),
             Choice::Disk { node, fault } => self.break_disk(node, fault),
             Choice::Late { node, count } => self.delay_threads(node, count),
+            Choice::CrashAt { .. }
+            | Choice::Tear { .. }
+            | Choice::Slow { .. }
+            | Choice::Jump { .. }
+            | Choice::Upgrade { .. } => None,
         }
     }
 

@@ -34,7 +34,7 @@ pub fn check_snapshots(system: &mut dyn System, seeds: Range<u64>) {
 /// Checks the tails of one prefix. Returns whether the system saved a snapshot.
 fn check_seed(system: &mut dyn System, seed: u64) -> bool {
     let mut rng = Rng::new(seed);
-    let mut random = Random::with_macros(10).with_optional(Kind::OPTIONAL.to_vec());
+    let mut random = Random::with_macros(10).with_optional(vec![Kind::Disk, Kind::Late]);
     let prefix = random.schedule(&mut rng, PREFIX).0;
     let tails = [TAIL; TAILS].map(|length| random.schedule(&mut rng, length).0);
 

@@ -417,7 +417,13 @@ impl<N: Node> Cluster<N> {
             Choice::Partition { sides } => self.partition(sides),
             Choice::Heal => self.network.heal().then_some(Choice::Heal),
             // Only unmodified servers support these choices.
-            Choice::Disk { .. } | Choice::Late { .. } => None,
+            Choice::Disk { .. }
+            | Choice::Late { .. }
+            | Choice::CrashAt { .. }
+            | Choice::Tear { .. }
+            | Choice::Slow { .. }
+            | Choice::Jump { .. }
+            | Choice::Upgrade { .. } => None,
         }
     }
 

@@ -172,4 +172,12 @@ pub trait System {
     fn take_movements(&mut self) -> Vec<Movement> {
         Vec::new()
     }
+
+    /// Returns the complete lines that nodes have printed since the last call or reset, in order
+    /// and without their line breaks. `replay` shows them beside the choices.
+    ///
+    /// A system records lines only while [`System::watch_messages`] is on.
+    fn take_output(&mut self) -> Vec<(NodeId, String)> {
+        Vec::new()
+    }
 }

@@ -28,6 +28,17 @@ pub enum Unsynced {
     Kept,
 }
 
+/// The unsynced data that a node loses in a [`Choice::CrashAt`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Loss {
+    /// Only the process ends, so all data reaches the disk.
+    Nothing,
+    /// The machine loses power, and a part of the unsynced data survives.
+    Part,
+    /// The machine loses power, and no unsynced data survives.
+    All,
+}
+
 /// The way in which a disk fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum DiskFault {
@@ -116,8 +127,8 @@ pub enum Choice {
         /// The sides: bit `i mod 8` is the side of node `i`.
         sides: u8,
     },
-    /// Heals the partition and repairs disks. The choice is possible if there is a partition or a
-    /// disk that failed.
+    /// Heals the partition, repairs disks, and cancels each [`Choice::CrashAt`] and
+    /// [`Choice::Slow`]. The choice is possible if it ends one of these faults.
     Heal,
     /// Lets the disk of a node fail. Only unmodified servers support this.
     Disk {
@@ -135,22 +146,70 @@ pub enum Choice {
         /// handles a message.
         count: u8,
     },
+    /// Lets a node crash just before one of its next disk operations, such as a write, a sync or a
+    /// rename. So the crash happens during a later choice, unless [`Choice::Heal`] comes first.
+    /// Only unmodified servers support this.
+    CrashAt {
+        /// The node, one of the first sixteen. If the node is down, the count starts at its
+        /// restart.
+        node: NodeRef,
+        /// The number of the operation that no longer happens, 1 to 8.
+        count: u8,
+        /// The unsynced data that the node loses.
+        loss: Loss,
+    },
+    /// Lets the machine of a node lose power. A part of the unsynced data survives. Only unmodified
+    /// servers support this.
+    Tear {
+        /// The node, one of the first sixteen. It must be running.
+        node: NodeRef,
+        /// A number that selects the surviving part, 1 to 8.
+        variant: u8,
+    },
+    /// Lets the next sync of a node hold its thread, while the other threads go on. Only unmodified
+    /// servers support this.
+    Slow {
+        /// The node, one of the first sixteen.
+        node: NodeRef,
+        /// The number of ticks that the sync takes, 1 to 8. [`Choice::Heal`] ends the sync sooner.
+        count: u8,
+    },
+    /// Lets the wall clock of a node jump. The monotonic clock does not change. Only unmodified
+    /// servers support this.
+    Jump {
+        /// The node, one of the first sixteen.
+        node: NodeRef,
+        /// The direction and the distance, -8 to -1 or 1 to 8. The clock jumps by 4^(|`step`| - 1)
+        /// seconds, and a negative step sets the clock back.
+        step: i8,
+    },
+    /// Restarts a crashed node with the other command of its cluster file. Only unmodified servers
+    /// support this.
+    Upgrade {
+        /// The node, one of the first sixteen. It must have crashed.
+        node: NodeRef,
+    },
 }
 
 impl Choice {
     /// The maximum count, and the maximum depth of a reordering.
     pub const MAX_COUNT: u8 = 8;
 
-    /// Limits the count or depth of the choice to the range from 1 to [`Choice::MAX_COUNT`].
+    /// Limits the count, depth or variant of the choice to the range from 1 to
+    /// [`Choice::MAX_COUNT`]. The step of a jump keeps its sign, and gets a size in this range.
     #[must_use]
     pub fn clamped(mut self) -> Choice {
         if let Some(count) = self.count_mut() {
             *count = (*count).clamp(1, Choice::MAX_COUNT);
         }
+        if let Choice::Jump { step, .. } = &mut self {
+            let size = step.unsigned_abs().clamp(1, Choice::MAX_COUNT) as i8;
+            *step = if *step < 0 { -size } else { size };
+        }
         self
     }
 
-    /// Returns the count or depth of the choice, if it has one.
+    /// Returns the count, depth or variant of the choice, if it has one.
     pub fn count_mut(&mut self) -> Option<&mut u8> {
         match self {
             Choice::Deliver { count, .. }
@@ -158,7 +217,10 @@ impl Choice {
             | Choice::Drop { count, .. }
             | Choice::Tick { count, .. }
             | Choice::Write { count, .. }
-            | Choice::Late { count, .. } => Some(count),
+            | Choice::Late { count, .. }
+            | Choice::CrashAt { count, .. }
+            | Choice::Tear { variant: count, .. }
+            | Choice::Slow { count, .. } => Some(count),
             _ => None,
         }
     }
@@ -178,7 +240,12 @@ impl Choice {
             | Choice::Crash { node, .. }
             | Choice::Restart { node }
             | Choice::Disk { node, .. }
-            | Choice::Late { node, .. } => Some(&mut node.0),
+            | Choice::Late { node, .. }
+            | Choice::CrashAt { node, .. }
+            | Choice::Tear { node, .. }
+            | Choice::Slow { node, .. }
+            | Choice::Jump { node, .. }
+            | Choice::Upgrade { node } => Some(&mut node.0),
             Choice::Partition { sides } => Some(sides),
             Choice::Heal => None,
         }
@@ -201,6 +268,11 @@ impl Choice {
             Choice::Heal => Kind::Heal,
             Choice::Disk { .. } => Kind::Disk,
             Choice::Late { .. } => Kind::Late,
+            Choice::CrashAt { .. } => Kind::CrashAt,
+            Choice::Tear { .. } => Kind::Tear,
+            Choice::Slow { .. } => Kind::Slow,
+            Choice::Jump { .. } => Kind::Jump,
+            Choice::Upgrade { .. } => Kind::Upgrade,
         }
     }
 }
@@ -236,15 +308,33 @@ pub enum Kind {
     Disk,
     /// [`Choice::Late`]
     Late,
+    /// [`Choice::CrashAt`]
+    CrashAt,
+    /// [`Choice::Tear`]
+    Tear,
+    /// [`Choice::Slow`]
+    Slow,
+    /// [`Choice::Jump`]
+    Jump,
+    /// [`Choice::Upgrade`]
+    Upgrade,
 }
 
 impl Kind {
     /// The kinds that schedulers draw only for targets that [ask for
     /// them](crate::Target::optional_choices).
-    pub const OPTIONAL: [Kind; 2] = [Kind::Disk, Kind::Late];
+    pub const OPTIONAL: [Kind; 7] = [
+        Kind::Disk,
+        Kind::Late,
+        Kind::CrashAt,
+        Kind::Tear,
+        Kind::Slow,
+        Kind::Jump,
+        Kind::Upgrade,
+    ];
 
     /// All kinds, in the order of their codes in the byte format.
-    pub const ALL: [Kind; 14] = [
+    pub const ALL: [Kind; 19] = [
         Kind::Deliver,
         Kind::Reorder,
         Kind::Drop,
@@ -259,6 +349,11 @@ impl Kind {
         Kind::Heal,
         Kind::Disk,
         Kind::Late,
+        Kind::CrashAt,
+        Kind::Tear,
+        Kind::Slow,
+        Kind::Jump,
+        Kind::Upgrade,
     ];
 
     /// Returns the number of slots, of 32, that decode to this kind. Random schedules contain the
@@ -271,7 +366,13 @@ impl Kind {
             Kind::Timeout => 4,
             Kind::Write => 3,
             Kind::Restart => 2,
-            Kind::Disk | Kind::Late => 0,
+            Kind::Disk
+            | Kind::Late
+            | Kind::CrashAt
+            | Kind::Tear
+            | Kind::Slow
+            | Kind::Jump
+            | Kind::Upgrade => 0,
             _ => 1,
         }
     }
@@ -293,6 +394,11 @@ impl Kind {
             Kind::Heal => "heal",
             Kind::Disk => "disk",
             Kind::Late => "late",
+            Kind::CrashAt => "crash-at",
+            Kind::Tear => "tear",
+            Kind::Slow => "slow",
+            Kind::Jump => "jump",
+            Kind::Upgrade => "upgrade",
         }
     }
 }

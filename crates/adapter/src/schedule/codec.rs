@@ -1,4 +1,4 @@
-//! The byte format of schedules, version 1.
+//! The byte format of schedules, version 2.
 //!
 //! Each choice has two bytes. The upper five bits of the first byte are a slot, which determines
 //! the kind. The lower three bits are a small number, and the second byte is the operand. Some
@@ -20,8 +20,15 @@
 //! | 31 | heal | 0 | unused |
 //! | 31 | disk | 1 | node in the lower four bits; bit 4: the next write fails (0) or the disk is full (1) |
 //! | 31 | late | 2 | node in the lower four bits; count - 1 in bits 4 to 6 |
+//! | 31 | crash-at | 3 | like `late`; bit 7: `keep` (0) or `lose` (1) |
+//! | 31 | tear | 4 | node in the lower four bits; variant - 1 in bits 4 to 6; bit 7 is 0 |
+//! | 31 | crash-at with `tear` | 4 | like `late`; bit 7 is 1 |
+//! | 31 | slow | 5 | like `late` |
+//! | 31 | jump | 6 | node in the lower four bits; size of the step - 1 in bits 4 to 6; bit 7: forwards (0) or back (1) |
+//! | 31 | upgrade | 7 | node in the lower four bits |
 //!
-//! Slot 31 with greater numbers also means `heal`.
+//! In version 1, slot 31 with the numbers 3 to 7 meant `heal`. The encoder never wrote these bytes,
+//! so all schedules that it wrote keep their meaning.
 //!
 //! ```
 //! use modelfuzz_adapter::schedule::Choice;
@@ -40,15 +47,18 @@
 //! separately. Several byte strings can mean the same choices, and the encoder always returns the
 //! smallest.
 
-use super::choice::{Choice, DiskFault, Kind, LinkRef, NodeRef, Unsynced};
+use super::choice::{Choice, DiskFault, Kind, LinkRef, Loss, NodeRef, Unsynced};
 
 /// The version of the format. It changes whenever a byte string decodes to other choices.
-pub const VERSION: u32 = 1;
+pub const VERSION: u32 = 2;
 
 /// The number of bytes of an encoded choice.
 pub const CHOICE_BYTES: usize = 2;
 
 const SLOTS: usize = 32;
+
+/// The losses of `crash-at`, in the order of their numbers.
+const LOSSES: [Loss; 3] = [Loss::Nothing, Loss::All, Loss::Part];
 
 /// The kind of each slot.
 const TABLE: [Kind; SLOTS] = table();
@@ -89,6 +99,11 @@ impl Choice {
 
         // The optional kinds share the slot of `heal`, which has no use for its lower bits.
         match (kind, optional_kind(head & 7)) {
+            // `crash-at` has 24 small numbers, and one code has room for 16. The others use the
+            // half of the next code that `tear` does not need.
+            (Kind::Heal, Some(Kind::Tear)) if operand >= 0x80 => {
+                Choice::from_parts(Kind::CrashAt, (operand >> 4) + 8, operand)
+            }
             (Kind::Heal, Some(kind)) => Choice::from_parts(kind, operand >> 4, operand),
             _ => Choice::from_parts(kind, head & 7, operand),
         }
@@ -98,20 +113,29 @@ impl Choice {
     pub fn encode(self) -> [u8; CHOICE_BYTES] {
         let (low, operand) = self.clamped().parts();
 
+        // The last eight numbers of `crash-at` use the code of `tear`.
+        let (kind, low) = match self.kind() {
+            Kind::CrashAt if low >= 16 => (Kind::Tear, low - 8),
+            kind => (kind, low),
+        };
+
         // An optional kind needs the lower three bits for its code, and code 0 means `heal`. So the
         // small number moves to the upper half of the second byte.
-        for (code, kind) in (1..).zip(Kind::OPTIONAL) {
-            if kind == self.kind() {
+        for (code, optional) in (1..).zip(Kind::OPTIONAL) {
+            if optional == kind {
                 return [
                     (first_slot(Kind::Heal) << 3) | code,
                     (low << 4) | (operand & 15),
                 ];
             }
         }
-        [(first_slot(self.kind()) << 3) | low, operand]
+        [(first_slot(kind) << 3) | low, operand]
     }
 
-    /// Creates a choice from its kind, a number of three bits, and the operand.
+    /// Creates a choice from its kind, a small number, and the operand.
+    ///
+    /// Most kinds read three bits of `low`. The higher bits select the loss of `crash-at` and the
+    /// direction of `jump`.
     pub fn from_parts(kind: Kind, low: u8, operand: u8) -> Choice {
         let link = LinkRef(operand);
         let node = NodeRef(operand);
@@ -147,10 +171,32 @@ impl Choice {
                 node: first_node,
                 count,
             },
+            Kind::CrashAt => Choice::CrashAt {
+                node: first_node,
+                count,
+                loss: LOSSES[usize::from(low >> 3) % LOSSES.len()],
+            },
+            Kind::Tear => Choice::Tear {
+                node: first_node,
+                variant: count,
+            },
+            Kind::Slow => Choice::Slow {
+                node: first_node,
+                count,
+            },
+            Kind::Jump => Choice::Jump {
+                node: first_node,
+                step: if low & 8 == 0 {
+                    count as i8
+                } else {
+                    -(count as i8)
+                },
+            },
+            Kind::Upgrade => Choice::Upgrade { node: first_node },
         }
     }
 
-    /// Returns the number of three bits and the operand. Unused bits are zero.
+    /// Returns the small number and the operand of a clamped choice. Unused bits are zero.
     fn parts(mut self) -> (u8, u8) {
         let low = match self {
             Choice::Crash {
@@ -161,6 +207,11 @@ impl Choice {
                 fault: DiskFault::Full,
                 ..
             } => 1,
+            Choice::CrashAt { count, loss, .. } => {
+                let number = LOSSES.iter().position(|known| *known == loss);
+                8 * number.expect("the list has all losses") as u8 + count - 1
+            }
+            Choice::Jump { step, .. } => 8 * u8::from(step < 0) + step.unsigned_abs() - 1,
             _ => self.count_mut().map_or(0, |count| count.saturating_sub(1)),
         };
         (low, self.operand_mut().copied().unwrap_or(0))
@@ -220,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn the_slots_of_version_1_never_change() {
+    fn the_slots_never_change() {
         let kinds: Vec<&str> = TABLE.iter().map(|kind| kind.word()).collect();
         let counted: Vec<(usize, &str)> = kinds
             .chunk_by(|left, right| left == right)
@@ -247,7 +298,7 @@ mod tests {
 
     #[test]
     fn the_meaning_of_bytes_never_changes() {
-        let cases: [([u8; 2], &str); 17] = [
+        let cases: [([u8; 2], &str); 25] = [
             ([0x00, 0x00], "deliver n1->n1 1"),
             ([0x77, 0x12], "deliver n2->n3 8"),
             ([0x78, 0x21], "reorder n3->n2 1"),
@@ -261,10 +312,18 @@ mod tests {
             ([0xdf, 0x01], "crash n2 keep"),
             ([0xf0, 0x81], "partition {n1, n8}"),
             ([0xf8, 0x00], "heal"),
-            ([0xff, 0xff], "heal"),
+            ([0xf8, 0xff], "heal"),
             ([0xf9, 0x01], "disk n2 fails"),
             ([0xf9, 0x10], "disk n1 full"),
             ([0xfa, 0x12], "late n3 2"),
+            ([0xfb, 0x20], "crash-at n1 3 keep"),
+            ([0xfb, 0xf1], "crash-at n2 8 lose"),
+            ([0xfc, 0x82], "crash-at n3 1 tear"),
+            ([0xfc, 0x70], "tear n1 8"),
+            ([0xfd, 0x1f], "slow n16 2"),
+            ([0xfe, 0x10], "jump n1 +2"),
+            ([0xfe, 0xf0], "jump n1 -8"),
+            ([0xff, 0xff], "upgrade n16"),
         ];
 
         for (bytes, text) in cases {
@@ -283,6 +342,14 @@ mod tests {
             Choice::Deliver { link, count: 200 }.encode(),
             Choice::Deliver { link, count: 8 }.encode()
         );
+
+        let jump = |step| Choice::Jump {
+            node: NodeRef(0),
+            step,
+        };
+        for (step, limited) in [(0, 1), (i8::MAX, 8), (i8::MIN, -8)] {
+            assert_eq!(Choice::decode(jump(step).encode()), jump(limited));
+        }
     }
 
     proptest! {

@@ -12,7 +12,7 @@ use std::fmt;
 
 use arbitrary::{Arbitrary, Unstructured};
 
-pub use choice::{Choice, DiskFault, Kind, LinkRef, NodeRef, Unsynced};
+pub use choice::{Choice, DiskFault, Kind, LinkRef, Loss, NodeRef, Unsynced};
 pub use rng::Rng;
 
 /// The choices of one execution, in order. This is the input that the fuzzer mutates.

@@ -13,10 +13,15 @@
 //! crash n1 keep         crash n1 and keep its unsynced writes
 //! restart n1            restart n1 from its disk
 //! partition {n1, n3}    separate n1 and n3 from the other nodes
-//! heal                  end the partition, and repair disks
+//! heal                  end the partition, repair disks, and cancel `crash-at` and `slow`
 //! disk n1 fails         let the next write of n1 to its disk fail
 //! disk n1 full          fill the disk of n1
 //! late n1 2             let only one thread of n1 run while n1 handles its next 2 messages
+//! crash-at n1 3 lose    crash n1 just before its third next disk operation; also `keep` or `tear`
+//! tear n1 2             crash n1 and keep a part of its unsynced writes; 2 selects the part
+//! slow n1 2             let the next sync of n1 take 2 ticks
+//! jump n1 -2            set the wall clock of n1 back by 4 seconds; +3 sets it forward by 16
+//! upgrade n1            restart n1 with the other command of its cluster file
 //! ```
 //!
 //! A missing count means 1. The parser ignores blank lines, extra spaces and comments, which start
@@ -38,7 +43,7 @@ use std::error::Error;
 use std::fmt;
 use std::str::FromStr;
 
-use super::{Choice, DiskFault, Kind, LinkRef, NodeRef, Schedule, Unsynced};
+use super::{Choice, DiskFault, Kind, LinkRef, Loss, NodeRef, Schedule, Unsynced};
 use crate::node::NodeId;
 
 /// The error for a text that is not a schedule.
@@ -92,6 +97,16 @@ impl fmt::Display for Unsynced {
     }
 }
 
+impl fmt::Display for Loss {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Loss::Nothing => "keep",
+            Loss::Part => "tear",
+            Loss::All => "lose",
+        })
+    }
+}
+
 impl fmt::Display for DiskFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -113,16 +128,26 @@ impl fmt::Display for Choice {
             Choice::Duplicate { link } => write!(f, " {link}"),
             Choice::Tick { node, count }
             | Choice::Write { node, count }
-            | Choice::Late { node, count } => {
+            | Choice::Late { node, count }
+            | Choice::Tear {
+                node,
+                variant: count,
+            }
+            | Choice::Slow { node, count } => {
                 write!(f, " {node} {count}")
             }
-            Choice::Timeout { node } | Choice::Read { node } | Choice::Restart { node } => {
+            Choice::Timeout { node }
+            | Choice::Read { node }
+            | Choice::Restart { node }
+            | Choice::Upgrade { node } => {
                 write!(f, " {node}")
             }
             Choice::Crash { node, unsynced } => write!(f, " {node} {unsynced}"),
             Choice::Partition { sides } => write_sides(f, *sides),
             Choice::Heal => Ok(()),
             Choice::Disk { node, fault } => write!(f, " {node} {fault}"),
+            Choice::CrashAt { node, count, loss } => write!(f, " {node} {count} {loss}"),
+            Choice::Jump { node, step } => write!(f, " {node} {step:+}"),
         }
     }
 }
@@ -210,6 +235,26 @@ fn parse_choice(line: &mut Line<'_>) -> Result<Choice, TextError> {
             node: parse_first_node(line)?,
             count: parse_count(line)?,
         },
+        Kind::CrashAt => Choice::CrashAt {
+            node: parse_first_node(line)?,
+            count: parse_count_before_word(line)?,
+            loss: parse_loss(line)?,
+        },
+        Kind::Tear => Choice::Tear {
+            node: parse_first_node(line)?,
+            variant: parse_count(line)?,
+        },
+        Kind::Slow => Choice::Slow {
+            node: parse_first_node(line)?,
+            count: parse_count(line)?,
+        },
+        Kind::Jump => Choice::Jump {
+            node: parse_first_node(line)?,
+            step: parse_step(line)?,
+        },
+        Kind::Upgrade => Choice::Upgrade {
+            node: parse_first_node(line)?,
+        },
     };
 
     let token = line.next();
@@ -221,7 +266,7 @@ fn parse_choice(line: &mut Line<'_>) -> Result<Choice, TextError> {
 }
 
 fn parse_kind(line: &mut Line<'_>) -> Result<Kind, TextError> {
-    let token = line.next();
+    let token = line.next_with_hyphens();
     if let Some(kind) = Kind::ALL.into_iter().find(|kind| kind.word() == token.text) {
         return Ok(kind);
     }
@@ -264,6 +309,35 @@ fn parse_count(line: &mut Line<'_>) -> Result<u8, TextError> {
     match token.text.parse() {
         Ok(count @ 1..=Choice::MAX_COUNT) => Ok(count),
         _ => Err(line.error(token, format!("a count from 1 to {}", Choice::MAX_COUNT))),
+    }
+}
+
+/// Parses a count that may be missing although the line goes on.
+fn parse_count_before_word(line: &mut Line<'_>) -> Result<u8, TextError> {
+    if line.peek().text.starts_with(char::is_alphabetic) {
+        return Ok(1);
+    }
+    parse_count(line)
+}
+
+/// Parses the step of a jump, such as `+2` or `-2`.
+fn parse_step(line: &mut Line<'_>) -> Result<i8, TextError> {
+    let token = line.next();
+    let sign = match token.text {
+        "+" => 1,
+        "-" => -1,
+        _ => return Err(line.error(token, "`+` or `-`")),
+    };
+    Ok(sign * parse_count(line)? as i8)
+}
+
+fn parse_loss(line: &mut Line<'_>) -> Result<Loss, TextError> {
+    let token = line.next();
+    match token.text {
+        "keep" => Ok(Loss::Nothing),
+        "tear" => Ok(Loss::Part),
+        "lose" => Ok(Loss::All),
+        _ => Err(line.error(token, "`keep`, `tear` or `lose`")),
     }
 }
 
@@ -336,11 +410,23 @@ impl<'a> Line<'a> {
 
     /// Consumes the next token.
     fn next(&mut self) -> Token<'a> {
+        self.next_of_length(token_length)
+    }
+
+    /// Consumes the next token. A word may contain hyphens, as in `crash-at`.
+    fn next_with_hyphens(&mut self) -> Token<'a> {
+        self.next_of_length(|text| {
+            let end = text.find(|character: char| !character.is_alphanumeric() && character != '-');
+            end.unwrap_or(text.len()).max(token_length(text))
+        })
+    }
+
+    fn next_of_length(&mut self, length: fn(&str) -> usize) -> Token<'a> {
         let spaces = self.rest.len() - self.rest.trim_start().len();
         self.advance(spaces);
 
         let column = self.column;
-        let text = self.advance(token_length(self.rest));
+        let text = self.advance(length(self.rest));
         Token { text, column }
     }
 
@@ -413,7 +499,7 @@ mod tests {
     #[test]
     fn errors_have_a_place_and_the_expected_text() {
         let kinds = "deliver, reorder, drop, duplicate, timeout, tick, write, read, crash, \
-                     restart, partition, heal, disk, late";
+                     restart, partition, heal, disk, late, crash-at, tear, slow, jump, upgrade";
         let unknown = format!("1, column 1: expected one of {kinds}, found `delivr`");
         let cases = [
             ("delivr n1->n2", unknown.as_str()),
@@ -466,6 +552,19 @@ mod tests {
                 "late n17",
                 "1, column 6: expected a node from n1 to n16, found `n17`",
             ),
+            (
+                "crash-at n1 2",
+                "1, column 14: expected `keep`, `tear` or `lose`, found the end of the line",
+            ),
+            (
+                "crash-at n1 9 keep",
+                "1, column 13: expected a count from 1 to 8, found `9`",
+            ),
+            ("jump n1 2", "1, column 9: expected `+` or `-`, found `2`"),
+            (
+                "jump n1 -0",
+                "1, column 10: expected a count from 1 to 8, found `0`",
+            ),
             ("partition n1", "1, column 11: expected `{`, found `n1`"),
             (
                 "partition {n9}",
@@ -507,6 +606,9 @@ mod tests {
             schedule.to_string(),
             "deliver n1->n2 1\npartition {n1, n3}\ncrash n2 keep"
         );
+
+        let choice: Choice = "crash-at n2 tear".parse().unwrap();
+        assert_eq!(choice.to_string(), "crash-at n2 1 tear");
     }
 
     #[test]
@@ -548,8 +650,8 @@ mod tests {
 
         #[test]
         fn any_line_that_parses_prints_and_parses_back(
-            kind in 0usize..14,
-            text in "[n0-9{},>lk #\\-]{0,20}",
+            kind in 0..Kind::ALL.len(),
+            text in "[n0-9{},>lk+ #\\-]{0,20}",
         ) {
             let line = format!("{} {text}", Kind::ALL[kind].word());
             if let Ok(choice) = line.parse::<Choice>() {

@@ -2,7 +2,7 @@
 
 use modelfuzz_adapter::Target;
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule, Unsynced};
+use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Schedule, Unsynced};
 use modelfuzz_cli::CommandError;
 use modelfuzz_engine::oracle::Failure;
 
@@ -25,7 +25,7 @@ pub(super) fn check_restarts(
 
     for (run, schedule) in schedules.iter().enumerate() {
         // The nodes take turns.
-        let node = NodeId((run % usize::from(settings.options.nodes)) as u8);
+        let node = NodeId((run % usize::from(runner.nodes())) as u8);
         let (schedule, first) = with_restarts(schedule, settings.options.choices, node);
         let (log, failure) = run_logged(&mut runner, &schedule, &mut ())?;
         let ignored = target.ignored_events();
@@ -55,6 +55,9 @@ pub(super) fn check_restarts(
 fn with_restarts(schedule: &Schedule, max_choices: usize, node: NodeId) -> (Schedule, usize) {
     let mut choices = schedule.0.clone();
     choices.truncate((choices.len() / 2).min(max_choices.saturating_sub(ADDED_CHOICES)));
+
+    // The faults of optional choices could last into the restarts, and make them differ.
+    choices.retain(|choice| !Kind::OPTIONAL.contains(&choice.kind()));
 
     // The first half may have left the node down.
     let node = NodeRef::to(node);

@@ -35,10 +35,16 @@ pub(super) fn check_spec(
     }
 
     let mut results = vec![choices];
-    if let Some(model) = Runner::new(target, options)?.model_mut() {
+    let mut runner = Runner::new(target, options)?;
+    let nodes = runner.nodes();
+    if let Some(model) = runner.model_mut() {
         results.push(check_events(target, model, counts));
         results.push(check_actions(model.spec(), counts));
-        results.push(check_constants(model.spec(), options.nodes));
+
+        // A system that sets its own number of nodes may have several roles. For example, the spec
+        // of Sentinel describes the sentinels, but not the servers that they watch.
+        let may_lack_nodes = nodes != options.nodes;
+        results.push(check_constants(model.spec(), nodes, may_lack_nodes));
     }
     Ok(results)
 }
@@ -169,7 +175,7 @@ fn check_choices(unused: &[Kind], counts: &Counts) -> CheckResult {
 ///
 /// Nothing is compared if the spec has other names for its nodes, such as numbers. If an event uses
 /// a node that the spec does not define, the check of the events reports it.
-fn check_constants(spec: &Spec, nodes: u8) -> CheckResult {
+fn check_constants(spec: &Spec, nodes: u8, may_lack_nodes: bool) -> CheckResult {
     let numbers = 1..=u16::from(*NODES.end()).max(u16::from(nodes));
     let defined: Vec<bool> = numbers
         .map(|number| node_value(usize::from(number) - 1, spec).is_ok())
@@ -187,7 +193,11 @@ fn check_constants(spec: &Spec, nodes: u8) -> CheckResult {
 
     for (number, in_spec) in (1..).zip(defined) {
         let in_cluster = number <= u16::from(nodes);
-        if in_cluster && !in_spec {
+        if in_cluster && !in_spec && may_lack_nodes {
+            result.notes.push(format!(
+                "the cluster has a node n{number}, but the configuration does not"
+            ));
+        } else if in_cluster && !in_spec {
             result.problems.push(format!(
                 "the cluster has a node n{number}, but the configuration does not: add n{number} \
                  to the set of nodes"
@@ -239,7 +249,7 @@ ReceiveEvent(i, m) == m \in msgs /\ Receive(i, m)";
 
     #[test]
     fn specs_may_number_their_nodes() {
-        let check = |definitions: &str| check_constants(&spec(definitions, ""), 3);
+        let check = |definitions: &str| check_constants(&spec(definitions, ""), 3, false);
         let numbered = check("Node == 1..3");
         assert!(
             numbered.problems.is_empty()
@@ -249,5 +259,11 @@ ReceiveEvent(i, m) == m \in msgs /\ Receive(i, m)";
         );
         assert!(check("n1 == 1\nn2 == 2\nn3 == 3").problems.is_empty());
         assert_eq!(check("n1 == 1\nn2 == 2").problems.len(), 1);
+    }
+
+    #[test]
+    fn a_spec_may_describe_only_some_nodes_of_a_cluster_file() {
+        let result = check_constants(&spec("n1 == 1\nn2 == 2", ""), 3, true);
+        assert_eq!((result.problems.len(), result.notes.len()), (0, 1));
     }
 }

@@ -6,6 +6,7 @@ mod arguments;
 mod minimize;
 mod random;
 mod replay;
+mod servers;
 
 use modelfuzz_adapter::schedule::{Choice, NodeRef, Schedule};
 
@@ -14,13 +15,17 @@ use super::*;
 
 /// Runs a command line. Returns the standard output, the standard error and the exit code.
 fn run_line(line: &str) -> (String, String, Exit) {
+    run_line_on(&Toy, line)
+}
+
+fn run_line_on(target: &dyn Target, line: &str) -> (String, String, Exit) {
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
     let mut console = Console {
         out: &mut out,
         err: &mut err,
     };
-    let exit = run(&Toy, &arguments, &mut console).expect("the line starts with a command");
+    let exit = run(target, &arguments, &mut console).expect("the line starts with a command");
 
     (
         String::from_utf8(out).unwrap(),

@@ -136,6 +136,12 @@ impl Execution {
     /// Fails if the options do not fit the target or the spec has errors.
     pub fn new(target: &dyn Target, options: &Options) -> Result<Execution, SetUpError> {
         let system = target.system(options)?;
+
+        // A system may ignore the number in the options. For example, a cluster file has its own.
+        let options = &Options {
+            nodes: system.nodes(),
+            ..options.clone()
+        };
         if options.symmetry && options.nodes > MAX_SYMMETRIC_NODES {
             return Err(SetUpError::Options(format!(
                 "'--symmetry' supports at most {MAX_SYMMETRIC_NODES} nodes, but the cluster has {}",
@@ -217,6 +223,11 @@ impl Execution {
         self.system.reset(&mut Trace::new());
     }
 
+    /// Returns the number of nodes of the system. It may differ from [`Options::nodes`].
+    pub fn nodes(&self) -> u8 {
+        self.system.nodes()
+    }
+
     /// Returns a hash of the current state of the system, if the system provides one.
     pub fn digest(&mut self) -> Option<u64> {
         self.system.digest()
@@ -253,7 +264,7 @@ impl Execution {
         self.trace.clear();
         self.system.watch_messages(observer.watches_messages());
         self.system.reset(&mut self.trace);
-        self.report_movements(observer);
+        self.report_movements_and_output(observer);
 
         self.oracles.begin(self.system.nodes());
         self.progress.begin();
@@ -267,9 +278,12 @@ impl Execution {
         self.check_system(observer)
     }
 
-    fn report_movements(&mut self, observer: &mut dyn Observer) {
+    fn report_movements_and_output(&mut self, observer: &mut dyn Observer) {
         for movement in self.system.take_movements() {
             observer.movement(&movement);
+        }
+        for (node, line) in self.system.take_output() {
+            observer.output(node, &line);
         }
     }
 
@@ -310,7 +324,7 @@ impl Execution {
         // The message that causes a panic is the most important message of the report.
         let applied = catch_unwind(AssertUnwindSafe(|| self.apply_unchecked(choice)));
         let applied = applied.unwrap_or_else(|panic| {
-            self.report_movements(observer);
+            self.report_movements_and_output(observer);
             resume_unwind(panic)
         });
 
@@ -340,7 +354,7 @@ impl Execution {
         observer: &mut dyn Observer,
     ) -> Result<(), Failure> {
         observer.choice(index, choice, applied);
-        self.report_movements(observer);
+        self.report_movements_and_output(observer);
 
         self.check_system(observer).map_err(|failure| Failure {
             choice: Some(index),

@@ -93,11 +93,16 @@ impl Traffic {
         }
     }
 
-    /// Remembers failing disks and late threads, because specs and messages do not show them.
+    /// Remembers optional choices, because specs and messages do not show them.
     pub fn choice(&mut self, choice: Choice) {
         let (node, label) = match choice {
             Choice::Disk { node, fault } => (node, fault as u64),
-            Choice::Late { node, .. } => (node, 0),
+            Choice::CrashAt { node, count, .. } => (node, u64::from(count)),
+            Choice::Jump { node, step } => (node, u64::from(step < 0)),
+            Choice::Late { node, .. }
+            | Choice::Tear { node, .. }
+            | Choice::Slow { node, .. }
+            | Choice::Upgrade { node } => (node, 0),
             _ => return,
         };
 

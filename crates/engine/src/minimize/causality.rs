@@ -84,7 +84,12 @@ fn ends(choice: Choice) -> Ends {
         | Choice::Crash { node, .. }
         | Choice::Restart { node }
         | Choice::Disk { node, .. }
-        | Choice::Late { node, .. } => Ends::Node(NodeId(node.0)),
+        | Choice::Late { node, .. }
+        | Choice::CrashAt { node, .. }
+        | Choice::Tear { node, .. }
+        | Choice::Slow { node, .. }
+        | Choice::Jump { node, .. }
+        | Choice::Upgrade { node } => Ends::Node(NodeId(node.0)),
         Choice::Partition { .. } | Choice::Heal => Ends::None,
     }
 }

@@ -7,19 +7,22 @@
 //!    Hildebrandt, 2002).
 //! 2. Merge two choices, such as two deliveries on the same link.
 //! 3. Delete pairs of choices.
-//! 4. Reduce counts and rename nodes.
+//! 4. Replace `crash-at` by a later `crash`.
+//! 5. Reduce counts, replace optional choices by ordinary choices, and rename nodes.
 //!
 //! It keeps a candidate if the candidate is smaller and shows a failure of the same class. The same
 //! schedule always gives the same result.
 
 mod applied_choices;
 mod causality;
+mod simpler;
 
 pub use applied_choices::AppliedChoices;
 
 use crate::oracle::Class;
-use modelfuzz_adapter::schedule::{Choice, Schedule, Unsynced};
+use modelfuzz_adapter::schedule::{Choice, Schedule};
 use modelfuzz_tla::hash::{Set, stable128};
+use simpler::{plain_crashes, simpler, weight};
 
 /// A failure and the schedule that led to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -144,6 +147,7 @@ impl<R: Runner> Minimizer<'_, R> {
             self.remove_runs()?;
             self.merge_deliveries()?;
             self.remove_pairs()?;
+            self.replace_delayed_crashes()?;
             self.simplify()?;
 
             if size(&self.best) == before {
@@ -201,23 +205,6 @@ fn size(choices: &[Choice]) -> Size {
         choices: choices.len(),
         weight: weights.sum(),
         bytes: choices.iter().flat_map(|choice| choice.encode()).collect(),
-    }
-}
-
-/// Returns a higher weight for higher counts and for less common kinds of choice.
-fn weight(choice: Choice) -> u8 {
-    match choice {
-        Choice::Deliver { count, .. }
-        | Choice::Tick { count, .. }
-        | Choice::Write { count, .. } => count,
-        Choice::Drop { count, .. } | Choice::Late { count, .. } => count + 1,
-        Choice::Reorder { depth, .. } => depth + 1,
-        Choice::Duplicate { .. } | Choice::Partition { .. } | Choice::Disk { .. } => 2,
-        Choice::Crash { .. }
-        | Choice::Restart { .. }
-        | Choice::Timeout { .. }
-        | Choice::Read { .. }
-        | Choice::Heal => 1,
     }
 }
 
@@ -352,6 +339,36 @@ fn alike(one: Choice, other: Choice) -> bool {
 }
 
 impl<R: Runner> Minimizer<'_, R> {
+    /// Tries to replace each `crash-at` by a `crash` after one of the later choices, because the
+    /// node crashes during a later choice.
+    fn replace_delayed_crashes(&mut self) -> Result<(), Stop<R::Error>> {
+        let mut index = 0;
+        while index < self.best.len() && self.best.len() <= MAX_CHOICES_FOR_PAIRS {
+            if !self.replace_delayed_crash(index)? {
+                index += 1;
+            }
+        }
+        Ok(())
+    }
+
+    fn replace_delayed_crash(&mut self, index: usize) -> Attempt<R::Error> {
+        let Choice::CrashAt { node, .. } = self.best[index] else {
+            return Ok(false);
+        };
+
+        for position in index..self.best.len() {
+            for crash in plain_crashes(node) {
+                let mut candidate = self.best.clone();
+                candidate.remove(index);
+                candidate.insert(position, crash);
+                if self.attempt(candidate)? {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
+    }
+
     /// Replaces each choice by the simplest one that still shows the failure. Then renames nodes,
     /// so that low numbers are used first.
     fn simplify(&mut self) -> Result<(), Stop<R::Error>> {
@@ -386,38 +403,6 @@ impl<R: Runner> Minimizer<'_, R> {
             }
         }
         Ok(())
-    }
-}
-
-/// Returns simpler choices of the same kind, the simplest first.
-fn simpler(choice: Choice) -> Vec<Choice> {
-    match choice {
-        Choice::Deliver { link, count } => (1..count)
-            .map(|count| Choice::Deliver { link, count })
-            .collect(),
-        Choice::Drop { link, count } => (1..count)
-            .map(|count| Choice::Drop { link, count })
-            .collect(),
-        Choice::Reorder { link, depth } => (1..depth)
-            .map(|depth| Choice::Reorder { link, depth })
-            .collect(),
-        Choice::Tick { node, count } => (1..count)
-            .map(|count| Choice::Tick { node, count })
-            .collect(),
-        Choice::Write { node, count } => (1..count)
-            .map(|count| Choice::Write { node, count })
-            .collect(),
-        Choice::Late { node, count } => (1..count)
-            .map(|count| Choice::Late { node, count })
-            .collect(),
-        Choice::Crash {
-            node,
-            unsynced: Unsynced::Kept,
-        } => vec![Choice::Crash {
-            node,
-            unsynced: Unsynced::Lost,
-        }],
-        _ => Vec::new(),
     }
 }
 
@@ -457,7 +442,12 @@ fn swapped(mut choice: Choice, one: u8, other: u8) -> Choice {
         | Choice::Crash { node, .. }
         | Choice::Restart { node }
         | Choice::Disk { node, .. }
-        | Choice::Late { node, .. } => node.0 = rename(node.0),
+        | Choice::Late { node, .. }
+        | Choice::CrashAt { node, .. }
+        | Choice::Tear { node, .. }
+        | Choice::Slow { node, .. }
+        | Choice::Jump { node, .. }
+        | Choice::Upgrade { node } => node.0 = rename(node.0),
         Choice::Partition { sides } => *sides = swapped_bits(*sides, one, other),
         Choice::Heal => {}
     }

@@ -13,6 +13,7 @@ mod rounds;
 mod swarm;
 #[cfg(test)]
 mod toy;
+mod variants;
 mod words;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -168,7 +168,12 @@ impl NoveltyScheduler {
             | Choice::Crash { node, .. }
             | Choice::Restart { node }
             | Choice::Disk { node, .. }
-            | Choice::Late { node, .. } => situation.node = self.last_event(resolve(node.0, nodes)),
+            | Choice::Late { node, .. }
+            | Choice::CrashAt { node, .. }
+            | Choice::Tear { node, .. }
+            | Choice::Slow { node, .. }
+            | Choice::Jump { node, .. }
+            | Choice::Upgrade { node } => situation.node = self.last_event(resolve(node.0, nodes)),
             Choice::Partition { .. } | Choice::Heal => {}
         }
         situation

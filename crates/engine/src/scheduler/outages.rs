@@ -5,7 +5,7 @@
 //! They also isolate nodes by leaving messages in the network, which has no effect if a tick
 //! [delivers these messages](modelfuzz_adapter::Target::ticks_deliver_messages).
 
-use super::{Chooser, one_of, supported_kinds};
+use super::{Chooser, one_of, supported_kinds, variants};
 use modelfuzz_adapter::cluster::System;
 use modelfuzz_adapter::schedule::{Choice, Kind, Rng};
 
@@ -20,6 +20,8 @@ pub struct Outages {
     /// The weight of each supported kind. Each execution draws them again, as in swarm testing.
     weights: Vec<u32>,
     choices_before_tick: usize,
+    /// The remaining choices of a variant, in reverse order.
+    rest: Vec<Choice>,
 }
 
 impl Outages {
@@ -30,6 +32,7 @@ impl Outages {
             kinds: supported_kinds(unused),
             weights: Vec::new(),
             choices_before_tick: 0,
+            rest: Vec::new(),
         }
     }
 }
@@ -37,6 +40,7 @@ impl Outages {
 impl Chooser for Outages {
     fn begin(&mut self, _: usize, rng: &mut Rng) {
         self.choices_before_tick = rng.within(0, MAX_CHOICES);
+        self.rest.clear();
 
         self.weights.clear();
         for kind in &self.kinds {
@@ -46,6 +50,7 @@ impl Chooser for Outages {
                 // Restarts outweigh crashes, so that a majority is usually up.
                 Kind::Restart => 8,
                 Kind::Heal => weight,
+                _ if variants::KINDS.contains(kind) => 0,
                 _ if rng.percent(25) => 0,
                 Kind::Crash | Kind::Deliver | Kind::Write | Kind::Read => 2 * weight,
                 _ => weight,
@@ -59,6 +64,10 @@ impl Chooser for Outages {
     }
 
     fn next(&mut self, _: &dyn System, rng: &mut Rng) -> Choice {
+        if let Some(choice) = self.rest.pop() {
+            return choice;
+        }
+
         let kind = if self.choices_before_tick == 0 {
             self.choices_before_tick = rng.within(1, MAX_CHOICES);
             Kind::Tick
@@ -68,7 +77,9 @@ impl Chooser for Outages {
             self.kinds[drawn.expect("`heal` always has a weight")]
         };
 
-        Choice::from_parts(kind, rng.byte(), rng.byte())
+        let choice = Choice::from_parts(kind, rng.byte(), rng.byte());
+        variants::push_reversed(&mut self.rest, choice, &self.kinds, rng);
+        self.rest.pop().expect("a variant has at least one choice")
     }
 }
 

@@ -1,6 +1,6 @@
 //! Random schedules.
 
-use super::Scheduler;
+use super::{Scheduler, variants};
 use crate::scheduler::macros::Macro;
 use modelfuzz_adapter::schedule::{Choice, Kind, Rng, Schedule};
 
@@ -12,8 +12,10 @@ const OPTIONAL_PERCENT: u8 = 4;
 pub struct Random {
     /// The percentage of draws that are macros.
     macros: u8,
-    /// The optional kinds of choice to draw.
+    /// The optional kinds of choice to draw, except variants.
     optional: Vec<Kind>,
+    /// The optional kinds that replace some crashes and restarts.
+    variants: Vec<Kind>,
 }
 
 impl Random {
@@ -22,6 +24,7 @@ impl Random {
         Random {
             macros: 0,
             optional: Vec::new(),
+            variants: Vec::new(),
         }
     }
 
@@ -30,13 +33,21 @@ impl Random {
         Random {
             macros: percent,
             optional: Vec::new(),
+            variants: Vec::new(),
         }
     }
 
     /// Also draws these [optional kinds](Kind::OPTIONAL) of choice.
     #[must_use]
     pub fn with_optional(self, optional: Vec<Kind>) -> Random {
-        Random { optional, ..self }
+        let (variants, optional) = optional
+            .into_iter()
+            .partition(|kind| variants::KINDS.contains(kind));
+        Random {
+            optional,
+            variants,
+            ..self
+        }
     }
 
     /// Appends draws until there are `end` choices. Cuts off the last macro if necessary.
@@ -47,15 +58,16 @@ impl Random {
         choices.truncate(end);
     }
 
-    /// Appends a choice or a macro.
+    /// Appends a choice or a macro. An optional choice may come with a few other choices.
     pub fn draw(&self, choices: &mut Vec<Choice>, rng: &mut Rng) {
         if !self.optional.is_empty() && rng.percent(OPTIONAL_PERCENT) {
             let kind = *rng.pick(&self.optional).expect("the list is not empty");
-            choices.push(Choice::from_parts(kind, rng.byte(), rng.byte()));
+            let choice = Choice::from_parts(kind, rng.byte(), rng.byte());
+            variants::push(choices, choice, &self.variants, rng);
         } else if rng.percent(self.macros) {
             choices.extend(Macro::draw(rng));
         } else {
-            choices.push(random_choice(rng));
+            variants::push(choices, random_choice(rng), &self.variants, rng);
         }
     }
 }
@@ -64,7 +76,7 @@ impl Random {
 pub fn random_choice(rng: &mut Rng) -> Choice {
     match Choice::decode([rng.byte(), rng.byte()]) {
         // These kinds share the slot of `heal`.
-        Choice::Disk { .. } | Choice::Late { .. } => Choice::Heal,
+        choice if Kind::OPTIONAL.contains(&choice.kind()) => Choice::Heal,
         choice => choice,
     }
 }
@@ -114,13 +126,13 @@ mod tests {
             })
         };
 
-        assert_eq!(drawn(Vec::new()), [0, 0]);
-        let [disk, late] = drawn(vec![Kind::Late]);
+        assert_eq!(drawn(Vec::new()), [0; 7]);
+        let [disk, late, ..] = drawn(vec![Kind::Late]);
         assert!(disk == 0 && late > 100, "{disk} and {late}");
         assert!(
             drawn(Kind::OPTIONAL.to_vec())
                 .iter()
-                .all(|count| *count > 50)
+                .all(|count| *count > 10)
         );
     }
 

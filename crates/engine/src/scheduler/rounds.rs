@@ -6,7 +6,7 @@
 //! Drăgoi, Enea, Ozkan, Majumdar and Niksic: "Testing Consensus Implementations Using Communication
 //! Closure" (OOPSLA 2020).
 
-use super::{Chooser, one_of, supported_kinds};
+use super::{Chooser, one_of, supported_kinds, variants};
 use modelfuzz_adapter::cluster::{Pending, System};
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, NodeRef, Rng};
@@ -91,6 +91,7 @@ impl Settings {
                 Kind::Heal => 1,
                 // The groups replace partitions and drops, and each crash includes its restart.
                 Kind::Drop | Kind::Partition | Kind::Restart => 0,
+                _ if variants::KINDS.contains(kind) => 0,
                 _ if rng.percent(50) => 0,
                 Kind::Read | Kind::Tick => 2 * weight,
                 Kind::Crash => weight,
@@ -211,15 +212,17 @@ impl Rounds {
                 if rng.percent(50) {
                     operand = self.random_node(rng).0;
                 }
-                self.rest.push(Choice::Restart {
+                let restart = Choice::Restart {
                     node: NodeRef(operand),
-                });
+                };
+                variants::push_reversed(&mut self.rest, restart, &self.kinds, rng);
             }
             Kind::Duplicate | Kind::Reorder => operand = rng.byte(),
             Kind::Write => small = rng.below(self.settings.max_writes) as u8,
             _ => {}
         }
-        self.rest.push(Choice::from_parts(kind, small, operand));
+        let choice = Choice::from_parts(kind, small, operand);
+        variants::push_reversed(&mut self.rest, choice, &self.kinds, rng);
     }
 
     /// Adds the choices that deliver the new messages of a link.

@@ -5,7 +5,7 @@
 //! Zhang, Eide, Chen and Regehr: "Swarm Testing" (ISSTA 2012).
 
 use super::macros::Macro;
-use super::{Chooser, one_of, supported_kinds};
+use super::{Chooser, one_of, supported_kinds, variants};
 use modelfuzz_adapter::cluster::{Pending, System};
 use modelfuzz_adapter::schedule::{Choice, Kind, LinkRef, Rng};
 
@@ -77,6 +77,7 @@ impl Swarm {
                 Kind::Restart | Kind::Heal => 4 * weight,
                 Kind::Timeout | Kind::Write | Kind::Read if rng.percent(75) => 2 * weight,
                 Kind::Timeout | Kind::Write | Kind::Read => 10,
+                _ if variants::KINDS.contains(kind) => 0,
                 _ if rng.percent(50) => weight,
                 _ => 0,
             });
@@ -123,7 +124,8 @@ impl Swarm {
             Kind::Write => rng.below(self.phase.max_writes) as u8,
             _ => rng.byte(),
         };
-        self.rest.push(Choice::from_parts(kind, small, rng.byte()));
+        let choice = Choice::from_parts(kind, small, rng.byte());
+        variants::push_reversed(&mut self.rest, choice, &self.kinds, rng);
     }
 
     fn draw_delivery(&mut self, pending: &[Pending], rng: &mut Rng) {

@@ -73,7 +73,8 @@ pub fn report_new(
 
     if let Some(folder) = folder {
         // The file has no events, because a fix changes them.
-        let file = ReproFile::new(runner.target, &runner.options, schedule);
+        let mut file = ReproFile::new(runner.target, &runner.options, schedule);
+        file.nodes = Some(runner.execution().nodes().to_string());
         report += &store(folder, &file.with_class(&failure.class));
     }
 
@@ -118,7 +119,7 @@ pub fn report_stored(
         explanation: format!(
             "a stored schedule of {} fails with its {} nodes:\n\n{}schedule: {}",
             runner.target.name(),
-            runner.options.nodes,
+            explanation.subject.nodes,
             describe(&explanation, schedule),
             path.display()
         ),
@@ -129,12 +130,13 @@ fn explain(runner: &mut Runner<'_>, schedule: &Schedule) -> Result<Explanation, 
     let mut recording = Recording::new(schedule.0.len());
     let (failure, _) = runner.run(schedule, &mut recording)?;
 
+    let nodes = runner.execution().nodes();
     let model = runner.execution().model();
     let variables = model.map_or(Vec::new(), |model| model.spec().variables().to_vec());
     let subject = Subject {
         target: runner.target.name().to_owned(),
         options: Vec::new(),
-        nodes: runner.options.nodes,
+        nodes,
         variables,
     };
     let mut explanation = Explanation::new(subject, schedule, recording, failure);

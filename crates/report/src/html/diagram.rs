@@ -148,10 +148,7 @@ impl Diagram<'_> {
 
             let y = row.middle();
             match step.choice {
-                Some(Choice::Crash { node, .. }) => {
-                    down.insert(NodeId(node.0), y);
-                }
-                Some(Choice::Restart { node }) => {
+                Some(Choice::Restart { node } | Choice::Upgrade { node }) => {
                     if let Some(from) = down.remove(&NodeId(node.0)) {
                         self.down(NodeId(node.0), from, y);
                     }
@@ -162,6 +159,11 @@ impl Diagram<'_> {
                 }
                 Some(Choice::Heal) => self.partition(partition.take(), y),
                 _ => {}
+            }
+
+            // A node can crash again during its restart.
+            for node in step.crashed_nodes() {
+                down.entry(node).or_insert(y);
             }
         }
 
@@ -342,7 +344,12 @@ impl Diagram<'_> {
             | Choice::Partition { .. }
             | Choice::Heal
             | Choice::Disk { .. }
-            | Choice::Late { .. } => Some((self.lanes.fuzzer(), "fuzzer")),
+            | Choice::Late { .. }
+            | Choice::CrashAt { .. }
+            | Choice::Tear { .. }
+            | Choice::Slow { .. }
+            | Choice::Jump { .. }
+            | Choice::Upgrade { .. } => Some((self.lanes.fuzzer(), "fuzzer")),
         });
         if let Some((x, class)) = source {
             if let Some(node) = step.choice.and_then(choice_node) {

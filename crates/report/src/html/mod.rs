@@ -14,6 +14,7 @@ use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 use super::explanation::Explanation;
 use super::recording::{RecordedEvent, Step};
+use super::text::lines_of_output;
 
 /// Returns the page.
 pub fn html(explanation: &Explanation) -> String {
@@ -125,6 +126,8 @@ const MAX_CONTENT_COLUMNS: usize = 80;
 struct Row {
     number: usize,
     lines: Vec<Line>,
+    /// The lines that nodes printed, each with the name of its node.
+    output: Vec<String>,
     /// The distance from the top of the diagram in pixels.
     top: usize,
     /// The height in pixels.
@@ -193,7 +196,29 @@ impl Row {
                 escape(&line.text)
             );
         }
+        self.add_output(page);
         push_line!(page, "</div>\n</section>");
+    }
+
+    /// Adds a line that opens the output. The output covers the rows below, because the diagram
+    /// needs rows of a fixed height.
+    fn add_output(&self, page: &mut String) {
+        if self.output.is_empty() {
+            return;
+        }
+
+        // `escape` would replace tabs and line breaks.
+        let lines: Vec<String> = self
+            .output
+            .iter()
+            .map(|line| escape(&line.replace('\t', "    ")))
+            .collect();
+        push_line!(
+            page,
+            "<details name=\"output\"><summary>{}</summary><pre>{}</pre></details>",
+            lines_of_output(self.output.len()),
+            lines.join("\n")
+        );
     }
 }
 
@@ -203,10 +228,18 @@ fn rows(explanation: &Explanation) -> Vec<Row> {
 
     for (position, step) in explanation.steps.iter().enumerate() {
         let lines = lines(explanation, position, step);
-        let height = lines.len() * LINE_HEIGHT + 2 * PADDING;
+        let output: Vec<String> = step
+            .output
+            .iter()
+            .map(|(node, line)| format!("{node} | {line}"))
+            .collect();
+
+        let summaries = usize::from(!output.is_empty());
+        let height = (lines.len() + summaries) * LINE_HEIGHT + 2 * PADDING;
         rows.push(Row {
             number: step.number,
             lines,
+            output,
             top,
             height,
             matters: explanation.matters(position),

@@ -1,0 +1,106 @@
+//! Variants of crashes and restarts: the optional choices `crash-at`, `tear` and `upgrade`.
+//!
+//! For example, a scheduler draws `crash n1 keep`, and the schedule gets these choices instead:
+//!
+//! ```text
+//! crash-at n1 2 keep
+//! write n1 1
+//! ```
+//!
+//! Variants have no weights of their own, because restarts take most of the time of an execution.
+//! So an execution has about as many crashes with variants as without them.
+//!
+//! A fault of the disk matters only while the node writes, and `heal` soon cancels the fault. So
+//! most of these faults come with a write.
+
+use super::one_of;
+use modelfuzz_adapter::schedule::{Choice, Kind, NodeRef, Rng};
+
+/// The kinds that replace crashes and restarts. Schedulers do not draw them directly.
+pub(super) const KINDS: [Kind; 3] = [Kind::CrashAt, Kind::Tear, Kind::Upgrade];
+
+/// The kinds of crash with their weights. `crash-at` has by far the most different results.
+const CRASHES: [(Kind, u32); 3] = [(Kind::Crash, 1), (Kind::Tear, 1), (Kind::CrashAt, 3)];
+
+/// The percentage of restarts that are upgrades.
+const UPGRADE_PERCENT: u8 = 30;
+
+/// The percentage of `crash-at` choices that interrupt a restart.
+const RECOVERY_PERCENT: u8 = 15;
+
+/// The percentage of faults of the disk that come with a write. The other faults meet the work that
+/// a node does by itself, such as an election or a snapshot.
+const WRITE_PERCENT: u8 = 70;
+
+/// Appends a choice that a scheduler has drawn, or a variant of the choice. `kinds` has the kinds
+/// that the target supports.
+///
+/// Without optional kinds, the function draws no random number.
+pub(super) fn push(choices: &mut Vec<Choice>, choice: Choice, kinds: &[Kind], rng: &mut Rng) {
+    match choice {
+        Choice::Crash { node, .. }
+            if kinds.contains(&Kind::CrashAt) || kinds.contains(&Kind::Tear) =>
+        {
+            push_crash(choices, choice, node, kinds, rng);
+        }
+        Choice::Restart { node }
+            if kinds.contains(&Kind::Upgrade) && rng.percent(UPGRADE_PERCENT) =>
+        {
+            choices.push(Choice::from_parts(Kind::Upgrade, 0, node.0));
+        }
+        Choice::Slow { node, .. } if rng.percent(WRITE_PERCENT) => {
+            choices.extend([choice, Choice::Write { node, count: 1 }]);
+        }
+        _ => choices.push(choice),
+    }
+}
+
+/// Works like [`push`], for a list whose last choice runs first.
+pub(super) fn push_reversed(rest: &mut Vec<Choice>, choice: Choice, kinds: &[Kind], rng: &mut Rng) {
+    let start = rest.len();
+    push(rest, choice, kinds, rng);
+    rest[start..].reverse();
+}
+
+fn push_crash(
+    choices: &mut Vec<Choice>,
+    crash: Choice,
+    node: NodeRef,
+    kinds: &[Kind],
+    rng: &mut Rng,
+) {
+    let weights = CRASHES.map(|(kind, weight)| {
+        let is_supported = kind == Kind::Crash || kinds.contains(&kind);
+        if is_supported { weight } else { 0 }
+    });
+    let (kind, _) = CRASHES[rng.weighted(weights).expect("`crash` always has a weight")];
+
+    match Choice::from_parts(kind, rng.byte(), node.0) {
+        Choice::CrashAt { node, loss, .. } => {
+            // Most requests need only a few disk operations.
+            let max_count = one_of([4, Choice::MAX_COUNT], rng);
+            let count = rng.within(1, max_count.into()) as u8;
+            let crash_at = Choice::CrashAt { node, count, loss };
+
+            if rng.percent(RECOVERY_PERCENT) {
+                let crash = Choice::from_parts(Kind::Crash, rng.byte(), node.0);
+                choices.extend([crash, crash_at]);
+                push(choices, Choice::Restart { node }, kinds, rng);
+            } else {
+                choices.push(crash_at);
+                if rng.percent(WRITE_PERCENT) {
+                    // A late operation may belong to a later write.
+                    let count = rng.within(1, count.into()) as u8;
+                    choices.push(Choice::Write { node, count });
+                }
+            }
+        }
+        tear @ Choice::Tear { node, .. } => {
+            if rng.percent(WRITE_PERCENT) {
+                choices.push(Choice::Write { node, count: 1 });
+            }
+            choices.push(tear);
+        }
+        _ => choices.push(crash),
+    }
+}

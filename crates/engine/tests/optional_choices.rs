@@ -1,0 +1,339 @@
+//! Tests of the search, the healing and the minimiser with nodes that crash during other choices.
+
+#![allow(clippy::unwrap_used, reason = "a test panics when it fails")]
+
+use modelfuzz_adapter::cluster::{Applied, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, Kind, Loss, NodeRef, Rng, Schedule};
+use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_adapter::{CheckError, Options, SpecFiles, Target, TargetError, unused};
+use modelfuzz_engine::execution::Execution;
+use modelfuzz_engine::features::CoverageSource;
+use modelfuzz_engine::minimize::{AppliedChoices, FailedRun, Runner, minimize};
+use modelfuzz_engine::scheduler::{
+    Chooser, NoveltyScheduler, Outages, Random, Rounds, Scheduler, Swarm, SystemScheduler,
+};
+use modelfuzz_engine::search::Search;
+
+const NODES: u8 = 3;
+
+/// The number of disk operations of a write and of a restart.
+const OPERATIONS: u8 = 4;
+
+/// Three servers. The first server cannot recover from some crashes.
+#[derive(Clone, Default)]
+struct Servers {
+    bug: Bug,
+    optional: Vec<Kind>,
+    nodes: [Server; NODES as usize],
+}
+
+#[derive(Clone, Copy, Default, PartialEq)]
+enum Bug {
+    #[default]
+    None,
+    /// The bug needs `crash-at n1 2 keep`, `write n1` and `restart n1`.
+    HalfRecord,
+    /// The bug needs any crash after the start of a write, and a restart.
+    AnyCrash,
+}
+
+#[derive(Clone, Default)]
+struct Server {
+    is_down: bool,
+    crash_at: Option<(u8, Loss)>,
+    has_written: bool,
+    has_half_record: bool,
+    has_restarted: bool,
+}
+
+impl Server {
+    /// Runs the operations of a write or a restart. Returns the crash that interrupts them.
+    fn operate(&mut self) -> Option<(u8, Loss)> {
+        let (count, loss) = self.crash_at.take()?;
+        if count > OPERATIONS {
+            self.crash_at = Some((count - OPERATIONS, loss));
+            return None;
+        }
+
+        self.is_down = true;
+        Some((count, loss))
+    }
+}
+
+impl Servers {
+    fn act(&mut self, mut choice: Choice, trace: &mut Trace) -> Option<Choice> {
+        let kind = choice.kind();
+        if kind == Kind::Heal {
+            let cancelled = self
+                .nodes
+                .iter_mut()
+                .filter_map(|node| node.crash_at.take());
+            return (cancelled.count() > 0).then_some(choice);
+        }
+
+        let is_possible = |id: NodeId| match kind {
+            Kind::CrashAt => true,
+            Kind::Restart | Kind::Upgrade => self.nodes[id.index()].is_down,
+            Kind::Duplicate | Kind::Reorder => false,
+            _ => !self.nodes[id.index()].is_down,
+        };
+        let operand = choice.operand_mut()?;
+        let id = NodeRef(*operand).resolve(NODES, is_possible)?;
+        *operand = id.0;
+
+        let node = &mut self.nodes[id.index()];
+        let was_down = node.is_down;
+        match choice {
+            Choice::CrashAt { count, loss, .. } => node.crash_at = Some((count, loss)),
+            Choice::Crash { .. } | Choice::Tear { .. } => node.is_down = true,
+            Choice::Write { count, .. } => {
+                node.has_written = true;
+                let crash = (0..count).find_map(|_| node.operate());
+                node.has_half_record = crash == Some((2, Loss::Nothing));
+                node.has_restarted = false;
+            }
+            Choice::Restart { .. } | Choice::Upgrade { .. } => {
+                node.is_down = false;
+                node.has_restarted = node.operate().is_none();
+            }
+            _ => {}
+        }
+
+        if node.is_down != was_down {
+            let name = if was_down { "Restart" } else { "Crash" };
+            trace.push(Event::new(name).with("i", Value::Node(id)));
+        }
+        Some(choice)
+    }
+}
+
+impl System for Servers {
+    fn nodes(&self) -> u8 {
+        NODES
+    }
+
+    fn reset(&mut self, _: &mut Trace) {
+        self.nodes = Default::default();
+    }
+
+    fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
+        self.act(choice, trace)
+            .map_or(Applied::Skipped, Applied::Done)
+    }
+
+    fn check(&mut self) -> Result<(), CheckError> {
+        let node = &self.nodes[0];
+        let is_damaged = match self.bug {
+            Bug::None => false,
+            Bug::HalfRecord => node.has_half_record,
+            Bug::AnyCrash => node.has_written,
+        };
+        if is_damaged && node.has_restarted {
+            return Err("n1 cannot read its log".into());
+        }
+        Ok(())
+    }
+
+    fn healing_choices(&self) -> Option<usize> {
+        // Without healing, the schedule itself must have the restart that shows a bug.
+        (self.bug == Bug::None).then_some(10)
+    }
+
+    fn check_healed(&mut self) -> Result<(), CheckError> {
+        if self.nodes.iter().any(|node| node.is_down) {
+            return Err("a node is down".into());
+        }
+        Ok(())
+    }
+}
+
+impl Target for Servers {
+    fn name(&self) -> &'static str {
+        "servers"
+    }
+
+    fn defaults(&self) -> Options {
+        Options {
+            choices: 60,
+            model: false,
+            ..Options::default()
+        }
+    }
+
+    fn spec(&self, _: &Options) -> Result<SpecFiles, TargetError> {
+        Err("the servers have no spec".into())
+    }
+
+    fn optional_choices(&self, _: &Options) -> Vec<Kind> {
+        self.optional.clone()
+    }
+
+    fn ticks_deliver_messages(&self) -> bool {
+        true
+    }
+
+    fn is_slow(&self) -> bool {
+        true
+    }
+
+    fn system(&self, _: &Options) -> Result<Box<dyn System>, TargetError> {
+        Ok(Box::new(self.clone()))
+    }
+}
+
+fn servers(bug: Bug, optional: &[Kind]) -> Servers {
+    Servers {
+        bug,
+        optional: optional.to_vec(),
+        ..Servers::default()
+    }
+}
+
+fn execution(target: &Servers) -> Execution {
+    Execution::new(target, &target.defaults()).unwrap()
+}
+
+#[test]
+fn the_search_finds_a_crash_between_two_disk_operations() {
+    let target = servers(Bug::HalfRecord, &[Kind::CrashAt, Kind::Tear]);
+
+    let mut needed = Vec::new();
+    for run in 0..21 {
+        let mut execution = execution(&target);
+        let options = target.defaults();
+        let mut search = Search::new(&target, &options, CoverageSource::default(), &mut execution);
+
+        let found = (1..=1000).find(|number| {
+            let mut plan = search.plan(&[], 60, 1000 * run + number);
+            search
+                .run(&mut execution, &mut plan, &mut |_, _| {})
+                .is_err()
+        });
+        needed.push(found.expect("1,000 executions find the bug"));
+    }
+
+    needed.sort_unstable();
+    println!("executions: {needed:?}");
+    assert!(needed[needed.len() / 2] <= 200, "{needed:?}");
+}
+
+/// Returns the choices of 200 schedules, for each scheduler.
+fn drawn(optional: &[Kind]) -> Vec<Vec<Choice>> {
+    let target = servers(Bug::None, optional);
+    let unused = unused(&target, &target.defaults());
+    let choosers: [Box<dyn Chooser>; 4] = [
+        Box::new(Swarm::new(NODES, &unused)),
+        Box::new(Outages::new(&unused)),
+        Box::new(Rounds::new(NODES, &unused)),
+        Box::new(NoveltyScheduler::new(optional.to_vec())),
+    ];
+
+    let random = Random::with_macros(10).with_optional(optional.to_vec());
+    let mut schedulers: Vec<Box<dyn Scheduler>> = vec![Box::new(random)];
+    for chooser in choosers {
+        schedulers.push(Box::new(SystemScheduler::new(
+            Box::new(target.clone()),
+            chooser,
+        )));
+    }
+
+    let rng = &mut Rng::new(1);
+    schedulers
+        .iter_mut()
+        .map(|scheduler| {
+            (0..200)
+                .flat_map(|_| scheduler.schedule(rng, 60).0)
+                .collect()
+        })
+        .collect()
+}
+
+fn count(choices: &[Choice], kinds: &[Kind]) -> usize {
+    choices
+        .iter()
+        .filter(|choice| kinds.contains(&choice.kind()))
+        .count()
+}
+
+#[test]
+fn each_scheduler_draws_exactly_the_optional_kinds_of_the_target() {
+    for kind in Kind::OPTIONAL {
+        for choices in drawn(&[kind]) {
+            let own = count(&choices, &[kind]);
+            assert!(own > 10, "{own} times {kind:?}");
+            assert_eq!(count(&choices, &Kind::OPTIONAL), own, "{kind:?}");
+
+            // A stored schedule must be the schedule that ran.
+            assert!(
+                choices
+                    .iter()
+                    .all(|choice| Choice::decode(choice.encode()) == *choice)
+            );
+        }
+    }
+}
+
+#[test]
+fn variants_of_crashes_cause_few_additional_restarts() {
+    let restarts = |choices: &Vec<Choice>| {
+        let mut system = Servers::default();
+        let mut restarts = 0;
+        for schedule in choices.chunks(60) {
+            system.reset(&mut Trace::new());
+            let done: Vec<Choice> = schedule
+                .iter()
+                .filter_map(|choice| system.act(*choice, &mut Trace::new()))
+                .collect();
+            restarts += count(&done, &[Kind::Restart, Kind::Upgrade]);
+        }
+        restarts
+    };
+
+    let with_variants = drawn(&[Kind::CrashAt, Kind::Tear, Kind::Upgrade]);
+    for (plain, varied) in drawn(&[]).iter().zip(&with_variants) {
+        let (plain, varied) = (restarts(plain), restarts(varied));
+        println!("restarts: {varied} instead of {plain}");
+        assert!(4 * varied < 5 * plain, "{varied} instead of {plain}");
+    }
+}
+
+#[test]
+fn no_node_crashes_again_while_the_cluster_heals() {
+    let schedule = "crash-at n1 1 lose\nwrite n1\ncrash n2 lose\ncrash n3 lose\ncrash-at n3 1 keep";
+    let mut execution = execution(&servers(Bug::None, &[]));
+    assert_eq!(execution.run(&schedule.parse().unwrap(), &mut ()), Ok(()));
+}
+
+struct ServersRunner(Execution);
+
+impl Runner for ServersRunner {
+    type Error = String;
+
+    fn run(&mut self, schedule: &Schedule) -> Result<Option<FailedRun>, String> {
+        let mut applied = AppliedChoices::default();
+        let failure = self.0.run(schedule, &mut applied).err();
+        Ok(failure.map(|failure| applied.failed_run(schedule, failure.class)))
+    }
+}
+
+fn minimized(bug: Bug, schedule: &str) -> String {
+    let mut runner = ServersRunner(execution(&servers(bug, &[])));
+    let schedule = schedule.replace("; ", "\n").parse().unwrap();
+    let minimized = minimize(&mut runner, &schedule, 1000).unwrap().unwrap();
+    minimized.schedule.to_string().replace('\n', "; ")
+}
+
+#[test]
+fn the_minimiser_keeps_only_the_optional_choices_that_a_bug_needs() {
+    let schedule = "jump n1 -3; crash-at n1 6 keep; tear n2 4; write n1 2; slow n3 2; upgrade n1";
+
+    assert_eq!(
+        minimized(Bug::HalfRecord, schedule),
+        "crash-at n1 2 keep; write n1 1; restart n1"
+    );
+    assert_eq!(
+        minimized(Bug::AnyCrash, schedule),
+        "write n1 1; crash n1 lose; restart n1"
+    );
+}
