@@ -7,13 +7,21 @@ use std::path::{Path, PathBuf};
 use modelfuzz_adapter::SpecFiles;
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::schedule::Kind;
+use modelfuzz_loader::protocol::{SECOND, START};
 use modelfuzz_validate::LogFormat;
 use serde::Deserialize;
+use toml::value::{Date, Datetime};
 
 use crate::client::Protocol;
 
 /// The port of the first node. The other nodes have the following ports.
 const FIRST_PORT: u16 = 7001;
+
+/// The maximum number of nodes. Each node and the client program need an address of their own.
+const MAX_NODES: u8 = 200;
+
+/// The path at which a server sees the folder of its node.
+pub(crate) const HOME: &str = "/node";
 
 /// A cluster file.
 ///
@@ -36,16 +44,32 @@ pub(crate) struct ClusterFile {
     /// The programs of nodes that differ from the others, by node.
     #[serde(default)]
     pub commands: BTreeMap<String, Vec<String>>,
-    /// Files to write into the folder of each node before it starts: their names, and the files
-    /// with their contents, in which placeholders are replaced.
+    /// The command of a node after the choice `upgrade`.
     #[serde(default)]
-    pub files: BTreeMap<String, PathBuf>,
+    pub upgrade: Vec<String>,
+    /// A command that prepares the folder of each node once.
+    #[serde(default)]
+    pub setup: Vec<String>,
+    /// A program that sends the requests. It runs in the simulation and listens on `{port}`. It
+    /// receives lines `CALL PORT REQUEST`, and answers `CALL REPLY` in any order.
+    #[serde(default)]
+    pub client: Vec<String>,
+    /// The first files and folders of each node: their paths, and the paths from which they are
+    /// copied. Placeholders in texts are replaced.
+    #[serde(default)]
+    pub files: BTreeMap<String, String>,
+    /// The day on which the wall clocks start.
+    #[serde(default)]
+    date: Option<Datetime>,
+    /// Whether each system call adds a line to the output of its server.
+    #[serde(default)]
+    pub trace: bool,
     /// Environment variables of the servers.
     #[serde(default)]
     pub environment: BTreeMap<String, String>,
     /// Libraries to preload that observe the state of the servers.
     #[serde(default)]
-    pub probes: Vec<PathBuf>,
+    pub probes: Vec<String>,
     /// Calls that modelfuzz does not control, and that do not matter. Other such calls are errors.
     #[serde(default)]
     pub allow: Vec<String>,
@@ -172,6 +196,29 @@ impl ClusterFile {
             }
         }
 
+        if self.upgrade.is_empty() && self.optional_choices().contains(&Kind::Upgrade) {
+            return Err(
+                "`choices` contains `upgrade`, but the key `upgrade` has no command".to_owned(),
+            );
+        }
+
+        for path in self.files.keys() {
+            if path.starts_with('/') || path.split('/').any(|part| part == "..") {
+                return Err(format!(
+                    "invalid path `{path}` in `files`: expected a path within the folder of the node"
+                ));
+            }
+        }
+
+        if let Some(date) = self.date {
+            let is_valid = |date: Date| (1980..2100).contains(&date.year);
+            if date.time.is_some() || !date.date.is_some_and(is_valid) {
+                return Err(format!(
+                    "invalid value {date} for `date`: expected a day from 1980 to 2099, such as 2030-01-31"
+                ));
+            }
+        }
+
         for request in self.form.iter().chain(&self.start) {
             split_request(request)?;
         }
@@ -181,8 +228,10 @@ impl ClusterFile {
     /// Returns the number of nodes. Fails if a request names a node that does not exist.
     pub(crate) fn node_count(&self, default: u8) -> Result<u8, String> {
         let nodes = self.nodes.unwrap_or(default);
-        if nodes == 0 {
-            return Err("invalid value 0 for `nodes`: expected at least 1".to_owned());
+        if !(1..=MAX_NODES).contains(&nodes) {
+            return Err(format!(
+                "invalid value {nodes} for `nodes`: expected 1 to {MAX_NODES}"
+            ));
         }
 
         for request in self.form.iter().chain(&self.start) {
@@ -227,33 +276,42 @@ impl ClusterFile {
     }
 
     /// Reads a file that the cluster file names.
-    pub(crate) fn read_text(&self, path: &Path) -> Result<String, String> {
+    fn read_text(&self, path: &Path) -> Result<String, String> {
         let path = self.folder.join(path);
         fs::read_to_string(&path)
             .map_err(|error| format!("could not read {}: {error}", path.display()))
     }
 
-    /// Returns the command of a node that runs in `folder`.
-    pub(crate) fn command(&self, node: NodeId, folder: &Path) -> Vec<String> {
-        self.command_template(node)
-            .iter()
-            .map(|word| self.fill(word, node, folder))
-            .collect()
+    /// Returns the time at which the wall clocks start, in nanoseconds since 1970.
+    pub(crate) fn start_date(&self) -> i64 {
+        let Some(Date { year, month, day }) = self.date.and_then(|date| date.date) else {
+            return START;
+        };
+
+        // From 1901 to 2099, every fourth year is a leap year.
+        let february = |year: u16| if year.is_multiple_of(4) { 29 } else { 28 };
+        let months = [31, february(year), 31, 30, 31, 30, 31, 31, 30, 31, 30];
+        let years: i64 = (1970..year).map(|year| 337 + february(year)).sum();
+        let days =
+            years + months[..usize::from(month) - 1].iter().sum::<i64>() + i64::from(day) - 1;
+        days * 86_400 * SECOND
     }
 
     /// Returns the command of a node with its placeholders.
-    pub(crate) fn command_template(&self, node: NodeId) -> &[String] {
+    pub(crate) fn command(&self, node: NodeId) -> &[String] {
         self.commands
             .get(&node.to_string())
             .unwrap_or(&self.command)
     }
 
     /// Replaces the placeholders in a text: `{port}`, `{node}`, `{number}`, `{folder}`, `{here}`
-    /// and `{port.n1}`.
-    pub(crate) fn fill(&self, text: &str, node: NodeId, folder: &Path) -> String {
-        let mut text = self
-            .fill_names(text, node)
-            .replace("{folder}", &folder.to_string_lossy());
+    /// and `{port.n1}`. The paths are those that the server sees, which are equal for all users.
+    pub(crate) fn fill(&self, text: &str, node: NodeId) -> String {
+        let mut text = text.replace("{folder}", HOME);
+        for levels in (0..self.folder.ancestors().count().max(1)).rev() {
+            text = text.replace(&format!("{{here}}{}", "/..".repeat(levels)), &here(levels));
+        }
+        text = self.fill_names(&text, node);
 
         // The number of nodes is not known here, so the loop runs until no such placeholder is
         // left.
@@ -266,13 +324,23 @@ impl ClusterFile {
         text
     }
 
-    /// Replaces the placeholders that do not depend on the place where the servers run.
+    /// Replaces the placeholders except for ports and `{folder}`. `{here}` becomes the real path.
     pub(crate) fn fill_names(&self, text: &str, node: NodeId) -> String {
         // `{port}` becomes `{port.n1}`, for example, because a script selects its own ports.
         text.replace("{port}", &format!("{{port.{node}}}"))
             .replace("{node}", &node.to_string())
             .replace("{number}", &(node.index() + 1).to_string())
             .replace("{here}", &self.folder.to_string_lossy())
+    }
+}
+
+/// Returns the path at which a server sees the folder of the cluster file, or the folder that is
+/// some levels above it.
+pub(crate) fn here(levels: usize) -> String {
+    if levels == 0 {
+        "/here".to_owned()
+    } else {
+        format!("/here.{levels}")
     }
 }
 
@@ -324,13 +392,22 @@ mod tests {
 
     #[test]
     fn placeholders_are_replaced() {
-        let file =
-            parse("command = ['server', '{port}', '{folder}/{node}', '{port.n1}', '{number}']")
-                .unwrap();
+        let mut file = parse("command = ['server']").unwrap();
+        file.folder = "/home/user/project".into();
+
+        let text = "{port} {folder}/{node} {port.n1} {number} {here}/a {here}/../../b";
         assert_eq!(
-            file.command(NodeId(1), Path::new("/x")),
-            ["server", "7002", "/x/n2", "7001", "2"]
+            file.fill(text, NodeId(1)),
+            "7002 /node/n2 7001 2 /here/a /here.2/b"
         );
+    }
+
+    #[test]
+    fn the_date_sets_the_wall_clock() {
+        for (date, seconds) in [("2024-02-29", 1_709_164_800), ("2028-12-31", 1_861_833_600)] {
+            let file = ClusterFile::parse(&format!("command = ['x']\ndate = {date}")).unwrap();
+            assert_eq!(file.start_date(), seconds * SECOND);
+        }
     }
 
     #[test]
@@ -350,7 +427,7 @@ mod tests {
     fn one_node_can_have_its_own_command() {
         let file = parse("command = ['a']\n[commands]\nn3 = ['b']").unwrap();
         assert_eq!(
-            [0, 2].map(|node| file.command(NodeId(node), Path::new(""))),
+            [0, 2].map(|node| file.command(NodeId(node))),
             [["a"], ["b"]]
         );
     }

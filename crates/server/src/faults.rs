@@ -1,32 +1,51 @@
-//! Disks that fail, and threads that run late.
+//! Disks that fail, crashes that wait for an operation of the disk, and threads that run late.
 
 use modelfuzz_adapter::node::NodeId;
-use modelfuzz_adapter::schedule::DiskFault;
+use modelfuzz_adapter::schedule::{DiskFault, Loss};
 use modelfuzz_adapter::trace::{Event, Value};
+use modelfuzz_loader::protocol::{Command, Ending};
 
-use crate::frame::Command;
-use crate::process::Ending;
+/// The part of the unsynced data that survives a crash.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Crash {
+    /// Only the process ends.
+    Keep,
+    /// The machine loses power, and the variant selects the part that survives.
+    Tear { variant: u8 },
+    /// The machine loses power, and nothing survives.
+    Lose,
+}
+
+impl Crash {
+    pub(crate) fn event(self, id: NodeId) -> Event {
+        Event::new("Crash")
+            .with("i", Value::Node(id))
+            .with("kept", Value::Bool(self == Crash::Keep))
+    }
+}
 
 /// The faults of a node.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Faults {
     disk_is_full: bool,
-    /// Whether a heal repairs the disk: it is full, or the next write may fail.
+    /// Whether a heal repairs the disk: it is full or slow, or the next write may fail.
     disk_needs_repair: bool,
     /// Whether the disk has failed since the process started.
     disk_has_failed: bool,
+    /// The crash that waits for an operation of the disk.
+    planned_crash: Option<Crash>,
     /// Commands for the next run of the process.
-    commands: Vec<u8>,
+    commands: Vec<Command>,
 }
 
 impl Faults {
     /// Returns the commands that the process has not received yet.
-    pub(crate) fn take_commands(&mut self) -> Vec<u8> {
+    pub(crate) fn take_commands(&mut self) -> Vec<Command> {
         std::mem::take(&mut self.commands)
     }
 
-    /// Starts a new process with the same disk. Only a full disk outlasts the old process.
-    pub(crate) fn restart(&mut self) {
+    /// Forgets the faults of a process that has ended. Only a full disk outlasts the process.
+    pub(crate) fn end_process(&mut self) {
         let old = std::mem::take(self);
         if old.disk_is_full {
             self.break_disk(DiskFault::Full);
@@ -40,40 +59,62 @@ impl Faults {
 
     /// Lets the disk fail. The process notices this at its next write.
     pub(crate) fn break_disk(&mut self, fault: DiskFault) {
-        Command::Disk(Some(fault)).append_to(&mut self.commands);
+        self.commands.push(match fault {
+            DiskFault::Fails => Command::FailDisk,
+            DiskFault::Full => Command::FillDisk,
+        });
         self.disk_is_full |= fault == DiskFault::Full;
         self.disk_has_failed = true;
         self.disk_needs_repair = true;
     }
 
-    /// Repairs the disk. Returns whether this was necessary.
+    /// Lets the node crash before the operation of its disk with this number.
+    pub(crate) fn crash_at(&mut self, count: u8, loss: Loss) {
+        self.commands.push(Command::CrashAt { count });
+        self.planned_crash = Some(match loss {
+            Loss::Nothing => Crash::Keep,
+            Loss::Part => Crash::Tear { variant: count },
+            Loss::All => Crash::Lose,
+        });
+        self.disk_needs_repair = true;
+    }
+
+    /// Lets the next sync take this many nanoseconds.
+    pub(crate) fn slow_down_sync(&mut self, duration: i64) {
+        self.commands.push(Command::SlowSync { duration });
+        self.disk_needs_repair = true;
+    }
+
+    /// Ends all faults of the disk. Returns whether there were any.
     pub(crate) fn repair_disk(&mut self) -> bool {
         if !self.disk_needs_repair {
             return false;
         }
 
-        Command::Disk(None).append_to(&mut self.commands);
+        self.commands.push(Command::RepairDisk);
         self.disk_is_full = false;
         self.disk_needs_repair = false;
+        self.planned_crash = None;
         true
     }
 
     /// Lets only one thread run, until the process has waited `count` times.
     pub(crate) fn delay_threads(&mut self, count: u8) {
-        Command::Late(u32::from(count)).append_to(&mut self.commands);
+        self.commands.push(Command::Late { count });
     }
 
-    /// Returns whether the faults explain why a process ended.
+    /// Returns the crash that the end of a process counts as, if the faults explain the end.
     ///
     /// Many servers exit or call `abort` on purpose when their disk fails. Other signals are bugs.
-    pub(crate) fn explain(&self, ending: Ending) -> bool {
-        self.disk_has_failed && matches!(ending, Ending::Exit(_) | Ending::Signal(libc::SIGABRT))
-    }
-}
+    pub(crate) fn explain(&self, ending: Ending) -> Option<Crash> {
+        const ABORT: u32 = libc::SIGABRT.cast_unsigned();
 
-/// Returns the event of a crash. `is_kept` says whether the writes that were not synced are kept.
-pub(crate) fn crash_event(id: NodeId, is_kept: bool) -> Event {
-    Event::new("Crash")
-        .with("i", Value::Node(id))
-        .with("kept", Value::Bool(is_kept))
+        match ending {
+            Ending::Crash => Some(self.planned_crash.expect("only a planned crash happens")),
+            Ending::Exit { .. } | Ending::Signal { signal: ABORT } if self.disk_has_failed => {
+                Some(Crash::Keep)
+            }
+            _ => None,
+        }
+    }
 }

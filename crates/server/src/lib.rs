@@ -1,8 +1,8 @@
 //! Unmodified servers as a modelfuzz target. A cluster file names their programs.
 //!
-//! Each server is a process with a preloaded library, which simulates its clock, threads, network
-//! and disk. Only one process runs at a time, so a schedule decides everything that happens. The
-//! cluster is formed once, and each execution starts from copies of its processes.
+//! Each server runs under the loader of `modelfuzz-loader`, which simulates its clock, threads,
+//! network and disk. Only one process runs at a time, so a schedule decides everything that happens.
+//! The cluster is formed once, and each execution starts from copies of its processes.
 //!
 //! This example sends a write to a cluster of Redis servers:
 //!
@@ -32,17 +32,18 @@ mod client;
 mod cluster;
 mod cluster_file;
 mod faults;
-mod folder;
-mod frame;
+mod files;
+mod launch;
 mod message;
 mod network;
 mod output;
+mod problems;
 mod process;
 mod processor;
 mod program;
-mod sandbox;
+mod restart;
+mod runtimes;
 mod script;
-mod snapshot;
 mod start;
 mod system;
 mod trial;
@@ -59,7 +60,6 @@ use modelfuzz_tla::loader::Memory;
 use modelfuzz_validate::EventReader;
 
 use cluster_file::ClusterFile;
-use sandbox::Sandbox;
 use system::Servers;
 
 /// The target `server`.
@@ -69,20 +69,11 @@ pub struct Server;
 /// The option that names the cluster file.
 const CLUSTER: &str = "cluster";
 
-/// The option that accepts a machine without some part of the sandbox.
-const ALLOW_INCOMPLETE_SANDBOX: &str = "allow-incomplete-sandbox";
-
 /// One line of help for each option that only this target has.
-const OPTION_HELP: [(&str, &str); 2] = [
-    (
-        CLUSTER,
-        "the file that describes the servers, such as redis.toml",
-    ),
-    (
-        ALLOW_INCOMPLETE_SANDBOX,
-        "runs the servers even if this machine lacks a part of the sandbox",
-    ),
-];
+const OPTION_HELP: [(&str, &str); 1] = [(
+    CLUSTER,
+    "the file that describes the servers, such as redis.toml",
+)];
 
 /// The spec of a cluster without a spec of its own. Its states are only coverage.
 const SPEC: &str = include_str!("../Servers.tla");
@@ -93,10 +84,7 @@ impl Target for Server {
     }
 
     fn defaults(&self) -> Options {
-        let extra = BTreeMap::from([
-            (CLUSTER.to_owned(), String::new()),
-            (ALLOW_INCOMPLETE_SANDBOX.to_owned(), "off".to_owned()),
-        ]);
+        let extra = BTreeMap::from([(CLUSTER.to_owned(), String::new())]);
         Options {
             choices: 60,
             extra,
@@ -109,7 +97,7 @@ impl Target for Server {
     }
 
     fn schedule_may_set(&self, _: &str) -> bool {
-        // Each option names programs or weakens the sandbox.
+        // The cluster file names programs.
         false
     }
 
@@ -174,9 +162,8 @@ impl Target for Server {
         let file = cluster_file(options)?;
         let nodes = file.node_count(options.nodes)?;
         let reader = event_reader(&file)?;
-        let sandbox = Sandbox::detect(allows_incomplete_sandbox(options)?)?;
 
-        Ok(Box::new(Servers::start(file, nodes, reader, sandbox)?))
+        Ok(Box::new(Servers::start(file, nodes, reader)?))
     }
 }
 
@@ -185,19 +172,6 @@ fn cluster_file(options: &Options) -> Result<ClusterFile, String> {
         Some(path) if !path.is_empty() => ClusterFile::read(Path::new(path)),
         _ => Err(format!(
             "missing option `--{CLUSTER}=FILE`: the file that describes the servers"
-        )),
-    }
-}
-
-fn allows_incomplete_sandbox(options: &Options) -> Result<bool, TargetError> {
-    let value = options.extra.get(ALLOW_INCOMPLETE_SANDBOX);
-    match value.map(String::as_str) {
-        Some("on") => Ok(true),
-        Some("off") | None => Ok(false),
-        Some(value) => Err(TargetError::invalid_value(
-            ALLOW_INCOMPLETE_SANDBOX,
-            value,
-            "on or off",
         )),
     }
 }

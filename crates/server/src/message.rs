@@ -51,9 +51,9 @@ impl Splitter {
 /// the same.
 pub(crate) fn describe(packet: &Packet) -> Value {
     match packet {
-        Packet::Connect(_) => Value::str("connect"),
-        Packet::Close => Value::str("close"),
-        Packet::Data(bytes) => Value::Str(words(bytes).into()),
+        Packet::Connect { .. } => Value::str("connect"),
+        Packet::Finish | Packet::Close => Value::str("close"),
+        Packet::Data(bytes) | Packet::Datagram { bytes, .. } => Value::Str(words(bytes).into()),
     }
 }
 

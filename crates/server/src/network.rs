@@ -1,9 +1,11 @@
 //! The network between server processes and clients: connections, and the bytes that are on their
 //! way.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::net::SocketAddr;
 
 use modelfuzz_adapter::node::NodeId;
+use modelfuzz_loader::protocol::{Connection, Port, node_of};
 
 /// A server process, or the clients of all executions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,18 +18,18 @@ pub(crate) enum Host {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct End {
     pub host: Host,
-    pub id: u32,
+    pub id: Connection,
 }
 
 impl End {
-    pub(crate) fn node(node: NodeId, id: u32) -> End {
+    pub(crate) fn node(node: NodeId, id: Connection) -> End {
         End {
             host: Host::Node(node),
             id,
         }
     }
 
-    pub(crate) fn client(id: u32) -> End {
+    pub(crate) fn client(id: Connection) -> End {
         End {
             host: Host::Client,
             id,
@@ -38,10 +40,18 @@ impl End {
 /// Something on its way from one host to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Packet {
-    /// A request to open a connection to a port.
-    Connect(u16),
-    /// Bytes that a host sent while it handled one message.
+    /// A request to open a connection.
+    Connect { from: SocketAddr, to: SocketAddr },
+    /// The bytes of one write.
     Data(Vec<u8>),
+    /// A datagram. It is the only packet of its stream.
+    Datagram {
+        from: SocketAddr,
+        to: SocketAddr,
+        bytes: Vec<u8>,
+    },
+    /// The sender will send no more bytes.
+    Finish,
     /// The sender closed the connection, or the connection broke.
     Close,
 }
@@ -67,8 +77,10 @@ pub(crate) struct Network {
     peers: BTreeMap<End, End>,
     /// The packets on their way, by sender.
     streams: BTreeMap<End, Stream>,
-    /// The node that listens, or last listened, on each port.
-    ports: BTreeMap<u16, NodeId>,
+    /// The nodes that have ever listened on a port, by the number and whether it is UDP.
+    ports: BTreeMap<(u16, bool), BTreeSet<NodeId>>,
+    /// The number of servers. No partition separates a later node, which is the client program.
+    servers: u8,
     /// The connection that delivers next, if this is not the one with the oldest packet.
     preferred: Option<End>,
     /// The current partition: one bit for the side of each node.
@@ -76,10 +88,17 @@ pub(crate) struct Network {
     /// The number of packets so far.
     packets: u64,
     /// The number of accepted connections so far.
-    connections: u32,
+    connections: u64,
 }
 
 impl Network {
+    pub(crate) fn new(servers: u8) -> Network {
+        Network {
+            servers,
+            ..Network::default()
+        }
+    }
+
     /// Returns whether two nodes are on different sides of a partition.
     pub(crate) fn is_cut(&self, one: NodeId, other: NodeId) -> bool {
         let Some(sides) = self.sides else {
@@ -88,25 +107,36 @@ impl Network {
 
         // There are only eight bits, so the ninth node is on the side of the first node.
         let side = |id: NodeId| (sides >> (id.0 % 8)) & 1;
-        side(one) != side(other)
+        one.max(other).0 < self.servers && side(one) != side(other)
     }
 
     /// Records that a node listens on a port.
-    pub(crate) fn listen(&mut self, node: NodeId, port: u16) {
-        self.ports.insert(port, node);
+    pub(crate) fn listen(&mut self, node: NodeId, port: Port) {
+        self.ports
+            .entry((port.address.port(), port.is_udp))
+            .or_default()
+            .insert(node);
     }
 
-    /// Returns the node that listens, or last listened, on a port.
-    pub(crate) fn owner(&self, port: u16) -> Option<NodeId> {
-        self.ports.get(&port).copied()
+    /// Returns the node to which packets for an address go.
+    ///
+    /// All nodes share addresses such as 127.0.0.1. Packets for these addresses go to the node that
+    /// listens or has listened on the port, unless several nodes use the port.
+    pub(crate) fn owner(&self, is_udp: bool, to: SocketAddr) -> Option<NodeId> {
+        if let Some(node) = node_of(to.ip()) {
+            return Some(NodeId(node));
+        }
+
+        let nodes = self.ports.get(&(to.port(), is_udp))?;
+        nodes.first().copied().filter(|_| nodes.len() == 1)
     }
 
     /// Returns a number for the end of a connection at the accepting side.
-    pub(crate) fn new_connection(&mut self) -> u32 {
+    pub(crate) fn new_connection(&mut self) -> Connection {
         self.connections += 1;
         // The servers number the connections that they open. The highest bit keeps both kinds of
         // number apart.
-        1 << 31 | self.connections
+        1 << 63 | self.connections
     }
 
     /// Connects two ends.
@@ -120,10 +150,6 @@ impl Network {
         self.peers.get(&end).copied()
     }
 
-    pub(crate) fn leads_to_client(&self, end: End) -> bool {
-        self.peer(end).is_some_and(|peer| peer.host == Host::Client)
-    }
-
     /// Removes an established connection, for example when one side learns that it is closed.
     pub(crate) fn remove(&mut self, end: End) {
         if let Some(other) = self.peers.remove(&end) {
@@ -131,27 +157,31 @@ impl Network {
         }
     }
 
-    /// Puts a packet into the network. Returns its number, or `None` if it cannot arrive anywhere.
-    pub(crate) fn send(&mut self, from: End, packet: Packet) -> Option<u64> {
-        let to = match (&packet, self.streams.get(&from)) {
-            // The packet follows earlier ones, even if the connection is not established yet.
-            (_, Some(stream)) => stream.to,
-            (Packet::Connect(port), None) => Host::Node(self.owner(*port)?),
-            (_, None) => self.peer(from)?.host,
-        };
-
+    /// Puts a packet into the network, and returns its number.
+    pub(crate) fn send(&mut self, from: End, to: Host, packet: Packet) -> u64 {
         self.packets += 1;
         let stream = self.streams.entry(from).or_insert_with(|| Stream {
             to,
             packets: VecDeque::new(),
         });
         stream.packets.push_back((self.packets, packet));
-        Some(self.packets)
+        self.packets
     }
 
-    /// Returns the host to which an end of a connection has sent packets that are on their way.
+    /// Returns the host to which an end sends its packets, unless the connection no longer exists.
     pub(crate) fn destination(&self, from: End) -> Option<Host> {
-        self.streams.get(&from).map(|stream| stream.to)
+        // A packet follows earlier ones, even if the connection is not established yet.
+        match self.streams.get(&from) {
+            Some(stream) => Some(stream.to),
+            None => self.peer(from).map(|peer| peer.host),
+        }
+    }
+
+    /// Tells the other end of an established connection that this end is closed.
+    fn close(&mut self, end: End) {
+        if let Some(peer) = self.peer(end) {
+            self.send(end, peer.host, Packet::Close);
+        }
     }
 
     /// Returns the numbers of the packets from one host to another, oldest first.
@@ -177,7 +207,7 @@ impl Network {
         let first = End { host: from, id: 0 };
         let last = End {
             host: from,
-            id: u32::MAX,
+            id: Connection::MAX,
         };
         self.streams
             .range(first..=last)
@@ -203,7 +233,7 @@ impl Network {
     pub(crate) fn next_end(&self, from: Host, to: Host) -> Option<End> {
         if let Some(end) = self.preferred
             && end.host == from
-            && self.destination(end) == Some(to)
+            && self.streams.get(&end).is_some_and(|stream| stream.to == to)
         {
             return Some(end);
         }
@@ -224,13 +254,18 @@ impl Network {
         Some((end, number, packet))
     }
 
-    /// Returns the sender and receiver of the oldest packet between two nodes whose link works.
-    pub(crate) fn oldest(&self) -> Option<(NodeId, NodeId)> {
+    /// Returns the sender and receiver of the oldest packet between two nodes whose link works,
+    /// and for which `counts` returns true.
+    pub(crate) fn oldest(
+        &self,
+        counts: impl Fn(NodeId, NodeId) -> bool,
+    ) -> Option<(NodeId, NodeId)> {
         let mut link = None;
         let mut oldest = u64::MAX;
         for (end, stream) in &self.streams {
             if let (Host::Node(from), Host::Node(to)) = (end.host, stream.to)
                 && !self.is_cut(from, to)
+                && counts(from, to)
                 && stream.oldest() < oldest
             {
                 oldest = stream.oldest();
@@ -241,14 +276,14 @@ impl Network {
     }
 
     /// Breaks a connection: its packets are lost, and both ends learn that it is closed. Returns
-    /// the lost packets.
-    pub(crate) fn cut(&mut self, end: End) -> Vec<u64> {
+    /// the lost packets with their numbers.
+    pub(crate) fn cut(&mut self, end: End) -> Vec<(u64, Packet)> {
         let mut lost = Vec::new();
         for end in [Some(end), self.peer(end)].into_iter().flatten() {
             if let Some(stream) = self.streams.remove(&end) {
-                lost.extend(stream.packets.iter().map(|(number, _)| *number));
+                lost.extend(stream.packets);
             }
-            self.send(end, Packet::Close);
+            self.close(end);
         }
         lost
     }
@@ -256,9 +291,11 @@ impl Network {
     /// Closes all connections of a host that crashed. Bytes that it sent before are lost if its
     /// machine crashed, too.
     pub(crate) fn crash(&mut self, host: Host, loses_packets: bool) {
-        if loses_packets {
-            self.streams.retain(|end, _| end.host != host);
-        }
+        // Nobody would complete or close a connection that the host has only begun to open.
+        self.streams.retain(|end, stream| {
+            let is_opening = matches!(stream.packets[0], (_, Packet::Connect { .. }));
+            end.host != host || !(loses_packets || is_opening)
+        });
 
         let ends: Vec<End> = self
             .peers
@@ -267,7 +304,7 @@ impl Network {
             .copied()
             .collect();
         for end in ends {
-            self.send(end, Packet::Close);
+            self.close(end);
         }
     }
 }
@@ -281,14 +318,11 @@ mod tests {
 
     /// Two connections from the first node to the second.
     fn network() -> (Network, End, End) {
-        let mut network = Network::default();
-        network.listen(NodeId(1), 7000);
+        let mut network = Network::new(2);
         let ends = [1, 2].map(|id| End { host: A, id });
         for end in ends {
-            network.send(end, Packet::Connect(7000));
-            let (from, _, _) = network.take(A, B).unwrap();
             let id = network.new_connection();
-            network.establish(from, End { host: B, id });
+            network.establish(end, End { host: B, id });
         }
         (network, ends[0], ends[1])
     }
@@ -300,9 +334,9 @@ mod tests {
     #[test]
     fn packets_arrive_in_order_unless_another_connection_is_preferred() {
         let (mut network, first, second) = network();
-        network.send(first, data("a"));
-        network.send(second, data("b"));
-        network.send(first, data("c"));
+        network.send(first, B, data("a"));
+        network.send(second, B, data("b"));
+        network.send(first, B, data("c"));
         assert_eq!(network.busy_connections(A, B), 2);
 
         network.prefer(A, B, 1);
@@ -315,7 +349,7 @@ mod tests {
     #[test]
     fn both_ends_learn_that_a_connection_broke() {
         let (mut network, first, _) = network();
-        network.send(first, data("lost"));
+        network.send(first, B, data("lost"));
 
         assert_eq!(network.cut(first).len(), 1);
         assert_eq!(network.take(A, B).unwrap().2, Packet::Close);
@@ -326,7 +360,7 @@ mod tests {
     fn a_killed_process_has_sent_its_bytes_and_a_dead_machine_has_not() {
         for loses_packets in [false, true] {
             let (mut network, first, second) = network();
-            network.send(first, data("sent"));
+            network.send(first, B, data("sent"));
             network.crash(A, loses_packets);
 
             let arrived: Vec<Packet> = std::iter::from_fn(|| network.take(A, B))
@@ -345,11 +379,24 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_to_an_unknown_port_goes_nowhere() {
-        let (mut network, ..) = network();
-        assert_eq!(
-            network.send(End { host: A, id: 9 }, Packet::Connect(1)),
-            None
-        );
+    fn a_shared_address_leads_to_the_only_node_with_the_port() {
+        let mut network = Network::new(3);
+        for (node, address) in [(0, "0.0.0.0:1"), (1, "0.0.0.0:1"), (1, "0.0.0.0:2")] {
+            let address = address.parse().unwrap();
+            network.listen(
+                NodeId(node),
+                Port {
+                    is_udp: false,
+                    address,
+                    is_dual_stack: false,
+                },
+            );
+        }
+
+        let owner = |is_udp, to: &str| network.owner(is_udp, to.parse().unwrap());
+        assert_eq!(owner(false, "127.0.0.1:2"), Some(NodeId(1)));
+        assert_eq!(owner(true, "127.0.0.1:2"), None);
+        assert_eq!(owner(false, "127.0.0.1:1"), None);
+        assert_eq!(owner(false, "127.0.1.1:1"), Some(NodeId(0)));
     }
 }

@@ -1,20 +1,16 @@
 //! The output of servers. Its lines are events, and they explain why a server ended.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io;
-use std::os::unix::fs::FileExt;
-use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::Trace;
+use modelfuzz_loader::protocol::{Ending, HANG_SECONDS};
 use modelfuzz_validate::EventReader;
 
 use crate::client::Protocol;
 use crate::message::{Splitter, Step};
 use crate::network::{End, Host};
-use crate::process::Ending;
 
 /// Texts that mark the line with the cause, the most specific one first.
 const CAUSES: [&str; 6] = [
@@ -35,101 +31,114 @@ const MAX_SHOWN_LINES: usize = 20;
 /// The maximum length of a line in bytes. Longer lines are split.
 const MAX_LINE_LENGTH: usize = 1 << 16;
 
-/// The output of all nodes, as far as it was read.
+/// The number of bytes of each node that reports can show.
+const KEPT_BYTES: usize = 1 << 20;
+
+/// The output of all nodes.
 #[derive(Clone, Debug)]
 pub(crate) struct Output {
-    reader: Rc<EventReader>,
-    /// The file of each node, and the number of bytes that were read.
-    files: Vec<(Rc<File>, u64)>,
+    /// The number of servers. The output of the client program has no events.
+    servers: u8,
+    /// Finds the events in lines, if the cluster has a spec.
+    reader: Option<Rc<EventReader>>,
     /// Finds the messages between the nodes, if they are events, too.
     splitter: Option<Splitter>,
-    /// The last text of the probes in each node.
-    observed: BTreeMap<NodeId, String>,
+    texts: BTreeMap<NodeId, Text>,
+    /// The complete lines that nobody has taken yet, if they are recorded.
+    pub recorded: Option<Vec<(NodeId, Vec<u8>)>>,
     /// The error for the first line that should be an event of the spec, but is not valid.
     pub error: Option<String>,
 }
 
+/// The end of the output of a node.
+#[derive(Clone, Debug, Default)]
+struct Text {
+    bytes: Vec<u8>,
+    /// The start of the line that the server has not finished yet.
+    line_start: usize,
+}
+
 impl Output {
-    /// Opens the files with the output of all nodes.
-    ///
-    /// If `messages` is a protocol, messages between nodes are lines, too.
-    pub(crate) fn open(
-        folder: &Path,
-        nodes: u8,
-        reader: EventReader,
+    /// Creates an empty output. If `messages` is a protocol, messages between nodes are lines, too.
+    pub(crate) fn new(
+        servers: u8,
+        reader: Option<EventReader>,
         messages: Option<Protocol>,
-    ) -> io::Result<Output> {
-        let mut files = Vec::new();
-        for id in (0..nodes).map(NodeId) {
-            files.push((Rc::new(File::open(path(folder, id))?), 0));
-        }
-
-        Ok(Output {
-            reader: Rc::new(reader),
-            files,
+    ) -> Output {
+        Output {
+            servers,
+            reader: reader.map(Rc::new),
             splitter: messages.map(Splitter::new),
-            observed: BTreeMap::new(),
+            texts: BTreeMap::new(),
+            recorded: None,
             error: None,
-        })
-    }
-
-    /// Starts again, after the files were emptied.
-    pub(crate) fn reset(&mut self) {
-        for (_, position) in &mut self.files {
-            *position = 0;
         }
     }
 
-    /// Appends the events of the lines that a node has written since the last call.
-    pub(crate) fn read(&mut self, id: NodeId, trace: &mut Trace) {
-        let mut buffer = vec![0; MAX_LINE_LENGTH];
-        loop {
-            let (file, position) = &mut self.files[id.index()];
-            let length = file
-                .read_at(&mut buffer, *position)
-                .expect("our own open file is readable");
+    /// Returns whether lines are events.
+    pub(crate) fn has_events(&self) -> bool {
+        self.reader.is_some()
+    }
 
-            let end = match buffer[..length].iter().rposition(|&byte| byte == b'\n') {
-                Some(newline) => newline + 1,
-                // The line is longer than the buffer, so it is split.
-                None if length == buffer.len() => length,
-                // The server has not finished the line yet.
-                None => return,
-            };
-            *position += end as u64;
+    /// Removes all complete lines, so that reports show only later lines.
+    pub(crate) fn forget(&mut self) {
+        for text in self.texts.values_mut() {
+            text.bytes.drain(..std::mem::take(&mut text.line_start));
+        }
+    }
 
-            for line in String::from_utf8_lossy(&buffer[..end]).lines() {
-                self.add_line(id, line, trace);
+    /// Adds bytes that a node has printed, and appends the events of the complete lines.
+    pub(crate) fn print(&mut self, id: NodeId, bytes: &[u8], trace: &mut Trace) {
+        let text = self.texts.entry(id).or_default();
+        if text.line_start > 2 * KEPT_BYTES {
+            text.bytes.drain(..text.line_start - KEPT_BYTES);
+            text.line_start = KEPT_BYTES;
+        }
+        text.bytes.extend(bytes);
+
+        let rest = &text.bytes[text.line_start..];
+        let length = match rest.iter().rposition(|&byte| byte == b'\n') {
+            Some(newline) => newline + 1,
+            None if rest.len() >= MAX_LINE_LENGTH => rest.len(),
+            None => return,
+        };
+        let lines = rest[..length].to_vec();
+        text.line_start += length;
+
+        self.observe(id, &lines, trace);
+        if let Some(recorded) = &mut self.recorded {
+            recorded.push((id, lines));
+        }
+    }
+
+    /// Ends the last line of a process that has ended.
+    pub(crate) fn finish_line(&mut self, id: NodeId) {
+        // A crash may have cut the line, so it is no event.
+        if let Some(text) = self.texts.get_mut(&id)
+            && text.line_start < text.bytes.len()
+        {
+            text.bytes.push(b'\n');
+            if let Some(recorded) = &mut self.recorded {
+                recorded.push((id, text.bytes[text.line_start..].to_vec()));
             }
+            text.line_start = text.bytes.len();
         }
     }
 
-    /// Appends the event of a line of a node, if the line is an event.
-    fn add_line(&mut self, id: NodeId, line: &str, trace: &mut Trace) {
-        match self.reader.event(line, &id.to_string()) {
-            Ok(event) => trace.extend(event),
-            Err(error) => {
-                self.error.get_or_insert(format!("{id}: {line}\n{error}"));
-            }
-        }
-    }
-
-    /// Appends the events of the text that the probes in a node returned. Each text counts once
-    /// until it changes.
-    pub(crate) fn observe(&mut self, id: NodeId, text: &str, trace: &mut Trace) {
-        if self.observed.get(&id).is_some_and(|last| last == text) {
+    /// Appends the events of lines of a node, such as the text of its probe.
+    pub(crate) fn observe(&mut self, id: NodeId, lines: &[u8], trace: &mut Trace) {
+        let Some(reader) = self.reader.as_ref().filter(|_| id.0 < self.servers) else {
             return;
-        }
+        };
 
-        self.observed.insert(id, text.to_owned());
-        for line in text.lines() {
-            self.add_line(id, line, trace);
+        for line in String::from_utf8_lossy(lines).lines() {
+            match reader.event(line, &id.to_string()) {
+                Ok(event) => trace.extend(event),
+                Err(error) => {
+                    self.error.get_or_insert(format!("{id}: {line}\n{error}"));
+                }
+            }
         }
-    }
-
-    /// Forgets the text of the probes in a node that starts again.
-    pub(crate) fn restart(&mut self, id: NodeId) {
-        self.observed.remove(&id);
     }
 
     /// Appends the events of messages from one node to another, such as `send n1->n2 APPENDENTRIES
@@ -138,14 +147,11 @@ impl Output {
         &mut self,
         step: Step,
         from: End,
-        to: Host,
+        receiver: NodeId,
         bytes: &[u8],
         trace: &mut Trace,
     ) {
-        let Some(splitter) = &mut self.splitter else {
-            return;
-        };
-        let (Host::Node(sender), Host::Node(receiver)) = (from.host, to) else {
+        let (Some(splitter), Host::Node(sender)) = (&mut self.splitter, from.host) else {
             return;
         };
 
@@ -154,39 +160,84 @@ impl Output {
             Step::Deliver => ("deliver", receiver),
         };
         for message in splitter.split(step, from, bytes) {
-            self.add_line(id, &format!("{word} {sender}->{receiver} {message}"), trace);
+            self.observe(
+                id,
+                format!("{word} {sender}->{receiver} {message}").as_bytes(),
+                trace,
+            );
         }
     }
-}
 
-/// Returns the file with the output of a node.
-pub(crate) fn path(folder: &Path, node: NodeId) -> PathBuf {
-    folder.join(format!("{node}.out"))
-}
-
-/// Describes a server that ended by itself. The first line is the same for equal causes.
-pub(crate) fn describe_ending(folder: &Path, node: NodeId, ending: Ending) -> String {
-    let bytes = match fs::read(path(folder, node)) {
-        Ok(bytes) => bytes,
-        Err(error) => return format!("a server {ending}\ncould not read its output: {error}"),
-    };
-    let text = String::from_utf8_lossy(&bytes);
-    let lines: Vec<&str> = text
-        .lines()
-        .filter(|line| !line.trim().is_empty())
-        .collect();
-
-    let Some((index, cause)) = find_cause(&lines) else {
-        return format!("a server {ending}");
-    };
-
-    let mut message = format!("a server {ending}: {cause}\nthe output of {node}:");
-    let first = index.saturating_sub(LINES_BEFORE_CAUSE);
-    for line in lines[first..].iter().take(MAX_SHOWN_LINES) {
-        message.push_str("\n  ");
-        message.push_str(line);
+    /// Returns the lines of a node that are not empty.
+    fn lines(&self, id: NodeId) -> Vec<String> {
+        let bytes = self.texts.get(&id).map_or(&[][..], |text| &text.bytes);
+        let text = String::from_utf8_lossy(bytes);
+        text.lines()
+            .filter(|line| !line.trim().is_empty())
+            .map(str::to_owned)
+            .collect()
     }
-    message
+
+    /// Returns a paragraph for the end of a message, or nothing if there are no lines.
+    fn quote(&self, id: NodeId, lines: &[String]) -> String {
+        let mut text = String::new();
+        if !lines.is_empty() {
+            let name = if id.0 < self.servers {
+                id.to_string()
+            } else {
+                "the client program".to_owned()
+            };
+            text = format!("\nthe output of {name}:");
+        }
+
+        for line in lines.iter().take(MAX_SHOWN_LINES) {
+            text.push_str("\n  ");
+            text.push_str(line);
+        }
+        text
+    }
+
+    /// Returns the last lines of a node, as a paragraph for the end of a message.
+    pub(crate) fn last_lines(&self, id: NodeId) -> String {
+        let lines = self.lines(id);
+        self.quote(id, &lines[lines.len().saturating_sub(MAX_SHOWN_LINES)..])
+    }
+
+    /// Describes a program that ended by itself. The first line is the same for equal causes.
+    pub(crate) fn describe_ending(&self, subject: &str, id: NodeId, ending: Ending) -> String {
+        let ending = match ending {
+            Ending::Exit { code } => format!("exited with code {code}"),
+            Ending::Signal { signal } => {
+                format!("was killed by signal {signal}{}", signal_name(signal))
+            }
+            Ending::Hang => format!("did not wait for anything within {HANG_SECONDS} seconds"),
+            Ending::Crash => "crashed".to_owned(),
+        };
+
+        let lines = self.lines(id);
+        let Some((index, cause)) =
+            find_cause(&lines.iter().map(String::as_str).collect::<Vec<_>>())
+        else {
+            return format!("{subject} {ending}");
+        };
+        let shown = self.quote(id, &lines[index.saturating_sub(LINES_BEFORE_CAUSE)..]);
+        format!("{subject} {ending}: {cause}{shown}")
+    }
+}
+
+fn signal_name(signal: u32) -> &'static str {
+    match signal.cast_signed() {
+        libc::SIGILL => " (SIGILL)",
+        libc::SIGTRAP => " (SIGTRAP)",
+        libc::SIGABRT => " (SIGABRT)",
+        libc::SIGBUS => " (SIGBUS)",
+        libc::SIGFPE => " (SIGFPE)",
+        libc::SIGKILL => " (SIGKILL)",
+        libc::SIGSEGV => " (SIGSEGV)",
+        libc::SIGPIPE => " (SIGPIPE)",
+        libc::SIGTERM => " (SIGTERM)",
+        _ => "",
+    }
 }
 
 /// Returns the index of the line with the cause, and the cause without the time and process id

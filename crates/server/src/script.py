@@ -41,17 +41,35 @@ def fill(text, folder):
     return text.replace("{folder}", str(folder))
 
 
+def prepare(node, folder, environment):
+    """Creates the folder of a node with its first files, and runs the command `setup`."""
+    folder.mkdir(parents=True)
+    for name, kind, content, is_executable in node["files"]:
+        path = folder / name
+        if kind == "folder":
+            path.mkdir(0o700, parents=True, exist_ok=True)
+            continue
+
+        path.parent.mkdir(0o700, parents=True, exist_ok=True)
+        is_text = kind == "text"
+        path.write_bytes(fill(content, folder).encode() if is_text else bytes.fromhex(content))
+        path.chmod(0o700 if is_executable else 0o600)
+
+    if node["setup"]:
+        command = [fill(word, folder) for word in node["setup"]]
+        subprocess.run(command, cwd=folder, env=environment, check=True)
+
+
 def start(name):
     """Starts a node in its folder, which keeps its files after a crash."""
     node, folder = NODES[name], root / name
+    own = {variable: fill(value, folder) for variable, value in node["environment"].items()}
+    environment = {**os.environ, **own}
     if not folder.exists():
-        folder.mkdir(parents=True)
-        for file, text in node["files"].items():
-            (folder / file).write_text(fill(text, folder))
+        prepare(node, folder, environment)
 
     command = [fill(word, folder) for word in node["command"]]
     with open(root / f"{name}.out", "a", encoding="utf-8") as output:
-        environment = {**os.environ, **node["environment"]}
         processes[name] = subprocess.Popen(
             command, cwd=folder, stdout=output, stderr=output, env=environment
         )
@@ -81,6 +99,9 @@ def step(kind, name, argument):
     elif kind == "ask":
         print("   ", ask(name, argument))
     elif kind == "start" and processes[name].poll() is not None:
+        start(name)
+    elif kind == "upgrade" and processes[name].poll() is not None:
+        NODES[name]["command"] = NODES[name]["upgrade"]
         start(name)
     elif kind == "kill":
         processes[name].kill()

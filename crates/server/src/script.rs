@@ -8,6 +8,7 @@ use serde_json::{Value as Json, json};
 
 use crate::client::{Call, Protocol, Workload};
 use crate::cluster_file::{ClusterFile, split_request};
+use crate::files::{self, Content};
 
 /// The script, with places for the cluster and the schedule.
 const TEMPLATE: &str = include_str!("script.py");
@@ -16,8 +17,15 @@ const TEMPLATE: &str = include_str!("script.py");
 ///
 /// # Errors
 ///
-/// Returns a message for the user if a file of the cluster cannot be read.
+/// Returns a message for the user if a file of the cluster cannot be read, or if the cluster has a
+/// client program.
 pub(crate) fn write(file: &ClusterFile, nodes: u8, schedule: &Schedule) -> Result<String, String> {
+    if !file.client.is_empty() {
+        return Err("scripts cannot run the `client` of a cluster file\n\
+                    help: repeat the minimised schedule by hand"
+            .to_owned());
+    }
+
     let mut descriptions = BTreeMap::new();
     for id in (0..nodes).map(NodeId) {
         descriptions.insert(id.to_string(), describe_node(file, id)?);
@@ -46,18 +54,32 @@ pub(crate) fn write(file: &ClusterFile, nodes: u8, schedule: &Schedule) -> Resul
 }
 
 fn describe_node(file: &ClusterFile, node: NodeId) -> Result<Json, String> {
-    let mut files = BTreeMap::new();
-    for (name, template) in &file.files {
-        let text = file.read_text(template)?;
-        files.insert(name, file.fill_names(&text, node));
+    let mut entries = Vec::new();
+    for entry in files::read(file, node)? {
+        let (kind, content) = match entry.content {
+            Content::Text(text) => ("text", file.fill_names(&text, node)),
+            Content::Binary(bytes) => (
+                "hex",
+                bytes.iter().map(|byte| format!("{byte:02x}")).collect(),
+            ),
+            Content::Folder => ("folder", String::new()),
+        };
+        entries.push(json!([entry.path, kind, content, entry.is_executable]));
     }
 
-    let command: Vec<String> = file
-        .command_template(node)
+    let fill =
+        |words: &[String]| Vec::from_iter(words.iter().map(|word| file.fill_names(word, node)));
+    let environment = file
+        .environment
         .iter()
-        .map(|word| file.fill_names(word, node))
-        .collect();
-    Ok(json!({"command": command, "files": files, "environment": file.environment}))
+        .map(|(name, value)| (name, file.fill_names(value, node)));
+    Ok(json!({
+        "command": fill(file.command(node)),
+        "setup": fill(&file.setup),
+        "upgrade": fill(&file.upgrade),
+        "files": entries,
+        "environment": BTreeMap::from_iter(environment),
+    }))
 }
 
 /// Returns the steps of the script for a choice. There are none if only modelfuzz can make the
@@ -79,7 +101,10 @@ fn steps(file: &ClusterFile, nodes: u8, choice: Choice, workload: &mut Workload)
             Some(call) => vec![ask(node, call)],
             None => Vec::new(),
         },
-        Choice::Crash { node, .. } => vec![json!(["kill", name(node), null])],
+        Choice::Upgrade { node } => vec![json!(["upgrade", name(node), null])],
+        Choice::Crash { node, .. } | Choice::Tear { node, .. } => {
+            vec![json!(["kill", name(node), null])]
+        }
         Choice::Restart { node } => vec![json!(["start", name(node), null])],
         // Messages arrive at once, so a delivery needs no step. It takes a moment.
         Choice::Deliver { .. } => vec![json!(["wait", null, 0.01])],

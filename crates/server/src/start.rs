@@ -1,291 +1,232 @@
 //! Starts the servers and forms the cluster.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{self, ErrorKind};
-use std::os::unix::process::{CommandExt, ExitStatusExt};
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::time::Duration;
 
 use modelfuzz_adapter::node::NodeId;
 use modelfuzz_adapter::trace::Trace;
+use modelfuzz_loader::disk::Disk;
+use modelfuzz_loader::protocol::{Command, Ending, Launch, MILLISECOND, Report, SECOND, START};
+use modelfuzz_validate::EventReader;
 
 use crate::client::Reply;
-use crate::cluster::{Cluster, MILLISECOND, Request};
-use crate::cluster_file::{ClusterFile, split_request};
-use crate::folder::{self, TemporaryFolder};
-use crate::frame::Report;
-use crate::process::{ControlSocket, Ending, HANG_TIMEOUT, Process};
-use crate::sandbox::Sandbox;
-use crate::{output, program};
+use crate::cluster::{Cluster, Request};
+use crate::cluster_file::{ClusterFile, port, split_request};
+use crate::output::Output;
+use crate::problems::{Problems, describe_lost_control};
+use crate::process::Loader;
+use crate::restart::Restarts;
+use crate::{files, launch};
 
-/// The library that is preloaded into each server.
-const SHIM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/shim.so"));
+/// The maximum time that a step of the formation, or the command `setup`, may take.
+const TIMEOUT: i64 = 60 * SECOND;
 
-/// The maximum time until the cluster answers a request that forms it.
-const FORM_TIMEOUT: i64 = 60_000 * MILLISECOND;
+/// The time before a request that has failed is sent to the client program again.
+const RETRY_DELAY: i64 = 500 * MILLISECOND;
 
-/// The maximum size of the memory that a server reserves, in megabytes.
-const MAX_MEMORY: u32 = 16_384;
-
-/// The folder of the servers that have not read their data yet.
-const FRESH: &str = "fresh";
-
-/// The folder of the cluster from which each execution starts.
-pub(crate) const FORMED: &str = "formed";
-
-/// The folder of the current execution.
-pub(crate) const RUN: &str = "run";
-
-/// The owner of the first processes and their folders. It removes both when it is dropped.
+/// The state from which executions and restarted nodes are copied.
 #[derive(Debug)]
-pub(crate) struct Launcher {
-    pub control: ControlSocket,
-    sandbox: Sandbox,
-    children: Vec<Child>,
-    root: TemporaryFolder,
-    /// The preloaded library has its own folder, because `root` may not allow executable files.
-    library: TemporaryFolder,
+pub(crate) struct Start {
+    /// The cluster in which each execution starts.
+    pub formed: Cluster,
+    /// The events that led to `formed`.
+    pub events: Trace,
+    pub restarts: Restarts,
 }
 
-impl Launcher {
-    pub(crate) fn new(sandbox: Sandbox) -> io::Result<Launcher> {
-        let root = TemporaryFolder::in_memory()?;
-        Ok(Launcher {
-            control: ControlSocket::bind(root.path().join("control"))?,
-            sandbox,
-            children: Vec::new(),
-            root,
-            library: TemporaryFolder::on_disk()?,
-        })
+/// Starts the servers and forms the cluster. Returns a message for the user if this fails.
+pub(crate) fn start(
+    file: &ClusterFile,
+    nodes: u8,
+    reader: Option<EventReader>,
+    problems: &Problems,
+) -> Result<Start, String> {
+    let loader = Loader::new().map_err(|error| format!("could not prepare the loader: {error}"))?;
+
+    // All programs are checked before the first one starts.
+    let mut launches = BTreeMap::new();
+    for id in (0..nodes).map(NodeId) {
+        launches.insert(
+            (id, false),
+            launch::describe(file, nodes, id, file.command(id))?,
+        );
+        if !file.upgrade.is_empty() {
+            launches.insert(
+                (id, true),
+                launch::describe(file, nodes, id, &file.upgrade)?,
+            );
+        }
     }
 
-    /// Returns the folder with the output of the servers and the folders of all clusters.
-    pub(crate) fn root(&self) -> &Path {
-        self.root.path()
+    let mut first = Vec::new();
+    for id in (0..nodes).map(NodeId) {
+        let mut disk = files::first_disk(file, id)?;
+        if !file.setup.is_empty() {
+            let setup = Launch {
+                disk,
+                probes: Vec::new(),
+                ..launch::describe(file, nodes, id, &file.setup)?
+            };
+            disk = run_setup(&loader, setup, problems)?;
+        }
+        first.push(Launch {
+            disk,
+            ..launches[&(id, false)].clone()
+        });
+    }
+    if !file.client.is_empty() {
+        let id = NodeId(nodes);
+        first.push(Launch {
+            disk: files::first_disk(file, id)?,
+            ..launch::describe(file, nodes, id, &file.client)?
+        });
     }
 
-    /// Returns a message for the user if any process so far was not under control.
-    pub(crate) fn check_control(&self, file: &ClusterFile) -> Result<(), String> {
-        self.control
-            .check(&file.allow, self.sandbox.allows_incomplete)
+    let output = Output::new(nodes, reader, file.messages);
+    let mut formed = Cluster::new(nodes, file.protocol, output, problems.clone());
+    let mut events = Trace::new();
+    formed
+        .start(&loader, first, &mut events)
+        .map_err(describe_lost_control)?;
+    form(&mut formed, file, &mut events)?;
+
+    // The formation is not a part of an execution. Without a spec, its events only measure
+    // coverage, and they are the same in each execution.
+    formed.runs = 0;
+    formed.output.forget();
+    if !formed.output.has_events() {
+        events.clear();
     }
 
-    /// Starts the program of each node. Returns the processes before they read their data.
-    pub(crate) fn launch(&mut self, file: &ClusterFile, nodes: u8) -> Result<Cluster, String> {
-        let preload = self.prepare_libraries(file)?;
+    for ((id, _), launch) in &mut launches {
+        launch.disk = formed.disk(*id).map_err(describe_lost_control)?;
+        launch.now = formed.nodes[id.index()].clock();
+    }
+    Ok(Start {
+        formed,
+        events,
+        restarts: Restarts::new(loader, launches),
+    })
+}
 
-        let mut processes = Vec::new();
-        let mut first_reports = Vec::new();
-        for id in (0..nodes).map(NodeId) {
-            let program = file.fill_names(&file.command_template(id)[0], id);
-            let (process, reports) = self
-                .start_node(file, id, &preload)
-                .map_err(|error| format!("could not start `{program}`: {error}"))?;
-            processes.push(process);
-            first_reports.push((id, reports));
+/// Runs the command `setup` of a node until it ends. Returns the disk.
+fn run_setup(loader: &Loader, mut launch: Launch, problems: &Problems) -> Result<Disk, String> {
+    let id = NodeId(launch.node);
+    launch.seed += 1 << 32;
+    let mut output = Output::new(id.0 + 1, None, None);
+    let (mut process, mut reports) = loader.start(launch).map_err(describe_lost_control)?;
+
+    loop {
+        let mut commands = Vec::new();
+        for report in reports {
+            match report {
+                Report::Prints { bytes } => output.print(id, &bytes, &mut Trace::new()),
+                Report::Unsupported { what } => problems.add_unsupported(what),
+                Report::Connects { connection, .. } => {
+                    commands.push(Command::Refused { connection })
+                }
+                Report::Waits {
+                    until: Some(now), ..
+                } if now < START + TIMEOUT => commands.push(Command::Time { now }),
+                Report::Ended {
+                    ending: Ending::Exit { code: 0 },
+                    ..
+                } => {
+                    let mut disk = process.disk().map_err(describe_lost_control)?;
+                    disk.finish_setup();
+                    return Ok(disk);
+                }
+                Report::Ended { ending, .. } => {
+                    return Err(output.describe_ending("the command `setup`", id, ending));
+                }
+                _ => {}
+            }
         }
 
-        let mut cluster = Cluster::new(processes, self.root().join(FRESH), file.protocol);
-        for (id, reports) in first_reports {
-            let mut answers = Vec::new();
-            for report in reports {
-                cluster.handle(id, report, &mut answers, &mut Trace::new());
-            }
-            // Nobody listens yet. A server that connects learns this before it reads its data.
-            if !answers.is_empty() {
-                cluster.run(id, &answers, &mut Trace::new());
-            }
-        }
-
-        cluster.check_running(self.root())?;
-        Ok(cluster)
-    }
-
-    /// Writes the preloaded library to a file. Returns the value of `LD_PRELOAD`.
-    fn prepare_libraries(&self, file: &ClusterFile) -> Result<String, String> {
-        let shim = self.library.path().join("shim.so");
-        let mut preload = shim.display().to_string();
-        if let Err(error) = fs::write(&shim, SHIM).and_then(|()| program::check_library(&shim)) {
+        if commands.is_empty() {
             return Err(format!(
-                "could not preload {preload}: {error}\nhelp: set TMPDIR to another folder"
+                "the command `setup` of {id} does not end within {} seconds\n\
+                 help: the command runs alone, so it cannot wait for other nodes{}",
+                TIMEOUT / SECOND,
+                output.last_lines(id)
             ));
         }
-
-        for probe in &file.probes {
-            let probe = file.folder.join(probe);
-            program::check_library(&probe)
-                .map_err(|error| format!("could not preload {}: {error}", probe.display()))?;
-            preload.push_str(&format!(" {}", probe.display()));
-        }
-        Ok(preload)
-    }
-
-    /// Starts the program of a node in the sandbox, and lets it run until it waits.
-    fn start_node(
-        &mut self,
-        file: &ClusterFile,
-        id: NodeId,
-        preload: &str,
-    ) -> io::Result<(Process, Vec<Report>)> {
-        let home = folder::home(&self.root().join(FRESH), id);
-        let mut writable = self.create_folders(file, id)?;
-        writable.push("/dev/null".into());
-
-        let mut environment = BTreeMap::new();
-        for (name, value) in &file.environment {
-            environment.insert(name.as_str(), file.fill(value, id, &home));
-        }
-
-        // The preloaded library writes its own log to this file. Landlock can only allow a file
-        // that exists.
-        if let Some(log) = environment.get("MF_TRACE") {
-            open_to_append(&home.join(log))?;
-            writable.push(home.join(log));
-        }
-
-        let words = file.command(id, &home);
-        let cluster_path = environment.get("PATH").map(String::as_str);
-        let program = program::find(&words[0], cluster_path, &home)?;
-        program::check(&program, &home)?;
-
-        let output = open_to_append(&output::path(self.root(), id))?;
-        let allows_incomplete = u8::from(self.sandbox.allows_incomplete);
-        let mut command = Command::new(program);
-        command
-            .args(&words[1..])
-            .current_dir(&home)
-            .env_clear()
-            .env("PATH", program::PATH)
-            .env("TZ", "UTC")
-            .env("HOME", &home)
-            .envs(environment)
-            .env("LD_PRELOAD", preload)
-            .env("MF_CONTROL", &self.control.path)
-            .env("MF_NODE", (id.index() + 1).to_string())
-            .env("MF_MEMORY", MAX_MEMORY.to_string())
-            .env("MF_SECONDS", HANG_TIMEOUT.as_secs().to_string())
-            .env("MF_ALLOW_INCOMPLETE", allows_incomplete.to_string())
-            .stdin(Stdio::null())
-            .stdout(output.try_clone()?)
-            .stderr(output)
-            // Ctrl-C must not reach the server, because its exit would look like a bug.
-            .process_group(0);
-        self.sandbox.confine(&mut command, &writable)?;
-
-        self.children.push(command.spawn()?);
-        self.await_connection(id)
-    }
-
-    /// Creates the folders for all copies of a node, and writes its first files. Returns the
-    /// folders.
-    fn create_folders(&self, file: &ClusterFile, id: NodeId) -> io::Result<Vec<PathBuf>> {
-        // Copies inherit the sandbox of the first process, so their folders must exist before it
-        // starts.
-        let mut folders = Vec::new();
-        for name in [FRESH, FORMED, RUN] {
-            let cluster = self.root().join(name);
-            folders.extend([folder::home(&cluster, id), folder::synced(&cluster, id)]);
-        }
-        for folder in &folders {
-            fs::create_dir_all(folder)?;
-        }
-
-        let fresh = self.root().join(FRESH);
-        let home = folder::home(&fresh, id);
-        for (name, template) in &file.files {
-            let text = file.read_text(template).map_err(io::Error::other)?;
-            fs::write(home.join(name), file.fill(&text, id, &home))?;
-        }
-
-        // The first files survive a loss of power.
-        folder::copy_contents(&home, &folder::synced(&fresh, id))?;
-
-        Ok(folders)
-    }
-
-    /// Waits for the first reports of a new process. Fails if the process ends before that.
-    fn await_connection(&mut self, id: NodeId) -> io::Result<(Process, Vec<Report>)> {
-        let mut ending = Ending::Hang;
-        for _ in 0..HANG_TIMEOUT.as_millis() {
-            // The status comes first, so that the reports of a process that has ended are still
-            // read.
-            let status = self.children[id.index()].try_wait()?;
-
-            if self.control.poll(Duration::from_millis(1))? {
-                match self.control.accept() {
-                    // The process is ending. The loop continues until its status is known.
-                    Err(error) if error.kind() == ErrorKind::UnexpectedEof => {}
-                    // The process has connected, but it did not wait within the timeout.
-                    Err(error) if error.kind() == ErrorKind::WouldBlock => break,
-                    result => return result,
-                }
-            }
-
-            if let Some(status) = status {
-                ending = Ending::from_status(status.into_raw());
-                break;
-            }
-        }
-
-        let message = output::describe_ending(self.root(), id, ending);
-        Err(io::Error::other(message))
+        reports = process.run(&commands).map_err(describe_lost_control)?;
     }
 }
 
-impl Drop for Launcher {
-    fn drop(&mut self) {
-        // A process ends when its connection is closed, unless it is stuck.
-        for child in &mut self.children {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
-    }
-}
-
-fn open_to_append(path: &Path) -> io::Result<File> {
-    File::options().create(true).append(true).open(path)
-}
-
-/// Sends the requests that form the cluster, and lets time pass. Returns the events in the output.
-pub(crate) fn form(
-    cluster: &mut Cluster,
-    file: &ClusterFile,
-    root: &Path,
-) -> Result<Trace, String> {
-    let mut trace = Trace::new();
-    // The processes have stopped before they read their data. Now they continue.
-    for id in cluster.ids() {
-        cluster.run(id, &[], &mut trace);
-    }
-
+/// Sends the requests that form the cluster, and lets time pass.
+fn form(cluster: &mut Cluster, file: &ClusterFile, trace: &mut Trace) -> Result<(), String> {
     for request in &file.form {
         let (id, text) = split_request(request)?;
-        let text = file.fill(text, id, &cluster.folder);
-        cluster.form_reply = None;
-        cluster.request(id, &text, Request::Form, &mut trace);
+        await_listener(cluster, id, trace)?;
 
-        let has_reply = |cluster: &Cluster| cluster.form_reply.is_some();
-        cluster.operate_until(FORM_TIMEOUT, has_reply, &mut trace);
-        cluster.check_running(root)?;
+        let text = file.fill(text, id);
+        let mut reply = ask(cluster, id, &text, trace)?;
 
-        match &cluster.form_reply {
-            Some(Reply::Error(error)) => {
-                return Err(format!("the request `{request}` failed: {error}"));
+        // A client program reports errors while the cluster has no leader yet.
+        let attempts = if file.client.is_empty() {
+            0
+        } else {
+            TIMEOUT / RETRY_DELAY
+        };
+        for _ in 0..attempts {
+            if !matches!(reply, Some(Reply::Error(_))) {
+                break;
             }
-            None => return Err(format!("there was no reply to the request `{request}`")),
+            cluster.operate(RETRY_DELAY, trace);
+            reply = ask(cluster, id, &text, trace)?;
+        }
+
+        let lines = cluster.output.last_lines(id);
+        match reply {
+            Some(Reply::Error(error)) => {
+                return Err(format!("the request `{request}` failed: {error}{lines}"));
+            }
+            None => {
+                return Err(format!(
+                    "there was no reply to the request `{request}`{lines}"
+                ));
+            }
             Some(_) => {}
         }
     }
 
-    cluster.operate(i64::from(file.settle) * MILLISECOND, &mut trace);
-    cluster.check_running(root)?;
-
-    // Without a spec, events only measure coverage, and these events are the same in each
-    // execution.
-    if cluster.output.is_none() {
-        trace.clear();
+    cluster.operate(i64::from(file.settle) * MILLISECOND, trace);
+    for request in &file.start {
+        await_listener(cluster, split_request(request)?.0, trace)?;
     }
-    Ok(trace)
+    cluster.check_running()
+}
+
+/// Lets the cluster work until a server accepts requests.
+fn await_listener(cluster: &mut Cluster, id: NodeId, trace: &mut Trace) -> Result<(), String> {
+    cluster.operate_until(TIMEOUT, |cluster| cluster.accepts_clients(id), trace);
+    cluster.check_running()?;
+    if cluster.accepts_clients(id) {
+        return Ok(());
+    }
+
+    Err(format!(
+        "{id} accepts no requests within {} seconds\n\
+         help: the server must listen on `{{port}}`, which is {} for {id}. A client program must \
+         listen on its own `{{port}}`{}",
+        TIMEOUT / SECOND,
+        port(id),
+        cluster.output.last_lines(id)
+    ))
+}
+
+/// Sends a request, and lets the cluster work until the reply comes.
+fn ask(
+    cluster: &mut Cluster,
+    id: NodeId,
+    text: &str,
+    trace: &mut Trace,
+) -> Result<Option<Reply>, String> {
+    cluster.form_reply = None;
+    cluster.request(id, text, Request::Form, trace);
+    cluster.operate_until(TIMEOUT, |cluster| cluster.form_reply.is_some(), trace);
+
+    cluster.check_running()?;
+    Ok(cluster.form_reply.take())
 }

@@ -1,9 +1,10 @@
 //! Tries the requests of clients before the first execution.
 
 use modelfuzz_adapter::trace::Trace;
+use modelfuzz_loader::protocol::MILLISECOND;
 
 use crate::client::Workload;
-use crate::cluster::{Cluster, MILLISECOND, Request};
+use crate::cluster::{Cluster, Request};
 use crate::cluster_file::ClusterFile;
 
 /// The number of writes that each node gets: one for each kind of request.

@@ -1,0 +1,43 @@
+//! Compiles this crate a second time, as a static program without the standard library.
+//!
+//! Stable cargo cannot give a program of one package to another package, so this script calls
+//! rustc itself. For this reason, the crate has no dependencies.
+
+#![expect(
+    clippy::disallowed_methods,
+    reason = "cargo configures build scripts with environment variables"
+)]
+
+use std::env;
+use std::path::PathBuf;
+use std::process::Command;
+
+fn main() {
+    println!("cargo:rerun-if-changed=src");
+    println!("cargo:rustc-check-cfg=cfg(program)");
+
+    // The program contains machine code for x86_64, and the crate is empty on other systems.
+    let target = env::var("TARGET").expect("cargo sets TARGET");
+    if target != "x86_64-unknown-linux-gnu" {
+        return;
+    }
+
+    let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
+    let mut rustc = Command::new(env::var_os("RUSTC").expect("cargo sets RUSTC"));
+    rustc
+        .args(["src/lib.rs", "--edition=2024", "--target", &target])
+        .args(["--crate-type=bin", "--crate-name=loader", "--cfg=program"])
+        .args(["-Copt-level=s", "-Ccodegen-units=1", "-Cpanic=abort"])
+        .args(["-Crelocation-model=static", "-Cstrip=debuginfo"])
+        .args(["-Clink-args=-static -nostdlib", "-o"])
+        .arg(out.join("loader"));
+
+    // The script places the program at `machine::LOADER`, where servers have nothing.
+    rustc.arg("-Clink-arg=-Tsrc/simulation/machine/layout.ld");
+    if let Ok(linker) = env::var("RUSTC_LINKER") {
+        rustc.arg(format!("-Clinker={linker}"));
+    }
+
+    let status = rustc.status().expect("cargo has found rustc");
+    assert!(status.success(), "could not compile the loader");
+}

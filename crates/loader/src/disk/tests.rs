@@ -1,0 +1,188 @@
+use std::collections::BTreeSet;
+
+use super::*;
+use crate::encoding::Encode;
+
+fn name(text: &str) -> Name {
+    Name {
+        folder: HOME,
+        text: text.into(),
+    }
+}
+
+fn create(disk: &mut Disk, file: &str) -> InodeId {
+    disk.create(Some(name(file)), Kind::file(), 0o644)
+}
+
+fn write(disk: &mut Disk, inode: InodeId, offset: u64, text: &str) {
+    disk.change(Change::Write {
+        inode,
+        offset,
+        bytes: text.into(),
+    });
+}
+
+fn rename(disk: &mut Disk, from: &str, to: &str) {
+    disk.change(Change::Rename {
+        from: name(from),
+        to: name(to),
+        exchanges: false,
+    });
+}
+
+/// Describes all files, such as `a=text b=`. Long runs of a letter become one letter.
+fn describe(disk: &Disk) -> String {
+    let mut files = Vec::new();
+    for (name, &inode) in disk.entries(HOME).unwrap() {
+        let mut bytes = disk.content(inode).read(0, u64::MAX);
+        bytes.dedup();
+        files.push(format!("{}={}", name.escape_ascii(), bytes.escape_ascii()));
+    }
+    files.join(" ")
+}
+
+fn after_loss(disk: &Disk) -> String {
+    let mut disk = disk.clone();
+    disk.lose_power();
+    describe(&disk)
+}
+
+#[track_caller]
+fn assert_tears(disk: &Disk, expected: &[&str]) {
+    let mut found = BTreeSet::new();
+    for variant in 0..=255 {
+        let mut disk = disk.clone();
+        disk.tear(variant);
+        found.insert(describe(&disk));
+    }
+    assert_eq!(Vec::from_iter(found), expected);
+}
+
+/// Returns a disk with the durable file `a`.
+fn disk_with(text: &str) -> (Disk, InodeId) {
+    let mut disk = Disk::default();
+    let inode = create(&mut disk, "a");
+    write(&mut disk, inode, 0, text);
+    disk.finish_setup();
+    (disk, inode)
+}
+
+#[test]
+fn a_sync_saves_its_own_data_and_all_names() {
+    let (mut disk, a) = disk_with("old");
+    let b = create(&mut disk, "b");
+    write(&mut disk, b, 0, "data");
+    write(&mut disk, a, 0, "new");
+    assert_eq!(after_loss(&disk), "a=old");
+
+    disk.sync(a);
+    assert_eq!(after_loss(&disk), "a=new b=");
+    assert_eq!(describe(&disk), "a=new b=data");
+}
+
+#[test]
+fn a_rename_can_survive_without_the_data() {
+    let (mut disk, _) = disk_with("old");
+    let b = create(&mut disk, "b");
+    write(&mut disk, b, 0, "new");
+    rename(&mut disk, "b", "a");
+
+    assert_tears(&disk, &["a=", "a=new", "a=old", "a=old b=", "a=old b=new"]);
+}
+
+#[test]
+fn a_synced_file_replaces_another_file_atomically() {
+    let (mut disk, _) = disk_with("old");
+    let b = create(&mut disk, "b");
+    write(&mut disk, b, 0, "new");
+    disk.sync(b);
+    rename(&mut disk, "b", "a");
+    assert_tears(&disk, &["a=new", "a=old b=new"]);
+
+    disk.sync(HOME);
+    assert_tears(&disk, &["a=new"]);
+}
+
+#[test]
+fn appended_data_survives_as_a_prefix() {
+    let (mut disk, a) = disk_with("a");
+    write(&mut disk, a, 1, "b");
+    write(&mut disk, a, 2, &("c".repeat(4094) + "d"));
+    write(&mut disk, a, 4097, "e");
+
+    assert_tears(&disk, &["a=a", "a=ab", "a=abc", "a=abcd", "a=abcde"]);
+}
+
+#[test]
+fn overwritten_pages_survive_in_any_order() {
+    let (mut disk, a) = disk_with(&("a".repeat(4096) + "b"));
+    write(&mut disk, a, 0, &"c".repeat(4096));
+    write(&mut disk, a, 4096, "d");
+
+    assert_tears(&disk, &["a=ab", "a=ad", "a=cb", "a=cd"]);
+}
+
+#[test]
+fn a_file_does_not_grow_after_a_lost_rename() {
+    let (mut disk, a) = disk_with("x");
+    rename(&mut disk, "a", "b");
+    write(&mut disk, a, 1, "y");
+
+    assert_tears(&disk, &["a=x", "b=x", "b=xy"]);
+}
+
+#[test]
+fn writes_keep_their_order_with_a_truncation() {
+    let (mut disk, a) = disk_with("old");
+    write(&mut disk, a, 3, "er");
+    disk.change(Change::Resize { inode: a, size: 0 });
+    write(&mut disk, a, 0, "n");
+
+    assert_tears(&disk, &["a=", "a=n", "a=old", "a=older"]);
+}
+
+#[test]
+fn a_file_is_written_back_when_its_oldest_change_expires() {
+    let (mut disk, a) = disk_with("a");
+    let mut write_at = |seconds: i64, offset, text| {
+        disk.set_time(START + seconds * SECOND, START);
+        write(&mut disk, a, offset, text);
+        after_loss(&disk)
+    };
+
+    assert_eq!(write_at(0, 1, "b"), "a=a");
+    assert_eq!(write_at(29, 2, "c"), "a=a");
+    assert_eq!(write_at(31, 3, "d"), "a=abc");
+    assert_eq!(write_at(60, 4, "e"), "a=abc");
+}
+
+#[test]
+fn a_change_contradicts_an_earlier_look() {
+    let (mut disk, a) = disk_with("a");
+    let content = Look::Content { call: 1, inode: a };
+    let missing = Look::Name {
+        call: 2,
+        name: name("b"),
+        inode: None,
+    };
+    let calls = |disk: &Disk| [disk.contradicts(&content), disk.contradicts(&missing)];
+    assert_eq!(calls(&disk), [None, None]);
+
+    create(&mut disk, "b");
+    write(&mut disk, a, 0, "b");
+    assert_eq!(calls(&disk), [Some(1), Some(2)]);
+
+    disk.lose_power();
+    assert_eq!(calls(&disk), [None, None]);
+}
+
+#[test]
+fn a_disk_is_read_back_with_its_unsynced_changes() {
+    let (mut disk, a) = disk_with("a");
+    write(&mut disk, a, 9000, "b");
+    rename(&mut disk, "a", "b");
+
+    let mut bytes = Vec::new();
+    disk.encode(&mut bytes);
+    assert_eq!(Disk::decode(&mut bytes.as_slice()), Some(disk));
+}

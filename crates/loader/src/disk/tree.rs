@@ -1,0 +1,265 @@
+//! Files and folders at one moment, and the changes that lead to the next moment.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use super::Content;
+use crate::encoding::{encode_enum, encode_struct};
+
+/// The number of a file, folder or link. Numbers are never used again.
+pub type InodeId = u32;
+
+/// The folder in which a node starts. The server sees it as `/node`.
+pub const HOME: InodeId = 1;
+
+/// The folder that the server sees as `/tmp`.
+pub const TEMPORARY: InodeId = 2;
+
+/// A file, folder or link without its name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Inode {
+    /// The kind, with the data that belongs to it.
+    pub kind: Kind,
+    /// The permissions, as for `chmod`.
+    pub mode: u32,
+    /// The number of names.
+    pub links: u32,
+    /// The time of the last change on the wall clock, in nanoseconds since 1970.
+    pub modified: i64,
+    /// Whether the inode has changed since [`Disk::finish_setup`](super::Disk::finish_setup).
+    pub has_changed: bool,
+}
+
+/// The kind of an [`Inode`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "the names say everything")]
+pub enum Kind {
+    File {
+        content: Content,
+    },
+    Folder {
+        parent: InodeId,
+        entries: BTreeMap<Vec<u8>, InodeId>,
+    },
+    Link {
+        target: Vec<u8>,
+    },
+    Socket,
+}
+
+impl Kind {
+    /// Returns an empty file.
+    pub fn file() -> Kind {
+        Kind::File {
+            content: Content::default(),
+        }
+    }
+
+    /// Returns an empty folder.
+    pub fn folder(parent: InodeId) -> Kind {
+        Kind::Folder {
+            parent,
+            entries: BTreeMap::new(),
+        }
+    }
+}
+
+/// An entry of a folder, which may not exist.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Name {
+    /// The folder.
+    pub folder: InodeId,
+    /// The name within the folder.
+    pub text: Vec<u8>,
+}
+
+/// An atomic change. The caller has checked that the change is possible.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(
+    missing_docs,
+    reason = "the fields are the arguments of the system calls"
+)]
+pub enum Change {
+    /// Creates an inode. A temporary file has no name.
+    Create {
+        inode: InodeId,
+        name: Option<Name>,
+        kind: Kind,
+        mode: u32,
+    },
+    Link {
+        inode: InodeId,
+        name: Name,
+    },
+    Remove {
+        name: Name,
+    },
+    /// Moves a name. If `to` exists, its inode loses this name or gets the name `from`.
+    Rename {
+        from: Name,
+        to: Name,
+        exchanges: bool,
+    },
+    SetMode {
+        inode: InodeId,
+        mode: u32,
+    },
+    SetTime {
+        inode: InodeId,
+        time: i64,
+    },
+    Resize {
+        inode: InodeId,
+        size: u64,
+    },
+    Write {
+        inode: InodeId,
+        offset: u64,
+        bytes: Vec<u8>,
+    },
+}
+
+/// All inodes of a disk.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Tree {
+    pub inodes: BTreeMap<InodeId, Inode>,
+}
+
+impl Tree {
+    pub(super) fn new(time: i64) -> Tree {
+        let mut inodes = BTreeMap::new();
+        for (id, mode) in [(HOME, 0o700), (TEMPORARY, 0o1777)] {
+            let kind = Kind::folder(id);
+            inodes.insert(
+                id,
+                Inode {
+                    kind,
+                    mode,
+                    links: 1,
+                    modified: time,
+                    has_changed: false,
+                },
+            );
+        }
+        Tree { inodes }
+    }
+
+    /// Applies a change that happened at this time of the wall clock.
+    pub(super) fn apply(&mut self, change: &Change, time: i64) {
+        match change {
+            Change::Create {
+                inode,
+                name,
+                kind,
+                mode,
+            } => {
+                let new = Inode {
+                    kind: kind.clone(),
+                    mode: *mode,
+                    links: 0,
+                    modified: time,
+                    has_changed: true,
+                };
+                self.inodes.insert(*inode, new);
+                if let Some(name) = name {
+                    self.link(name, *inode, time);
+                }
+            }
+            Change::Link { inode, name } => self.link(name, *inode, time),
+            Change::Remove { name } => {
+                self.unlink(name, time);
+            }
+            Change::Rename {
+                from,
+                to,
+                exchanges,
+            } => {
+                let moved = self.unlink(from, time).expect("the old name exists");
+                let replaced = self.unlink(to, time);
+                self.link(to, moved, time);
+                if *exchanges {
+                    self.link(from, replaced.expect("both names exist"), time);
+                }
+            }
+            Change::SetMode { inode, mode } => self.change(*inode).mode = *mode,
+            Change::SetTime { inode, time } => self.change(*inode).modified = *time,
+            Change::Resize { inode, size } => self.change_content(*inode, time).resize(*size),
+            Change::Write {
+                inode,
+                offset,
+                bytes,
+            } => {
+                self.change_content(*inode, time).write(*offset, bytes);
+            }
+        }
+    }
+
+    fn change(&mut self, id: InodeId) -> &mut Inode {
+        let inode = self.inodes.get_mut(&id).expect("a changed inode exists");
+        inode.has_changed = true;
+        inode
+    }
+
+    pub(super) fn change_content(&mut self, id: InodeId, time: i64) -> &mut Content {
+        let inode = self.change(id);
+        inode.modified = time;
+        match &mut inode.kind {
+            Kind::File { content } => content,
+            _ => panic!("only files have content"),
+        }
+    }
+
+    fn change_entries(&mut self, id: InodeId, time: i64) -> &mut BTreeMap<Vec<u8>, InodeId> {
+        let inode = self.change(id);
+        inode.modified = time;
+        match &mut inode.kind {
+            Kind::Folder { entries, .. } => entries,
+            _ => panic!("only folders have entries"),
+        }
+    }
+
+    fn link(&mut self, name: &Name, id: InodeId, time: i64) {
+        self.change_entries(name.folder, time)
+            .insert(name.text.clone(), id);
+
+        let inode = self.change(id);
+        inode.links += 1;
+        if let Kind::Folder { parent, .. } = &mut inode.kind {
+            *parent = name.folder;
+        }
+    }
+
+    fn unlink(&mut self, name: &Name, time: i64) -> Option<InodeId> {
+        let id = self.change_entries(name.folder, time).remove(&name.text)?;
+        self.change(id).links -= 1;
+        Some(id)
+    }
+}
+
+encode_struct!(Tree { inodes });
+encode_struct!(Inode {
+    kind,
+    mode,
+    links,
+    modified,
+    has_changed
+});
+encode_struct!(Name { folder, text });
+
+encode_enum!(Kind {
+    0 => File { content },
+    1 => Folder { parent, entries },
+    2 => Link { target },
+    3 => Socket {},
+});
+
+encode_enum!(Change {
+    0 => Create { inode, name, kind, mode },
+    1 => Link { inode, name },
+    2 => Remove { name },
+    3 => Rename { from, to, exchanges },
+    4 => SetMode { inode, mode },
+    5 => SetTime { inode, time },
+    6 => Resize { inode, size },
+    7 => Write { inode, offset, bytes },
+});

@@ -1,0 +1,400 @@
+//! The messages between the controller and the loader.
+//!
+//! Both sides take turns. The controller sends a frame of [`Command`]s. The loader carries them
+//! out, lets the server run until all its threads wait, and answers with a frame of [`Report`]s. A
+//! frame is its length in 32 bits, followed by encoded values.
+//!
+//! All times are nanoseconds since 1970 on a clock that never jumps.
+
+#![allow(missing_docs, reason = "the text of each variant explains its fields")]
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::net::{IpAddr, Ipv4Addr, SocketAddr};
+
+use crate::disk::{Disk, Look};
+use crate::encoding::{Encode, encode_enum, encode_struct};
+
+/// Nanoseconds in a millisecond.
+pub const MILLISECOND: i64 = 1_000_000;
+
+/// Nanoseconds in a second.
+pub const SECOND: i64 = 1000 * MILLISECOND;
+
+/// The time at which all clocks start: 14 November 2023.
+pub const START: i64 = 1_700_000_000 * SECOND;
+
+/// The processor time after which a server that does not wait has a hang, in seconds.
+pub const HANG_SECONDS: u32 = 20;
+
+/// The number of bytes before the values of a frame.
+pub const FRAME_HEADER: usize = 4;
+
+/// The number of the variant [`Report::Broken`].
+pub const BROKEN: u8 = 15;
+
+/// The number with which a node names its end of a TCP connection.
+pub type Connection = u64;
+
+/// Everything that the loader needs to start a server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Launch {
+    /// The index of this node in `hosts`.
+    pub node: u8,
+    /// The host names of all nodes.
+    pub hosts: Vec<String>,
+    pub program: String,
+    /// The arguments, beginning with the name of the program.
+    pub arguments: Vec<String>,
+    /// The environment variables, each as `NAME=VALUE`.
+    pub environment: Vec<String>,
+    /// Real files and folders, by the path under which the server sees them.
+    pub mounts: BTreeMap<String, String>,
+    /// The preloaded libraries in which the loader looks for the function `mf_observe`.
+    pub probes: Vec<String>,
+    pub disk: Disk,
+    pub now: i64,
+    /// The difference between the wall clock and `now`.
+    pub wall_offset: i64,
+    /// The number of the first connection that the server opens.
+    pub first_connection: Connection,
+    /// Whether each system call adds a line to the output.
+    pub traces: bool,
+    /// The seed of all random numbers.
+    pub seed: u64,
+    /// If this is a number, the server stops with [`Report::Paused`] before it depends on data that
+    /// can change, and at the latest before the system call with this number.
+    pub pause_before: Option<u64>,
+}
+
+/// A message to the loader.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Command {
+    /// Loads the server.
+    Start { launch: Box<Launch> },
+    /// Continues after [`Report::Paused`] with another disk. The numbers of new connections start
+    /// at `first_connection`.
+    Resume {
+        disk: Box<Disk>,
+        first_connection: Connection,
+    },
+    /// Moves the clock forward.
+    Time { now: i64 },
+    /// Lets timers up to this time fire at once, as long as the server sends nothing.
+    RunTimers { until: i64 },
+    /// Sets the difference between the wall clock and the clock of the protocol.
+    WallClock { offset: i64 },
+
+    /// Adds a connection to the queue of a listener.
+    Accept {
+        connection: Connection,
+        from: SocketAddr,
+        to: SocketAddr,
+    },
+    /// Establishes a connection that the server has opened.
+    Connected { connection: Connection },
+    /// Refuses a connection that the server has opened.
+    Refused { connection: Connection },
+    /// Delivers bytes of a connection.
+    Deliver {
+        connection: Connection,
+        bytes: Vec<u8>,
+    },
+    /// Says that the other end will send no more bytes.
+    Finished { connection: Connection },
+    /// Says that the other end has closed the connection.
+    Closed { connection: Connection },
+    /// Delivers a datagram.
+    Datagram {
+        from: SocketAddr,
+        to: SocketAddr,
+        bytes: Vec<u8>,
+    },
+
+    /// Lets the next operation of the disk fail with `EIO`.
+    FailDisk,
+    /// Lets writes that need more space fail with `ENOSPC`.
+    FillDisk,
+    /// Stops the server before this operation of the disk. The next operation has the number 1.
+    CrashAt { count: u8 },
+    /// Lets the next sync take this long.
+    SlowSync { duration: i64 },
+    /// Ends all faults of the disk.
+    RepairDisk,
+    /// Lets only one thread run, until the server has waited this often.
+    Late { count: u8 },
+
+    /// Copies the process. The frame carries the socket of the copy. The server does not run, and
+    /// the answer is [`Report::Copied`].
+    Copy,
+    /// Asks for [`Report::Disk`]. The server does not run.
+    SendDisk,
+}
+
+/// A message to the controller.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Report {
+    /// A socket now receives connections or datagrams.
+    Listens { port: Port },
+    /// The socket no longer exists.
+    StopsListening { port: Port },
+    /// The server opens a connection.
+    Connects {
+        connection: Connection,
+        from: SocketAddr,
+        to: SocketAddr,
+    },
+    /// The server sends bytes on a connection.
+    Sends {
+        connection: Connection,
+        bytes: Vec<u8>,
+    },
+    /// The server will send no more bytes, but still receives.
+    Finishes { connection: Connection },
+    /// The server has closed a connection.
+    Closes { connection: Connection },
+    /// The server sends a datagram.
+    Datagram {
+        from: SocketAddr,
+        to: SocketAddr,
+        bytes: Vec<u8>,
+    },
+    /// The server has written to its standard output or standard error.
+    Prints { bytes: Vec<u8> },
+    /// A probe describes the state of the server.
+    Observes { text: Vec<u8> },
+    /// The server has tried something that the loader does not simulate.
+    Unsupported { what: String },
+
+    /// All threads wait, at most until a time. `digest` is a hash of all system calls so far.
+    Waits {
+        now: i64,
+        until: Option<i64>,
+        digest: u64,
+        has_children: bool,
+    },
+    /// The server has stopped because of [`Launch::pause_before`]. It has made these `looks` at the
+    /// disk. If `earlier_call` is a number, the process cannot be copied here, but it could before
+    /// that call.
+    Paused {
+        now: i64,
+        looks: Vec<Look>,
+        earlier_call: Option<u64>,
+    },
+    /// The server has ended. The loader still answers [`Command::SendDisk`].
+    Ended { now: i64, ending: Ending },
+    /// The copy has this real process id. It is a child of the controller.
+    Copied { pid: i32 },
+    /// The state of the disk.
+    Disk { disk: Box<Disk> },
+    /// The loader itself has failed, and its process ends.
+    Broken { reason: String },
+}
+
+/// The way in which a server has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    Exit {
+        code: u8,
+    },
+    Signal {
+        signal: u32,
+    },
+    /// The server did not wait within [`HANG_SECONDS`].
+    Hang,
+    /// The server has reached the operation of [`Command::CrashAt`].
+    Crash,
+}
+
+/// The address of a socket that receives connections or datagrams.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Port {
+    pub is_udp: bool,
+    pub address: SocketAddr,
+    /// Whether a socket for all IPv6 addresses also receives IPv4.
+    pub is_dual_stack: bool,
+}
+
+impl Port {
+    /// Returns whether the socket receives packets for an address of its node.
+    pub fn receives(&self, is_udp: bool, to: SocketAddr) -> bool {
+        if self.is_udp != is_udp || self.address.port() != to.port() {
+            return false;
+        }
+
+        let own = self.address.ip();
+        if own.is_unspecified() {
+            own.is_ipv4() == to.is_ipv4() || self.is_dual_stack
+        } else {
+            own == to.ip()
+        }
+    }
+}
+
+/// Returns the address that belongs to one node alone. The node with index 0 has 127.0.1.1.
+pub fn address_of(node: u8) -> IpAddr {
+    Ipv4Addr::new(127, 0, 1, node + 1).into()
+}
+
+/// Returns the index of the node that owns an address. All nodes share the other addresses of the
+/// loopback interface.
+pub fn node_of(address: IpAddr) -> Option<u8> {
+    match address {
+        IpAddr::V4(address) if address.octets()[..3] == [127, 0, 1] => {
+            address.octets()[3].checked_sub(1)
+        }
+        _ => None,
+    }
+}
+
+/// Returns the frame with these values.
+pub fn encode_frame<T: Encode>(values: &[T]) -> Vec<u8> {
+    let mut frame = Vec::with_capacity(256);
+    frame.resize(FRAME_HEADER, 0);
+    T::encode_all(values, &mut frame);
+
+    let length = u32::try_from(frame.len() - FRAME_HEADER).expect("a frame is shorter than 4 GiB");
+    frame[..FRAME_HEADER].copy_from_slice(&length.to_le_bytes());
+    frame
+}
+
+/// Returns the values in the bytes after the header of a frame, or `None` if they are invalid.
+pub fn decode_frame<T: Encode>(mut bytes: &[u8]) -> Option<Vec<T>> {
+    let mut values = Vec::new();
+    while !bytes.is_empty() {
+        values.push(T::decode(&mut bytes)?);
+    }
+    Some(values)
+}
+
+encode_struct!(Launch {
+    node,
+    hosts,
+    program,
+    arguments,
+    environment,
+    mounts,
+    probes,
+    disk,
+    now,
+    wall_offset,
+    first_connection,
+    traces,
+    seed,
+    pause_before
+});
+
+encode_struct!(Port {
+    is_udp,
+    address,
+    is_dual_stack
+});
+
+encode_enum!(Command {
+    0 => Start { launch },
+    1 => Resume { disk, first_connection },
+    2 => Time { now },
+    3 => RunTimers { until },
+    4 => WallClock { offset },
+    5 => Accept { connection, from, to },
+    6 => Connected { connection },
+    7 => Refused { connection },
+    8 => Deliver { connection, bytes },
+    9 => Finished { connection },
+    10 => Closed { connection },
+    11 => Datagram { from, to, bytes },
+    12 => FailDisk {},
+    13 => FillDisk {},
+    14 => CrashAt { count },
+    15 => SlowSync { duration },
+    16 => RepairDisk {},
+    17 => Late { count },
+    18 => Copy {},
+    19 => SendDisk {},
+});
+
+encode_enum!(Report {
+    0 => Listens { port },
+    1 => StopsListening { port },
+    2 => Connects { connection, from, to },
+    3 => Sends { connection, bytes },
+    4 => Finishes { connection },
+    5 => Closes { connection },
+    6 => Datagram { from, to, bytes },
+    7 => Prints { bytes },
+    8 => Observes { text },
+    9 => Unsupported { what },
+    10 => Waits { now, until, digest, has_children },
+    11 => Paused { now, looks, earlier_call },
+    12 => Ended { now, ending },
+    13 => Copied { pid },
+    14 => Disk { disk },
+    15 => Broken { reason },
+});
+
+encode_enum!(Ending {
+    0 => Exit { code },
+    1 => Signal { signal },
+    2 => Hang {},
+    3 => Crash {},
+});
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn reports_are_read_back(bytes: Vec<u8>, what: String, now: i64, until: Option<i64>) {
+            let reports = [
+                Report::Datagram {
+                    from: "127.0.1.2:9".parse().unwrap(),
+                    to: "[::1]:7001".parse().unwrap(),
+                    bytes,
+                },
+                Report::Unsupported { what },
+                Report::Waits { now, until, digest: 7, has_children: true },
+            ];
+
+            let frame = encode_frame(&reports);
+            let values = &frame[FRAME_HEADER..];
+            prop_assert_eq!(decode_frame::<Report>(values).unwrap(), reports);
+            prop_assert_eq!(decode_frame::<Report>(&values[..values.len() - 1]), None);
+        }
+
+        #[test]
+        fn arbitrary_bytes_cause_no_panic(kind in 0..16_u8, mut bytes: Vec<u8>) {
+            bytes.insert(0, kind);
+            decode_frame::<Report>(&bytes);
+        }
+    }
+
+    #[test]
+    fn a_socket_receives_packets_for_its_address_or_for_all_addresses() {
+        for (own, is_dual_stack, to, expected) in [
+            ("127.0.0.1:5", false, "127.0.0.1:5", true),
+            ("127.0.0.1:5", false, "127.0.0.1:6", false),
+            ("127.0.0.1:5", false, "127.0.1.1:5", false),
+            ("0.0.0.0:5", false, "127.0.1.1:5", true),
+            ("0.0.0.0:5", false, "[::1]:5", false),
+            ("[::]:5", false, "127.0.0.1:5", false),
+            ("[::]:5", true, "127.0.0.1:5", true),
+        ] {
+            let port = Port {
+                is_udp: false,
+                address: own.parse().unwrap(),
+                is_dual_stack,
+            };
+            assert_eq!(
+                port.receives(false, to.parse().unwrap()),
+                expected,
+                "{own} {to}"
+            );
+            assert!(!port.receives(true, to.parse().unwrap()));
+        }
+    }
+}

@@ -1,0 +1,281 @@
+//! Pipes, and the descriptors of `eventfd` and `timerfd`.
+
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
+use crate::simulation::clock::{from_timespec, to_timespec};
+use crate::simulation::linux::*;
+use crate::simulation::open_files::{FileId, Object};
+use crate::simulation::{Node, Outcome, Stop, require, require_flags};
+
+/// The capacity of a pipe, in bytes.
+pub(super) const PIPE_SIZE: usize = 1 << 16;
+
+/// The maximum size of a write that a pipe never splits, in bytes.
+const ATOMIC_WRITE: usize = 4096;
+
+/// One end of a pipe.
+#[derive(Default)]
+pub(in crate::simulation) struct Pipe {
+    /// The bytes that this end can read.
+    pub bytes: VecDeque<u8>,
+    /// The other end, unless it is closed.
+    other: Option<FileId>,
+}
+
+/// The counter of `eventfd`.
+pub(in crate::simulation) struct Event {
+    count: u64,
+    is_semaphore: bool,
+}
+
+/// The timer of `timerfd_create`.
+pub(in crate::simulation) struct Timer {
+    clock: u32,
+    /// The time of the next expiry.
+    next: Option<i64>,
+    /// The time between two expiries, or 0.
+    interval: i64,
+    /// The number of expiries since the last read.
+    count: u64,
+}
+
+/// Removes or copies at most `length` bytes from the start of a queue.
+pub(super) fn take_bytes(queue: &mut VecDeque<u8>, length: u64, removes: bool) -> Vec<u8> {
+    let length = queue.len().min(length as usize);
+    let bytes = queue.make_contiguous()[..length].to_vec();
+    if removes {
+        queue.drain(..length);
+    }
+    bytes
+}
+
+impl Node {
+    fn pipe(&mut self, id: FileId) -> &mut Pipe {
+        match &mut self.files[id].object {
+            Object::Pipe(pipe) => pipe,
+            _ => panic!("the caller has checked the kind of the file"),
+        }
+    }
+
+    pub(super) fn pipe2(&mut self, result: u64, flags: u32) -> Outcome {
+        require_flags(flags, O_CLOEXEC | O_NONBLOCK)?;
+        let ends = [O_RDONLY, O_WRONLY].map(|mode| {
+            self.files
+                .add(Object::Pipe(Pipe::default()), mode | flags & O_NONBLOCK)
+        });
+        self.pipe(ends[0]).other = Some(ends[1]);
+        self.pipe(ends[1]).other = Some(ends[0]);
+
+        self.add_pair(ends, flags, result)
+    }
+
+    /// Gives two new files their descriptors, and writes the numbers to `result`.
+    pub(super) fn add_pair(&mut self, files: [FileId; 2], flags: u32, result: u64) -> Outcome {
+        let [first, second] =
+            files.map(|file| self.add_descriptor(file, 0, flags & O_CLOEXEC != 0));
+        self.memory_mut()
+            .put(result, [first? as i32, second? as i32])?;
+        Ok(0)
+    }
+
+    pub(super) fn read_pipe(&mut self, id: FileId, length: u64) -> Outcome<Vec<u8>> {
+        let pipe = self.pipe(id);
+        if pipe.bytes.is_empty() && pipe.other.is_some() && length > 0 {
+            return Err(self.wait_for_file(id, None));
+        }
+
+        let was_full = pipe.bytes.len() + ATOMIC_WRITE > PIPE_SIZE;
+        let bytes = take_bytes(&mut pipe.bytes, length, true);
+        if let Some(writer) = pipe.other.filter(|_| was_full) {
+            self.files.notify(writer, EPOLLOUT);
+        }
+        Ok(bytes)
+    }
+
+    pub(super) fn write_pipe(&mut self, id: FileId, bytes: &[u8]) -> Outcome {
+        if bytes.is_empty() {
+            return Ok(0);
+        }
+        let Some(reader) = self.pipe(id).other else {
+            self.raise(SIGPIPE);
+            return Err(EPIPE.into());
+        };
+
+        let rest = bytes
+            .get(self.thread().call.done as usize..)
+            .unwrap_or_default();
+        let queue = &mut self.pipe(reader).bytes;
+        let count = rest.len().min(PIPE_SIZE - queue.len());
+        if count > 0 && (count == rest.len() || bytes.len() > ATOMIC_WRITE) {
+            queue.extend(&rest[..count]);
+            self.files.notify(reader, EPOLLIN);
+            self.thread_mut().call.done += count as u64;
+        }
+
+        let done = self.thread().call.done;
+        if done >= bytes.len() as u64 {
+            return Ok(done);
+        }
+        match self.wait_for_file(id, None) {
+            Stop::Error(_) if done > 0 => Ok(done),
+            stop => Err(stop),
+        }
+    }
+
+    pub(in crate::simulation) fn close_pipe(&mut self, id: FileId) {
+        if let Some(other) = self.pipe(id).other {
+            self.pipe(other).other = None;
+            self.files.notify(other, EPOLLIN | EPOLLOUT);
+        }
+    }
+
+    /// Returns the events of `poll` that a pipe, event or timer has now.
+    pub(super) fn channel_events(&self, id: FileId) -> u32 {
+        let flag = |is_set: bool, event: u32| if is_set { event } else { 0 };
+
+        match &self.files[id].object {
+            Object::Pipe(pipe) if self.files[id].is_readable() => {
+                flag(!pipe.bytes.is_empty(), EPOLLIN) | flag(pipe.other.is_none(), EPOLLHUP)
+            }
+            Object::Pipe(pipe) => match pipe.other.map(|reader| &self.files[reader].object) {
+                Some(Object::Pipe(reader)) => {
+                    flag(reader.bytes.len() + ATOMIC_WRITE <= PIPE_SIZE, EPOLLOUT)
+                }
+                _ => EPOLLOUT | EPOLLERR,
+            },
+            Object::Event(event) => {
+                flag(event.count > 0, EPOLLIN) | flag(event.count < u64::MAX - 1, EPOLLOUT)
+            }
+            Object::Timer(timer) => flag(timer.count > 0, EPOLLIN),
+            _ => panic!("the caller has checked the kind of the file"),
+        }
+    }
+
+    pub(super) fn eventfd2(&mut self, count: u32, flags: u32) -> Outcome {
+        require_flags(flags, O_CLOEXEC | O_NONBLOCK | EFD_SEMAPHORE)?;
+        let event = Event {
+            count: count.into(),
+            is_semaphore: flags & EFD_SEMAPHORE != 0,
+        };
+        self.add_file(Object::Event(event), O_RDWR | flags & !EFD_SEMAPHORE)
+    }
+
+    /// Reads the counter of an event or a timer.
+    pub(super) fn read_counter(&mut self, id: FileId, length: u64) -> Outcome<Vec<u8>> {
+        require(length >= 8, EINVAL)?;
+        let (count, most) = match &mut self.files[id].object {
+            Object::Event(event) => (
+                &mut event.count,
+                if event.is_semaphore { 1 } else { u64::MAX },
+            ),
+            Object::Timer(timer) => (&mut timer.count, u64::MAX),
+            _ => panic!("the caller has checked the kind of the file"),
+        };
+        if *count == 0 {
+            return Err(self.wait_for_file(id, None));
+        }
+
+        let value = most.min(*count);
+        *count -= value;
+        self.files.notify(id, EPOLLOUT);
+        Ok(value.to_le_bytes().to_vec())
+    }
+
+    pub(super) fn write_event(&mut self, id: FileId, bytes: &[u8]) -> Outcome {
+        let value = u64::from_le_bytes(*bytes.first_chunk().ok_or(EINVAL)?);
+        require(value < u64::MAX, EINVAL)?;
+        let Object::Event(event) = &mut self.files[id].object else {
+            panic!("the caller has checked the kind of the file");
+        };
+        if event.count.saturating_add(value) == u64::MAX {
+            return Err(self.wait_for_file(id, None));
+        }
+
+        event.count += value;
+        self.files.notify(id, EPOLLIN);
+        Ok(8)
+    }
+
+    pub(super) fn timerfd_create(&mut self, clock: u32, flags: u32) -> Outcome {
+        require_flags(flags, O_CLOEXEC | O_NONBLOCK)?;
+        self.add_file(
+            Object::Timer(Timer {
+                clock,
+                next: None,
+                interval: 0,
+                count: 0,
+            }),
+            O_RDWR | flags,
+        )
+    }
+
+    pub(super) fn timerfd_gettime(&mut self, fd: i32, result: u64) -> Outcome {
+        let Object::Timer(timer) = &self.files[self.file(fd)?].object else {
+            return Err(EINVAL.into());
+        };
+        let rest = timer.next.map_or(0, |next| next - self.clock.now);
+        self.answer(result, [timer.interval, rest].map(to_timespec))
+    }
+
+    pub(super) fn timerfd_settime(&mut self, fd: i32, flags: u32, new: u64, old: u64) -> Outcome {
+        let [interval, value] = self.memory().get::<[[i64; 2]; 2]>(new)?.map(from_timespec);
+        let (interval, value) = (interval?, value?);
+        self.timerfd_gettime(fd, old)?;
+
+        let id = self.file(fd)?;
+        if let Object::Timer(timer) = &mut self.files[id].object {
+            let base = if flags & TIMER_ABSTIME != 0 {
+                -self.clock.offset(timer.clock)
+            } else {
+                self.clock.now
+            };
+            *timer = Timer {
+                next: (value != 0).then_some(base + value),
+                interval,
+                count: 0,
+                ..*timer
+            };
+        }
+        self.update_timers();
+        Ok(0)
+    }
+
+    /// Counts the expiries of timers after the clock has moved.
+    pub(in crate::simulation) fn expire_timers(&mut self) {
+        if self.has_passed(self.files.next_timer) {
+            self.update_timers();
+        }
+    }
+
+    fn update_timers(&mut self) {
+        let is_timer = |id: &FileId| matches!(self.files[*id].object, Object::Timer(_));
+        let timers: Vec<FileId> = self
+            .files
+            .iter()
+            .map(|(id, _)| id)
+            .filter(is_timer)
+            .collect();
+
+        let now = self.clock.now;
+        self.files.next_timer = None;
+        for id in timers {
+            let Object::Timer(timer) = &mut self.files[id].object else {
+                continue;
+            };
+
+            let expired = timer.next.filter(|&next| next <= now);
+            if let Some(next) = expired {
+                let count = 1 + (now - next).checked_div(timer.interval).unwrap_or(0);
+                timer.count += count as u64;
+                timer.next = (timer.interval > 0).then_some(next + count * timer.interval);
+            }
+
+            let next = timer.next;
+            self.files.next_timer = self.files.next_timer.into_iter().chain(next).min();
+            if expired.is_some() {
+                self.files.notify(id, EPOLLIN);
+            }
+        }
+    }
+}

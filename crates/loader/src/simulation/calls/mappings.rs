@@ -1,0 +1,458 @@
+//! Maps memory and files.
+//!
+//! All real memory is private, so that a copy of the process shares nothing with the original. A
+//! mapped file of the disk is a copy of its bytes. If the mapping is shared, the loader *saves* its
+//! changes to the file before the file is used, and *loads* each change of the file into it.
+
+use alloc::vec;
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use crate::disk::{Change, InodeId, PAGE};
+use crate::simulation::linux::*;
+use crate::simulation::machine::memory::{Backing, Region, TOP};
+use crate::simulation::open_files::Object;
+use crate::simulation::outside::{Device, Source};
+use crate::simulation::paths::Place;
+use crate::simulation::{Node, Outcome, require, require_flags};
+
+const ALL_RIGHTS: u32 = PROT_READ | PROT_WRITE | PROT_EXEC;
+
+/// The maximum length of a mapping, in bytes.
+const MAX_LENGTH: u64 = 1 << 47;
+
+/// Returns the whole pages of a range that starts at a page.
+fn pages(address: u64, length: u64) -> Outcome<Range<u64>> {
+    require(address.is_multiple_of(PAGE), EINVAL)?;
+    require(address <= MAX_LENGTH && length <= MAX_LENGTH, ENOMEM)?;
+    Ok(address..address + length.next_multiple_of(PAGE))
+}
+
+impl Region {
+    /// Returns the offsets in the file that the region shows.
+    fn file_range(&self) -> Range<u64> {
+        self.offset..self.offset + (self.range.end - self.range.start)
+    }
+}
+
+impl Node {
+    /// Maps zeros at a free address.
+    pub(in crate::simulation) fn allocate(
+        &mut self,
+        length: u64,
+        protection: u32,
+    ) -> Outcome<Range<u64>> {
+        let range = self.memory().find_free(length, TOP)?;
+        self.map_anonymous(range.clone(), protection)?;
+        Ok(range)
+    }
+
+    pub(in crate::simulation) fn map_anonymous(
+        &mut self,
+        range: Range<u64>,
+        protection: u32,
+    ) -> Outcome<()> {
+        let region = Region {
+            range,
+            protection,
+            backing: Backing::Anonymous,
+            offset: 0,
+        };
+        Ok(self.memory_mut().map(region, None)?)
+    }
+
+    pub(in crate::simulation) fn map_file(
+        &mut self,
+        range: Range<u64>,
+        protection: u32,
+        place: &Place,
+        offset: u64,
+        is_shared: bool,
+    ) -> Outcome<()> {
+        let inode = match place {
+            Place::Disk(inode) => *inode,
+            Place::Outside(entry) => {
+                let Source::Real(path) = &entry.source else {
+                    return Err(ENODEV.into());
+                };
+                let file = self.open_real(path)?;
+                let backing = Backing::Real {
+                    path: entry.path.as_slice().into(),
+                };
+                return Ok(self.memory_mut().map(
+                    Region {
+                        range,
+                        protection,
+                        backing,
+                        offset,
+                    },
+                    Some(file),
+                )?);
+            }
+        };
+
+        self.look_at(inode)?;
+        self.save_mappings(inode);
+        if is_shared {
+            self.mapped_files.insert(inode);
+        }
+
+        let region = Region {
+            range: range.clone(),
+            protection,
+            backing: Backing::Disk { inode, is_shared },
+            offset,
+        };
+        let process = self
+            .processes
+            .get_mut(&self.running)
+            .expect("the running process exists");
+        process.memory.map(
+            Region {
+                protection: PROT_READ | PROT_WRITE,
+                ..region.clone()
+            },
+            None,
+        )?;
+        for (start, bytes) in self.disk.content(inode).parts(region.file_range()) {
+            process
+                .memory
+                .write(range.start + (start - offset), bytes)?;
+        }
+        Ok(process.memory.protect(range, protection)?)
+    }
+
+    pub(super) fn mmap(
+        &mut self,
+        address: u64,
+        length: u64,
+        protection: u32,
+        flags: u32,
+        fd: i32,
+        offset: u64,
+    ) -> Outcome {
+        require(offset.is_multiple_of(PAGE) && offset <= MAX_LENGTH, EINVAL)?;
+        let file = if flags & MAP_ANONYMOUS == 0 {
+            Some(self.file(fd)?)
+        } else {
+            None
+        };
+        require(length > 0 && flags & MAP_TYPE != 0, EINVAL)?;
+
+        let is_shared = flags & MAP_SHARED != 0;
+        let protection = protection & ALL_RIGHTS;
+        let range = self.place_mapping(address, length, flags)?;
+        self.save_mappings_in(&range);
+
+        match file.map(|id| &self.files[id]) {
+            Some(file) if !matches!(file.object, Object::Device(Device::Zero)) => {
+                let writes = is_shared && protection & PROT_WRITE != 0;
+                require(
+                    file.is_readable() && (file.is_writable() || !writes),
+                    EACCES,
+                )?;
+                let place = self
+                    .place_of(fd)?
+                    .filter(|place| !self.is_folder(place))
+                    .ok_or(ENODEV)?;
+
+                self.map_file(range.clone(), protection, &place, offset, is_shared)?;
+                if offset == 0 {
+                    self.find_probe(&place, range.start)?;
+                }
+            }
+            _ => {
+                let backing = if is_shared {
+                    Backing::SharedAnonymous
+                } else {
+                    Backing::Anonymous
+                };
+                self.memory_mut().map(
+                    Region {
+                        range: range.clone(),
+                        protection,
+                        backing,
+                        offset: 0,
+                    },
+                    None,
+                )?;
+            }
+        }
+        Ok(range.start)
+    }
+
+    /// Selects the addresses of a new mapping.
+    fn place_mapping(&self, address: u64, length: u64, flags: u32) -> Outcome<Range<u64>> {
+        if flags & (MAP_FIXED | MAP_FIXED_NOREPLACE) != 0 {
+            let range = pages(address, length)?;
+            require(
+                flags & MAP_FIXED_NOREPLACE == 0 || self.memory().is_free(&range),
+                EEXIST,
+            )?;
+            return Ok(range);
+        }
+
+        match pages(address / PAGE * PAGE, length) {
+            Ok(wanted) if self.memory().is_free(&wanted) => Ok(wanted),
+            _ => {
+                let top = if flags & MAP_32BIT != 0 { 1 << 30 } else { TOP };
+                Ok(self.memory().find_free(pages(0, length)?.end, top)?)
+            }
+        }
+    }
+
+    pub(super) fn munmap(&mut self, address: u64, length: u64) -> Outcome {
+        require(length > 0, EINVAL)?;
+        let range = pages(address, length)?;
+
+        self.save_mappings_in(&range);
+        self.memory_mut().unmap(range);
+        Ok(0)
+    }
+
+    pub(super) fn mprotect(&mut self, address: u64, length: u64, protection: u32) -> Outcome {
+        let range = pages(address, length)?;
+        self.save_mappings_in(&range);
+        self.memory_mut().protect(range, protection & ALL_RIGHTS)?;
+        Ok(0)
+    }
+
+    pub(super) fn mremap(
+        &mut self,
+        address: u64,
+        old_length: u64,
+        new_length: u64,
+        flags: u32,
+    ) -> Outcome {
+        require_flags(flags, MREMAP_MAYMOVE)?;
+        require(old_length > 0 && new_length > 0, EINVAL)?;
+        let (old, mut new) = (pages(address, old_length)?, pages(address, new_length)?);
+        let region = self.memory().region(address).ok_or(EFAULT)?.clone();
+
+        if new.end <= old.end {
+            self.save_mappings_in(&old);
+            self.memory_mut().unmap(new.end..old.end);
+            return Ok(address);
+        }
+
+        let moves = !self.memory().is_free(&(old.end..new.end));
+        if moves {
+            require(flags == MREMAP_MAYMOVE, ENOMEM)?;
+            new = self.memory().find_free(new.end - new.start, TOP)?;
+        }
+
+        match region.backing {
+            Backing::Anonymous if moves => {
+                let bytes = self.memory().bytes(address, old.end - old.start)?.to_vec();
+                self.map_anonymous(new.clone(), region.protection)?;
+                self.memory_mut().overwrite(new.start, &bytes)?;
+            }
+            Backing::Anonymous => self.map_anonymous(old.end..new.end, region.protection)?,
+            Backing::Disk {
+                inode,
+                is_shared: true,
+            } => {
+                let offset = region.offset + (address - region.range.start);
+                self.map_file(
+                    new.clone(),
+                    region.protection,
+                    &Place::Disk(inode),
+                    offset,
+                    true,
+                )?;
+            }
+            _ => return Err(self.unsupported("mremap for this kind of mapping", EINVAL)),
+        }
+
+        if moves {
+            self.memory_mut().unmap(old);
+        }
+        Ok(new.start)
+    }
+
+    pub(super) fn madvise(&mut self, address: u64, length: u64, advice: u32) -> Outcome {
+        let range = pages(address, length)?;
+        let is_copy = |region: &Region| {
+            matches!(
+                region.backing,
+                Backing::Disk { .. } | Backing::SharedAnonymous
+            )
+        };
+
+        match advice {
+            // After `MADV_FREE`, the real kernel would decide whether the bytes stay.
+            MADV_DONTNEED | MADV_FREE if !self.memory().regions(range.clone()).any(is_copy) => {
+                self.memory_mut().discard(range)?;
+                Ok(0)
+            }
+            MADV_WIPEONFORK | MADV_REMOVE => Err(EINVAL.into()),
+            // Newer kinds of advice have effects, and programs ask whether the kernel knows them.
+            _ if advice > MADV_PAGEOUT => Err(EINVAL.into()),
+            _ => Ok(0),
+        }
+    }
+
+    pub(super) fn msync(&mut self, address: u64, length: u64, flags: u32) -> Outcome {
+        require_flags(flags, MS_ASYNC | MS_INVALIDATE | MS_SYNC)?;
+        require(flags & MS_ASYNC == 0 || flags & MS_SYNC == 0, EINVAL)?;
+        let range = pages(address, length)?;
+        require(
+            range.is_empty() || self.memory().region(address).is_some(),
+            ENOMEM,
+        )?;
+
+        if flags & MS_SYNC != 0 {
+            for inode in self.shared_files(&range) {
+                self.sync_inode(inode)?;
+            }
+        }
+        Ok(0)
+    }
+
+    /// Says that all pages are in memory.
+    pub(super) fn mincore(&mut self, address: u64, length: u64, result: u64) -> Outcome {
+        let range = pages(address, length)?;
+        let is_mapped = self
+            .memory()
+            .regions(range.clone())
+            .any(|region| region.range.end >= range.end);
+        require(is_mapped, ENOMEM)?;
+
+        self.memory_mut()
+            .write(result, &vec![1; length.div_ceil(PAGE) as usize])?;
+        Ok(0)
+    }
+
+    /// Moves the end of the heap if this is possible. Returns the end.
+    pub(super) fn brk(&mut self, end: u64) -> u64 {
+        let heap = self.process().heap.clone();
+        if !(heap.start..MAX_LENGTH).contains(&end) {
+            return heap.end;
+        }
+
+        let added = heap.end.next_multiple_of(PAGE)..end.next_multiple_of(PAGE);
+        if added.is_empty() {
+            self.memory_mut().unmap(added.end..added.start);
+        } else if !self.memory().is_free(&added)
+            || self.map_anonymous(added, PROT_READ | PROT_WRITE).is_err()
+        {
+            return heap.end;
+        }
+
+        self.process_mut().heap.end = end;
+        end
+    }
+
+    /// Lists the files that have a shared mapping in a range of addresses.
+    fn shared_files(&self, range: &Range<u64>) -> Vec<InodeId> {
+        let mut inodes = Vec::new();
+        for region in self.memory().regions(range.clone()) {
+            if let Backing::Disk {
+                inode,
+                is_shared: true,
+            } = region.backing
+                && !inodes.contains(&inode)
+            {
+                inodes.push(inode);
+            }
+        }
+        inodes
+    }
+
+    fn shared_mappings(&self, inode: InodeId) -> Vec<Region> {
+        if !self.mapped_files.contains(&inode) {
+            return Vec::new();
+        }
+
+        let backing = Backing::Disk {
+            inode,
+            is_shared: true,
+        };
+        self.memory()
+            .regions(0..u64::MAX)
+            .filter(|region| region.backing == backing)
+            .cloned()
+            .collect()
+    }
+
+    fn save_mappings_in(&mut self, range: &Range<u64>) {
+        for inode in self.shared_files(range) {
+            self.save_mappings(inode);
+        }
+    }
+
+    pub(in crate::simulation) fn save_all_mappings(&mut self) {
+        self.save_mappings_in(&(0..u64::MAX));
+    }
+
+    pub(in crate::simulation) fn load_all_mappings(&mut self) {
+        for inode in self.shared_files(&(0..u64::MAX)) {
+            self.load_mappings(inode, 0..self.disk.content(inode).size());
+        }
+    }
+
+    /// Writes the changes in the shared mappings of a file to the file.
+    pub(super) fn save_mappings(&mut self, inode: InodeId) {
+        // All changes are collected first, because each change is loaded into all mappings.
+        let mut changes = Vec::new();
+        for region in self.shared_mappings(inode) {
+            if region.protection & PROT_WRITE != 0 {
+                changes.extend(self.changes_in(&region, inode));
+            }
+        }
+
+        for (offset, bytes) in changes {
+            let range = offset..offset + bytes.len() as u64;
+            self.update_disk_time();
+            self.disk.change(Change::Write {
+                inode,
+                offset,
+                bytes,
+            });
+            self.load_mappings(inode, range);
+        }
+    }
+
+    /// Lists the bytes in which a mapping differs from its file, with one range for each page.
+    fn changes_in(&self, region: &Region, inode: InodeId) -> Vec<(u64, Vec<u8>)> {
+        let content = self.disk.content(inode);
+        let end = region.file_range().end.min(content.size());
+
+        let mut changes = Vec::new();
+        for offset in (region.offset..end).step_by(PAGE as usize) {
+            let old = content.read(offset, PAGE);
+            let address = region.range.start + (offset - region.offset);
+            let new = self
+                .memory()
+                .bytes(address, old.len() as u64)
+                .expect("the page is writable");
+            if new == old {
+                continue;
+            }
+
+            let differs = |index: &usize| old[*index] != new[*index];
+            let first = (0..old.len()).find(differs).expect("the pages differ");
+            let last = (0..old.len()).rfind(differs).expect("the pages differ");
+            changes.push((offset + first as u64, new[first..=last].to_vec()));
+        }
+        changes
+    }
+
+    /// Copies a range of a file to its shared mappings. Bytes after the end of the file are zero.
+    pub(super) fn load_mappings(&mut self, inode: InodeId, range: Range<u64>) {
+        for region in self.shared_mappings(inode) {
+            let start = range.start.max(region.offset);
+            let end = range.end.min(region.file_range().end);
+            if start >= end {
+                continue;
+            }
+
+            let mut bytes = self.disk.content(inode).read(start, end - start);
+            bytes.resize((end - start) as usize, 0);
+            let address = region.range.start + (start - region.offset);
+            self.memory_mut()
+                .overwrite(address, &bytes)
+                .expect("the region is mapped");
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! Reads and changes the properties of files.
+//!
+//! The server owns all files of its disk and may use them whatever their mode says, as root may.
+
+use crate::disk::{Change, InodeId, PAGE};
+use crate::protocol::START;
+use crate::simulation::clock::{from_timespec, to_timespec};
+use crate::simulation::linux::*;
+use crate::simulation::open_files::Object;
+use crate::simulation::outside::{Device, Source};
+use crate::simulation::paths::Place;
+use crate::simulation::{Node, Outcome, USER, require, require_flags};
+
+/// The fields of `struct stat` that differ between files.
+struct Status {
+    device: u64,
+    number: u64,
+    links: u64,
+    mode: u32,
+    owner: u32,
+    size: u64,
+    modified: i64,
+}
+
+impl Status {
+    fn to_words(&self) -> [u64; 18] {
+        let [seconds, nanoseconds] = to_timespec(self.modified).map(i64::cast_unsigned);
+        let owner = u64::from(self.owner);
+
+        let mut words = [0; 18];
+        words[..5].copy_from_slice(&[
+            self.device,
+            self.number,
+            self.links,
+            u64::from(self.mode) | owner << 32,
+            owner,
+        ]);
+        words[6..9].copy_from_slice(&[self.size, PAGE, self.size.div_ceil(PAGE) * 8]);
+        words[9..15].copy_from_slice([[seconds, nanoseconds]; 3].as_flattened());
+        words
+    }
+}
+
+impl Place {
+    /// Returns the number of the inode that the server sees.
+    pub(super) fn number(&self) -> u64 {
+        match self {
+            Place::Disk(inode) => (*inode).into(),
+            Place::Outside(entry) => entry.number,
+        }
+    }
+}
+
+impl Node {
+    pub(super) fn newfstatat(&mut self, fd: i32, path: u64, buffer: u64, flags: u32) -> Outcome {
+        require_flags(flags, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT)?;
+        if fd != AT_FDCWD && flags & AT_EMPTY_PATH != 0 && self.memory().get::<u8>(path)? == 0 {
+            return self.fstat(fd, buffer);
+        }
+
+        let place = self.find_at(fd, path, flags)?;
+        self.stat_place(&place, buffer)
+    }
+
+    pub(super) fn fstat(&mut self, fd: i32, buffer: u64) -> Outcome {
+        let id = self.file(fd)?;
+        let mode = match &self.files[id].object {
+            Object::File(file) => return self.stat_place(&file.place.clone(), buffer),
+            Object::Pipe(_) | Object::Device(Device::Output) => S_IFIFO | 0o600,
+            Object::Device(_) => S_IFCHR | 0o666,
+            Object::Socket(_) => S_IFSOCK | 0o777,
+            Object::Event(_) | Object::Timer(_) | Object::Epoll(_) => 0o600,
+        };
+
+        let number = id.0 as u64 + 1;
+        let status = Status {
+            device: 3,
+            number,
+            links: 1,
+            mode,
+            owner: USER,
+            size: 0,
+            modified: START,
+        };
+        self.memory_mut().put(buffer, status.to_words())?;
+        Ok(0)
+    }
+
+    fn stat_place(&mut self, place: &Place, buffer: u64) -> Outcome {
+        let mut status = Status {
+            device: 1,
+            number: place.number(),
+            links: 1,
+            mode: self.mode(place),
+            owner: 0,
+            size: self.size(place),
+            modified: START,
+        };
+
+        match place {
+            Place::Outside(entry) => status.modified = entry.modified,
+            Place::Disk(id) => {
+                // Servers ask whether a folder exists, and do not depend on the time of its change.
+                if !self.is_folder(place) {
+                    self.look_at(*id)?;
+                }
+                let inode = self.disk.inode(*id);
+                status = Status {
+                    device: 2,
+                    links: inode.links.into(),
+                    owner: USER,
+                    modified: inode.modified,
+                    ..status
+                };
+            }
+        }
+
+        self.memory_mut().put(buffer, status.to_words())?;
+        Ok(0)
+    }
+
+    /// Describes an ext4 file system of 64 GiB that is half full.
+    pub(super) fn statfs(&mut self, buffer: u64) -> Outcome {
+        let (blocks, free) = (1 << 24, if self.disk_faults.is_full { 0 } else { 1 << 23 });
+        let files = 1 << 22;
+        self.answer(
+            buffer,
+            [
+                0xef53, PAGE, blocks, free, free, files, files, 0, 255, PAGE, 0, 0, 0, 0, 0,
+            ],
+        )
+    }
+
+    pub(super) fn faccessat(&mut self, fd: i32, path: u64, rights: u32, flags: u32) -> Outcome {
+        require_flags(rights, R_OK | W_OK | X_OK)?;
+        let place = self.find_at(fd, path, flags)?;
+
+        let is_writable = match &place {
+            Place::Disk(_) => true,
+            Place::Outside(entry) => {
+                matches!(entry.source, Source::Device(_) | Source::Descriptor(_))
+            }
+        };
+        let is_executable = self.is_folder(&place) || self.mode(&place) & 0o111 != 0;
+        require(is_writable || rights & W_OK == 0, EACCES)?;
+        require(is_executable || rights & X_OK == 0, EACCES)?;
+        Ok(0)
+    }
+
+    /// Returns the inode of a path or, without a path, of the descriptor. Returns `None` for an
+    /// object without properties, such as a socket.
+    fn changed_inode(
+        &mut self,
+        fd: i32,
+        path: Option<u64>,
+        flags: u32,
+    ) -> Outcome<Option<InodeId>> {
+        let place = match path {
+            Some(path) => Some(self.find_at(fd, path, flags)?),
+            None => self.place_of(fd)?,
+        };
+        let Some(place) = place else {
+            return Ok(None);
+        };
+
+        let inode = self.inode_to_change(&place)?;
+        self.require_resumed()?;
+        self.update_disk_time();
+        Ok(Some(inode))
+    }
+
+    pub(super) fn fchmodat(&mut self, fd: i32, path: Option<u64>, mode: u32) -> Outcome {
+        if let Some(inode) = self.changed_inode(fd, path, 0)? {
+            self.disk.change(Change::SetMode {
+                inode,
+                mode: mode & 0o7777,
+            });
+        }
+        Ok(0)
+    }
+
+    /// Accepts a new owner without effect, because the node has only one user.
+    pub(super) fn fchownat(&mut self, fd: i32, path: Option<u64>, flags: u32) -> Outcome {
+        self.changed_inode(fd, path, flags).map(|_| 0)
+    }
+
+    pub(super) fn utimes(&mut self, fd: i32, path: u64, times: u64) -> Outcome {
+        let times = self.memory().get_optional::<[[i64; 2]; 2]>(times)?;
+        let time =
+            times.map(|[_, [seconds, microseconds]]| [seconds, microseconds.saturating_mul(1000)]);
+        self.set_modified(fd, path, time, 0)
+    }
+
+    pub(super) fn utimensat(&mut self, fd: i32, path: u64, times: u64, flags: u32) -> Outcome {
+        let times = self.memory().get_optional::<[[i64; 2]; 2]>(times)?;
+        self.set_modified(fd, path, times.map(|[_, modified]| modified), flags)
+    }
+
+    /// Sets the only time that a file has. Without a time, it is the current time.
+    fn set_modified(&mut self, fd: i32, path: u64, time: Option<[i64; 2]>, flags: u32) -> Outcome {
+        let inode = self.changed_inode(fd, Some(path).filter(|&path| path != 0), flags)?;
+        let time = match time {
+            Some([_, omit]) if omit == UTIME_OMIT.into() => return Ok(0),
+            Some(time) if time[1] != UTIME_NOW.into() => from_timespec(time)?,
+            _ => self.clock.wall(),
+        };
+
+        if let Some(inode) = inode {
+            self.disk.change(Change::SetTime { inode, time });
+        }
+        Ok(0)
+    }
+}

@@ -1,0 +1,309 @@
+//! Lists, creates, renames and removes the entries of folders.
+
+use alloc::vec;
+use alloc::vec::Vec;
+
+use crate::disk::{Change, InodeId, Kind, Name};
+use crate::simulation::linux::*;
+use crate::simulation::open_files::Object;
+use crate::simulation::paths::{Lookup, Place};
+use crate::simulation::{Node, Outcome, require, require_flags};
+
+/// An entry in the list of a folder.
+pub(super) struct Listed {
+    name: Vec<u8>,
+    number: u64,
+    mode: u32,
+}
+
+impl Node {
+    /// Returns the place of a path in the memory of the server. `flags` are those of `fstatat`.
+    pub(super) fn find_at(&mut self, fd: i32, path: u64, flags: u32) -> Outcome<Place> {
+        let mut path = self.memory().string(path)?;
+        if path.is_empty() && flags & AT_EMPTY_PATH != 0 {
+            if fd != AT_FDCWD {
+                return Ok(self.place_of(fd)?.ok_or(EINVAL)?);
+            }
+            path.push(b'.');
+        }
+        self.find(fd, &path, flags & AT_SYMLINK_NOFOLLOW == 0)
+    }
+
+    /// Resolves a path in the memory of the server, except for a link at its end.
+    fn resolve_at(&mut self, fd: i32, path: u64) -> Outcome<Lookup> {
+        let path = self.memory().string(path)?;
+        self.resolve(fd, &path, false)
+    }
+
+    /// Returns the name for something new.
+    pub(super) fn new_name(&mut self, lookup: &Lookup, is_folder: bool) -> Outcome<Name> {
+        require(lookup.place.is_none(), EEXIST)?;
+        require(is_folder || !lookup.has_slash, ENOENT)?;
+        self.name_to_change(lookup)
+    }
+
+    /// Lists a folder in the order of the names.
+    pub(super) fn getdents64(&mut self, fd: i32, buffer: u64, capacity: u64) -> Outcome {
+        let id = self.file(fd)?;
+        require(self.files[id].flags & O_PATH == 0, EBADF)?;
+        let Object::File(file) = &self.files[id].object else {
+            return Err(ENOTDIR.into());
+        };
+        if file.listing.is_none() {
+            let listing = self.list(&file.place.clone())?;
+            self.file_mut(id).listing = Some(listing);
+        }
+
+        let file = self.file_mut(id);
+        let mut bytes = Vec::new();
+        for entry in file.listing.iter().flatten().skip(file.position as usize) {
+            // This is `struct linux_dirent64`.
+            let length = (20 + entry.name.len()).next_multiple_of(8);
+            let end = bytes.len() + length;
+            if end as u64 > capacity {
+                require(!bytes.is_empty(), EINVAL)?;
+                break;
+            }
+
+            file.position += 1;
+            bytes.extend(entry.number.to_le_bytes());
+            bytes.extend(file.position.to_le_bytes());
+            bytes.extend((length as u16).to_le_bytes());
+            bytes.push((entry.mode >> 12) as u8);
+            bytes.extend(&entry.name);
+            bytes.resize(end, 0);
+        }
+        self.scatter(&[[buffer, capacity]], &bytes)
+    }
+
+    fn list(&mut self, folder: &Place) -> Outcome<Vec<Listed>> {
+        require(self.is_folder(folder), ENOTDIR)?;
+        let mut places = vec![
+            (b".".to_vec(), folder.clone()),
+            (b"..".to_vec(), folder.clone()),
+        ];
+
+        match folder {
+            Place::Disk(inode) => {
+                self.look_at(*inode)?;
+                require(self.disk.inode(*inode).links > 0, ENOENT)?;
+                places[1].1 = Place::Disk(self.parent(*inode));
+                for (name, child) in self.disk.entries(*inode).into_iter().flatten() {
+                    places.push((name.clone(), Place::Disk(*child)));
+                }
+            }
+            Place::Outside(entry) => {
+                for (name, child) in self.list_outside(entry)? {
+                    places.push((name, Place::Outside(child)));
+                }
+            }
+        }
+
+        let describe = |(name, place): (Vec<u8>, Place)| Listed {
+            name,
+            number: place.number(),
+            mode: self.mode(&place),
+        };
+        Ok(places.into_iter().map(describe).collect())
+    }
+
+    pub(super) fn getcwd(&mut self, buffer: u64, capacity: u64) -> Outcome {
+        let mut path = self.path_of(&self.process().folder)?;
+        path.push(0);
+        require(path.len() as u64 <= capacity, ERANGE)?;
+        self.scatter(&[[buffer, capacity]], &path)
+    }
+
+    pub(super) fn chdir(&mut self, path: u64) -> Outcome {
+        let place = self.find_at(AT_FDCWD, path, 0)?;
+        self.enter_folder(place)
+    }
+
+    pub(super) fn fchdir(&mut self, fd: i32) -> Outcome {
+        let place = self.place_of(fd)?.ok_or(ENOTDIR)?;
+        self.enter_folder(place)
+    }
+
+    fn enter_folder(&mut self, place: Place) -> Outcome {
+        require(self.is_folder(&place), ENOTDIR)?;
+        self.process_mut().folder = place;
+        Ok(0)
+    }
+
+    pub(super) fn mkdirat(&mut self, fd: i32, path: u64, mode: u32) -> Outcome {
+        let lookup = self.resolve_at(fd, path)?;
+        let name = self.new_name(&lookup, true)?;
+        self.begin_disk_write()?;
+
+        let kind = Kind::folder(name.folder);
+        self.disk
+            .create(Some(name), kind, mode & 0o1777 & !self.process().umask);
+        Ok(0)
+    }
+
+    pub(super) fn symlinkat(&mut self, target: u64, fd: i32, path: u64) -> Outcome {
+        let target = self.memory().string(target)?;
+        require(!target.is_empty(), ENOENT)?;
+        let lookup = self.resolve_at(fd, path)?;
+        let name = self.new_name(&lookup, false)?;
+        self.begin_disk_write()?;
+
+        self.disk.create(Some(name), Kind::Link { target }, 0o777);
+        Ok(0)
+    }
+
+    pub(super) fn readlinkat(&mut self, fd: i32, path: u64, buffer: u64, capacity: i32) -> Outcome {
+        require(capacity > 0, EINVAL)?;
+        let place = self.find_at(fd, path, AT_SYMLINK_NOFOLLOW)?;
+        let target = self.link_target(&place).ok_or(EINVAL)?;
+        self.scatter(&[[buffer, capacity as u64]], &target)
+    }
+
+    pub(super) fn linkat(
+        &mut self,
+        from_fd: i32,
+        from: u64,
+        to_fd: i32,
+        to: u64,
+        flags: u32,
+    ) -> Outcome {
+        require_flags(flags, AT_SYMLINK_FOLLOW | AT_EMPTY_PATH)?;
+        let follows = if flags & AT_SYMLINK_FOLLOW == 0 {
+            AT_SYMLINK_NOFOLLOW
+        } else {
+            0
+        };
+        let place = self.find_at(from_fd, from, follows | flags & AT_EMPTY_PATH)?;
+        let lookup = self.resolve_at(to_fd, to)?;
+        let name = self.new_name(&lookup, false)?;
+
+        let Place::Disk(inode) = place else {
+            return Err(EXDEV.into());
+        };
+        require(!self.is_folder(&place), EPERM)?;
+
+        self.begin_disk_operation()?;
+        self.disk.change(Change::Link { inode, name });
+        Ok(0)
+    }
+
+    pub(super) fn unlinkat(&mut self, fd: i32, path: u64, flags: u32) -> Outcome {
+        require_flags(flags, AT_REMOVEDIR)?;
+        let lookup = self.resolve_at(fd, path)?;
+        let place = lookup.place.as_ref().ok_or(ENOENT)?;
+
+        if flags == AT_REMOVEDIR {
+            require(lookup.name != b".", EINVAL)?;
+            require(self.is_folder(place), ENOTDIR)?;
+            require(!lookup.is_dot(), ENOTEMPTY)?;
+        } else {
+            require(!self.is_folder(place), EISDIR)?;
+            require(!lookup.has_slash, ENOTDIR)?;
+        }
+
+        let name = self.name_to_change(&lookup)?;
+        self.require_resumed()?;
+        self.require_empty(place)?;
+
+        self.begin_disk_operation()?;
+        self.disk.change(Change::Remove { name });
+        Ok(0)
+    }
+
+    pub(super) fn renameat2(
+        &mut self,
+        from_fd: i32,
+        from: u64,
+        to_fd: i32,
+        to: u64,
+        flags: u32,
+    ) -> Outcome {
+        require(
+            matches!(flags, 0 | RENAME_NOREPLACE | RENAME_EXCHANGE),
+            EINVAL,
+        )?;
+        let exchanges = flags == RENAME_EXCHANGE;
+        let old = self.resolve_at(from_fd, from)?;
+        let new = self.resolve_at(to_fd, to)?;
+
+        require(!old.is_dot(), EBUSY)?;
+        require(
+            !new.is_dot(),
+            if flags == RENAME_NOREPLACE {
+                EEXIST
+            } else {
+                EBUSY
+            },
+        )?;
+        let moved = old.place.as_ref().ok_or(ENOENT)?;
+        require(flags != RENAME_NOREPLACE || new.place.is_none(), EEXIST)?;
+        require(!exchanges || new.place.is_some(), ENOENT)?;
+
+        let is_folder = self.is_folder(moved);
+        let new_is_folder = if exchanges {
+            new.place
+                .as_ref()
+                .is_some_and(|place| self.is_folder(place))
+        } else {
+            is_folder
+        };
+        require(
+            (is_folder || !old.has_slash) && (new_is_folder || !new.has_slash),
+            ENOTDIR,
+        )?;
+
+        let from = self.name_to_change(&old)?;
+        let to = self.name_to_change(&new)?;
+        self.require_resumed()?;
+        require(!self.contains(moved, to.folder), EINVAL)?;
+
+        if let Some(replaced) = &new.place {
+            require(
+                !self.contains(replaced, from.folder),
+                if exchanges { EINVAL } else { ENOTEMPTY },
+            )?;
+            if replaced == moved {
+                return Ok(0);
+            }
+            if !exchanges {
+                require(
+                    self.is_folder(replaced) == is_folder,
+                    if is_folder { ENOTDIR } else { EISDIR },
+                )?;
+                self.require_empty(replaced)?;
+            }
+        }
+
+        self.begin_disk_operation()?;
+        self.disk.change(Change::Rename {
+            from,
+            to,
+            exchanges,
+        });
+        Ok(0)
+    }
+
+    /// Fails if a place is a folder with entries.
+    fn require_empty(&self, place: &Place) -> Outcome<()> {
+        let Place::Disk(inode) = place else {
+            return Ok(());
+        };
+        require(
+            self.disk
+                .entries(*inode)
+                .is_none_or(|entries| entries.is_empty()),
+            ENOTEMPTY,
+        )
+    }
+
+    /// Returns whether a place is a folder or one of its ancestors.
+    fn contains(&self, place: &Place, mut folder: InodeId) -> bool {
+        while *place != Place::Disk(folder) {
+            if self.parent(folder) == folder {
+                return false;
+            }
+            folder = self.parent(folder);
+        }
+        true
+    }
+}

@@ -1,0 +1,154 @@
+//! Waits for descriptors with `poll` and `select`.
+
+use alloc::vec;
+
+use crate::protocol::MILLISECOND;
+use crate::simulation::clock::from_timespec;
+use crate::simulation::linux::*;
+use crate::simulation::open_files::{FileId, MAX_DESCRIPTORS, Object};
+use crate::simulation::{Node, Outcome, require};
+
+/// The events that are reported even if nobody asks for them.
+pub(super) const ALWAYS_REPORTED: u32 = EPOLLERR | EPOLLHUP;
+
+/// The events that count for the three sets of `select`.
+const SELECTED: [u32; 3] = [EPOLLIN | EPOLLHUP | EPOLLERR, EPOLLOUT | EPOLLERR, EPOLLPRI];
+
+/// The timeout of a call, in one of the forms that calls use.
+#[derive(Clone, Copy)]
+pub(super) enum Timeout {
+    /// A negative number means no timeout.
+    Milliseconds(i32),
+    /// The address of `struct timespec`, or 0.
+    Timespec(u64),
+    /// The address of `struct timeval`, or 0.
+    Timeval(u64),
+}
+
+impl Node {
+    /// Returns the events of `poll` that a file has now.
+    pub(in crate::simulation) fn events(&self, id: FileId) -> u32 {
+        let mut events = match &self.files[id].object {
+            Object::File(_) | Object::Device(_) => EPOLLIN | EPOLLOUT,
+            Object::Pipe(_) | Object::Event(_) | Object::Timer(_) => self.channel_events(id),
+            Object::Socket(socket) => socket.events(),
+            Object::Epoll(epoll) => self.epoll_events(epoll),
+        };
+
+        for (event, synonym) in [(EPOLLIN, EPOLLRDNORM), (EPOLLOUT, EPOLLWRNORM)] {
+            if events & event != 0 {
+                events |= synonym;
+            }
+        }
+        events
+    }
+
+    /// Returns the time at which a timeout ends.
+    pub(super) fn end_of(&self, timeout: Timeout) -> Outcome<Option<i64>> {
+        let start = self.thread().call.start;
+        match timeout {
+            Timeout::Milliseconds(count) => {
+                Ok((count >= 0).then_some(start + i64::from(count) * MILLISECOND))
+            }
+            Timeout::Timespec(address) => self.deadline(address),
+            Timeout::Timeval(address) => match self.memory().get_optional::<[i64; 2]>(address)? {
+                Some([seconds, microseconds]) => {
+                    let seconds = seconds.saturating_add(microseconds / 1_000_000);
+                    Ok(Some(
+                        start + from_timespec([seconds, microseconds % 1_000_000 * 1000])?,
+                    ))
+                }
+                None => Ok(None),
+            },
+        }
+    }
+
+    /// Returns a wait if a call has found no events and its timeout has not ended.
+    pub(super) fn wait_for_events(&mut self, found: u64, until: Option<i64>) -> Outcome<()> {
+        if found > 0 {
+            return Ok(());
+        }
+        if !self.has_passed(until) {
+            return Err(self.wait_for_change(until));
+        }
+
+        // A loop that polls without a timeout must let other threads run.
+        if self.thread().call.has_waited {
+            Ok(())
+        } else {
+            self.yield_thread()
+        }
+    }
+
+    pub(super) fn ppoll(&mut self, list: u64, count: u64, timeout: Timeout, mask: u64) -> Outcome {
+        let count = u64::from(count as u32);
+        require(count <= MAX_DESCRIPTORS as u64, EINVAL)?;
+        let until = self.end_of(timeout)?;
+        self.use_signal_mask(mask)?;
+
+        let mut found = 0;
+        for entry in (0..count).map(|index| list.wrapping_add(8 * index)) {
+            // This is `struct pollfd`.
+            let [fd, wanted] = self.memory().get::<[i32; 2]>(entry)?;
+            let events = match self.file(fd) {
+                _ if fd < 0 => 0,
+                Ok(id) if self.files[id].flags & O_PATH == 0 => {
+                    self.events(id) & (u32::from(wanted as u16) | ALWAYS_REPORTED)
+                }
+                _ => POLLNVAL,
+            };
+
+            self.memory_mut().put(entry + 6, events as u16)?;
+            found += u64::from(events != 0);
+        }
+
+        self.wait_for_events(found, until)?;
+        Ok(found)
+    }
+
+    pub(super) fn pselect6(
+        &mut self,
+        count: i32,
+        sets: [u64; 3],
+        timeout: Timeout,
+        mask: u64,
+    ) -> Outcome {
+        require(count >= 0, EINVAL)?;
+        let count = count.min(MAX_DESCRIPTORS) as usize;
+        let until = self.end_of(timeout)?;
+        let mask = self.memory().get_optional(mask)?;
+        self.use_signal_mask(mask.unwrap_or(0))?;
+
+        let size = count.div_ceil(64) * 8;
+        let mut results = vec![];
+        let mut found = 0;
+        for (address, selected) in sets
+            .into_iter()
+            .zip(SELECTED)
+            .filter(|(address, _)| *address != 0)
+        {
+            let wanted = self.memory().bytes(address, size as u64)?;
+            let mut ready = vec![0_u8; size];
+            for fd in (0..count).filter(|fd| wanted[fd / 8] & 1 << (fd % 8) != 0) {
+                if self.events(self.file(fd as i32)?) & selected != 0 {
+                    ready[fd / 8] |= 1 << (fd % 8);
+                    found += 1;
+                }
+            }
+            results.push((address, ready));
+        }
+        self.wait_for_events(found, until)?;
+
+        for (address, ready) in results {
+            self.memory_mut().write(address, &ready)?;
+        }
+        if let (Timeout::Timeval(address), Some(until)) = (timeout, until) {
+            let microseconds = (until - self.clock.now).max(0) / 1000;
+            self.memory_mut().put(
+                address,
+                [microseconds / 1_000_000, microseconds % 1_000_000],
+            )?;
+        }
+        Ok(found)
+    }
+}

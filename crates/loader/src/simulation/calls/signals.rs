@@ -1,0 +1,537 @@
+//! Signals. Their handlers, masks and stacks exist only in the simulation.
+//!
+//! A signal arrives when an instruction fails, when a system call returns, or while a thread spins.
+//! A signal that is already pending is not queued a second time.
+
+use alloc::collections::BTreeMap;
+use core::ops::Range;
+
+use crate::protocol::Ending;
+use crate::simulation::linux::*;
+use crate::simulation::machine::cpu::{Fault, General, VECTOR_SIZE};
+use crate::simulation::process::{Pid, State};
+use crate::simulation::thread::Wait;
+use crate::simulation::{Node, Outcome, Stop, USER, require};
+
+const SIGNALS: u32 = 64;
+const DEFAULT_HANDLER: u64 = 0;
+const IGNORE: u64 = 1;
+const UNBLOCKABLE: u64 = bit(SIGKILL) | bit(SIGSTOP);
+
+/// The signals that do not end a process by default. Stopping a process is not simulated.
+const HARMLESS: [u32; 8] = [
+    SIGCHLD, SIGURG, SIGWINCH, SIGCONT, SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU,
+];
+
+/// The bytes below the stack pointer that functions may use.
+const RED_ZONE: u64 = 128;
+
+// Offsets in `struct ucontext` of the kernel, which `siginfo_t` follows.
+const CONTEXT_STACK: u64 = 16;
+const CONTEXT_REGISTERS: u64 = 40;
+const CONTEXT_DETAILS: u64 = 184;
+const CONTEXT_VECTORS: u64 = 224;
+const CONTEXT_MASK: u64 = 296;
+const CONTEXT_SIZE: u64 = 304;
+const INFO_SIZE: u64 = 128;
+
+const fn bit(signal: u32) -> u64 {
+    1 << (signal - 1)
+}
+
+/// A signal with its origin.
+#[derive(Clone, Copy, Debug, Default)]
+pub(in crate::simulation) struct Info {
+    fault: Fault,
+    /// The exit code or the signal of a child.
+    status: u32,
+}
+
+impl From<Fault> for Info {
+    fn from(fault: Fault) -> Info {
+        Info { fault, status: 0 }
+    }
+}
+
+impl Info {
+    fn sent_by(pid: Pid, signal: u32, code: u32) -> Info {
+        // The ids of the sender share their place with the address of a fault.
+        let address = u64::from(pid) | u64::from(USER) << 32;
+        Info::from(Fault {
+            signal,
+            code,
+            address,
+            ..Fault::default()
+        })
+    }
+
+    pub(super) fn of_child(pid: Pid, ending: Ending) -> Info {
+        let (code, status) = match ending {
+            Ending::Exit { code } => (CLD_EXITED, code.into()),
+            Ending::Signal { signal } => (CLD_KILLED, signal),
+            Ending::Hang | Ending::Crash => unreachable!("these endings end the whole node"),
+        };
+        Info {
+            status,
+            ..Info::sent_by(pid, SIGCHLD, code)
+        }
+    }
+
+    /// Returns `siginfo_t`.
+    pub(super) fn to_words(self) -> [u64; 16] {
+        let Fault {
+            signal,
+            code,
+            address,
+            ..
+        } = self.fault;
+        let mut words = [0; 16];
+        words[..4].copy_from_slice(&[signal.into(), code.into(), address, self.status.into()]);
+        words
+    }
+}
+
+/// `struct sigaction` of the kernel.
+#[derive(Clone, Copy, Debug, Default)]
+struct Action {
+    handler: u64,
+    flags: u32,
+    restorer: u64,
+    mask: u64,
+}
+
+/// Signals that have not arrived yet, by their number.
+type Pending = BTreeMap<u32, Info>;
+
+/// Returns the lowest pending signal in a set.
+fn first_in(pending: &Pending, set: u64) -> Option<u32> {
+    pending
+        .keys()
+        .copied()
+        .find(|&signal| set & bit(signal) != 0)
+}
+
+/// The part of the state of signals that the threads of a process share.
+#[derive(Clone, Debug, Default)]
+pub(in crate::simulation) struct ProcessSignals {
+    actions: BTreeMap<u32, Action>,
+    pending: Pending,
+}
+
+impl ProcessSignals {
+    fn action(&self, signal: u32) -> Action {
+        self.actions.get(&signal).copied().unwrap_or_default()
+    }
+
+    fn ignores(&self, signal: u32) -> bool {
+        match self.action(signal).handler {
+            DEFAULT_HANDLER => HARMLESS.contains(&signal),
+            handler => handler == IGNORE,
+        }
+    }
+
+    /// Returns whether the process has said that it will not wait for its children.
+    pub(super) fn ignores_children(&self) -> bool {
+        let action = self.action(SIGCHLD);
+        action.handler == IGNORE || action.flags & SA_NOCLDWAIT != 0
+    }
+
+    pub(in crate::simulation) fn reset_handlers(&mut self) {
+        self.actions.retain(|_, action| action.handler == IGNORE);
+    }
+
+    pub(super) fn forget_pending(&mut self) {
+        self.pending.clear();
+    }
+}
+
+/// The state of the signals of one thread.
+#[derive(Clone, Debug, Default)]
+pub(in crate::simulation) struct ThreadSignals {
+    pub blocked: u64,
+    /// The stack of `sigaltstack`, or an empty range.
+    pub stack: Range<u64>,
+    /// Whether a signal is pending that the thread does not block.
+    pub may_have_signal: bool,
+    pending: Pending,
+    /// The mask that returns after a call such as `sigsuspend`.
+    saved_mask: Option<u64>,
+}
+
+impl ThreadSignals {
+    /// Turns a copy of the state of a thread into the state of a new thread or child.
+    pub(super) fn inherit(&mut self, is_thread: bool) {
+        let stack = if is_thread { 0..0 } else { self.stack.clone() };
+        *self = ThreadSignals {
+            blocked: self.blocked,
+            stack,
+            ..ThreadSignals::default()
+        };
+    }
+
+    /// Returns `stack_t` for a thread with this stack pointer.
+    fn describe_stack(&self, stack_pointer: u64) -> [u64; 3] {
+        let flags = match &self.stack {
+            stack if stack.is_empty() => SS_DISABLE,
+            stack if stack.contains(&stack_pointer) => SS_ONSTACK,
+            _ => 0,
+        };
+        [
+            self.stack.start,
+            flags.into(),
+            self.stack.end - self.stack.start,
+        ]
+    }
+}
+
+impl Node {
+    /// Drops the ignored signals of a process, and marks the threads that must handle a signal.
+    fn update_signals(&mut self, pid: Pid) {
+        let process = &mut self
+            .processes
+            .get_mut(&pid)
+            .expect("the process exists")
+            .signals;
+        for thread in self
+            .threads
+            .iter_mut()
+            .filter(|thread| thread.process == pid)
+        {
+            let own = &mut thread.signals;
+            let mut shared = core::mem::take(&mut process.pending);
+            for pending in [&mut own.pending, &mut shared] {
+                pending.retain(|&signal, _| {
+                    own.blocked & bit(signal) != 0 || !process.ignores(signal)
+                });
+            }
+
+            own.may_have_signal = first_in(&own.pending, !own.blocked)
+                .or(first_in(&shared, !own.blocked))
+                .is_some();
+            process.pending = shared;
+        }
+    }
+
+    fn set_signal_mask(&mut self, mask: u64) {
+        let signals = &mut self.thread_mut().signals;
+        signals.blocked = mask & !UNBLOCKABLE;
+        if !signals.pending.is_empty() || !self.process().signals.pending.is_empty() {
+            self.update_signals(self.running);
+        }
+    }
+
+    pub(super) fn send_to_process(&mut self, pid: Pid, info: Info) {
+        let signal = info.fault.signal;
+        let Some(process) = self.processes.get_mut(&pid) else {
+            return;
+        };
+
+        match process.state {
+            State::Running => {
+                process.signals.pending.entry(signal).or_insert(info);
+                self.update_signals(pid);
+                self.files.announce_change();
+            }
+            State::Frozen { .. } if !process.signals.ignores(signal) => {
+                self.kill_frozen(pid, signal)
+            }
+            State::Frozen { .. } | State::Ended(_) => {}
+        }
+    }
+
+    /// Sends a signal to a process of the node. All processes of the node are one group.
+    pub(super) fn kill(&mut self, pid: i32, signal: u32) -> Outcome {
+        require(signal <= SIGNALS, EINVAL)?;
+        let pid = if pid == 0 {
+            self.running
+        } else {
+            pid.unsigned_abs()
+        };
+        require(self.processes.contains_key(&pid), ESRCH)?;
+
+        if signal != 0 {
+            self.send_to_process(pid, Info::sent_by(self.running, signal, SI_USER));
+        }
+        Ok(0)
+    }
+
+    pub(super) fn tkill(&mut self, id: Pid, signal: u32) -> Outcome {
+        require(signal <= SIGNALS, EINVAL)?;
+        let thread = self
+            .threads
+            .iter_mut()
+            .find(|thread| thread.id == id)
+            .ok_or(ESRCH)?;
+
+        if signal != 0 {
+            let pid = thread.process;
+            thread
+                .signals
+                .pending
+                .insert(signal, Info::sent_by(self.running, signal, SI_TKILL));
+            self.update_signals(pid);
+            self.files.announce_change();
+        }
+        Ok(0)
+    }
+
+    /// Sends a signal to the current thread.
+    pub(super) fn raise(&mut self, signal: u32) {
+        self.tkill(self.thread().id, signal)
+            .expect("the thread exists");
+    }
+
+    pub(super) fn rt_sigaction(&mut self, signal: u32, new: u64, old: u64) -> Outcome {
+        require((1..=SIGNALS).contains(&signal), EINVAL)?;
+        let before = self.process().signals.action(signal);
+
+        if let Some([handler, flags, restorer, mask]) =
+            self.memory().get_optional::<[u64; 4]>(new)?
+        {
+            require(bit(signal) & UNBLOCKABLE == 0, EINVAL)?;
+            let action = Action {
+                handler,
+                flags: flags as u32,
+                restorer,
+                mask,
+            };
+            self.process_mut().signals.actions.insert(signal, action);
+            self.update_signals(self.running);
+        }
+        self.answer(
+            old,
+            [
+                before.handler,
+                before.flags.into(),
+                before.restorer,
+                before.mask,
+            ],
+        )
+    }
+
+    pub(super) fn rt_sigprocmask(&mut self, how: u32, new: u64, old: u64) -> Outcome {
+        let before = self.thread().signals.blocked;
+        if let Some(set) = self.memory().get_optional::<u64>(new)? {
+            self.set_signal_mask(match how {
+                SIG_BLOCK => before | set,
+                SIG_UNBLOCK => before & !set,
+                SIG_SETMASK => set,
+                _ => return Err(EINVAL.into()),
+            });
+        }
+        self.answer(old, before)
+    }
+
+    pub(super) fn rt_sigpending(&mut self, result: u64) -> Outcome {
+        let signals = self
+            .thread()
+            .signals
+            .pending
+            .keys()
+            .chain(self.process().signals.pending.keys());
+        let set = signals.fold(0, |set, &signal| set | bit(signal));
+        self.answer(result, set)
+    }
+
+    /// Replaces the mask until the call returns, unless the pointer is null.
+    pub(super) fn use_signal_mask(&mut self, mask: u64) -> Outcome<()> {
+        if let Some(mask) = self.memory().get_optional(mask)? {
+            let signals = &mut self.thread_mut().signals;
+            signals.saved_mask.get_or_insert(signals.blocked);
+            self.set_signal_mask(mask);
+        }
+        Ok(())
+    }
+
+    /// Ends the effect of [`Node::use_signal_mask`], unless a handler must run first.
+    pub(super) fn finish_signal_mask(&mut self) {
+        let signals = &mut self.thread_mut().signals;
+        if !signals.may_have_signal
+            && let Some(mask) = signals.saved_mask.take()
+        {
+            self.set_signal_mask(mask);
+        }
+    }
+
+    pub(super) fn rt_sigsuspend(&mut self, mask: u64) -> Outcome {
+        self.use_signal_mask(mask)?;
+        Err(Stop::Wait(Wait::Sleep, None))
+    }
+
+    pub(super) fn rt_sigtimedwait(&mut self, set: u64, result: u64, timeout: u64) -> Outcome {
+        let until = self.deadline(timeout)?;
+        let Some(info) = self.take_signal(self.memory().get(set)?) else {
+            require(!self.has_passed(until), EAGAIN)?;
+            return Err(self.wait_for_change(until));
+        };
+
+        self.answer(result, info.to_words())?;
+        Ok(info.fault.signal.into())
+    }
+
+    pub(super) fn sigaltstack(&mut self, new: u64, old: u64) -> Outcome {
+        let before = self
+            .thread()
+            .signals
+            .describe_stack(self.thread().registers.general.rsp);
+        if let Some([start, flags, size]) = self.memory().get_optional::<[u64; 3]>(new)? {
+            let is_disabled = flags as u32 & SS_DISABLE != 0;
+            self.thread_mut().signals.stack = if is_disabled {
+                0..0
+            } else {
+                start..start.saturating_add(size)
+            };
+        }
+        self.answer(old, before)
+    }
+
+    /// Returns the next signal of a set for the current thread.
+    fn next_signal(&self, set: u64) -> Option<u32> {
+        first_in(&self.thread().signals.pending, set)
+            .or(first_in(&self.process().signals.pending, set))
+    }
+
+    fn take_signal(&mut self, set: u64) -> Option<Info> {
+        let signal = self.next_signal(set)?;
+        let own = self.thread_mut().signals.pending.remove(&signal);
+        let info = own.or_else(|| self.process_mut().signals.pending.remove(&signal));
+        self.update_signals(self.running);
+        info
+    }
+
+    /// Returns whether the handler of the next signal asks for interrupted calls to be repeated.
+    pub(super) fn signal_restarts_calls(&self) -> bool {
+        let signal = self.next_signal(!self.thread().signals.blocked);
+        signal.is_some_and(|signal| self.process().signals.action(signal).flags & SA_RESTART != 0)
+    }
+
+    /// Lets the current thread continue in the handlers of its pending signals.
+    pub(in crate::simulation) fn deliver_signals(&mut self) {
+        while let Some(info) = self.take_signal(!self.thread().signals.blocked) {
+            self.force_signal(info);
+        }
+        self.thread_mut().signals.may_have_signal = false;
+        self.finish_signal_mask();
+    }
+
+    /// Lets the current thread continue in the handler of a signal. Without a handler that can run,
+    /// the process ends.
+    pub(in crate::simulation) fn force_signal(&mut self, info: Info) {
+        let signal = info.fault.signal;
+        let action = self.process().signals.action(signal);
+        self.mix(signal.into());
+
+        if action.handler <= IGNORE || self.thread().signals.blocked & bit(signal) != 0 {
+            if self.is_in_probe() {
+                self.unsupported("a probe that crashes", EFAULT);
+            }
+            self.end_process(Ending::Signal { signal });
+        }
+        if self.enter_handler(info, action).is_err() {
+            self.end_process(Ending::Signal { signal: SIGSEGV });
+        }
+
+        let own = if action.flags & SA_NODEFER == 0 {
+            bit(signal)
+        } else {
+            0
+        };
+        self.set_signal_mask(self.thread().signals.blocked | action.mask | own);
+        if action.flags & SA_RESETHAND != 0 {
+            self.process_mut().signals.actions.remove(&signal);
+        }
+    }
+
+    /// Writes `struct rt_sigframe` to the stack, and sets the registers for the handler.
+    fn enter_handler(&mut self, info: Info, action: Action) -> Outcome<()> {
+        self.unload_thread();
+        let thread = self.thread_mut();
+        let registers = thread.registers.general;
+        let vectors = thread.extended.vectors(&thread.registers);
+        let stack = thread.signals.describe_stack(registers.rsp);
+        let mask = thread
+            .signals
+            .saved_mask
+            .take()
+            .unwrap_or(thread.signals.blocked);
+
+        let changes_stack = action.flags & SA_ONSTACK != 0 && stack[1] == 0;
+        let top = if changes_stack {
+            thread.signals.stack.end
+        } else {
+            registers.rsp.saturating_sub(RED_ZONE)
+        };
+        let vectors_address = top.saturating_sub(VECTOR_SIZE as u64) / 64 * 64;
+        let context = vectors_address
+            .checked_sub(CONTEXT_SIZE + INFO_SIZE + 16)
+            .ok_or(EFAULT)?;
+
+        // The details begin with the segments `cs` and `ss`.
+        let Fault {
+            signal,
+            error,
+            trap_number,
+            address,
+            ..
+        } = info.fault;
+        let details = [
+            0x002b_0000_0000_0033,
+            error,
+            trap_number,
+            mask,
+            address,
+            vectors_address,
+        ];
+
+        let memory = self.memory_mut();
+        memory.put(vectors_address, vectors)?;
+        memory.put(context, [0_u8; CONTEXT_SIZE as usize])?;
+        memory.put(context + CONTEXT_STACK, stack)?;
+        memory.put(context + CONTEXT_REGISTERS, registers)?;
+        memory.put(context + CONTEXT_DETAILS, details)?;
+        memory.put(context + CONTEXT_MASK, mask)?;
+        memory.put(context + CONTEXT_SIZE, info.to_words())?;
+        memory.put(context - 8, action.restorer)?;
+
+        self.thread_mut().registers.general = General {
+            rdi: signal.into(),
+            rsi: context + CONTEXT_SIZE,
+            rdx: context,
+            rax: 0,
+            rsp: context - 8,
+            rip: action.handler,
+            flags: 0,
+            ..registers
+        };
+        Ok(())
+    }
+
+    pub(super) fn rt_sigreturn(&mut self) -> Outcome {
+        if self.leave_handler().is_err() {
+            self.end_process(Ending::Signal { signal: SIGSEGV });
+        }
+        Err(Stop::NoReturn)
+    }
+
+    fn leave_handler(&mut self) -> Outcome<()> {
+        /// The flags that a handler may change: the results of arithmetic, and the direction.
+        const FLAGS: u64 = 0xcd5;
+
+        let context = self.thread().registers.general.rsp;
+        let memory = self.memory();
+        let registers: General = memory.get(context.wrapping_add(CONTEXT_REGISTERS))?;
+        let vectors = memory.get(memory.get(context + CONTEXT_VECTORS)?)?;
+        let mask = memory.get(context + CONTEXT_MASK)?;
+        require(registers.rip < 1 << 47, EFAULT)?;
+
+        self.unload_thread();
+        let thread = self.thread_mut();
+        thread.registers.general = General {
+            flags: registers.flags & FLAGS,
+            ..registers
+        };
+        thread.extended.set_vectors(&mut thread.registers, &vectors);
+        self.set_signal_mask(mask);
+        Ok(())
+    }
+}

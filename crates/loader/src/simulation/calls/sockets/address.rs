@@ -1,0 +1,246 @@
+//! The addresses of sockets.
+
+use alloc::vec::Vec;
+use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use super::State;
+use crate::disk::{InodeId, Kind};
+use crate::protocol::{address_of, node_of};
+use crate::simulation::linux::*;
+use crate::simulation::open_files::FileId;
+use crate::simulation::paths::Place;
+use crate::simulation::{Node, Outcome, Stop, require};
+
+pub(super) const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
+
+/// The size of `struct sockaddr_storage`, in bytes.
+const MAX_SIZE: u32 = 128;
+
+/// The address of a socket.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Address {
+    /// An IPv4 address is always stored as such, also for a socket of the family `AF_INET6`.
+    Internet(SocketAddr),
+    /// A path with the inode of the bound socket, or an abstract name that starts with a zero.
+    Unix {
+        name: Vec<u8>,
+        inode: Option<InodeId>,
+    },
+}
+
+/// Returns the address of a socket that is not bound.
+pub(super) fn unspecified(family: u32) -> SocketAddr {
+    let address = if family == AF_INET {
+        Ipv4Addr::UNSPECIFIED.into()
+    } else {
+        Ipv6Addr::UNSPECIFIED.into()
+    };
+    SocketAddr::new(address, 0)
+}
+
+/// Returns `struct sockaddr` for a socket of a family.
+fn encode(family: u32, address: Option<&Address>) -> Vec<u8> {
+    let mut bytes = (family as u16).to_le_bytes().to_vec();
+    match address {
+        None if family == AF_UNIX => {}
+        None => return encode(family, Some(&Address::Internet(unspecified(family)))),
+        Some(Address::Unix { name, inode }) => {
+            bytes.extend(name.iter().copied().chain(inode.map(|_| 0)))
+        }
+        Some(Address::Internet(address)) => {
+            bytes.extend(address.port().to_be_bytes());
+            match address.ip() {
+                IpAddr::V4(ip) if family == AF_INET => {
+                    bytes.extend([&ip.octets()[..], &[0; 8]].concat())
+                }
+                IpAddr::V4(ip) => {
+                    bytes.extend([&[0; 4][..], &ip.to_ipv6_mapped().octets(), &[0; 4]].concat())
+                }
+                IpAddr::V6(ip) => bytes.extend([&[0; 4][..], &ip.octets(), &[0; 4]].concat()),
+            }
+        }
+    }
+    bytes
+}
+
+impl Node {
+    /// Reads `struct sockaddr` for a socket.
+    pub(super) fn read_address(&self, id: FileId, address: u64, length: u32) -> Outcome<Address> {
+        require(length <= MAX_SIZE, EINVAL)?;
+        let bytes = self.memory().bytes(address, length.into())?;
+        let (family, rest) = bytes.split_first_chunk().ok_or(EINVAL)?;
+        let family = u32::from(u16::from_le_bytes(*family));
+
+        let own_family = self.socket_ref(id).family;
+        if own_family == AF_UNIX {
+            require(family == AF_UNIX && !rest.is_empty(), EINVAL)?;
+            let name = if rest[0] == 0 { rest } else { until_zero(rest) };
+            return Ok(Address::Unix {
+                name: name.to_vec(),
+                inode: None,
+            });
+        }
+
+        require(
+            length >= if own_family == AF_INET { 16 } else { 24 },
+            EINVAL,
+        )?;
+        require(family == own_family, EAFNOSUPPORT)?;
+        let ip = if family == AF_INET {
+            IpAddr::from([rest[2], rest[3], rest[4], rest[5]])
+        } else {
+            Ipv6Addr::from(
+                *rest[6..]
+                    .first_chunk::<16>()
+                    .expect("the length was checked"),
+            )
+            .to_canonical()
+        };
+        Ok(Address::Internet(SocketAddr::new(
+            ip,
+            u16::from_be_bytes([rest[0], rest[1]]),
+        )))
+    }
+
+    /// Writes `struct sockaddr` to a buffer whose size is at `size_address`, and updates the size.
+    pub(super) fn write_address(
+        &mut self,
+        family: u32,
+        address: Option<&Address>,
+        buffer: u64,
+        size_address: u64,
+    ) -> Outcome {
+        let size = self.memory().get::<i32>(size_address)?;
+        require(size >= 0, EINVAL)?;
+
+        let bytes = encode(family, address);
+        self.scatter(&[[buffer, size as u64]], &bytes)?;
+        self.answer(size_address, bytes.len() as u32)
+    }
+
+    pub(in crate::simulation::calls) fn getsockname(
+        &mut self,
+        fd: i32,
+        buffer: u64,
+        size: u64,
+    ) -> Outcome {
+        let socket = self.socket_ref(self.socket_of(fd)?);
+        self.write_address(socket.family, socket.local.clone().as_ref(), buffer, size)
+    }
+
+    pub(in crate::simulation::calls) fn getpeername(
+        &mut self,
+        fd: i32,
+        buffer: u64,
+        size: u64,
+    ) -> Outcome {
+        let socket = self.socket_ref(self.socket_of(fd)?);
+        require(socket.state == State::Connected, ENOTCONN)?;
+        self.write_address(socket.family, socket.remote.clone().as_ref(), buffer, size)
+    }
+
+    /// Returns whether a socket of this node can have an address.
+    pub(super) fn is_own(&self, address: IpAddr) -> bool {
+        address.is_loopback() && node_of(address).is_none_or(|node| node == self.index)
+    }
+
+    /// Returns whether a socket of another node can have an address.
+    pub(super) fn may_be_remote(&self, address: IpAddr) -> bool {
+        node_of(address) != Some(self.index) && self.hosts.len() > 1
+    }
+
+    /// Returns the source and the destination of packets from a socket to an address.
+    pub(super) fn route(
+        &mut self,
+        id: FileId,
+        mut to: SocketAddr,
+    ) -> Outcome<(SocketAddr, SocketAddr)> {
+        let loopback = if to.is_ipv4() {
+            LOOPBACK
+        } else {
+            Ipv6Addr::LOCALHOST.into()
+        };
+        if to.ip().is_unspecified() {
+            to.set_ip(loopback);
+        }
+        let is_refused = to.is_ipv4() && self.socket_ref(id).is_on(IPPROTO_IPV6, IPV6_V6ONLY);
+        require(to.ip().is_loopback() && !is_refused, ENETUNREACH)?;
+
+        let mut from = self.bind_if_necessary(id)?;
+        if from.ip().is_unspecified() {
+            from.set_ip(if node_of(to.ip()).is_some() {
+                address_of(self.index)
+            } else {
+                loopback
+            });
+        }
+        require(from.is_ipv4() == to.is_ipv4(), ENETUNREACH)?;
+        Ok((from, to))
+    }
+
+    /// Works like [`Node::route`], and reports a destination outside of the simulation.
+    pub(super) fn route_packet(
+        &mut self,
+        id: FileId,
+        to: SocketAddr,
+    ) -> Outcome<(SocketAddr, SocketAddr)> {
+        if to.ip().is_loopback() || to.ip().is_unspecified() {
+            return self.route(id, to);
+        }
+        Err(self.leaves_cluster(to))
+    }
+
+    fn leaves_cluster(&mut self, to: SocketAddr) -> Stop {
+        self.unsupported(
+            alloc::format!("an address outside of the cluster: {}", to.ip()),
+            ENETUNREACH,
+        )
+    }
+
+    /// Binds a Unix socket.
+    pub(super) fn bind_name(&mut self, id: FileId, name: Vec<u8>) -> Outcome<()> {
+        let mut inode = None;
+        if name[0] == 0 {
+            require(self.find_named(&name, None).is_none(), EADDRINUSE)?;
+        } else {
+            let lookup = self.resolve(AT_FDCWD, &name, false)?;
+            require(lookup.place.is_none(), EADDRINUSE)?;
+            let entry = self.new_name(&lookup, false)?;
+
+            self.begin_disk_operation()?;
+            inode = Some(self.disk.create(
+                Some(entry),
+                Kind::Socket,
+                0o777 & !self.process().umask,
+            ));
+        }
+
+        self.socket_mut(id).local = Some(Address::Unix { name, inode });
+        Ok(())
+    }
+
+    /// Returns the Unix socket to which a path or an abstract name leads.
+    pub(super) fn find_unix_socket(&mut self, name: &[u8]) -> Outcome<FileId> {
+        let mut inode = None;
+        if name[0] != 0 {
+            let Place::Disk(found) = self.find(AT_FDCWD, name, true)? else {
+                return Err(ECONNREFUSED.into());
+            };
+            inode = Some(found);
+        }
+        Ok(self.find_named(name, inode).ok_or(ECONNREFUSED)?)
+    }
+
+    fn find_named(&self, wanted_name: &[u8], wanted: Option<InodeId>) -> Option<FileId> {
+        self.find_socket(|socket| {
+            // An accepted connection has the address of its listener.
+            let is_accepted = socket.state == State::Connected && !socket.is_datagram();
+            match &socket.local {
+                Some(Address::Unix { name, inode }) if !is_accepted => {
+                    *inode == wanted && (wanted.is_some() || name == wanted_name)
+                }
+                _ => false,
+            }
+        })
+    }
+}

@@ -1,0 +1,310 @@
+//! Sends and receives bytes and datagrams.
+
+use alloc::vec::Vec;
+use core::net::SocketAddr;
+
+use super::{Address, Peer, State};
+use crate::protocol::Report;
+use crate::simulation::calls::channels::take_bytes;
+use crate::simulation::calls::transfer::{Buffer, total_length};
+use crate::simulation::linux::*;
+use crate::simulation::open_files::FileId;
+use crate::simulation::{Node, Outcome, Stop, require};
+
+/// The maximum size of a datagram of UDP, in bytes.
+const MAX_DATAGRAM: usize = 65_507;
+
+// Offsets in `struct msghdr` and `struct mmsghdr`.
+const NAME_LENGTH: u64 = 8;
+const CONTROL_LENGTH: u64 = 40;
+const FLAGS: u64 = 48;
+const MESSAGE_LENGTH: u64 = 56;
+const MESSAGE_SIZE: u64 = 64;
+
+/// The result of a read.
+pub(in crate::simulation::calls) struct Received {
+    /// The bytes. A datagram is complete, even if it is longer than the buffers.
+    pub bytes: Vec<u8>,
+    from: Option<Address>,
+}
+
+impl Node {
+    pub(in crate::simulation::calls) fn sendto(
+        &mut self,
+        fd: i32,
+        buffers: &[Buffer],
+        flags: u32,
+        address: u64,
+        length: u32,
+    ) -> Outcome {
+        let id = self.socket_of(fd)?;
+        let has_address = address != 0 && length != 0 && self.socket_ref(id).is_datagram();
+        let to = if has_address {
+            Some(self.read_address(id, address, length)?)
+        } else {
+            None
+        };
+        if flags & MSG_OOB != 0 {
+            return Err(self.unsupported("MSG_OOB", EOPNOTSUPP));
+        }
+
+        let bytes = self.gather(buffers)?;
+        self.mix_bytes(&bytes);
+        self.send_to(id, bytes, flags, to)
+    }
+
+    pub(in crate::simulation::calls) fn sendmsg(
+        &mut self,
+        fd: i32,
+        message: u64,
+        flags: u32,
+    ) -> Outcome {
+        let [name, name_length, list, count, _, control_length] =
+            self.memory().get::<[u64; 6]>(message)?;
+        // For the Internet, control data only selects details such as the interface.
+        if control_length > 0 && self.socket_ref(self.socket_of(fd)?).family == AF_UNIX {
+            return Err(self.unsupported("sending descriptors to another process", EOPNOTSUPP));
+        }
+        self.sendto(
+            fd,
+            &self.buffers(list, count)?,
+            flags,
+            name,
+            name_length as u32,
+        )
+    }
+
+    /// Carries out `write` for a socket.
+    pub(in crate::simulation::calls) fn send(&mut self, id: FileId, bytes: Vec<u8>) -> Outcome {
+        self.send_to(id, bytes, 0, None)
+    }
+
+    fn send_to(&mut self, id: FileId, bytes: Vec<u8>, flags: u32, to: Option<Address>) -> Outcome {
+        let length = bytes.len() as u64;
+        let socket = self.socket_mut(id);
+        if socket.family != AF_UNIX
+            && let Some(error) = socket.error.take()
+        {
+            return Err(self.write_error(error, flags));
+        }
+
+        if socket.is_datagram() {
+            require(!socket.is_write_closed, EPIPE)?;
+            self.send_datagram(id, bytes, to)?;
+            return Ok(length);
+        }
+
+        match socket.state {
+            State::Connecting if flags & MSG_DONTWAIT != 0 => return Err(EAGAIN.into()),
+            State::Connecting => return Err(self.wait_for_file(id, None)),
+            State::Connected if !socket.is_write_closed => {}
+            State::New | State::Listening(_) if socket.family == AF_UNIX => {
+                return Err(ENOTCONN.into());
+            }
+            _ => return Err(self.write_error(EPIPE, flags)),
+        }
+
+        match socket.peer {
+            _ if bytes.is_empty() => {}
+            Peer::Remote(connection) => self.control.report(Report::Sends { connection, bytes }),
+            Peer::Local(peer) => {
+                self.socket_mut(peer).bytes.extend(&bytes);
+                self.files.notify(peer, EPOLLIN);
+            }
+            // The write succeeds, and the other end answers with a reset.
+            Peer::None => self.fail(id, EPIPE),
+        }
+        Ok(length)
+    }
+
+    fn write_error(&mut self, error: Errno, flags: u32) -> Stop {
+        if error == EPIPE && flags & MSG_NOSIGNAL == 0 {
+            self.raise(SIGPIPE);
+        }
+        error.into()
+    }
+
+    fn send_datagram(&mut self, id: FileId, bytes: Vec<u8>, to: Option<Address>) -> Outcome<()> {
+        let socket = self.socket_ref(id);
+        let receiver = match (to.or(socket.remote.clone()), socket.peer) {
+            (Some(Address::Internet(to)), _) => return self.send_udp(id, bytes, to),
+            (Some(Address::Unix { name, .. }), _) => self.find_unix_socket(&name)?,
+            (None, Peer::Local(peer)) => peer,
+            (None, _) if socket.state == State::Connected => return Err(ECONNREFUSED.into()),
+            (None, _) if socket.family == AF_UNIX => return Err(ENOTCONN.into()),
+            (None, _) => return Err(EDESTADDRREQ.into()),
+        };
+        require(self.socket_ref(receiver).is_datagram(), EPROTOTYPE)?;
+
+        let from = self.socket_ref(id).local.clone();
+        self.socket_mut(receiver).datagrams.push_back((from, bytes));
+        self.files.notify(receiver, EPOLLIN);
+        Ok(())
+    }
+
+    fn send_udp(&mut self, id: FileId, bytes: Vec<u8>, to: SocketAddr) -> Outcome<()> {
+        self.require_resumed()?;
+        require(to.port() != 0, EINVAL)?;
+        require(bytes.len() <= MAX_DATAGRAM, EMSGSIZE)?;
+        let (from, to) = self.route_packet(id, to)?;
+
+        if self.is_own(to.ip()) && self.receiver(true, to).is_some() {
+            self.receive_datagram(from, to, bytes);
+        } else if self.may_be_remote(to.ip()) {
+            self.control.report(Report::Datagram { from, to, bytes });
+        } else if self.socket_ref(id).remote == Some(Address::Internet(to)) {
+            self.socket_mut(id).error = Some(ECONNREFUSED);
+            self.files.notify(id, EPOLLIN | EPOLLOUT);
+        }
+        Ok(())
+    }
+
+    /// Gives a datagram to the socket that receives it, if there is one.
+    pub(in crate::simulation) fn receive_datagram(
+        &mut self,
+        from: SocketAddr,
+        to: SocketAddr,
+        bytes: Vec<u8>,
+    ) {
+        let from = Some(Address::Internet(from));
+        let receiver = self.find_socket(|socket| {
+            let accepts_sender = socket.remote.is_none() || socket.remote == from;
+            accepts_sender && socket.port().is_some_and(|port| port.receives(true, to))
+        });
+
+        if let Some(id) = receiver {
+            self.socket_mut(id).datagrams.push_back((from, bytes));
+            self.files.notify(id, EPOLLIN);
+        }
+    }
+
+    /// Takes at most `length` bytes or one datagram from a socket. `flags` are those of `recv`.
+    pub(in crate::simulation::calls) fn receive(
+        &mut self,
+        id: FileId,
+        length: u64,
+        flags: u32,
+    ) -> Outcome<Received> {
+        require(flags & MSG_OOB == 0, EINVAL)?;
+        require(flags & MSG_ERRQUEUE == 0, EAGAIN)?;
+        let removes = flags & MSG_PEEK == 0;
+        let can_wait = self.files[id].flags & O_NONBLOCK == 0 && flags & MSG_DONTWAIT == 0;
+
+        let socket = self.socket_mut(id);
+        if socket.is_datagram() {
+            if let Some(error) = socket.error.take() {
+                return Err(error.into());
+            }
+            let next = if removes {
+                socket.datagrams.pop_front()
+            } else {
+                socket.datagrams.front().cloned()
+            };
+            return match next {
+                Some((from, bytes)) => Ok(Received { bytes, from }),
+                None if socket.is_read_closed && can_wait => Ok(Received {
+                    bytes: Vec::new(),
+                    from: None,
+                }),
+                None => Err(self.wait_for_socket(id, flags)),
+            };
+        }
+
+        if matches!(socket.state, State::New | State::Listening(_)) {
+            return Err(if socket.family == AF_UNIX {
+                EINVAL
+            } else {
+                ENOTCONN
+            }
+            .into());
+        }
+
+        let wanted = if flags & MSG_WAITALL != 0 && can_wait {
+            length
+        } else {
+            1
+        };
+        if (socket.bytes.len() as u64) < wanted && !socket.is_read_closed {
+            return Err(self.wait_for_socket(id, flags));
+        }
+        // The end of the stream came before a reset with `EPIPE`, so only writes see that error.
+        if socket.bytes.is_empty()
+            && let Some(error) = socket.error.take_if(|error| *error != EPIPE)
+        {
+            return Err(error.into());
+        }
+        Ok(Received {
+            bytes: take_bytes(&mut socket.bytes, length, removes),
+            from: None,
+        })
+    }
+
+    /// Returns the result of `recvfrom`, and whether the datagram was longer than the buffers.
+    pub(in crate::simulation::calls) fn recvfrom(
+        &mut self,
+        fd: i32,
+        buffers: &[Buffer],
+        flags: u32,
+        address: u64,
+        size: u64,
+    ) -> Outcome<(u64, bool)> {
+        let id = self.socket_of(fd)?;
+        let Received { bytes, from } = self.receive(id, total_length(buffers), flags)?;
+        let copied = self.scatter(buffers, &bytes)?;
+
+        if address != 0 {
+            match from {
+                Some(from) => {
+                    self.write_address(self.socket_ref(id).family, Some(&from), address, size)?
+                }
+                None => self.answer(size, 0_u32)?,
+            };
+        }
+
+        let length = bytes.len() as u64;
+        Ok((
+            if flags & MSG_TRUNC != 0 {
+                length
+            } else {
+                copied
+            },
+            copied < length,
+        ))
+    }
+
+    pub(in crate::simulation::calls) fn recvmsg(
+        &mut self,
+        fd: i32,
+        message: u64,
+        flags: u32,
+    ) -> Outcome {
+        let [name, _, list, count] = self.memory().get::<[u64; 4]>(message)?;
+        let buffers = self.buffers(list, count)?;
+        let (length, is_truncated) =
+            self.recvfrom(fd, &buffers, flags, name, message + NAME_LENGTH)?;
+
+        self.answer(message + CONTROL_LENGTH, 0_u64)?;
+        self.answer(message + FLAGS, if is_truncated { MSG_TRUNC } else { 0 })?;
+        Ok(length)
+    }
+
+    /// Carries out `sendmmsg` or `recvmmsg`. `transfer` gets the address of a message and more
+    /// flags. Only the first message may wait.
+    pub(in crate::simulation::calls) fn for_each_message(
+        &mut self,
+        list: u64,
+        count: u64,
+        transfer: impl Fn(&mut Node, u64, u32) -> Outcome,
+    ) -> Outcome {
+        let count = u64::from(count as u32);
+        for index in 0..count {
+            let message = list.wrapping_add(MESSAGE_SIZE * index);
+            match transfer(self, message, if index == 0 { 0 } else { MSG_DONTWAIT }) {
+                Ok(length) => self.answer(message + MESSAGE_LENGTH, length as u32)?,
+                Err(_) if index > 0 => return Ok(index),
+                Err(stop) => return Err(stop),
+            };
+        }
+        Ok(count)
+    }
+}

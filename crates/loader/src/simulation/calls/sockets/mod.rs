@@ -1,0 +1,362 @@
+//! Sockets for TCP and UDP on the loopback interface, and Unix sockets.
+//!
+//! The loader itself connects two sockets of the same node. All other connections and datagrams go
+//! through the controller. Buffers have no limit, so a write never waits.
+
+mod address;
+mod connections;
+mod messages;
+mod options;
+
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::vec::Vec;
+use core::net::SocketAddr;
+
+use address::Address;
+
+use crate::protocol::{Connection, Port, Report};
+use crate::simulation::linux::*;
+use crate::simulation::open_files::{FileId, Object};
+use crate::simulation::{Node, Outcome, require, require_flags};
+
+/// The first port that the kernel selects itself.
+const FIRST_FREE_PORT: u16 = 32_768;
+
+/// The number of these ports for each node. An answer to 127.0.0.1 finds its node by the port.
+const PORTS_PER_NODE: u16 = 1500;
+
+/// The state of the network that the sockets of a node share.
+pub(in crate::simulation) struct Network {
+    pub next_connection: Connection,
+    /// The sockets of the connections to other nodes.
+    connections: BTreeMap<Connection, FileId>,
+    first_port: u16,
+    /// The number of ports that the kernel has selected so far.
+    selected_ports: u16,
+}
+
+impl Network {
+    pub(in crate::simulation) fn new(node: u8, next_connection: Connection) -> Network {
+        let first_port = FIRST_FREE_PORT + u16::from(node % 20) * PORTS_PER_NODE;
+        Network {
+            next_connection,
+            connections: BTreeMap::new(),
+            first_port,
+            selected_ports: 0,
+        }
+    }
+}
+
+/// A socket.
+#[derive(Default)]
+pub(in crate::simulation) struct Socket {
+    family: u32,
+    kind: u32,
+    state: State,
+    local: Option<Address>,
+    remote: Option<Address>,
+    peer: Peer,
+    /// The bytes that a stream has received.
+    bytes: VecDeque<u8>,
+    /// The datagrams that the socket has received, with their senders.
+    datagrams: VecDeque<(Option<Address>, Vec<u8>)>,
+    /// Whether no more bytes will arrive.
+    is_read_closed: bool,
+    is_write_closed: bool,
+    /// The error that the next call returns.
+    error: Option<Errno>,
+    /// The port that the controller knows.
+    announced: Option<Port>,
+    /// The values of options, by level and name.
+    options: BTreeMap<(u32, u32), Vec<u8>>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+enum State {
+    #[default]
+    New,
+    /// The socket has these connections that nobody has accepted yet.
+    Listening(VecDeque<FileId>),
+    Connecting,
+    Connected,
+    /// The connection was refused or reset.
+    Failed,
+}
+
+/// The other end of a connection.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Peer {
+    /// There is no other end, or it is closed.
+    #[default]
+    None,
+    Local(FileId),
+    Remote(Connection),
+}
+
+impl Socket {
+    fn new(family: u32, kind: u32) -> Socket {
+        Socket {
+            family,
+            kind,
+            ..Socket::default()
+        }
+    }
+
+    fn is_datagram(&self) -> bool {
+        self.kind == SOCK_DGRAM
+    }
+
+    pub(super) fn is_listener(&self) -> bool {
+        matches!(self.state, State::Listening(_))
+    }
+
+    /// Returns the port to which the socket is bound.
+    fn port(&self) -> Option<Port> {
+        let Some(Address::Internet(address)) = self.local else {
+            return None;
+        };
+        let is_dual_stack = self.family == AF_INET6 && !self.is_on(IPPROTO_IPV6, IPV6_V6ONLY);
+        Some(Port {
+            is_udp: self.is_datagram(),
+            address,
+            is_dual_stack,
+        })
+    }
+
+    /// Returns the events of `poll` that the socket has now.
+    pub(super) fn events(&self) -> u32 {
+        let mut events = match &self.state {
+            State::Listening(queue) => return if queue.is_empty() { 0 } else { EPOLLIN },
+            State::Connecting => 0,
+            State::New if !self.is_datagram() => EPOLLOUT | EPOLLHUP,
+            _ => EPOLLOUT,
+        };
+
+        for (is_set, event) in [
+            (
+                !self.bytes.is_empty() || !self.datagrams.is_empty(),
+                EPOLLIN,
+            ),
+            (self.is_read_closed, EPOLLIN | EPOLLRDHUP),
+            (self.is_read_closed && self.is_write_closed, EPOLLHUP),
+            (self.error.is_some(), EPOLLERR),
+        ] {
+            if is_set {
+                events |= event;
+            }
+        }
+        events
+    }
+
+    /// Returns the number of bytes that the next read can return.
+    pub(super) fn available_bytes(&self) -> Outcome {
+        require(!self.is_listener(), EINVAL)?;
+        Ok(self
+            .datagrams
+            .front()
+            .map_or(self.bytes.len(), |(_, bytes)| bytes.len()) as u64)
+    }
+}
+
+/// Returns whether two bound sockets could receive the same packet.
+fn overlap(one: Port, other: Port) -> bool {
+    let other_v4 = SocketAddr::new(address::LOOPBACK, other.address.port());
+    let both_cover_v4 =
+        one.receives(other.is_udp, other_v4) && other.receives(other.is_udp, other_v4);
+    both_cover_v4
+        || one.receives(other.is_udp, other.address)
+        || other.receives(one.is_udp, one.address)
+}
+
+impl Node {
+    fn socket_ref(&self, id: FileId) -> &Socket {
+        match &self.files[id].object {
+            Object::Socket(socket) => socket,
+            _ => panic!("the caller has checked the kind of the file"),
+        }
+    }
+
+    fn socket_mut(&mut self, id: FileId) -> &mut Socket {
+        match &mut self.files[id].object {
+            Object::Socket(socket) => socket,
+            _ => panic!("the caller has checked the kind of the file"),
+        }
+    }
+
+    /// Returns the file of a descriptor that must be a socket.
+    fn socket_of(&self, fd: i32) -> Outcome<FileId> {
+        let id = self.file_of_call(fd)?;
+        require(self.files[id].flags & O_PATH == 0, EBADF)?;
+        require(matches!(self.files[id].object, Object::Socket(_)), ENOTSOCK)?;
+        Ok(id)
+    }
+
+    fn find_socket(&self, matches: impl Fn(&Socket) -> bool) -> Option<FileId> {
+        let mut files = self.files.iter();
+        files.find_map(|(id, file)| {
+            matches!(&file.object, Object::Socket(socket) if matches(socket)).then_some(id)
+        })
+    }
+
+    /// Returns the socket of this node that receives connections or datagrams for an address.
+    fn receiver(&self, is_udp: bool, to: SocketAddr) -> Option<FileId> {
+        self.find_socket(|socket| {
+            socket
+                .announced
+                .is_some_and(|port| port.receives(is_udp, to))
+        })
+    }
+
+    fn add_socket(&mut self, socket: Socket, flags: u32) -> FileId {
+        self.files.add(
+            Object::Socket(Box::new(socket)),
+            O_RDWR | flags & O_NONBLOCK,
+        )
+    }
+
+    /// Checks the arguments of a new socket. Returns its kind without the flags.
+    fn check_kind(&mut self, family: u32, kind_and_flags: u32) -> Outcome<u32> {
+        let kind = kind_and_flags & 0xf;
+        require_flags(kind_and_flags - kind, O_CLOEXEC | O_NONBLOCK)?;
+        require(matches!(family, AF_INET | AF_INET6 | AF_UNIX), EAFNOSUPPORT)?;
+
+        match kind {
+            SOCK_STREAM | SOCK_DGRAM => Ok(kind),
+            SOCK_SEQPACKET if family == AF_UNIX => {
+                Err(self.unsupported("SOCK_SEQPACKET", ESOCKTNOSUPPORT))
+            }
+            SOCK_RAW => Err(EPERM.into()),
+            _ => Err(ESOCKTNOSUPPORT.into()),
+        }
+    }
+
+    pub(super) fn socket(&mut self, family: u32, flags: u32, protocol: u32) -> Outcome {
+        let socket = Socket::new(family, self.check_kind(family, flags)?);
+        require(
+            protocol == 0 || protocol == socket.protocol(),
+            EPROTONOSUPPORT,
+        )?;
+
+        let id = self.add_socket(socket, flags);
+        self.add_descriptor(id, 0, flags & O_CLOEXEC != 0)
+    }
+
+    pub(super) fn socketpair(&mut self, family: u32, flags: u32, result: u64) -> Outcome {
+        let kind = self.check_kind(family, flags)?;
+        require(family == AF_UNIX, EOPNOTSUPP)?;
+
+        let ends = [(); 2].map(|()| self.add_socket(Socket::new(family, kind), flags));
+        self.join_sockets(ends[0], ends[1]);
+        self.add_pair(ends, flags, result)
+    }
+
+    pub(super) fn bind(&mut self, fd: i32, address: u64, length: u32) -> Outcome {
+        let id = self.socket_of(fd)?;
+        let address = self.read_address(id, address, length)?;
+        require(self.socket_ref(id).local.is_none(), EINVAL)?;
+
+        match address {
+            Address::Internet(address) => self.bind_port(id, address)?,
+            Address::Unix { name, .. } => self.bind_name(id, name)?,
+        }
+        Ok(0)
+    }
+
+    /// Binds an Internet socket. The port 0 selects a free port.
+    fn bind_port(&mut self, id: FileId, mut address: SocketAddr) -> Outcome<()> {
+        require(
+            address.ip().is_unspecified() || self.is_own(address.ip()),
+            EADDRNOTAVAIL,
+        )?;
+        if address.port() == 0 {
+            address.set_port(self.select_port()?);
+        }
+
+        let socket = self.socket_ref(id);
+        let is_dual_stack = socket.family == AF_INET6 && !socket.is_on(IPPROTO_IPV6, IPV6_V6ONLY);
+        let wanted = Port {
+            is_udp: socket.is_datagram(),
+            address,
+            is_dual_stack,
+        };
+        let conflicts = |other: &Socket| {
+            let both_have =
+                |option| socket.is_on(SOL_SOCKET, option) && other.is_on(SOL_SOCKET, option);
+            let may_share =
+                both_have(SO_REUSEPORT) || (both_have(SO_REUSEADDR) && !other.is_listener());
+            !may_share && other.port().is_some_and(|port| overlap(port, wanted))
+        };
+        require(self.find_socket(conflicts).is_none(), EADDRINUSE)?;
+
+        self.socket_mut(id).local = Some(Address::Internet(address));
+        if wanted.is_udp {
+            self.announce(id);
+        }
+        Ok(())
+    }
+
+    /// Binds an Internet socket to a free port, unless it is already bound.
+    fn bind_if_necessary(&mut self, id: FileId) -> Outcome<SocketAddr> {
+        if self.socket_ref(id).local.is_none() {
+            self.bind_port(id, address::unspecified(self.socket_ref(id).family))?;
+        }
+        Ok(self
+            .socket_ref(id)
+            .port()
+            .expect("the socket is bound")
+            .address)
+    }
+
+    fn select_port(&mut self) -> Outcome<u16> {
+        for _ in 0..PORTS_PER_NODE {
+            let network = &mut self.network;
+            let port = network.first_port + network.selected_ports;
+            network.selected_ports = (network.selected_ports + 1) % PORTS_PER_NODE;
+
+            if self
+                .find_socket(|socket| socket.port().is_some_and(|own| own.address.port() == port))
+                .is_none()
+            {
+                return Ok(port);
+            }
+        }
+        Err(self.unsupported(
+            "more than 1500 sockets with ports that the kernel selects",
+            EADDRINUSE,
+        ))
+    }
+
+    /// Tells the controller that a socket receives connections or datagrams.
+    fn announce(&mut self, id: FileId) {
+        let socket = self.socket_mut(id);
+        socket.announced = socket.port();
+        if let Some(port) = socket.announced {
+            self.control.report(Report::Listens { port });
+        }
+    }
+
+    pub(in crate::simulation) fn close_socket(&mut self, id: FileId) {
+        self.stop_listening(id);
+        self.close_connection(id);
+    }
+
+    fn stop_listening(&mut self, id: FileId) {
+        if let Some(port) = self.socket_mut(id).announced.take()
+            && self
+                .find_socket(|other| other.announced == Some(port))
+                .is_none()
+        {
+            self.control.report(Report::StopsListening { port });
+        }
+
+        if self.socket_ref(id).is_listener()
+            && let State::Listening(queue) = core::mem::take(&mut self.socket_mut(id).state)
+        {
+            for waiting in queue {
+                self.reset_peer(waiting);
+                self.release_file(waiting);
+            }
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! Reads and writes the bytes of any descriptor.
+
+use alloc::vec;
+use alloc::vec::Vec;
+
+use crate::simulation::linux::*;
+use crate::simulation::open_files::{FileId, Object};
+use crate::simulation::outside::Device;
+use crate::simulation::{Node, Outcome, require};
+
+/// An address and a length, as in `struct iovec`.
+pub(super) type Buffer = [u64; 2];
+
+/// The maximum number of buffers in one call.
+const MAX_BUFFERS: u64 = 1024;
+
+/// The maximum number of bytes that a device returns, or that `sendfile` sends, in one call.
+const MAX_CHUNK: u64 = 1 << 20;
+
+pub(super) fn total_length(buffers: &[Buffer]) -> u64 {
+    buffers
+        .iter()
+        .fold(0, |sum, [_, length]| sum.saturating_add(*length))
+}
+
+impl Node {
+    /// Reads a list of `struct iovec`.
+    pub(super) fn buffers(&self, list: u64, count: u64) -> Outcome<Vec<Buffer>> {
+        require(count <= MAX_BUFFERS, EINVAL)?;
+        (0..count)
+            .map(|index| Ok(self.memory().get(list.wrapping_add(16 * index))?))
+            .collect()
+    }
+
+    pub(super) fn gather(&self, buffers: &[Buffer]) -> Outcome<Vec<u8>> {
+        let mut bytes = Vec::new();
+        for &[address, length] in buffers {
+            bytes.extend_from_slice(self.memory().bytes(address, length)?);
+        }
+        Ok(bytes)
+    }
+
+    /// Fills the buffers with bytes. Returns the number of bytes that fit.
+    pub(super) fn scatter(&mut self, buffers: &[Buffer], bytes: &[u8]) -> Outcome {
+        let mut rest = bytes;
+        for &[address, length] in buffers {
+            let (part, next) = rest.split_at(rest.len().min(length as usize));
+            self.memory_mut().write(address, part)?;
+            rest = next;
+        }
+        Ok((bytes.len() - rest.len()) as u64)
+    }
+
+    /// Reads at an offset, or at the position of the file.
+    pub(super) fn read(&mut self, fd: i32, buffers: &[Buffer], offset: Option<u64>) -> Outcome {
+        let id = self.file_of_call(fd)?;
+        self.check_offset(id, offset)?;
+        require(self.files[id].is_readable(), EBADF)?;
+
+        let length = total_length(buffers);
+        let bytes = match self.files[id].object {
+            Object::File(_) => self.read_file(id, length, offset)?,
+            Object::Device(Device::Zero) => vec![0; length.min(MAX_CHUNK) as usize],
+            Object::Device(Device::Random) => self.random_bytes(length.min(MAX_CHUNK) as usize),
+            Object::Device(Device::Null | Device::Output) => Vec::new(),
+            Object::Pipe(_) => self.read_pipe(id, length)?,
+            Object::Event(_) | Object::Timer(_) => self.read_counter(id, length)?,
+            Object::Socket(_) if length == 0 => Vec::new(),
+            Object::Socket(_) => self.receive(id, length, 0)?.bytes,
+            Object::Epoll(_) => return Err(EINVAL.into()),
+        };
+        self.scatter(buffers, &bytes)
+    }
+
+    /// Writes at an offset, or at the position of the file.
+    pub(super) fn write(&mut self, fd: i32, buffers: &[Buffer], offset: Option<u64>) -> Outcome {
+        let id = self.file_of_call(fd)?;
+        self.check_offset(id, offset)?;
+        require(self.files[id].is_writable(), EBADF)?;
+
+        let bytes = self.gather(buffers)?;
+        self.write_bytes(id, bytes, offset)
+    }
+
+    fn write_bytes(&mut self, id: FileId, bytes: Vec<u8>, offset: Option<u64>) -> Outcome {
+        self.mix_bytes(&bytes);
+
+        match self.files[id].object {
+            Object::File(_) => self.write_file(id, bytes, offset),
+            Object::Device(device) => {
+                if device == Device::Output {
+                    self.control.print(&bytes);
+                }
+                Ok(bytes.len() as u64)
+            }
+            Object::Pipe(_) => self.write_pipe(id, &bytes),
+            Object::Event(_) => self.write_event(id, &bytes),
+            Object::Socket(_) => self.send(id, bytes),
+            Object::Timer(_) | Object::Epoll(_) => Err(EINVAL.into()),
+        }
+    }
+
+    fn check_offset(&self, id: FileId, offset: Option<u64>) -> Outcome<()> {
+        let Some(offset) = offset else {
+            return Ok(());
+        };
+        require(offset as i64 >= 0, EINVAL)?;
+        require(
+            matches!(self.files[id].object, Object::File(_) | Object::Device(_)),
+            ESPIPE,
+        )
+    }
+
+    pub(super) fn sendfile(
+        &mut self,
+        to: i32,
+        from: i32,
+        offset_address: u64,
+        count: u64,
+    ) -> Outcome {
+        let offset = self.memory().get_optional::<u64>(offset_address)?;
+        let source = self.file(from)?;
+        require(self.files[source].is_readable(), EBADF)?;
+        self.check_offset(source, offset)?;
+        let target = self.file_of_call(to)?;
+        require(self.files[target].is_writable(), EBADF)?;
+
+        let Object::File(file) = &self.files[source].object else {
+            return Err(EINVAL.into());
+        };
+        require(
+            !self.is_folder(&file.place) && self.files[target].flags & O_APPEND == 0,
+            EINVAL,
+        )?;
+
+        // The position changes only after the write, because the write may have to wait.
+        let start = offset.unwrap_or(file.position);
+        let bytes = self.read_file(source, count.min(MAX_CHUNK), Some(start))?;
+        let sent = if bytes.is_empty() {
+            0
+        } else {
+            self.write_bytes(target, bytes, None)?
+        };
+
+        match offset {
+            Some(_) => self.memory_mut().put(offset_address, start + sent)?,
+            None => self.file_mut(source).position = start + sent,
+        }
+        Ok(sent)
+    }
+}

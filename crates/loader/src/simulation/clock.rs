@@ -1,0 +1,100 @@
+//! The clocks of a node. Usually only the controller moves them.
+
+use super::linux::*;
+use super::{Node, Outcome, require};
+use crate::protocol::{SECOND, START};
+
+/// The time at which the simulated machine was booted.
+const BOOT: i64 = START - 1000 * SECOND;
+
+/// The number of reads in one run after which each read moves the clock.
+const FREE_READS: u32 = 100_000;
+
+/// The time that such a read takes, in nanoseconds.
+const READ_DURATION: i64 = 1000;
+
+/// The clocks of a node.
+#[derive(Debug)]
+pub(super) struct Clock {
+    /// The time of the protocol, which never jumps.
+    pub now: i64,
+    /// The difference between the wall clock and `now`.
+    pub wall_offset: i64,
+    /// The number of reads since all threads last waited.
+    pub reads: u32,
+}
+
+impl Clock {
+    pub(super) fn new(now: i64, wall_offset: i64) -> Clock {
+        Clock {
+            now,
+            wall_offset,
+            reads: 0,
+        }
+    }
+
+    pub(super) fn wall(&self) -> i64 {
+        self.now + self.wall_offset
+    }
+
+    /// Returns the difference between a clock of Linux and `now`.
+    pub(super) fn offset(&self, clock: u32) -> i64 {
+        match clock {
+            CLOCK_REALTIME | CLOCK_REALTIME_COARSE | CLOCK_REALTIME_ALARM | CLOCK_TAI => {
+                self.wall_offset
+            }
+            _ => -BOOT,
+        }
+    }
+}
+
+/// Converts nanoseconds to `struct timespec`.
+pub(super) fn to_timespec(time: i64) -> [i64; 2] {
+    [time.div_euclid(SECOND), time.rem_euclid(SECOND)]
+}
+
+/// Converts `struct timespec` to nanoseconds.
+pub(super) fn from_timespec([seconds, nanoseconds]: [i64; 2]) -> Outcome<i64> {
+    require(seconds >= 0 && (0..SECOND).contains(&nanoseconds), EINVAL)?;
+    // The limit of 140 years keeps sums of times from overflowing.
+    Ok(seconds.min(1 << 32) * SECOND + nanoseconds)
+}
+
+impl Node {
+    /// Returns the time of a clock of Linux, in nanoseconds.
+    pub(super) fn read_clock(&mut self, clock: u32) -> i64 {
+        // Without this, a loop that reads the clock until some time has passed would never end.
+        self.clock.reads += 1;
+        if self.clock.reads > FREE_READS {
+            self.advance_clock(self.clock.now + READ_DURATION);
+            self.scheduler.yields = true;
+        }
+        self.clock.now + self.clock.offset(clock)
+    }
+
+    /// Moves the clock to a time, unless the time is in the past.
+    pub(super) fn advance_clock(&mut self, now: i64) {
+        self.clock.now = self.clock.now.max(now);
+        self.expire_timers();
+    }
+
+    /// Reads a timeout that counts from the start of the call. Returns the time of its end.
+    pub(super) fn deadline(&self, timespec: u64) -> Outcome<Option<i64>> {
+        match self.memory().get_optional(timespec)? {
+            Some(timeout) => Ok(Some(self.thread().call.start + from_timespec(timeout)?)),
+            None => Ok(None),
+        }
+    }
+
+    /// Reads a time of a clock of Linux, and converts it to the time of the protocol.
+    pub(super) fn absolute_deadline(&self, clock: u32, timespec: u64) -> Outcome<Option<i64>> {
+        match self.memory().get_optional(timespec)? {
+            Some(time) => Ok(Some(from_timespec(time)? - self.clock.offset(clock))),
+            None => Ok(None),
+        }
+    }
+
+    pub(super) fn has_passed(&self, deadline: Option<i64>) -> bool {
+        deadline.is_some_and(|time| time <= self.clock.now)
+    }
+}

@@ -1,0 +1,212 @@
+//! The connection to the controller, which decides what the node sees next.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use super::Node;
+use super::machine::kernel::{self, Descriptor};
+use super::thread::Wait;
+use crate::protocol::{
+    Command, Ending, FRAME_HEADER, MILLISECOND, Report, decode_frame, encode_frame,
+};
+
+/// The number of bytes that the loader asks for at the start of a frame.
+const FIRST_READ: usize = 2048;
+
+/// The maximum number of bytes that a server can print in one run. A server that prints in an
+/// endless loop must get a hang, and must not fill the heap before that.
+const MAX_OUTPUT: usize = 64 << 20;
+
+/// The state of the connection.
+#[derive(Debug, Default)]
+pub(super) struct Control {
+    /// The reports for the next frame.
+    reports: Vec<Report>,
+    /// The output for the next frame.
+    output: Vec<u8>,
+    /// The time up to which timers fire without the controller.
+    timers_until: i64,
+    /// The socket that came with the last frame.
+    socket: Option<Descriptor>,
+}
+
+impl Control {
+    pub(super) fn report(&mut self, report: Report) {
+        let is_repeated =
+            matches!(report, Report::Unsupported { .. }) && self.reports.contains(&report);
+        if !is_repeated {
+            self.reports.push(report);
+        }
+    }
+
+    /// Adds bytes to the output of the server.
+    pub(super) fn print(&mut self, bytes: &[u8]) {
+        if self.output.len() < MAX_OUTPUT {
+            self.output.extend_from_slice(bytes);
+        }
+    }
+
+    /// Sends all reports, with `last` at the end.
+    fn send(&mut self, last: Report) {
+        if !self.output.is_empty() {
+            let bytes = core::mem::take(&mut self.output);
+            self.reports.insert(0, Report::Prints { bytes });
+        }
+        self.reports.push(last);
+
+        kernel::send(&encode_frame(&self.reports));
+        self.reports.clear();
+    }
+
+    /// Waits for the next frame. The controller never sends two frames without an answer.
+    pub(super) fn receive(&mut self) -> Vec<Command> {
+        let mut frame = alloc::vec![0; FIRST_READ];
+        let mut received = 0;
+        while received < frame.len() {
+            let (count, socket) = kernel::receive(&mut frame[received..]);
+            received += count;
+            self.socket = self.socket.or(socket);
+
+            if let Some(length) = frame[..received].first_chunk() {
+                frame.resize(FRAME_HEADER + u32::from_le_bytes(*length) as usize, 0);
+            }
+        }
+        decode_frame(&frame[FRAME_HEADER..]).expect("the controller sends valid commands")
+    }
+}
+
+impl Node {
+    /// Tells the controller that all threads wait, at most until a time. Returns when a thread may
+    /// be able to run.
+    pub(super) fn wait_for_controller(&mut self, until: Option<i64>) {
+        if self.pause.is_some() {
+            return self.wait_before_pause(until);
+        }
+        self.run_probe();
+
+        // A node with nothing to report saves the switch to the controller.
+        if let Some(until) = until.map(|time| time.max(self.clock.now + MILLISECOND))
+            && until <= self.control.timers_until
+            && self.control.reports.is_empty()
+        {
+            return self.advance_clock(until);
+        }
+
+        self.control.timers_until = 0;
+        self.hand_over(Report::Waits {
+            now: self.clock.now,
+            until,
+            digest: self.digest,
+            has_children: self.has_running_children(),
+        });
+    }
+
+    /// Reports the end of the server. The controller then ends the process.
+    pub(super) fn end(&mut self, ending: Ending) -> ! {
+        loop {
+            self.hand_over(Report::Ended {
+                now: self.clock.now,
+                ending,
+            });
+        }
+    }
+
+    /// Sends all reports, and carries out commands until the server may run again.
+    pub(super) fn hand_over(&mut self, last: Report) {
+        self.control.send(last);
+
+        loop {
+            let commands = self.control.receive();
+            match commands.as_slice() {
+                [Command::Copy] => self.copy(),
+                [Command::SendDisk] => {
+                    self.save_all_mappings();
+                    self.update_disk_time();
+                    let disk = Box::new(self.disk.clone());
+                    self.control.send(Report::Disk { disk });
+                }
+                _ => {
+                    for command in commands {
+                        self.carry_out(command);
+                    }
+                    return;
+                }
+            }
+        }
+    }
+
+    /// Copies the real process. Only the original answers, and the copy waits for its own commands.
+    fn copy(&mut self) {
+        let socket = self
+            .control
+            .socket
+            .take()
+            .expect("a socket comes with the command");
+        self.freeze_children();
+
+        match kernel::fork(true) {
+            Some(pid) => {
+                socket.close();
+                self.control.send(Report::Copied { pid });
+            }
+            None => socket.replace_control(),
+        }
+    }
+
+    fn carry_out(&mut self, command: Command) {
+        match command {
+            Command::Resume {
+                disk,
+                first_connection,
+            } => {
+                self.disk = *disk;
+                self.network.next_connection = first_connection;
+            }
+            Command::Time { now } => self.advance_clock(now),
+            Command::RunTimers { until } => self.control.timers_until = until,
+            Command::WallClock { offset } => {
+                self.clock.wall_offset = offset;
+                self.recompute_timeouts(|wait| wait != Wait::Disk);
+            }
+
+            Command::Accept {
+                connection,
+                from,
+                to,
+            } => self.accept_connection(connection, from, to),
+            Command::Connected { connection } => self.finish_connect(connection, true),
+            Command::Refused { connection } => self.finish_connect(connection, false),
+            Command::Deliver { connection, bytes } => self.receive_bytes(connection, &bytes),
+            Command::Finished { connection } => self.receive_end(connection, false),
+            Command::Closed { connection } => self.receive_end(connection, true),
+            Command::Datagram { from, to, bytes } => {
+                self.receive_datagram(from, to, bytes);
+            }
+
+            Command::FailDisk => self.disk_faults.fails = true,
+            Command::FillDisk => self.disk_faults.is_full = true,
+            Command::CrashAt { count } => self.disk_faults.crash_at = Some(count),
+            Command::SlowSync { duration } => self.disk_faults.slow_sync = Some(duration),
+            Command::RepairDisk => {
+                self.disk_faults = Default::default();
+                self.recompute_timeouts(|wait| wait == Wait::Disk);
+            }
+            Command::Late { count } => self.scheduler.late_runs = count,
+
+            Command::Start { .. } | Command::Copy | Command::SendDisk => {
+                panic!("this command must be alone in its frame");
+            }
+        }
+    }
+
+    /// Lets threads with a timeout try their call again, if `applies` returns true for their wait.
+    fn recompute_timeouts(&mut self, applies: impl Fn(Wait) -> bool) {
+        for thread in &mut self.threads {
+            if let Some((wait, Some(until))) = &mut thread.waiting
+                && applies(*wait)
+            {
+                *until = self.clock.now;
+            }
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! The faults that a schedule injects into operations of the disk.
+
+use super::linux::*;
+use super::process::Pid;
+use super::thread::Wait;
+use super::{Node, Outcome, Stop, require};
+use crate::protocol::Ending;
+
+/// The faults that wait for an operation.
+#[derive(Debug, Default)]
+pub(super) struct DiskFaults {
+    /// Whether the next operation that needs the device fails.
+    pub fails: bool,
+    pub is_full: bool,
+    /// The number of the operation before which the node crashes. The next operation has number 1.
+    pub crash_at: Option<u8>,
+    /// The duration of the next sync, in nanoseconds.
+    pub slow_sync: Option<i64>,
+    /// The threads that are in a slow sync, with the time of its end.
+    held: alloc::collections::BTreeMap<Pid, i64>,
+}
+
+impl Node {
+    /// Announces a call that changes the disk. The node may crash here.
+    pub(super) fn begin_disk_operation(&mut self) -> Outcome<()> {
+        self.require_resumed()?;
+
+        match self.disk_faults.crash_at {
+            Some(..=1) => self.end(Ending::Crash),
+            Some(count) => self.disk_faults.crash_at = Some(count - 1),
+            None => {}
+        }
+
+        self.update_disk_time();
+        Ok(())
+    }
+
+    /// Announces a write, a sync, or the creation of a file. These operations can also fail.
+    pub(super) fn begin_disk_write(&mut self) -> Outcome<()> {
+        self.begin_disk_operation()?;
+        require(!core::mem::take(&mut self.disk_faults.fails), EIO)
+    }
+
+    /// Holds the current thread if the disk is slow. Other threads go on.
+    pub(super) fn wait_for_slow_disk(&mut self) -> Outcome<()> {
+        let id = self.thread().id;
+        let faults = &mut self.disk_faults;
+        if let Some(duration) = faults.slow_sync.take() {
+            faults.held.insert(id, self.clock.now + duration);
+        }
+
+        match faults.held.get(&id) {
+            Some(&end) if end > self.clock.now => Err(Stop::Wait(Wait::Disk, Some(end))),
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) fn update_disk_time(&mut self) {
+        self.disk.set_time(self.clock.now, self.clock.wall());
+    }
+}

@@ -1,0 +1,425 @@
+//! Runs the code of a server until it needs the loader.
+//!
+//! [`run`] loads the registers of a thread and jumps to the server. The server comes back in two
+//! ways. A patched system call jumps to [`enter`]. All other calls and failed instructions cause a
+//! real signal, whose handler continues in [`leave`]. In both cases, `run` then returns.
+
+use alloc::boxed::Box;
+use core::arch::{asm, naked_asm};
+use core::mem::offset_of;
+use core::sync::atomic::Ordering::Relaxed;
+use core::sync::atomic::{AtomicU32, AtomicU64};
+
+use super::LOADER;
+use super::kernel::{address, call};
+use crate::simulation::linux::*;
+
+/// The number of times that [`Trap::Timer`] happens in a second of processor time.
+pub(crate) const TICKS_PER_SECOND: u32 = 100;
+
+/// The size of the state that `xsave` writes for [`VECTOR_PARTS`], in bytes.
+pub(crate) const VECTOR_SIZE: usize = 2688;
+
+/// The registers of x87, SSE, AVX and AVX-512, as a mask for `xsave`.
+const VECTOR_PARTS: u32 = 0xe7;
+
+// Offsets in the area of `xsave`.
+const MXCSR: usize = 24;
+const XMM: usize = 160;
+const HEADER: usize = 512;
+
+// Bits of the flags register.
+const SINGLE_STEP: u64 = 1 << 8;
+const DIRECTION: u64 = 1 << 10;
+const RESUME: u64 = 1 << 16;
+
+/// The general registers, in the order of `struct sigcontext`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[repr(C)]
+pub(crate) struct General {
+    pub r8: u64,
+    pub r9: u64,
+    pub r10: u64,
+    pub r11: u64,
+    pub r12: u64,
+    pub r13: u64,
+    pub r14: u64,
+    pub r15: u64,
+    pub rdi: u64,
+    pub rsi: u64,
+    pub rbp: u64,
+    pub rbx: u64,
+    pub rdx: u64,
+    pub rax: u64,
+    pub rcx: u64,
+    pub rsp: u64,
+    pub rip: u64,
+    pub flags: u64,
+}
+
+// SAFETY: the structure consists of integers of one size.
+unsafe impl super::memory::Plain for General {}
+
+/// The registers that the code of the loader changes. They are saved whenever the server stops.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[repr(C)]
+pub(crate) struct Registers {
+    pub general: General,
+    xmm: [u128; 16],
+}
+
+/// The other registers of a thread. They stay in the processor until another thread runs.
+#[derive(Clone)]
+#[repr(C, align(64))]
+pub(crate) struct Extended {
+    vectors: [u8; VECTOR_SIZE],
+    /// The base of the segment `fs`, which leads to the thread-local variables.
+    thread_pointer: u64,
+}
+
+impl Extended {
+    /// Returns the registers with which a program starts.
+    pub(crate) fn new() -> Box<Extended> {
+        let mut extended = Box::new(Extended {
+            vectors: [0; VECTOR_SIZE],
+            thread_pointer: 0,
+        });
+        extended.vectors[MXCSR..][..4].copy_from_slice(&0x1f80_u32.to_le_bytes());
+        extended
+    }
+
+    pub(crate) fn thread_pointer(&self) -> u64 {
+        self.thread_pointer
+    }
+
+    pub(crate) fn set_thread_pointer(&mut self, address: u64) {
+        // The processor accepts only addresses of user space.
+        self.thread_pointer = address & ((1 << 47) - 1);
+    }
+
+    pub(crate) fn save(&mut self) {
+        // SAFETY: the area is aligned, and large enough for these parts.
+        unsafe {
+            asm!(
+                "xsave64 [{}]",
+                "rdfsbase {}",
+                in(reg) self.vectors.as_mut_ptr(),
+                out(reg) self.thread_pointer,
+                in("eax") VECTOR_PARTS,
+                in("edx") 0,
+            );
+        }
+    }
+
+    pub(crate) fn load(&self) {
+        // SAFETY: the header of the area is valid. The loader uses neither thread-local variables
+        // nor floating-point numbers.
+        unsafe {
+            asm!(
+                "xrstor64 [{}]",
+                "wrfsbase {}",
+                in(reg) self.vectors.as_ptr(),
+                in(reg) self.thread_pointer,
+                in("eax") VECTOR_PARTS,
+                in("edx") 0,
+                clobber_abi("C"),
+            );
+        }
+    }
+
+    /// Returns the vector registers as a signal handler sees them.
+    pub(crate) fn vectors(&self, registers: &Registers) -> [u8; VECTOR_SIZE] {
+        let mut bytes = self.vectors;
+        for (index, value) in registers.xmm.iter().enumerate() {
+            bytes[XMM + 16 * index..][..16].copy_from_slice(&value.to_le_bytes());
+        }
+        bytes
+    }
+
+    /// Sets the vector registers to the result of [`Extended::vectors`], which the server may have
+    /// changed.
+    pub(crate) fn set_vectors(&mut self, registers: &mut Registers, bytes: &[u8; VECTOR_SIZE]) {
+        for (value, bytes) in registers.xmm.iter_mut().zip(bytes[XMM..].as_chunks().0) {
+            *value = u128::from_le_bytes(*bytes);
+        }
+
+        // Reserved bits would make `xrstor` fail.
+        self.vectors = *bytes;
+        self.vectors[MXCSR + 2..][..2].fill(0);
+        self.vectors[HEADER] &= VECTOR_PARTS as u8;
+        self.vectors[HEADER + 1..][..63].fill(0);
+    }
+}
+
+/// The reason why the server has stopped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Trap {
+    /// A patched system call. The register r11 has the value that the patch has set.
+    PatchedCall,
+    /// The instruction `syscall`.
+    Call,
+    /// The server has used some processor time.
+    Timer,
+    /// The server has executed the one instruction that the caller has asked for.
+    Step,
+    /// An instruction has failed.
+    Fault(Fault),
+}
+
+/// The details of a failed instruction, as the kernel reports them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Fault {
+    pub signal: u32,
+    pub code: u32,
+    pub address: u64,
+    pub error: u64,
+    pub trap_number: u64,
+}
+
+/// The state that `run` shares with the ways back from the server.
+#[repr(C)]
+struct Frame {
+    registers: Registers,
+    /// The signal that has stopped the server. Its number is 0 after a patched call.
+    fault: Fault,
+}
+
+/// The address of the current [`Frame`].
+static FRAME: AtomicU64 = AtomicU64::new(0);
+
+/// The stack pointer of the loader while the server runs.
+static STACK: AtomicU64 = AtomicU64::new(0);
+
+/// The stack pointer of the server, until `enter` has stored it in the frame.
+static SERVER_STACK: AtomicU64 = AtomicU64::new(0);
+
+/// The number of signals of the timer so far.
+static TICKS: AtomicU32 = AtomicU32::new(0);
+
+/// Returns the processor time of this process, in units of [`TICKS_PER_SECOND`].
+pub(crate) fn ticks() -> u32 {
+    TICKS.load(Relaxed)
+}
+
+/// Returns the address to which a patched call jumps.
+pub(crate) fn entry_address() -> u64 {
+    enter as *const () as u64
+}
+
+/// Runs the server with these registers. With `single_step`, it executes one instruction.
+///
+/// A server that writes to the memory of the loader can break the loader. The filter does not
+/// depend on the loader, so the server stays confined.
+pub(crate) fn run(registers: &mut Registers, single_step: bool) -> Trap {
+    let mut frame = Frame {
+        registers: *registers,
+        fault: Fault::default(),
+    };
+    let flags = &mut frame.registers.general.flags;
+    *flags &= !SINGLE_STEP;
+    if single_step {
+        *flags |= SINGLE_STEP;
+    }
+
+    FRAME.store(address(&raw mut frame), Relaxed);
+    // SAFETY: the server uses only its own memory, and `leave` restores the registers of Rust.
+    unsafe { resume(&raw mut frame) };
+    *registers = frame.registers;
+    registers.general.flags &= !(SINGLE_STEP | RESUME);
+
+    match frame.fault.signal {
+        0 => Trap::PatchedCall,
+        SIGSYS => Trap::Call,
+        SIGPROF => Trap::Timer,
+        SIGTRAP if frame.fault.code == TRAP_TRACE => Trap::Step,
+        _ => Trap::Fault(frame.fault),
+    }
+}
+
+/// Jumps to the server. The function returns through [`leave`].
+#[unsafe(naked)]
+unsafe extern "C" fn resume(frame: *mut Frame) {
+    naked_asm!(
+        ".irp name, rbp, rbx, r12, r13, r14, r15",
+        "    push \\name",
+        ".endr",
+        "mov [rip + {stack}], rsp",
+        ".irp n, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15",
+        "    movaps xmm\\n, [rdi + {xmm} + 16 * \\n]",
+        ".endr",
+        "mov rsp, rdi",
+        ".irp name, r8, r9, r10, r11, r12, r13, r14, r15, rdi, rsi, rbp, rbx, rdx, rax, rcx",
+        "    pop \\name",
+        ".endr",
+        // The frame still has rsp, rip and the flags. After a system call, rcx is equal to rip.
+        "cmp rcx, [rsp + 8]",
+        "jne 2f",
+        "test qword ptr [rsp + 16], {single_step}",
+        "jnz 2f",
+        "add rsp, 16",
+        "popfq",
+        "mov rsp, [rsp - 24]",
+        "jmp rcx",
+        // Only `iretq` sets all three registers at once. It needs the segments, too.
+        "2: push 0x2b",
+        "push [rsp + 8]",
+        "push [rsp + 32]",
+        "push 0x33",
+        "push [rsp + 40]",
+        "iretq",
+        stack = sym STACK,
+        xmm = const offset_of!(Registers, xmm),
+        single_step = const SINGLE_STEP,
+    )
+}
+
+/// Works like the instruction `syscall`, with the address of the next instruction in rcx.
+///
+/// The function does not use the stack of the server, because stacks of goroutines are tiny.
+#[unsafe(naked)]
+unsafe extern "C" fn enter() {
+    naked_asm!(
+        "mov [rip + {server_stack}], rsp",
+        "mov rsp, [rip + {frame}]",
+        "lea rsp, [rsp + {general_size}]",
+        "pushfq",
+        "push rcx",
+        "push [rip + {server_stack}]",
+        ".irp name, rcx, rax, rdx, rbx, rbp, rsi, rdi, r15, r14, r13, r12, r11, r10, r9, r8",
+        "    push \\name",
+        ".endr",
+        "jmp {leave}",
+        server_stack = sym SERVER_STACK,
+        frame = sym FRAME,
+        general_size = const size_of::<General>(),
+        leave = sym leave,
+    )
+}
+
+/// Returns from [`resume`]. The general registers of the server are already in the frame.
+#[unsafe(naked)]
+unsafe extern "C" fn leave() {
+    naked_asm!(
+        "mov rdi, [rip + {frame}]",
+        ".irp n, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15",
+        "    movaps [rdi + {xmm} + 16 * \\n], xmm\\n",
+        ".endr",
+        "cld",
+        "mov rsp, [rip + {stack}]",
+        ".irp name, r15, r14, r13, r12, rbx, rbp",
+        "    pop \\name",
+        ".endr",
+        "ret",
+        frame = sym FRAME,
+        stack = sym STACK,
+        xmm = const offset_of!(Registers, xmm),
+    )
+}
+
+/// The start of `siginfo_t`.
+#[repr(C)]
+struct Info {
+    signal: u32,
+    errno: u32,
+    code: u32,
+    address: u64,
+}
+
+/// The start of `ucontext_t`.
+#[repr(C)]
+struct Context {
+    flags_link_and_stack: [u64; 5],
+    general: General,
+    segments: u64,
+    error: u64,
+    trap_number: u64,
+}
+
+extern "C" fn handle_signal(signal: u32, info: &Info, context: &mut Context) {
+    let is_step = signal == SIGTRAP && info.code == TRAP_TRACE;
+    if signal == SIGPROF {
+        TICKS.fetch_add(1, Relaxed);
+    } else {
+        // Real signals must not look like failures of the server.
+        assert!(
+            info.code as i32 > 0,
+            "another process has sent the signal {signal}"
+        );
+    }
+
+    let rip = context.general.rip;
+    if LOADER.contains(&rip) {
+        // A single step can lead to `enter`.
+        assert!(
+            signal == SIGPROF || is_step,
+            "signal {signal} in the loader at {rip:#x}"
+        );
+        if is_step {
+            context.general.flags &= !SINGLE_STEP;
+        }
+        return;
+    }
+
+    let frame = core::ptr::with_exposed_provenance_mut::<Frame>(FRAME.load(Relaxed) as usize);
+    // SAFETY: the server runs, so the function `run` waits with this frame.
+    let frame = unsafe { &mut *frame };
+    frame.registers.general = context.general;
+    frame.fault = Fault {
+        signal,
+        code: info.code,
+        address: info.address,
+        error: context.error,
+        trap_number: context.trap_number,
+    };
+
+    context.general.rip = leave as *const () as u64;
+    context.general.flags &= !(SINGLE_STEP | DIRECTION);
+}
+
+#[unsafe(naked)]
+unsafe extern "C" fn return_from_signal() {
+    naked_asm!("mov eax, {}", "syscall", const SYS_RT_SIGRETURN)
+}
+
+/// Installs the handlers of the loader. The handlers of the server exist only in the simulation.
+pub(crate) fn prepare() {
+    const STACK_SIZE: usize = 1 << 16;
+    static mut SIGNAL_STACK: [u8; STACK_SIZE] = [0; STACK_SIZE];
+
+    let stack = [address(&raw mut SIGNAL_STACK), 0, STACK_SIZE as u64];
+    let flags = SA_SIGINFO | SA_ONSTACK | SA_RESTART | SA_RESTORER;
+    let handler = handle_signal as *const () as u64;
+    let action = [
+        handler,
+        flags.into(),
+        return_from_signal as *const () as u64,
+        0,
+    ];
+    // With this handler, the kernel removes the real processes of children that have ended.
+    let ignore = [1_u64, 0, 0, 0];
+
+    // SAFETY: the kernel only reads the arrays, and only handlers use the stack.
+    unsafe {
+        call(SYS_SIGALTSTACK, [address(&stack)]).expect("the stack is large enough");
+        for signal in [SIGSYS, SIGPROF, SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP] {
+            call(SYS_RT_SIGACTION, [signal.into(), address(&action), 0, 8]).expect("it is valid");
+        }
+        call(SYS_RT_SIGACTION, [SIGCHLD.into(), address(&ignore), 0, 8]).expect("it is valid");
+        call(
+            SYS_RT_SIGPROCMASK,
+            [SIG_SETMASK.into(), address(&0_u64), 0, 8],
+        )
+        .expect("it is valid");
+    }
+
+    start_timer();
+}
+
+/// Starts the timer behind [`Trap::Timer`]. A copy of a process does not inherit the timer.
+pub(super) fn start_timer() {
+    let microseconds = u64::from(1_000_000 / TICKS_PER_SECOND);
+    let times = [0, microseconds, 0, microseconds];
+    // SAFETY: the kernel only reads the times.
+    unsafe { call(SYS_SETITIMER, [ITIMER_PROF.into(), address(&times), 0]) }
+        .expect("the times are valid");
+}

@@ -1,0 +1,140 @@
+//! The seccomp filter and the other limits of the process.
+//!
+//! The filter turns each system call of the server into the signal SIGSYS, which leads to the
+//! loader. It also limits the loader to calls that change nothing outside of the process. So a
+//! server gains nothing if it jumps into the code of the loader.
+
+use alloc::vec;
+use alloc::vec::Vec;
+
+use super::LOADER;
+use super::kernel::{self, CONTROL, OPEN_FLAGS, address, call};
+use crate::simulation::linux::*;
+
+/// The maximum size of the memory that a server can write to, in bytes.
+const MAX_MEMORY: u64 = 32 << 30;
+
+// Offsets in `struct seccomp_data`.
+const NUMBER: u32 = 0;
+const ARCHITECTURE: u32 = 4;
+const INSTRUCTION: u32 = 8;
+const ARGUMENTS: u32 = 16;
+
+/// The calls of the loader. Each call has the values that some of its arguments must have.
+const ALLOWED: &[(u64, &[(u32, u32)])] = &[
+    (SYS_WRITE, &[(0, CONTROL as u32)]),
+    (SYS_RECVMSG, &[(0, CONTROL as u32)]),
+    (SYS_RT_SIGRETURN, &[]),
+    (SYS_MMAP, &[]),
+    (SYS_MPROTECT, &[]),
+    (SYS_MUNMAP, &[]),
+    (SYS_MREMAP, &[]),
+    (SYS_MADVISE, &[(2, MADV_DONTNEED)]),
+    (SYS_OPEN, &[(1, OPEN_FLAGS)]),
+    (SYS_PREAD64, &[]),
+    (SYS_STAT, &[]),
+    (SYS_LSTAT, &[]),
+    (SYS_READLINK, &[]),
+    (SYS_GETDENTS64, &[]),
+    (SYS_CLOSE, &[]),
+    (SYS_DUP2, &[]),
+    (SYS_FUTEX, &[(1, FUTEX_WAIT)]),
+    (SYS_FUTEX, &[(1, FUTEX_WAKE)]),
+    (SYS_CLONE, &[(0, SIGCHLD)]),
+    (SYS_CLONE, &[(0, CLONE_PARENT | SIGCHLD)]),
+    (SYS_PRCTL, &[(0, PR_SET_PDEATHSIG), (1, SIGKILL)]),
+    (SYS_SETITIMER, &[]),
+    (SYS_EXIT_GROUP, &[]),
+];
+
+/// `struct sock_filter`: an instruction of classic BPF.
+#[derive(Clone, Copy)]
+#[repr(C)]
+struct Instruction {
+    code: u16,
+    skip_if_true: u8,
+    skip_if_false: u8,
+    value: u32,
+}
+
+fn statement(code: u32, value: u32) -> Instruction {
+    jump(code, value, 0, 0)
+}
+
+fn jump(code: u32, value: u32, skip_if_true: u8, skip_if_false: u8) -> Instruction {
+    Instruction {
+        code: code as u16,
+        skip_if_true,
+        skip_if_false,
+        value,
+    }
+}
+
+/// Appends instructions that give `answer` if the words at some offsets have the given values.
+fn add_rule(program: &mut Vec<Instruction>, conditions: &[(u32, u32)], answer: u32) {
+    for (index, &(offset, value)) in conditions.iter().enumerate() {
+        let rest = 2 * (conditions.len() - index) - 1;
+        program.push(statement(BPF_LD | BPF_W | BPF_ABS, offset));
+        program.push(jump(BPF_JMP | BPF_JEQ, value, 0, rest as u8));
+    }
+    program.push(statement(BPF_RET, answer));
+}
+
+fn build_filter() -> Vec<Instruction> {
+    let load = |offset| statement(BPF_LD | BPF_W | BPF_ABS, offset);
+    let refuse = statement(BPF_RET, SECCOMP_RET_ERRNO | u32::from(ENOSYS.0));
+
+    let mut program = vec![
+        // The calls of 32-bit programs have other numbers, so all of them fail.
+        load(ARCHITECTURE),
+        jump(BPF_JMP | BPF_JEQ, AUDIT_ARCH_X86_64, 1, 0),
+        refuse,
+        // A call from outside of the loader becomes a signal.
+        load(INSTRUCTION + 4),
+        jump(BPF_JMP | BPF_JEQ, 0, 0, 3),
+        load(INSTRUCTION),
+        jump(BPF_JMP | BPF_JGE, LOADER.start as u32, 0, 1),
+        jump(BPF_JMP | BPF_JGE, LOADER.end as u32, 0, 1),
+        statement(BPF_RET, SECCOMP_RET_TRAP),
+    ];
+
+    for &(number, arguments) in ALLOWED {
+        let mut conditions = vec![(NUMBER, number as u32)];
+        for &(index, value) in arguments {
+            conditions.push((ARGUMENTS + 8 * index, value));
+        }
+        add_rule(&mut program, &conditions, SECCOMP_RET_ALLOW);
+    }
+
+    program.push(refuse);
+    program
+}
+
+/// Confines this process and its future copies. Panics if the kernel refuses a part.
+pub(crate) fn confine() {
+    kernel::follow_parent();
+
+    let filter = build_filter();
+    let program = [filter.len() as u64, address(filter.as_slice())];
+
+    // SAFETY: the kernel only reads the limits and the filter. The loader owns no descriptor yet.
+    unsafe {
+        call(SYS_CLOSE_RANGE, [3, u32::MAX.into()]).expect("modelfuzz needs Linux 5.9 or newer");
+
+        // The calls fail if the user has set a lower limit, which then stays.
+        let _ = call(SYS_SETRLIMIT, [RLIMIT_CORE.into(), address(&[0_u64; 2])]);
+        let _ = call(
+            SYS_SETRLIMIT,
+            [RLIMIT_DATA.into(), address(&[MAX_MEMORY; 2])],
+        );
+
+        call(SYS_PRCTL, [PR_SET_TSC.into(), PR_TSC_SIGSEGV.into()])
+            .expect("the kernel refuses to trap the instruction `rdtsc`");
+
+        let mode = SECCOMP_SET_MODE_FILTER.into();
+        let flags = SECCOMP_FILTER_FLAG_SPEC_ALLOW.into();
+        call(SYS_PRCTL, [PR_SET_NO_NEW_PRIVS.into(), 1])
+            .and_then(|_| call(SYS_SECCOMP, [mode, flags, address(&program)]))
+            .expect("the kernel refuses seccomp filters");
+    }
+}

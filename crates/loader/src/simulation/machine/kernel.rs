@@ -1,0 +1,218 @@
+//! Real system calls. The filter refuses all calls that are not in this folder.
+
+use alloc::vec;
+use alloc::vec::Vec;
+use core::arch::asm;
+
+use crate::simulation::linux::*;
+
+/// The descriptor of the socket that leads to the controller.
+pub(crate) const CONTROL: u64 = 0;
+
+/// The flags with which the loader opens real files. With these flags, `open` changes nothing.
+pub(super) const OPEN_FLAGS: u32 = O_RDONLY | O_NONBLOCK | O_NOCTTY;
+
+/// Makes a system call.
+///
+/// # Safety
+///
+/// The call must not change or unmap memory that Rust uses, except through valid pointers in its
+/// arguments.
+pub(super) unsafe fn call<const N: usize>(number: u64, given: [u64; N]) -> Result<u64, Errno> {
+    let mut arguments = [0; 6];
+    arguments[..N].copy_from_slice(&given);
+
+    let result: u64;
+    // SAFETY: the instruction changes only these registers. The caller is responsible for memory.
+    unsafe {
+        asm!(
+            "syscall",
+            inlateout("rax") number => result,
+            in("rdi") arguments[0],
+            in("rsi") arguments[1],
+            in("rdx") arguments[2],
+            in("r10") arguments[3],
+            in("r8") arguments[4],
+            in("r9") arguments[5],
+            out("rcx") _,
+            out("r11") _,
+            options(nostack),
+        );
+    }
+
+    match result.wrapping_neg() {
+        error @ 1..4096 => Err(Errno(error as u16)),
+        _ => Ok(result),
+    }
+}
+
+/// Returns the address of a value for a system call.
+pub(super) fn address<T: ?Sized>(value: *const T) -> u64 {
+    value.cast::<u8>().expose_provenance() as u64
+}
+
+pub(crate) fn exit() -> ! {
+    loop {
+        // SAFETY: the call takes no pointers.
+        let _ = unsafe { call(SYS_EXIT_GROUP, [0]) };
+    }
+}
+
+/// Ends this process when its parent ends.
+pub(super) fn follow_parent() {
+    // SAFETY: the call takes no pointers.
+    unsafe { call(SYS_PRCTL, [PR_SET_PDEATHSIG.into(), SIGKILL.into()]) }
+        .expect("the kernel supports PR_SET_PDEATHSIG");
+}
+
+/// Copies this process. Returns the real id of the copy, and `None` in the copy.
+///
+/// A sibling has the same parent as this process.
+pub(crate) fn fork(is_sibling: bool) -> Option<i32> {
+    let flags = if is_sibling {
+        CLONE_PARENT | SIGCHLD
+    } else {
+        SIGCHLD
+    };
+    // SAFETY: the process has one thread, and the copy has its own memory.
+    let pid = unsafe { call(SYS_CLONE, [flags.into()]) }.expect("the kernel copies the process");
+    if pid != 0 {
+        return Some(pid as i32);
+    }
+
+    follow_parent();
+    super::cpu::start_timer();
+    None
+}
+
+/// Sends bytes to the controller. Ends the process if the controller is gone.
+pub(crate) fn send(mut bytes: &[u8]) {
+    while !bytes.is_empty() {
+        // SAFETY: the kernel reads only the slice.
+        match unsafe { call(SYS_WRITE, [CONTROL, address(bytes), bytes.len() as u64]) } {
+            Ok(count) => bytes = &bytes[count as usize..],
+            Err(_) => exit(),
+        }
+    }
+}
+
+/// Receives bytes from the controller. Returns their number, and a descriptor if one came with
+/// them. Ends the process if the controller is gone.
+pub(crate) fn receive(buffer: &mut [u8]) -> (usize, Option<Descriptor>) {
+    // These arrays have the layout of `iovec`, `cmsghdr` with one descriptor, and `msghdr`.
+    let part = [address(&raw mut *buffer), buffer.len() as u64];
+    let mut control = [0_u32; 6];
+    let mut message = [0, 0, address(&part), 1, address(&raw mut control), 24, 0];
+
+    // SAFETY: the kernel writes only to the buffer and to the last two arrays.
+    match unsafe { call(SYS_RECVMSG, [CONTROL, address(&raw mut message)]) } {
+        Ok(0) | Err(_) => exit(),
+        Ok(count) => {
+            let has_descriptor = message[5] > 0;
+            (
+                count as usize,
+                has_descriptor.then_some(Descriptor(control[4].into())),
+            )
+        }
+    }
+}
+
+/// A real descriptor. It stays open until [`Descriptor::close`], because each process of a node
+/// has its own copy.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Descriptor(pub(super) u64);
+
+impl Descriptor {
+    /// Opens a real file or folder for reading.
+    pub(crate) fn open(path: &[u8]) -> Result<Descriptor, Errno> {
+        let path = [path, b"\0"].concat();
+        // SAFETY: the path ends with a zero.
+        unsafe { call(SYS_OPEN, [address(path.as_slice()), OPEN_FLAGS.into()]) }.map(Descriptor)
+    }
+
+    pub(crate) fn close(self) {
+        // SAFETY: the call takes no pointers.
+        unsafe { call(SYS_CLOSE, [self.0]) }.expect("the descriptor is open");
+    }
+
+    /// Makes this socket the connection to the controller.
+    pub(crate) fn replace_control(self) {
+        // SAFETY: the call takes no pointers.
+        unsafe { call(SYS_DUP2, [self.0, CONTROL]) }.expect("the descriptor is open");
+        self.close();
+    }
+
+    pub(crate) fn read(self, offset: u64, length: u64) -> Result<Vec<u8>, Errno> {
+        let mut bytes = vec![0; length as usize];
+        // SAFETY: the kernel writes at most `length` bytes.
+        let count = unsafe {
+            call(
+                SYS_PREAD64,
+                [self.0, address(bytes.as_mut_ptr()), length, offset],
+            )
+        }?;
+        bytes.truncate(count as usize);
+        Ok(bytes)
+    }
+
+    /// Returns the names in a folder, in any order.
+    pub(crate) fn list(self) -> Result<Vec<Vec<u8>>, Errno> {
+        let mut names = Vec::new();
+        let mut buffer = vec![0_u8; 8192];
+        loop {
+            let arguments = [self.0, address(buffer.as_mut_ptr()), buffer.len() as u64];
+            // SAFETY: the kernel writes only to the buffer.
+            let count = unsafe { call(SYS_GETDENTS64, arguments) }?;
+            if count == 0 {
+                return Ok(names);
+            }
+
+            // An entry has its length at byte 16, and its name from byte 19 on.
+            let mut rest = &buffer[..count as usize];
+            while !rest.is_empty() {
+                let (entry, next) = rest.split_at(u16::from_le_bytes([rest[16], rest[17]]).into());
+                names.push(until_zero(&entry[19..]).to_vec());
+                rest = next;
+            }
+        }
+    }
+}
+
+/// The properties of a real file.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Status {
+    /// The numbers of the device and the inode.
+    pub identity: (u64, u64),
+    pub mode: u32,
+    pub size: u64,
+    /// The time of the last change, in seconds since 1970.
+    pub modified: i64,
+}
+
+pub(crate) fn status(path: &[u8], follows_link: bool) -> Result<Status, Errno> {
+    let path = [path, b"\0"].concat();
+    let number = if follows_link { SYS_STAT } else { SYS_LSTAT };
+    let mut words = [0_u64; 18];
+    // SAFETY: the path ends with a zero, and the array has the size of `struct stat`.
+    unsafe { call(number, [address(path.as_slice()), address(&raw mut words)]) }?;
+
+    Ok(Status {
+        identity: (words[0], words[1]),
+        mode: words[3] as u32,
+        size: words[6],
+        modified: words[11] as i64,
+    })
+}
+
+pub(crate) fn read_link(path: &[u8]) -> Result<Vec<u8>, Errno> {
+    let path = [path, b"\0"].concat();
+    let mut target = [0_u8; 4096];
+    let arguments = [
+        address(path.as_slice()),
+        address(&raw mut target),
+        target.len() as u64,
+    ];
+    // SAFETY: the path ends with a zero, and the kernel writes only to the array.
+    let length = unsafe { call(SYS_READLINK, arguments) }?;
+    Ok(target[..length as usize].to_vec())
+}

@@ -1,0 +1,341 @@
+//! The memory of a server.
+//!
+//! The loader selects all addresses itself, so they are equal on all machines. It also knows the
+//! protection of each page, so a wrong pointer of the server gives `EFAULT` instead of a crash.
+
+use alloc::collections::BTreeMap;
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+use core::ops::Range;
+use core::{ptr, slice};
+
+use super::kernel::{Descriptor, call};
+use super::{HEAP, KERNEL_AREA, LOADER};
+use crate::disk::{InodeId, PAGE};
+use crate::simulation::linux::*;
+
+/// The address below which new mappings are placed. `brk` uses the addresses above it.
+pub(crate) const TOP: u64 = 0x5010_0000_0000;
+
+/// The lowest address that Linux lets a process map.
+const BOTTOM: u64 = 0x1_0000;
+
+/// A type without padding, for which all bytes are valid.
+///
+/// # Safety
+///
+/// The type must have these properties.
+pub(crate) unsafe trait Plain: Copy {}
+
+// SAFETY: integers have no padding and no invalid values.
+unsafe impl Plain for u8 {}
+// SAFETY: as above.
+unsafe impl Plain for u16 {}
+// SAFETY: as above.
+unsafe impl Plain for u32 {}
+// SAFETY: as above.
+unsafe impl Plain for i32 {}
+// SAFETY: as above.
+unsafe impl Plain for u64 {}
+// SAFETY: as above.
+unsafe impl Plain for i64 {}
+// SAFETY: an array has no padding between its elements.
+unsafe impl<T: Plain, const N: usize> Plain for [T; N] {}
+
+/// The origin of the bytes in a [`Region`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Backing {
+    Anonymous,
+    /// The server has asked for memory that its children share. The real memory is private.
+    SharedAnonymous,
+    /// A real file, with the path that the server knows.
+    Real {
+        path: Rc<[u8]>,
+    },
+    /// A copy of a file of the node. The loader keeps a shared copy equal to the file.
+    Disk {
+        inode: InodeId,
+        is_shared: bool,
+    },
+}
+
+/// Pages with the same properties.
+#[derive(Clone, Debug)]
+pub(crate) struct Region {
+    pub range: Range<u64>,
+    pub protection: u32,
+    pub backing: Backing,
+    /// The position of the first byte in the file.
+    pub offset: u64,
+}
+
+/// The mappings of a process.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Memory {
+    /// The regions by their first address.
+    regions: BTreeMap<u64, Region>,
+}
+
+fn overlap(one: &Range<u64>, other: &Range<u64>) -> bool {
+    one.start < other.end && other.start < one.end
+}
+
+/// Returns whether the server may use these addresses.
+fn is_allowed(range: &Range<u64>) -> bool {
+    // The heap needs a second range of its size while it becomes shared.
+    let heap = HEAP.start..2 * HEAP.end - HEAP.start;
+    BOTTOM <= range.start
+        && range.end <= KERNEL_AREA
+        && !overlap(range, &LOADER)
+        && !overlap(range, &heap)
+}
+
+impl Memory {
+    /// Lists the regions that overlap a range, in the order of their addresses.
+    pub(crate) fn regions(&self, range: Range<u64>) -> impl Iterator<Item = &Region> {
+        let first = self
+            .region(range.start)
+            .map_or(range.start, |region| region.range.start);
+        self.regions
+            .range(first..range.end.max(first))
+            .map(|(_, region)| region)
+    }
+
+    pub(crate) fn region(&self, address: u64) -> Option<&Region> {
+        let (_, region) = self.regions.range(..=address).next_back()?;
+        region.range.contains(&address).then_some(region)
+    }
+
+    pub(crate) fn is_free(&self, range: &Range<u64>) -> bool {
+        is_allowed(range) && self.regions(range.clone()).next().is_none()
+    }
+
+    /// Returns the highest free range with this length that ends at or below `top`.
+    pub(crate) fn find_free(&self, length: u64, top: u64) -> Result<Range<u64>, Errno> {
+        let mut end = top;
+        for (_, region) in self.regions.range(..top).rev() {
+            if region.range.end.saturating_add(length) <= end {
+                break;
+            }
+            end = region.range.start;
+        }
+
+        let range = end.checked_sub(length).ok_or(ENOMEM)?..end;
+        if is_allowed(&range) {
+            Ok(range)
+        } else {
+            Err(ENOMEM)
+        }
+    }
+
+    /// Maps a region and replaces the old regions there. Without a file, the bytes are zero.
+    pub(crate) fn map(&mut self, region: Region, file: Option<Descriptor>) -> Result<(), Errno> {
+        if !is_allowed(&region.range) {
+            return Err(ENOMEM);
+        }
+
+        let Range { start, end } = region.range;
+        let flags = MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE;
+        let (flags, fd, offset) = match file {
+            Some(file) => (flags, file.0, region.offset),
+            None => (flags | MAP_ANONYMOUS, u64::MAX, 0),
+        };
+        let arguments = [
+            start,
+            end - start,
+            region.protection.into(),
+            flags.into(),
+            fd,
+            offset,
+        ];
+        // SAFETY: the loader has nothing at these addresses.
+        unsafe { call(SYS_MMAP, arguments) }?;
+
+        self.take(start..end);
+        self.insert(region);
+        Ok(())
+    }
+
+    pub(crate) fn unmap(&mut self, range: Range<u64>) {
+        for region in self.take(range) {
+            let Range { start, end } = region.range;
+            // SAFETY: the region belongs to the server.
+            unsafe { call(SYS_MUNMAP, [start, end - start]) }.expect("the region is mapped");
+        }
+    }
+
+    pub(crate) fn protect(&mut self, range: Range<u64>, protection: u32) -> Result<(), Errno> {
+        self.check(range.start, range.end - range.start, PROT_NONE)
+            .map_err(|_| ENOMEM)?;
+        protect(&range, protection)?;
+
+        for region in self.take(range) {
+            self.insert(Region {
+                protection,
+                ..region
+            });
+        }
+        Ok(())
+    }
+
+    /// Returns the pages of a range to their first content.
+    pub(crate) fn discard(&mut self, range: Range<u64>) -> Result<(), Errno> {
+        let length = range.end - range.start;
+        self.check(range.start, length, PROT_NONE)
+            .map_err(|_| ENOMEM)?;
+        // SAFETY: the pages belong to the server.
+        unsafe { call(SYS_MADVISE, [range.start, length, MADV_DONTNEED.into()]) }?;
+        Ok(())
+    }
+
+    /// Removes a range from the list of regions, and returns the removed parts.
+    fn take(&mut self, range: Range<u64>) -> Vec<Region> {
+        self.split(range.start);
+        self.split(range.end);
+
+        let taken: Vec<Region> = self.regions(range).cloned().collect();
+        for region in &taken {
+            self.regions.remove(&region.range.start);
+        }
+        taken
+    }
+
+    /// Makes an address the border between two regions.
+    fn split(&mut self, address: u64) {
+        if let Some((_, region)) = self.regions.range_mut(..address).next_back()
+            && address < region.range.end
+        {
+            let upper = Region {
+                range: address..region.range.end,
+                offset: region.offset + (address - region.range.start),
+                ..region.clone()
+            };
+            region.range.end = address;
+            self.regions.insert(address, upper);
+        }
+    }
+
+    fn insert(&mut self, region: Region) {
+        // Allocators grow their memory in many small steps, which must not fill the list.
+        if let Some((_, lower)) = self.regions.range_mut(..region.range.start).next_back()
+            && lower.range.end == region.range.start
+            && lower.protection == region.protection
+            && lower.backing == Backing::Anonymous
+            && region.backing == Backing::Anonymous
+        {
+            lower.range.end = region.range.end;
+        } else {
+            self.regions.insert(region.range.start, region);
+        }
+    }
+
+    /// Checks that bytes are mapped. Unless `rights` is empty, they must have one of these rights.
+    fn check(&self, mut address: u64, length: u64, rights: u32) -> Result<(), Errno> {
+        let end = address.checked_add(length).ok_or(EFAULT)?;
+        while address < end {
+            let region = self.region(address).ok_or(EFAULT)?;
+            if rights != PROT_NONE && region.protection & rights == 0 {
+                return Err(EFAULT);
+            }
+            address = region.range.end;
+        }
+        Ok(())
+    }
+
+    /// Returns bytes of the server.
+    pub(crate) fn bytes(&self, address: u64, length: u64) -> Result<&[u8], Errno> {
+        if length == 0 {
+            return Ok(&[]);
+        }
+
+        self.check(address, length, PROT_READ | PROT_WRITE)?;
+        // SAFETY: the bytes are readable. They do not change during the borrow, because the loader
+        // needs a mutable node to write to them or to run the server.
+        Ok(unsafe { slice::from_raw_parts(pointer(address), length as usize) })
+    }
+
+    pub(crate) fn write(&mut self, address: u64, bytes: &[u8]) -> Result<(), Errno> {
+        self.check(address, bytes.len() as u64, PROT_WRITE)?;
+        // SAFETY: the memory is writable, and `bytes` cannot be borrowed from it.
+        unsafe { ptr::copy_nonoverlapping(bytes.as_ptr(), pointer(address), bytes.len()) };
+        Ok(())
+    }
+
+    /// Writes bytes even if their pages are read-only.
+    pub(crate) fn overwrite(&mut self, address: u64, bytes: &[u8]) -> Result<(), Errno> {
+        if self.write(address, bytes).is_ok() {
+            return Ok(());
+        }
+
+        self.check(address, bytes.len() as u64, PROT_NONE)?;
+        let pages = address / PAGE * PAGE..(address + bytes.len() as u64).next_multiple_of(PAGE);
+        protect(&pages, PROT_READ | PROT_WRITE)?;
+        // SAFETY: the memory is writable now, and `bytes` cannot be borrowed from it.
+        unsafe { ptr::copy_nonoverlapping(bytes.as_ptr(), pointer(address), bytes.len()) };
+
+        for region in self.regions(pages.clone()) {
+            let part = region.range.start.max(pages.start)..region.range.end.min(pages.end);
+            protect(&part, region.protection).expect("the pages had this protection before");
+        }
+        Ok(())
+    }
+
+    pub(crate) fn get<T: Plain>(&self, address: u64) -> Result<T, Errno> {
+        let bytes = self.bytes(address, size_of::<T>() as u64)?;
+        // SAFETY: the slice has the size of the type, and all bytes are valid for the type.
+        Ok(unsafe { bytes.as_ptr().cast::<T>().read_unaligned() })
+    }
+
+    pub(crate) fn put<T: Plain>(&mut self, address: u64, value: T) -> Result<(), Errno> {
+        // SAFETY: the value has no padding.
+        let bytes = unsafe { slice::from_raw_parts((&raw const value).cast(), size_of::<T>()) };
+        self.write(address, bytes)
+    }
+
+    /// Reads a value, unless the pointer is null.
+    pub(crate) fn get_optional<T: Plain>(&self, address: u64) -> Result<Option<T>, Errno> {
+        if address == 0 {
+            Ok(None)
+        } else {
+            self.get(address).map(Some)
+        }
+    }
+
+    /// Writes a value, unless the pointer is null.
+    pub(crate) fn put_optional<T: Plain>(&mut self, address: u64, value: T) -> Result<(), Errno> {
+        if address == 0 {
+            Ok(())
+        } else {
+            self.put(address, value)
+        }
+    }
+
+    /// Reads a C string without its final zero.
+    pub(crate) fn string(&self, mut address: u64) -> Result<Vec<u8>, Errno> {
+        let mut text = Vec::new();
+        loop {
+            let page = self.bytes(address, PAGE - address % PAGE)?;
+            let part = until_zero(page);
+            text.extend_from_slice(part);
+            if part.len() < page.len() {
+                return Ok(text);
+            }
+            address += page.len() as u64;
+        }
+    }
+}
+
+fn pointer(address: u64) -> *mut u8 {
+    ptr::with_exposed_provenance_mut(address as usize)
+}
+
+fn protect(range: &Range<u64>, protection: u32) -> Result<(), Errno> {
+    // SAFETY: each caller has checked that the pages belong to the server.
+    unsafe {
+        call(
+            SYS_MPROTECT,
+            [range.start, range.end - range.start, protection.into()],
+        )
+    }?;
+    Ok(())
+}

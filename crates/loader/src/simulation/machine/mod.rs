@@ -1,0 +1,22 @@
+//! The real processor, memory and kernel. Only these modules contain unsafe code.
+
+#![allow(unsafe_code)]
+
+pub(super) mod cpu;
+pub(super) mod filter;
+pub(super) mod heap;
+pub(super) mod kernel;
+pub(super) mod memory;
+#[cfg(any(program, clippy))]
+mod runtime;
+
+use core::ops::Range;
+
+/// The addresses of the loader's code and static variables. `layout.ld` has the same start.
+pub(super) const LOADER: Range<u64> = 0x6000_0000..0x6100_0000;
+
+/// The addresses of the loader's heap.
+pub(super) const HEAP: Range<u64> = 0x5020_0000_0000..0x5020_8000_0000;
+
+/// The first address that the kernel may use for the stack of the loader.
+pub(super) const KERNEL_AREA: u64 = 0x6800_0000_0000;

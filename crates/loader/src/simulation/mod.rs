@@ -1,0 +1,223 @@
+//! The program of the loader: a small kernel for one node.
+//!
+//! All state is in one [`Node`]. The loop in [`Node::run`] selects a thread, lets the processor run
+//! the thread until it makes a system call, and carries the call out. A call that cannot finish
+//! returns [`Stop::Wait`] and is tried again later. So a waiting thread consists only of its
+//! registers, and the loader needs no stack for it.
+
+mod calls;
+mod clock;
+mod control;
+mod disk_faults;
+mod elf;
+mod exec;
+mod linux;
+mod machine;
+mod open_files;
+mod outside;
+mod patch;
+mod paths;
+mod pause;
+mod probe;
+mod process;
+mod scheduler;
+mod spin;
+mod thread;
+mod vdso;
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use calls::locks::Lock;
+use calls::sockets::Network;
+use clock::Clock;
+use control::Control;
+use disk_faults::DiskFaults;
+use linux::{EINVAL, Errno};
+use machine::memory::Memory;
+use machine::{cpu, filter};
+use open_files::OpenFiles;
+use outside::Outside;
+use pause::Pause;
+use process::{Pid, Process};
+use scheduler::Scheduler;
+use thread::{Thread, Wait};
+
+use crate::disk::{Disk, InodeId};
+use crate::protocol::{Command, Launch, Report};
+use crate::random::Random;
+
+/// The id of the user and of the group that a server sees.
+const USER: u32 = 1000;
+
+/// The result of a system call.
+type Outcome<T = u64> = Result<T, Stop>;
+
+/// The reason why a system call has no result.
+#[derive(Clone, Copy, Debug)]
+enum Stop {
+    /// The call fails.
+    Error(Errno),
+    /// The call must wait, at most until a time. Then it is tried again.
+    Wait(Wait, Option<i64>),
+    /// The server must [pause](pause) before the call, which has had no effect yet.
+    Pause,
+    /// The call has replaced the registers of the thread, or has ended the thread.
+    NoReturn,
+}
+
+impl From<Errno> for Stop {
+    fn from(error: Errno) -> Stop {
+        Stop::Error(error)
+    }
+}
+
+/// A simulated machine with its processes.
+struct Node {
+    /// The index of this node in `hosts`.
+    index: u8,
+    hosts: Vec<String>,
+    control: Control,
+    clock: Clock,
+    random: Random,
+    /// A hash of all system calls, their results, and the bytes that they have written.
+    digest: u64,
+    /// The number of system calls so far.
+    calls: u64,
+    /// Whether each system call adds a line to the output.
+    traces: bool,
+    /// The state of a server that is still on the way to its point of restart.
+    pause: Option<Pause>,
+
+    disk: Disk,
+    disk_faults: DiskFaults,
+    /// The files that have ever had a shared mapping.
+    mapped_files: BTreeSet<InodeId>,
+    locks: Vec<Lock>,
+    outside: Outside,
+    files: OpenFiles,
+    network: Network,
+    probes: Vec<String>,
+
+    processes: BTreeMap<Pid, Process>,
+    /// The process of the server itself. The node ends with this process.
+    first_process: Pid,
+    /// The process that executes the loader now.
+    running: Pid,
+    /// The threads of all processes, in the order in which they get their turn.
+    threads: Vec<Thread>,
+    /// The last id of a process or thread.
+    last_id: Pid,
+    scheduler: Scheduler,
+}
+
+/// Confines this process, receives the description of the server, and runs the server.
+fn main() -> ! {
+    cpu::prepare();
+    filter::confine();
+
+    let mut control = Control::default();
+    let Some(Command::Start { launch }) = control.receive().pop() else {
+        panic!("the first command must start the server");
+    };
+
+    // The processes of a node share only the heap, so the node must not be on the stack.
+    let mut node = alloc::boxed::Box::new(Node::new(&launch, control));
+    node.start(*launch);
+    node.run()
+}
+
+impl Node {
+    fn new(launch: &Launch, control: Control) -> Node {
+        let pid = 1000 * (Pid::from(launch.node) + 1) + 100;
+        Node {
+            index: launch.node,
+            hosts: launch.hosts.clone(),
+            control,
+            clock: Clock::new(launch.now, launch.wall_offset),
+            random: Random::new(launch.seed),
+            digest: 0,
+            calls: 0,
+            traces: launch.traces,
+            pause: launch.pause_before.map(Pause::new),
+            disk: Disk::default(),
+            disk_faults: DiskFaults::default(),
+            mapped_files: BTreeSet::new(),
+            locks: Vec::new(),
+            outside: Outside::new(launch.mounts.clone()),
+            files: OpenFiles::default(),
+            network: Network::new(launch.node, launch.first_connection),
+            probes: launch.probes.clone(),
+            processes: BTreeMap::from([(pid, Process::default())]),
+            first_process: pid,
+            running: pid,
+            threads: alloc::vec![Thread::new(pid, pid)],
+            last_id: pid,
+            scheduler: Scheduler::default(),
+        }
+    }
+
+    fn process(&self) -> &Process {
+        &self.processes[&self.running]
+    }
+
+    fn process_mut(&mut self) -> &mut Process {
+        self.processes
+            .get_mut(&self.running)
+            .expect("the running process exists")
+    }
+
+    fn thread(&self) -> &Thread {
+        &self.threads[self.scheduler.current]
+    }
+
+    fn thread_mut(&mut self) -> &mut Thread {
+        &mut self.threads[self.scheduler.current]
+    }
+
+    fn memory(&self) -> &Memory {
+        &self.process().memory
+    }
+
+    fn memory_mut(&mut self) -> &mut Memory {
+        &mut self.process_mut().memory
+    }
+
+    /// Adds a number to the digest.
+    fn mix(&mut self, value: u64) {
+        let digest = self.digest ^ (self.digest >> 29) ^ value;
+        self.digest = digest.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    }
+
+    fn mix_bytes(&mut self, bytes: &[u8]) {
+        let (words, rest) = bytes.as_chunks();
+        for word in words {
+            self.mix(u64::from_le_bytes(*word));
+        }
+        for &byte in rest {
+            self.mix(byte.into());
+        }
+    }
+
+    fn random_bytes(&mut self, length: usize) -> Vec<u8> {
+        (0..length).map(|_| self.random.next() as u8).collect()
+    }
+
+    /// Reports something that the loader does not simulate. Returns the error for the server.
+    fn unsupported(&mut self, what: impl Into<String>, error: Errno) -> Stop {
+        self.control
+            .report(Report::Unsupported { what: what.into() });
+        Stop::Error(error)
+    }
+}
+
+/// Fails with `error` unless a condition is true.
+fn require(condition: bool, error: Errno) -> Outcome<()> {
+    if condition { Ok(()) } else { Err(error.into()) }
+}
+
+/// Fails with `EINVAL` if `flags` has other bits than `known`.
+fn require_flags(flags: u32, known: u32) -> Outcome<()> {
+    require(flags & !known == 0, EINVAL)
+}

@@ -1,0 +1,244 @@
+//! Descriptors, and the open files to which they refer.
+//!
+//! As in Linux, each process has a table of descriptors. Descriptors that were duplicated or
+//! inherited share an open file, with its position and flags.
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::ops::{Index, IndexMut};
+
+use super::calls::channels::{Event, Pipe, Timer};
+use super::calls::epoll::Epoll;
+use super::calls::files::File;
+use super::calls::sockets::Socket;
+use super::linux::*;
+use super::outside::Device;
+use super::{Node, Outcome, Stop};
+
+/// The number of descriptors that a process can have.
+pub(super) const MAX_DESCRIPTORS: i32 = 16_384;
+
+/// The index of an open file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct FileId(pub usize);
+
+/// An open file.
+pub(super) struct OpenFile {
+    pub object: Object,
+    /// The access mode, and flags such as `O_NONBLOCK`.
+    pub flags: u32,
+    /// The number of the last change that may have made the file readable.
+    pub read_change: u64,
+    /// The number of the last change that may have made the file writable.
+    pub write_change: u64,
+    /// The number of descriptors, calls and listeners that hold the file.
+    references: u32,
+}
+
+/// The thing behind an open file.
+pub(super) enum Object {
+    /// A file, folder or link with a path.
+    File(File),
+    Device(Device),
+    Pipe(Pipe),
+    Event(Event),
+    Timer(Timer),
+    Epoll(Epoll),
+    Socket(Box<Socket>),
+}
+
+impl OpenFile {
+    pub(super) fn is_readable(&self) -> bool {
+        self.flags & O_PATH == 0 && matches!(self.flags & O_ACCMODE, O_RDONLY | O_RDWR)
+    }
+
+    pub(super) fn is_writable(&self) -> bool {
+        matches!(self.flags & O_ACCMODE, O_WRONLY | O_RDWR)
+    }
+}
+
+/// The open files of all processes of a node.
+#[derive(Default)]
+pub(super) struct OpenFiles {
+    files: Vec<Option<OpenFile>>,
+    changes: u64,
+    /// The time at which the next timer expires.
+    pub next_timer: Option<i64>,
+}
+
+impl OpenFiles {
+    /// Adds a file with one reference.
+    pub(super) fn add(&mut self, object: Object, flags: u32) -> FileId {
+        let file = OpenFile {
+            object,
+            flags,
+            read_change: 0,
+            write_change: 0,
+            references: 1,
+        };
+
+        let index = self
+            .files
+            .iter()
+            .position(Option::is_none)
+            .unwrap_or_else(|| {
+                self.files.push(None);
+                self.files.len() - 1
+            });
+        self.files[index] = Some(file);
+        FileId(index)
+    }
+
+    /// Adds a reference to a file.
+    pub(super) fn hold(&mut self, id: FileId) -> FileId {
+        self[id].references += 1;
+        id
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (FileId, &OpenFile)> {
+        let files = self.files.iter().enumerate();
+        files.filter_map(|(index, file)| Some((FileId(index), file.as_ref()?)))
+    }
+
+    /// Returns the number of the last change.
+    pub(super) fn changes(&self) -> u64 {
+        self.changes
+    }
+
+    /// Lets all threads that wait for a change try their call again.
+    pub(super) fn announce_change(&mut self) {
+        self.changes += 1;
+    }
+
+    /// Announces that a file may have one of these events of `poll` now.
+    pub(super) fn notify(&mut self, id: FileId, events: u32) {
+        self.announce_change();
+        if events & EPOLLIN != 0 {
+            self[id].read_change = self.changes;
+        }
+        if events & EPOLLOUT != 0 {
+            self[id].write_change = self.changes;
+        }
+    }
+}
+
+impl Index<FileId> for OpenFiles {
+    type Output = OpenFile;
+
+    fn index(&self, id: FileId) -> &OpenFile {
+        self.files[id.0].as_ref().expect("the file is open")
+    }
+}
+
+impl IndexMut<FileId> for OpenFiles {
+    fn index_mut(&mut self, id: FileId) -> &mut OpenFile {
+        self.files[id.0].as_mut().expect("the file is open")
+    }
+}
+
+/// An entry in the table of a process.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Descriptor {
+    pub file: FileId,
+    pub closes_on_exec: bool,
+}
+
+/// The descriptors of a process, by their number.
+pub(super) type Descriptors = BTreeMap<i32, Descriptor>;
+
+impl Node {
+    /// Returns the file of a descriptor.
+    pub(super) fn file(&self, fd: i32) -> Outcome<FileId> {
+        Ok(self.process().descriptors.get(&fd).ok_or(EBADF)?.file)
+    }
+
+    /// Returns the file of a call that can wait. Later attempts get the file of the first attempt.
+    pub(super) fn file_of_call(&self, fd: i32) -> Outcome<FileId> {
+        match self.thread().call.file {
+            Some(file) => Ok(file),
+            None => self.file(fd),
+        }
+    }
+
+    /// Returns a wait for a file, or `EAGAIN` if the file must not block.
+    pub(super) fn wait_for_file(&mut self, id: FileId, until: Option<i64>) -> Stop {
+        if self.files[id].flags & O_NONBLOCK != 0 || self.has_passed(until) {
+            return EAGAIN.into();
+        }
+
+        if self.thread().call.file.is_none() {
+            self.thread_mut().call.file = Some(self.files.hold(id));
+        }
+        self.wait_for_change(until)
+    }
+
+    /// Opens an object. `flags` are those of `open`. Returns the new descriptor.
+    pub(super) fn add_file(&mut self, object: Object, flags: u32) -> Outcome {
+        let file = self.files.add(object, flags & !O_CLOEXEC);
+        self.add_descriptor(file, 0, flags & O_CLOEXEC != 0)
+    }
+
+    /// Moves a reference to the first free descriptor from `lowest` on, and returns its number.
+    pub(super) fn add_descriptor(
+        &mut self,
+        file: FileId,
+        lowest: i32,
+        closes_on_exec: bool,
+    ) -> Outcome {
+        let descriptors = &mut self.process_mut().descriptors;
+        let mut fd = lowest;
+        for (&used, _) in descriptors.range(lowest..) {
+            if used != fd {
+                break;
+            }
+            fd += 1;
+        }
+
+        if fd >= MAX_DESCRIPTORS {
+            self.release_file(file);
+            return Err(EMFILE.into());
+        }
+        descriptors.insert(
+            fd,
+            Descriptor {
+                file,
+                closes_on_exec,
+            },
+        );
+        Ok(fd as u64)
+    }
+
+    /// Removes a reference. The last reference closes the file.
+    pub(super) fn release_file(&mut self, id: FileId) {
+        self.files[id].references -= 1;
+        if self.files[id].references > 0 {
+            return;
+        }
+
+        match self.files[id].object {
+            Object::File(_) => self.unlock_file(id),
+            Object::Pipe(_) => self.close_pipe(id),
+            Object::Socket(_) => self.close_socket(id),
+            _ => {}
+        }
+
+        self.files.files[id.0] = None;
+        for file in self.files.files.iter_mut().flatten() {
+            if let Object::Epoll(epoll) = &mut file.object {
+                epoll.forget(id);
+            }
+        }
+    }
+
+    pub(super) fn open_standard_streams(&mut self) {
+        for (device, flags) in [
+            (Device::Null, O_RDONLY),
+            (Device::Output, O_WRONLY),
+            (Device::Output, O_WRONLY),
+        ] {
+            self.add_file(Object::Device(device), flags)
+                .expect("the table is empty");
+        }
+    }
+}

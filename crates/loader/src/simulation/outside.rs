@@ -1,0 +1,374 @@
+//! The files outside of the disk of a node. A server can only read them.
+//!
+//! Most of these files are real. Files that describe the machine, its user or its other processes
+//! have a fixed text or do not exist.
+
+use alloc::borrow::ToOwned;
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::rc::Rc;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::fmt::Write;
+
+use super::linux::*;
+use super::machine::kernel::{self, Descriptor};
+use super::machine::memory::Backing;
+use super::paths::join;
+use super::{Node, Outcome};
+use crate::protocol::{SECOND, START, address_of};
+
+/// The maximum number of real files that a process keeps open.
+const MAX_OPEN: usize = 200;
+
+/// The folders whose real content the server never sees.
+const HIDDEN: [&str; 4] = ["/proc", "/sys", "/dev", "/run"];
+
+const TEXTS: [(&str, &str); 21] = [
+    ("/etc/group", "root:x:0:\nserver:x:1000:\n"),
+    ("/etc/host.conf", ""),
+    ("/etc/machine-id", "00000000000000000000000000000001\n"),
+    (
+        "/etc/nsswitch.conf",
+        "passwd: files\ngroup: files\nhosts: files\n",
+    ),
+    (
+        "/etc/passwd",
+        "root:x:0:0::/root:/bin/sh\nserver:x:1000:1000::/node:/bin/sh\n",
+    ),
+    ("/etc/resolv.conf", ""),
+    ("/etc/timezone", "UTC\n"),
+    ("/proc/cpuinfo", "processor\t: 0\n\n"),
+    ("/proc/loadavg", "0.00 0.00 0.00 1/100 1000\n"),
+    (
+        "/proc/meminfo",
+        "MemTotal: 8388608 kB\nMemFree: 4194304 kB\nMemAvailable: 6291456 kB\nBuffers: 0 kB\n\
+         Cached: 2097152 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n",
+    ),
+    (
+        "/proc/net/if_inet6",
+        "00000000000000000000000000000001 01 80 10 80       lo\n",
+    ),
+    ("/proc/self/io", ""),
+    ("/proc/self/smaps", ""),
+    (
+        "/proc/self/stat",
+        "1 (server) R 0 1 1 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 100 67108864 4096 \
+         18446744073709551615 0 0 0 0 0 0 0 0 0 0 0 0 17 0 0 0 0 0 0\n",
+    ),
+    ("/proc/self/statm", "16384 4096 1024 256 0 2048 0\n"),
+    (
+        "/proc/stat",
+        "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 1699999000\n",
+    ),
+    ("/proc/sys/net/core/somaxconn", "4096\n"),
+    ("/proc/sys/vm/overcommit_memory", "1\n"),
+    ("/proc/uptime", "1000.00 1000.00\n"),
+    ("/sys/devices/system/cpu/online", "0\n"),
+    ("/sys/devices/system/cpu/possible", "0\n"),
+];
+
+const LINKS: [(&str, &str); 7] = [
+    ("/dev/fd", "/proc/self/fd"),
+    ("/dev/shm", "/tmp"),
+    ("/dev/stdin", "/proc/self/fd/0"),
+    ("/dev/stdout", "/proc/self/fd/1"),
+    ("/dev/stderr", "/proc/self/fd/2"),
+    ("/etc/localtime", "/usr/share/zoneinfo/UTC"),
+    ("/var/tmp", "/tmp"),
+];
+
+/// A file, folder or link outside of the disk.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Entry {
+    /// The absolute path, without links.
+    pub path: Vec<u8>,
+    pub source: Source,
+    /// The simulated number of the inode.
+    pub number: u64,
+    pub mode: u32,
+    pub size: u64,
+    /// The time of the last change, in nanoseconds since 1970.
+    pub modified: i64,
+}
+
+/// The origin of the content of an [`Entry`].
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Source {
+    /// A real file or folder with this real path.
+    Real(Vec<u8>),
+    Text(Vec<u8>),
+    Link(Vec<u8>),
+    Device(Device),
+    /// A folder that lists no entries, except for `/proc/self/fd`.
+    Folder,
+    /// A descriptor of the process that has no path, such as a pipe.
+    Descriptor(i32),
+}
+
+/// A character device.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Device {
+    Null,
+    Zero,
+    Random,
+    /// The standard output and standard error of the server.
+    Output,
+}
+
+/// The real files that the node has seen.
+#[derive(Debug)]
+pub(super) struct Outside {
+    /// Real paths, by the path that the server sees.
+    mounts: BTreeMap<Vec<u8>, Vec<u8>>,
+    /// The results of earlier lookups. They save real system calls.
+    entries: BTreeMap<Vec<u8>, Option<Rc<Entry>>>,
+    /// The simulated numbers of real inodes, which differ between machines.
+    numbers: BTreeMap<(u64, u64), u64>,
+}
+
+/// Returns the rest of a path that is equal to a folder or below it.
+fn below<'a>(path: &'a [u8], folder: &[u8]) -> Option<&'a [u8]> {
+    path.strip_prefix(folder)
+        .filter(|rest| matches!(rest.first(), None | Some(b'/')))
+}
+
+impl Outside {
+    pub(super) fn new(mounts: BTreeMap<String, String>) -> Outside {
+        let mounts = mounts
+            .into_iter()
+            .map(|(path, real)| (path.into(), real.into()));
+        Outside {
+            mounts: mounts.collect(),
+            entries: BTreeMap::new(),
+            numbers: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn has_mount(&self, path: &[u8]) -> bool {
+        self.mounts.contains_key(path)
+    }
+
+    fn real_entry(&mut self, path: &[u8]) -> Option<Rc<Entry>> {
+        if let Some(entry) = self.entries.get(path) {
+            return entry.clone();
+        }
+
+        let entry = self.examine(path).map(Rc::new);
+        self.entries.insert(path.to_vec(), entry.clone());
+        entry
+    }
+
+    fn examine(&mut self, path: &[u8]) -> Option<Entry> {
+        let mut mounts = self.mounts.iter();
+        let mounted = mounts.find_map(|(mount, real)| Some([real, below(path, mount)?].concat()));
+        let is_mounted = mounted.is_some();
+        let real = mounted.unwrap_or_else(|| path.to_vec());
+
+        let mut status = kernel::status(&real, false).ok()?;
+        let mut source = None;
+        if status.mode & S_IFMT == S_IFLNK {
+            // The server could not follow some links in a mount, so it sees their targets.
+            let target = kernel::read_link(&real).ok()?;
+            if is_mounted && (target.starts_with(b"..") || target.starts_with(b"/tmp/")) {
+                status = kernel::status(&real, true).ok()?;
+            } else {
+                source = Some(Source::Link(target));
+            }
+        }
+
+        // Even reading could change a real device, pipe or socket.
+        let kind = status.mode & S_IFMT;
+        if ![S_IFREG, S_IFDIR, S_IFLNK].contains(&kind) {
+            return None;
+        }
+
+        // The JVM and Python compare the times of installed files with their caches. The times of
+        // the user's files depend on the checkout.
+        let modified = if is_mounted {
+            START
+        } else {
+            status.modified * SECOND
+        };
+        let next = self.numbers.len() as u64 + 1;
+        Some(Entry {
+            path: path.to_vec(),
+            source: source.unwrap_or(Source::Real(real)),
+            number: *self.numbers.entry(status.identity).or_insert(next),
+            mode: kind
+                | if status.mode & 0o100 != 0 {
+                    0o755
+                } else {
+                    0o644
+                },
+            size: if kind == S_IFDIR { 4096 } else { status.size },
+            modified: if kind == S_IFDIR { START } else { modified },
+        })
+    }
+}
+
+impl Node {
+    /// Returns the entry with an absolute path without links.
+    pub(super) fn outside_entry(&mut self, path: &[u8]) -> Outcome<Option<Rc<Entry>>> {
+        let is_hidden = HIDDEN
+            .iter()
+            .any(|folder| below(path, folder.as_bytes()).is_some());
+        let may_be_fixed = is_hidden || path.starts_with(b"/etc/") || path == b"/var/tmp";
+        let source = match str::from_utf8(path) {
+            Ok(path) if may_be_fixed => self.fixed_source(path),
+            _ => None,
+        };
+
+        let Some(source) = source else {
+            return Ok(if is_hidden {
+                None
+            } else {
+                self.outside.real_entry(path)
+            });
+        };
+        let (mode, size) = match &source {
+            Source::Text(text) => (S_IFREG | 0o444, text.len()),
+            Source::Link(target) => (S_IFLNK | 0o777, target.len()),
+            Source::Device(_) => (S_IFCHR | 0o666, 0),
+            Source::Descriptor(_) => (S_IFIFO | 0o600, 0),
+            Source::Folder | Source::Real(_) => (S_IFDIR | 0o555, 0),
+        };
+        let number = path.iter().fold(0_u32, |hash, &byte| {
+            hash.wrapping_mul(131).wrapping_add(byte.into())
+        });
+
+        Ok(Some(Rc::new(Entry {
+            path: path.to_vec(),
+            source,
+            number: u64::from(number) + (1 << 32),
+            mode,
+            size: size as u64,
+            modified: START,
+        })))
+    }
+
+    fn fixed_source(&self, path: &str) -> Option<Source> {
+        let text = |text: String| Some(Source::Text(text.into_bytes()));
+        if let Some((_, content)) = TEXTS.iter().find(|(name, _)| *name == path) {
+            return text((*content).to_owned());
+        }
+        if let Some((_, target)) = LINKS.iter().find(|(name, _)| *name == path) {
+            return Some(Source::Link(target.as_bytes().to_vec()));
+        }
+
+        if let Some(fd) = path.strip_prefix("/proc/self/fd/") {
+            let fd = fd.parse().ok()?;
+            return match self.place_of(fd).ok()?.map(|place| self.path_of(&place)) {
+                Some(Ok(path)) => Some(Source::Link(path)),
+                _ => Some(Source::Descriptor(fd)),
+            };
+        }
+        if path
+            .strip_prefix("/proc/")
+            .is_some_and(|pid| pid.parse() == Ok(self.running))
+        {
+            return Some(Source::Link(b"self".to_vec()));
+        }
+
+        match path {
+            "/dev/null" => Some(Source::Device(Device::Null)),
+            "/dev/zero" => Some(Source::Device(Device::Zero)),
+            "/dev/random" | "/dev/urandom" => Some(Source::Device(Device::Random)),
+            "/etc/hostname" | "/proc/sys/kernel/hostname" => {
+                text(format!("{}\n", self.host_name()))
+            }
+            "/etc/hosts" => text(self.hosts_file()),
+            "/proc/self/cmdline" => Some(Source::Text(self.process().command_line.clone())),
+            "/proc/self/exe" => Some(Source::Link(self.process().program.clone())),
+            "/proc/self/maps" => text(self.maps_file()),
+            "/dev" | "/proc/self/fd" => Some(Source::Folder),
+            _ => {
+                let is_parent =
+                    |(name, _): &(&str, _)| below(name.as_bytes(), path.as_bytes()).is_some();
+                (TEXTS.iter().any(is_parent) || path == "/proc/sys/kernel")
+                    .then_some(Source::Folder)
+            }
+        }
+    }
+
+    pub(super) fn host_name(&self) -> &str {
+        &self.hosts[usize::from(self.index)]
+    }
+
+    fn hosts_file(&self) -> String {
+        let mut text = "127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n".to_owned();
+        for (index, host) in (0..).zip(&self.hosts) {
+            let _ = writeln!(text, "{} {host}", address_of(index));
+        }
+        text
+    }
+
+    /// Returns the text of `/proc/self/maps`, in which glibc looks for the stack.
+    fn maps_file(&self) -> String {
+        let mut text = String::new();
+        for region in self.memory().regions(0..u64::MAX) {
+            let _ = write!(text, "{:x}-{:x} ", region.range.start, region.range.end);
+            for (right, letter) in [(PROT_READ, 'r'), (PROT_WRITE, 'w'), (PROT_EXEC, 'x')] {
+                text.push(if region.protection & right != 0 {
+                    letter
+                } else {
+                    '-'
+                });
+            }
+
+            let name = match &region.backing {
+                Backing::Real { path } => String::from_utf8_lossy(path),
+                _ if region.range.contains(&(self.process().stack.end - 1)) => "[stack]".into(),
+                _ => "".into(),
+            };
+            let _ = writeln!(text, "p {:08x} 00:00 0 {name}", region.offset);
+        }
+        text
+    }
+
+    /// Returns the entries of a folder with their names, sorted by name.
+    pub(super) fn list_outside(&mut self, folder: &Entry) -> Outcome<Vec<(Vec<u8>, Rc<Entry>)>> {
+        let mut names = match &folder.source {
+            Source::Real(path) => {
+                let descriptor = Descriptor::open(path)?;
+                let names = descriptor.list();
+                descriptor.close();
+                names?
+            }
+            _ if folder.path == b"/proc/self/fd" => self
+                .process()
+                .descriptors
+                .keys()
+                .map(|fd| fd.to_string().into())
+                .collect(),
+            _ => Vec::new(),
+        };
+        names.retain(|name| name != b"." && name != b"..");
+        names.sort_unstable();
+
+        let mut entries = Vec::new();
+        for name in names {
+            if let Some(entry) = self.outside_entry(&join(&folder.path, &name))? {
+                entries.push((name, entry));
+            }
+        }
+        Ok(entries)
+    }
+
+    /// Returns a real descriptor, which stays valid until the next call of this function.
+    pub(super) fn open_real(&mut self, path: &[u8]) -> Outcome<Descriptor> {
+        let open = &mut self.process_mut().real_files;
+        if let Some(descriptor) = open.get(path) {
+            return Ok(*descriptor);
+        }
+
+        if open.len() == MAX_OPEN {
+            for descriptor in core::mem::take(open).into_values() {
+                descriptor.close();
+            }
+        }
+        let descriptor = Descriptor::open(path)?;
+        open.insert(path.to_vec(), descriptor);
+        Ok(descriptor)
+    }
+}

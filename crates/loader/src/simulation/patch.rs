@@ -1,0 +1,179 @@
+//! Replaces system calls by jumps to the loader, because the signal of the filter is slow.
+//!
+//! A jump needs five bytes, and `syscall` has two. So the loader patches only two sequences, which
+//! cover the C library and Go. It does so when the call first traps.
+//!
+//! ```text
+//! mov eax, NUMBER; syscall     the jump replaces `mov`
+//! syscall; cmp rax, -4096      the jump replaces `syscall` and a part of `cmp`
+//! ```
+//!
+//! In the second case, the loader carries out the comparison itself when the call returns.
+
+use alloc::vec::Vec;
+
+use super::linux::*;
+use super::machine::cpu::{self, General};
+use super::machine::memory::Backing;
+use super::{Node, Outcome, require};
+use crate::disk::PAGE;
+
+/// The size of the instruction `syscall`, in bytes.
+pub(super) const SYSCALL_SIZE: u64 = 2;
+
+/// The size of the instruction `cmp rax, OPERAND`, in bytes.
+const CMP_SIZE: u64 = 6;
+
+/// The room for the code between a patched call and the loader, in bytes.
+const STUB_SIZE: u64 = 48;
+
+/// The maximum distance between a call and its stub, in bytes. A jump reaches twice as far.
+const REACH: u64 = 1 << 30;
+
+/// The number of bytes before and after a call in which the loader looks for jumps into the patch.
+const NEIGHBOURHOOD: u64 = 2048;
+
+/// Returns code that works like `syscall` at the address before `next`.
+///
+/// The operand of an overwritten comparison travels in r11. It is 0 if there is no comparison.
+pub(super) fn call_code(next: u64, operand: u32) -> Vec<u8> {
+    [
+        // mov rcx, NEXT
+        &[0x48, 0xb9][..],
+        &next.to_le_bytes(),
+        // mov r11d, OPERAND
+        &[0x41, 0xbb],
+        &operand.to_le_bytes(),
+        // jmp [rip], followed by the address
+        &[0xff, 0x25, 0, 0, 0, 0],
+        &cpu::entry_address().to_le_bytes(),
+    ]
+    .concat()
+}
+
+/// Carries out the overwritten instruction `cmp rax, OPERAND`.
+pub(super) fn compare(registers: &mut General, operand: u32) {
+    const CARRY: u64 = 1 << 0;
+    const ZERO: u64 = 1 << 6;
+    const SIGN: u64 = 1 << 7;
+    const OVERFLOW: u64 = 1 << 11;
+
+    let operand = i64::from(operand as i32);
+    let (difference, overflows) = (registers.rax as i64).overflowing_sub(operand);
+    for (flag, is_set) in [
+        (CARRY, registers.rax < operand as u64),
+        (ZERO, difference == 0),
+        (SIGN, difference < 0),
+        (OVERFLOW, overflows),
+    ] {
+        registers.flags = registers.flags & !flag | if is_set { flag } else { 0 };
+    }
+    registers.rip += CMP_SIZE;
+}
+
+/// Returns whether any bytes of `code` look like a jump to the offset `target`.
+fn has_jump_to(code: &[u8], target: usize) -> bool {
+    (0..code.len()).any(|start| {
+        let (length, distance) = match code[start..] {
+            [0x70..=0x7f | 0xeb, distance, ..] => (2, i32::from(distance as i8)),
+            [0xe9, a, b, c, d, ..] => (5, i32::from_le_bytes([a, b, c, d])),
+            [0x0f, 0x80..=0x8f, a, b, c, d, ..] => (6, i32::from_le_bytes([a, b, c, d])),
+            _ => return false,
+        };
+        (start + length).checked_add_signed(distance as isize) == Some(target)
+    })
+}
+
+impl Node {
+    /// Patches the call that the current thread has just made. Returns the operand of the
+    /// comparison, if the patch has overwritten it. Fails if the call cannot be patched.
+    pub(super) fn patch_call(&mut self) -> Outcome<Option<u32>> {
+        let General {
+            rip: next,
+            rax: number,
+            ..
+        } = self.thread().registers.general;
+
+        // Generated code can move. Unwinders recognise the return from a signal by its bytes.
+        let region = self.memory().region(next).ok_or(EFAULT)?;
+        require(matches!(region.backing, Backing::Real { .. }), EINVAL)?;
+        require(number != SYS_RT_SIGRETURN, EINVAL)?;
+
+        let start = region.range.start.max(next - NEIGHBOURHOOD);
+        let end = region.range.end.min(next + NEIGHBOURHOOD);
+        let code = self.memory().bytes(start, end - start)?;
+        let (before, after) = code.split_at((next - start) as usize);
+
+        let (site, stub, operand) = match (before, after) {
+            // With the prefix 0x41, the instruction would set r8d.
+            ([.., prefix, 0xb8, a, b, c, d, _, _], _)
+                if *prefix != 0x41 && u64::from(u32::from_le_bytes([*a, *b, *c, *d])) == number =>
+            {
+                let stub = [&[0xb8, *a, *b, *c, *d][..], &call_code(next, 0)].concat();
+                (next - SYSCALL_SIZE - 5, stub, None)
+            }
+            (_, [0x48, 0x3d, low, 0xf0, 0xff, 0xff, ..]) if !has_jump_to(code, before.len()) => {
+                let operand = u32::from_le_bytes([*low, 0xf0, 0xff, 0xff]);
+                (next - SYSCALL_SIZE, call_code(next, operand), Some(operand))
+            }
+            _ => return Err(EINVAL.into()),
+        };
+
+        let address = self.allocate_stub(site)?;
+        self.memory_mut().overwrite(address, &stub)?;
+
+        let distance = address.wrapping_sub(site + 5) as u32;
+        let jump = [&[0xe9][..], &distance.to_le_bytes()].concat();
+        self.memory_mut().overwrite(site, &jump)?;
+        Ok(operand)
+    }
+
+    /// Returns the address of a new stub that a jump at `site` can reach.
+    fn allocate_stub(&mut self, site: u64) -> Outcome {
+        for area in &mut self.process_mut().patch_areas {
+            if area.start.abs_diff(site) < REACH && area.start + STUB_SIZE <= area.end {
+                area.start += STUB_SIZE;
+                return Ok(area.start - STUB_SIZE);
+            }
+        }
+
+        let area = self.memory().find_free(2 * PAGE, site / PAGE * PAGE)?;
+        require(site - area.start < REACH, ENOMEM)?;
+        self.map_anonymous(area.clone(), PROT_READ | PROT_EXEC)?;
+
+        self.process_mut()
+            .patch_areas
+            .push(area.start + STUB_SIZE..area.end);
+        Ok(area.start)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_comparison_tells_errors_from_results() {
+        for (result, is_below, is_equal) in
+            [(0, true, false), (-4096, false, true), (-11, false, false)]
+        {
+            let mut registers = General {
+                rax: i64::cast_unsigned(result),
+                flags: 0x41,
+                ..General::default()
+            };
+            compare(&mut registers, -4096_i32 as u32);
+            assert_eq!(
+                (registers.flags & 1 != 0, registers.flags & 0x40 != 0),
+                (is_below, is_equal)
+            );
+        }
+    }
+
+    #[test]
+    fn short_and_long_jumps_are_found() {
+        assert!(has_jump_to(&[0x90, 0x90, 0xeb, 0xfd], 1));
+        assert!(has_jump_to(&[0x0f, 0x84, 1, 0, 0, 0, 0x90, 0x90], 7));
+        assert!(!has_jump_to(&[0x90, 0x90, 0xeb, 0xfd], 0));
+    }
+}

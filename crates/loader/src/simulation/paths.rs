@@ -1,0 +1,271 @@
+//! Finds the file to which a path leads.
+//!
+//! `/node` and `/tmp` are on the disk of the node. All other paths are [outside](super::outside).
+
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+
+use super::linux::*;
+use super::open_files::Object;
+use super::outside::{Entry, Source};
+use super::{Node, Outcome, Stop, require};
+use crate::disk::{HOME, InodeId, Kind, Name, TEMPORARY};
+
+/// The paths of the two folders on the disk.
+const ROOTS: [(&[u8], InodeId); 2] = [(b"/node", HOME), (b"/tmp", TEMPORARY)];
+
+/// The maximum number of symbolic links in one path.
+const MAX_LINKS: u32 = 40;
+
+const MAX_NAME: usize = 255;
+const MAX_PATH: usize = 4095;
+
+/// A file, folder or link.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Place {
+    Disk(InodeId),
+    Outside(Rc<Entry>),
+}
+
+/// The result of a path whose last part may not exist.
+#[derive(Debug)]
+pub(super) struct Lookup {
+    /// The folder that contains the last part.
+    pub folder: Place,
+    /// The last part. It is `.` for the root.
+    pub name: Vec<u8>,
+    pub place: Option<Place>,
+    /// Whether a slash follows the last part.
+    pub has_slash: bool,
+}
+
+impl Lookup {
+    /// Returns whether the last part is `.` or `..`.
+    pub(super) fn is_dot(&self) -> bool {
+        self.name == b"." || self.name == b".."
+    }
+}
+
+/// Returns the path of an entry in a folder.
+pub(super) fn join(folder: &[u8], name: &[u8]) -> Vec<u8> {
+    [folder.strip_suffix(b"/").unwrap_or(folder), b"/", name].concat()
+}
+
+impl Node {
+    /// Returns the place of a path that is relative to a descriptor. `follows` says whether a
+    /// symbolic link at the end of the path is followed.
+    pub(super) fn find(&mut self, fd: i32, path: &[u8], follows: bool) -> Outcome<Place> {
+        let lookup = self.resolve(fd, path, follows || path.ends_with(b"/"))?;
+        let place = lookup.place.ok_or(ENOENT)?;
+        require(!lookup.has_slash || self.is_folder(&place), ENOTDIR)?;
+        Ok(place)
+    }
+
+    /// Works like [`Node::find`], but accepts a path whose last part does not exist.
+    pub(super) fn resolve(&mut self, fd: i32, path: &[u8], follows: bool) -> Outcome<Lookup> {
+        require(path.len() <= MAX_PATH, ENAMETOOLONG)?;
+        let start = match path.first() {
+            None => return Err(ENOENT.into()),
+            Some(b'/') => self.root(),
+            Some(_) if fd == AT_FDCWD => self.process().folder.clone(),
+            Some(_) => self.place_of(fd)?.ok_or(ENOTDIR)?,
+        };
+        self.walk(start, path, follows, &mut 0)
+    }
+
+    /// Returns the place behind a descriptor, or `None` for an object such as a socket.
+    pub(super) fn place_of(&self, fd: i32) -> Outcome<Option<Place>> {
+        match &self.files[self.file(fd)?].object {
+            Object::File(file) => Ok(Some(file.place.clone())),
+            _ => Ok(None),
+        }
+    }
+
+    fn root(&mut self) -> Place {
+        self.place_at(b"/")
+            .expect("the root is readable")
+            .expect("the root exists")
+    }
+
+    fn walk(
+        &mut self,
+        start: Place,
+        path: &[u8],
+        follows: bool,
+        links: &mut u32,
+    ) -> Outcome<Lookup> {
+        let start = if path.starts_with(b"/") {
+            self.root()
+        } else {
+            start
+        };
+        let has_slash = path.ends_with(b"/");
+        let mut lookup = Lookup {
+            folder: start.clone(),
+            name: b".".to_vec(),
+            place: Some(start),
+            has_slash,
+        };
+
+        let mut parts = path
+            .split(|&byte| byte == b'/')
+            .filter(|part| !part.is_empty())
+            .peekable();
+        while let Some(name) = parts.next() {
+            let folder = lookup.place.ok_or(ENOENT)?;
+            require(self.is_folder(&folder), ENOTDIR)?;
+            require(name.len() <= MAX_NAME, ENAMETOOLONG)?;
+            let place = self.child(&folder, name)?;
+
+            let target = match &place {
+                Some(place) if follows || parts.peek().is_some() => self.link_target(place),
+                _ => None,
+            };
+            if let Some(target) = target {
+                *links += 1;
+                require(*links <= MAX_LINKS, ELOOP)?;
+                lookup = self.walk(folder, &target, true, links)?;
+                lookup.has_slash |= has_slash;
+            } else {
+                lookup = Lookup {
+                    folder,
+                    name: name.to_vec(),
+                    place,
+                    has_slash,
+                };
+            }
+        }
+        Ok(lookup)
+    }
+
+    fn child(&mut self, folder: &Place, name: &[u8]) -> Outcome<Option<Place>> {
+        match (folder, name) {
+            (_, b".") => Ok(Some(folder.clone())),
+            (Place::Disk(HOME | TEMPORARY), b"..") => Ok(Some(self.root())),
+            (Place::Disk(inode), b"..") => Ok(Some(Place::Disk(self.parent(*inode)))),
+            (Place::Disk(TEMPORARY), _) if self.outside.has_mount(&join(b"/tmp", name)) => {
+                self.place_at(&join(b"/tmp", name))
+            }
+            (Place::Disk(inode), _) => {
+                let name = Name {
+                    folder: *inode,
+                    text: name.to_vec(),
+                };
+                Ok(self.look_up(&name).map(Place::Disk))
+            }
+            (Place::Outside(entry), b"..") => {
+                let slash = entry.path.iter().rposition(|&byte| byte == b'/');
+                self.place_at(&entry.path[..slash.unwrap_or(0).max(1)])
+            }
+            (Place::Outside(entry), _) => self.place_at(&join(&entry.path, name)),
+        }
+    }
+
+    /// Returns the place with a path that has no links and does not lead into the disk.
+    fn place_at(&mut self, path: &[u8]) -> Outcome<Option<Place>> {
+        match ROOTS.iter().find(|(root, _)| *root == path) {
+            Some((_, inode)) => Ok(Some(Place::Disk(*inode))),
+            None => Ok(self.outside_entry(path)?.map(Place::Outside)),
+        }
+    }
+
+    /// Returns the parent of a folder. The two roots of the disk are their own parents.
+    pub(super) fn parent(&self, folder: InodeId) -> InodeId {
+        match self.disk.inode(folder).kind {
+            Kind::Folder { parent, .. } => parent,
+            _ => panic!("only folders have a parent"),
+        }
+    }
+
+    /// Returns the text of a symbolic link, or `None` for other places.
+    pub(super) fn link_target(&self, place: &Place) -> Option<Vec<u8>> {
+        match place {
+            Place::Disk(inode) => match &self.disk.inode(*inode).kind {
+                Kind::Link { target } => Some(target.clone()),
+                _ => None,
+            },
+            Place::Outside(entry) => match &entry.source {
+                Source::Link(target) => Some(target.clone()),
+                _ => None,
+            },
+        }
+    }
+
+    /// Returns the kind and the permissions of a place, as `stat` shows them.
+    pub(super) fn mode(&self, place: &Place) -> u32 {
+        match place {
+            Place::Outside(entry) => entry.mode,
+            Place::Disk(inode) => {
+                let inode = self.disk.inode(*inode);
+                let kind = match inode.kind {
+                    Kind::File { .. } => S_IFREG,
+                    Kind::Folder { .. } => S_IFDIR,
+                    Kind::Link { .. } => S_IFLNK,
+                    Kind::Socket => S_IFSOCK,
+                };
+                kind | inode.mode
+            }
+        }
+    }
+
+    pub(super) fn is_folder(&self, place: &Place) -> bool {
+        self.mode(place) & S_IFMT == S_IFDIR
+    }
+
+    /// Returns an absolute path of a place. Fails if the place has no name.
+    pub(super) fn path_of(&self, place: &Place) -> Outcome<Vec<u8>> {
+        let wanted = match place {
+            Place::Outside(entry) => return Ok(entry.path.clone()),
+            Place::Disk(inode) => *inode,
+        };
+
+        let mut open: Vec<_> = ROOTS
+            .iter()
+            .map(|(path, inode)| (path.to_vec(), *inode))
+            .collect();
+        while let Some((path, inode)) = open.pop() {
+            if inode == wanted {
+                return Ok(path);
+            }
+            for (name, child) in self.disk.entries(inode).into_iter().flatten() {
+                open.push((join(&path, name), *child));
+            }
+        }
+        Err(ENOENT.into())
+    }
+
+    /// Returns the name on the disk that a call wants to create, rename or remove.
+    pub(super) fn name_to_change(&mut self, lookup: &Lookup) -> Outcome<Name> {
+        match (&lookup.folder, &lookup.place) {
+            (Place::Disk(folder), None | Some(Place::Disk(_))) => {
+                require(self.disk.inode(*folder).links > 0, ENOENT)?;
+                Ok(Name {
+                    folder: *folder,
+                    text: lookup.name.clone(),
+                })
+            }
+            _ => Err(self.refuse_change(&join(&self.path_of(&lookup.folder)?, &lookup.name))),
+        }
+    }
+
+    /// Returns the inode that a call wants to change.
+    pub(super) fn inode_to_change(&mut self, place: &Place) -> Outcome<InodeId> {
+        match place {
+            Place::Disk(inode) => Ok(*inode),
+            Place::Outside(entry) => Err(self.refuse_change(&entry.path)),
+        }
+    }
+
+    fn refuse_change(&mut self, path: &[u8]) -> Stop {
+        // Servers tune the kernel through these folders, and expect that they may lack the right.
+        if path.starts_with(b"/proc/") || path.starts_with(b"/sys/") {
+            return EACCES.into();
+        }
+
+        let path = alloc::string::String::from_utf8_lossy(path);
+        self.unsupported(
+            alloc::format!("writing outside of the folder: {path}"),
+            EACCES,
+        )
+    }
+}

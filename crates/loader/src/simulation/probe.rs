@@ -1,0 +1,130 @@
+//! Calls the function `mf_observe` of a preloaded library, which describes the state of the server.
+
+use alloc::vec::Vec;
+
+use super::linux::*;
+use super::paths::Place;
+use super::process::Pid;
+use super::thread::Thread;
+use super::{Node, Outcome, Stop, elf, vdso};
+use crate::protocol::Report;
+
+/// The number of the system call with which the function returns to the loader.
+pub(super) const SYS_PROBE_RETURNS: u64 = 0x4d46;
+
+/// The id of the thread that runs the function.
+const PROBE_THREAD: Pid = 99;
+
+/// The maximum length of the text, in bytes.
+const MAX_TEXT: u64 = 4096;
+
+const STACK_SIZE: u64 = 256 << 10;
+
+/// The probe of a process.
+#[derive(Clone, Debug)]
+pub(super) struct Probe {
+    function: u64,
+    /// The end of the stack of the function, and the start of the buffer for its text.
+    buffer: u64,
+    /// The last text that the controller has received.
+    text: Vec<u8>,
+}
+
+impl Node {
+    /// Looks for the function in a file whose start the server has just mapped at `address`.
+    pub(super) fn find_probe(&mut self, file: &Place, address: u64) -> Outcome<()> {
+        if self.probes.is_empty() || self.process().probe.is_some() {
+            return Ok(());
+        }
+
+        for path in self.probes.clone() {
+            if self.find(AT_FDCWD, path.as_bytes(), true).ok().as_ref() != Some(file) {
+                continue;
+            }
+
+            let library = self.read_place(file, 0, u64::MAX)?;
+            if let Some(offset) = elf::find_symbol(&library, b"mf_observe") {
+                let memory = self.allocate(STACK_SIZE + MAX_TEXT, PROT_READ | PROT_WRITE)?;
+                self.process_mut().probe = Some(Probe {
+                    function: address + offset,
+                    buffer: memory.start + STACK_SIZE,
+                    text: Vec::new(),
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs the function on a thread of its own, while all threads of the server wait.
+    pub(super) fn run_probe(&mut self) {
+        let Some(Probe {
+            function, buffer, ..
+        }) = self.process().probe
+        else {
+            return;
+        };
+
+        let return_address = self.process().vdso + vdso::PROBE_RETURN;
+        if self.memory_mut().put(buffer - 8, return_address).is_err() {
+            self.unsupported("a server that unmaps the stack of its probe", EFAULT);
+            return;
+        }
+
+        // The function borrows the thread-local variables of the first thread.
+        self.unload_thread();
+        let mut thread = Thread::new(PROBE_THREAD, self.running);
+        thread
+            .extended
+            .set_thread_pointer(self.threads[0].extended.thread_pointer());
+        thread.signals.blocked = u64::MAX;
+        let registers = &mut thread.registers.general;
+        (registers.rip, registers.rsp) = (function, buffer - 8);
+        (registers.rdi, registers.rsi) = (buffer, MAX_TEXT);
+
+        let before = self.scheduler.clone();
+        self.threads.push(thread);
+        self.scheduler.current = self.threads.len() - 1;
+        while self.threads.iter().any(|thread| thread.id == PROBE_THREAD) {
+            if self.thread().waiting.is_some() {
+                self.unsupported("a probe that waits", EAGAIN);
+                self.remove_threads(|thread| thread.id == PROBE_THREAD);
+            } else {
+                self.step();
+            }
+        }
+
+        self.process_mut().loaded = None;
+        self.scheduler = before;
+    }
+
+    /// Returns whether the current thread runs the probe.
+    pub(super) fn is_in_probe(&self) -> bool {
+        self.threads
+            .get(self.scheduler.current)
+            .is_some_and(|thread| thread.id == PROBE_THREAD)
+    }
+
+    /// Ends the thread of the probe, which has written `length` bytes.
+    pub(super) fn finish_probe(&mut self, length: u64) -> Outcome {
+        if !self.is_in_probe() {
+            return Err(ENOSYS.into());
+        }
+
+        let process = self.process_mut();
+        let probe = process.probe.as_mut().expect("the probe runs");
+        let text = process
+            .memory
+            .bytes(probe.buffer, length.min(MAX_TEXT))?
+            .to_vec();
+        if text != probe.text {
+            probe.text.clone_from(&text);
+            self.control.report(Report::Observes { text });
+        }
+        if length > MAX_TEXT {
+            self.unsupported("a probe with more than 4096 bytes of text", EINVAL);
+        }
+
+        self.remove_threads(|thread| thread.id == PROBE_THREAD);
+        Err(Stop::NoReturn)
+    }
+}

@@ -1,0 +1,331 @@
+//! Decides which thread runs. A thread runs until it waits or yields, and then the next thread in
+//! a circle gets its turn. So the order is the same in each run.
+
+use super::calls::signals::Info;
+use super::linux::*;
+use super::machine::cpu::{self, Fault, TICKS_PER_SECOND, Trap};
+use super::machine::heap;
+use super::process::Pid;
+use super::thread::{Thread, Wait};
+use super::{Node, Stop};
+use crate::protocol::{Ending, HANG_SECONDS, MILLISECOND};
+
+/// The longest sleep that passes without the controller. Runtimes sleep this briefly while they
+/// wait for their own threads.
+const MAX_NAP: i64 = MILLISECOND / 10;
+
+/// The maximum number of such sleeps in one run.
+const MAX_NAPS: u32 = 10;
+
+/// The number of system calls after which a thread that never waits lets the others run.
+const CALLS_PER_TURN: u32 = 10_000;
+
+/// The number of times in one run that threads may yield or poll in vain. After that, they sleep
+/// instead, because they probably wait for the network.
+const MAX_IDLE_ROUNDS: u32 = 10_000;
+
+/// The number of such rounds after which a thread probably waits for a late thread.
+const MAX_LATE_ROUNDS: u32 = 1000;
+
+/// The state of the scheduler. A run lasts until all threads wait.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Scheduler {
+    /// The index of the thread that runs, or that is tried first.
+    pub current: usize,
+    /// Whether the current thread gives up its turn after this call.
+    pub yields: bool,
+    /// A number that grows whenever a thread may have changed memory.
+    pub progress: u64,
+    /// The number of runs in which only one thread may run.
+    pub late_runs: u8,
+    /// The process that `fork` has created, and that has no real process yet. The child
+    /// writes its id to the address, unless the address is 0.
+    pub new_child: Option<(Pid, u64)>,
+    /// The thread that may run while the others are late.
+    only: Option<Pid>,
+    calls_in_turn: u32,
+    naps: u32,
+    idle_rounds: u32,
+    /// The processor time of this run, in the units of [`cpu::ticks`].
+    ticks: u32,
+}
+
+impl Node {
+    /// Runs the server until it ends.
+    pub(super) fn run(&mut self) -> ! {
+        let mut ticks = cpu::ticks();
+        loop {
+            self.select_thread();
+            self.step();
+
+            // Both processes would free the values of an active function, so the fork comes here.
+            if let Some((child, address)) = self.scheduler.new_child.take() {
+                self.create_real_process(child, address);
+            }
+
+            let before = core::mem::replace(&mut ticks, cpu::ticks());
+            self.add_processor_time(ticks - before);
+        }
+    }
+
+    /// Ends the server if it has used too much processor time in this run.
+    fn add_processor_time(&mut self, ticks: u32) {
+        self.scheduler.ticks += ticks;
+        if self.scheduler.ticks >= HANG_SECONDS * TICKS_PER_SECOND {
+            self.end(Ending::Hang);
+        }
+    }
+
+    /// Makes a thread of this real process the current thread. Other processes or the controller
+    /// may have their turn first.
+    fn select_thread(&mut self) {
+        if core::mem::take(&mut self.scheduler.yields) {
+            self.scheduler.current += 1;
+        }
+
+        loop {
+            let count = self.threads.len();
+            let mut circle = (0..count).map(|step| (self.scheduler.current + step) % count);
+            let next = circle.find(|&index| self.may_run(&self.threads[index]));
+
+            let process = match next {
+                Some(index) => {
+                    self.scheduler.current = index;
+                    self.thread().process
+                }
+                None => self.first_process,
+            };
+            if process != self.running {
+                self.switch_process(process);
+            } else if next.is_some() {
+                return;
+            } else {
+                self.idle();
+            }
+        }
+    }
+
+    fn switch_process(&mut self, to: Pid) {
+        let own = self.running;
+        self.save_all_mappings();
+        self.running = to;
+        heap::switch_process(self, own, to);
+        self.load_all_mappings();
+    }
+
+    fn may_run(&self, thread: &Thread) -> bool {
+        let is_late =
+            self.scheduler.late_runs > 0 && self.scheduler.only.is_some_and(|id| id != thread.id);
+        !is_late && self.can_run(thread)
+    }
+
+    /// Returns whether a thread can run, or should try its system call again.
+    fn can_run(&self, thread: &Thread) -> bool {
+        let Some((wait, until)) = thread.waiting else {
+            return true;
+        };
+
+        let has_happened = match wait {
+            Wait::Change { seen } => seen != self.files.changes(),
+            Wait::Spin { seen, .. } => seen != self.scheduler.progress,
+            Wait::Futex { .. } => thread.call.is_woken,
+            Wait::Sleep | Wait::Disk => false,
+        };
+        has_happened
+            || self.has_passed(until)
+            || (wait != Wait::Disk && thread.signals.may_have_signal)
+    }
+
+    /// Lets time pass, because no thread can run.
+    fn idle(&mut self) {
+        let now = self.clock.now;
+        let mut until = self.files.next_timer;
+        for thread in &self.threads {
+            let time = match thread.waiting {
+                Some((_, time)) if !self.can_run(thread) => time,
+                // The thread is late.
+                _ => Some(now),
+            };
+            until = until.into_iter().chain(time).min();
+        }
+
+        if let Some(until) = until
+            && (now + 1..=now + MAX_NAP).contains(&until)
+            && self.scheduler.naps < MAX_NAPS
+        {
+            self.scheduler.naps += 1;
+            return self.advance_clock(until);
+        }
+        if self.pass_time_for_spinning_threads(until) {
+            return;
+        }
+
+        let scheduler = &mut self.scheduler;
+        scheduler.late_runs = scheduler.late_runs.saturating_sub(1);
+        scheduler.only = None;
+        scheduler.naps = 0;
+        scheduler.idle_rounds = 0;
+        scheduler.ticks = 0;
+        self.clock.reads = 0;
+
+        self.check_children();
+        self.wait_for_controller(until);
+    }
+
+    /// Lets the current thread run until it needs the loader, and handles the reason.
+    pub(super) fn step(&mut self) {
+        let mut was_spinning = false;
+        match self.thread_mut().waiting.take() {
+            Some((Wait::Spin { .. }, _)) => was_spinning = true,
+            Some(_) if !self.attempt_call() => return,
+            _ => {}
+        }
+
+        self.scheduler.only = Some(self.thread().id);
+        if self.thread().signals.may_have_signal {
+            self.deliver_signals();
+        }
+
+        self.load_thread();
+        let Some(trap) = self.run_thread(was_spinning) else {
+            return;
+        };
+        self.scheduler.progress += 1;
+        self.thread_mut().spins_since = None;
+
+        match trap {
+            Trap::Call | Trap::PatchedCall => {
+                self.begin_call(trap == Trap::PatchedCall);
+                self.attempt_call();
+            }
+            Trap::Fault(fault) => self.handle_fault(fault),
+            Trap::Timer | Trap::Step => unreachable!("`run_thread` handles these traps"),
+        }
+    }
+
+    /// Runs the current thread until it makes a call or fails. Returns `None` if it spins.
+    ///
+    /// The timer comes at other instructions in each run. So it must not change anything, unless
+    /// the thread spins.
+    fn run_thread(&mut self, was_spinning: bool) -> Option<Trap> {
+        let start = cpu::ticks();
+        let mut examines = was_spinning;
+        loop {
+            let trap = if examines {
+                self.examine_loop()?
+            } else {
+                cpu::run(&mut self.thread_mut().registers, false)
+            };
+
+            match trap {
+                Trap::Step => examines = false,
+                Trap::Timer if cpu::ticks() - start > HANG_SECONDS * TICKS_PER_SECOND => {
+                    self.end(Ending::Hang);
+                }
+                Trap::Timer => examines = cpu::ticks() - start > 1,
+                _ => return Some(trap),
+            }
+        }
+    }
+
+    /// Puts the extended registers of the current thread into the processor.
+    fn load_thread(&mut self) {
+        let id = Some(self.thread().id);
+        if self.process().loaded != id {
+            self.unload_thread();
+            self.thread().extended.load();
+            self.process_mut().loaded = id;
+            self.scheduler.calls_in_turn = 0;
+        }
+
+        self.scheduler.calls_in_turn += 1;
+        if self.scheduler.calls_in_turn > CALLS_PER_TURN && self.scheduler.late_runs == 0 {
+            self.scheduler.calls_in_turn = 0;
+            self.scheduler.yields = true;
+        }
+    }
+
+    /// Updates the extended registers of all threads of this process, so that they can be read and
+    /// changed.
+    pub(super) fn unload_thread(&mut self) {
+        let loaded = self.process_mut().loaded.take();
+        if let Some(thread) = self
+            .threads
+            .iter_mut()
+            .find(|thread| Some(thread.id) == loaded)
+        {
+            thread.extended.save();
+        }
+    }
+
+    /// Lets other threads run after a call that has found nothing to do. Returns a wait if threads
+    /// have done this too often.
+    pub(super) fn yield_thread(&mut self) -> Result<(), Stop> {
+        let end = self.thread().call.start + MILLISECOND;
+        let scheduler = &mut self.scheduler;
+        scheduler.idle_rounds += 1;
+        if scheduler.idle_rounds > MAX_LATE_ROUNDS {
+            scheduler.late_runs = 0;
+        }
+        if scheduler.idle_rounds > MAX_IDLE_ROUNDS && self.clock.now < end {
+            return Err(Stop::Wait(Wait::Sleep, Some(end)));
+        }
+
+        scheduler.yields = true;
+        Ok(())
+    }
+
+    /// Returns a wait for the next change of any descriptor, lock or process.
+    pub(super) fn wait_for_change(&self, until: Option<i64>) -> Stop {
+        Stop::Wait(
+            Wait::Change {
+                seen: self.files.changes(),
+            },
+            until,
+        )
+    }
+
+    fn handle_fault(&mut self, fault: Fault) {
+        const RDTSC: &[u8] = &[0x0f, 0x31];
+        const RDTSCP: &[u8] = &[0x0f, 0x01, 0xf9];
+
+        let rip = self.thread().registers.general.rip;
+        let is_at = |code: &&[u8]| self.memory().bytes(rip, code.len() as u64) == Ok(code);
+        let instruction = [RDTSC, RDTSCP].into_iter().find(is_at);
+
+        match instruction {
+            // The counter of the processor counts nanoseconds of the simulation.
+            Some(code) if fault.signal == SIGSEGV && fault.code == SI_KERNEL => {
+                let count = self.read_clock(CLOCK_MONOTONIC) as u64;
+                let registers = &mut self.thread_mut().registers.general;
+                registers.rax = count & 0xffff_ffff;
+                registers.rdx = count >> 32;
+                if code == RDTSCP {
+                    registers.rcx = 0;
+                }
+                registers.rip += code.len() as u64;
+            }
+            _ => {
+                self.mix(rip);
+                self.force_signal(Info::from(fault));
+            }
+        }
+    }
+
+    /// Removes the threads for which `ends` returns true.
+    pub(super) fn remove_threads(&mut self, ends: impl Fn(&Thread) -> bool) {
+        for index in (0..self.threads.len()).rev() {
+            if !ends(&self.threads[index]) {
+                continue;
+            }
+
+            let thread = self.threads.remove(index);
+            if let Some(file) = thread.call.file {
+                self.release_file(file);
+            }
+            if index < self.scheduler.current {
+                self.scheduler.current -= 1;
+            }
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! The state of a thread.
+
+use alloc::boxed::Box;
+
+use super::calls::signals::ThreadSignals;
+use super::machine::cpu::{Extended, Registers};
+use super::open_files::FileId;
+use super::process::Pid;
+
+/// A thread of the server. All threads of a process take turns on one real thread.
+#[derive(Clone)]
+pub(super) struct Thread {
+    pub id: Pid,
+    pub process: Pid,
+    pub registers: Registers,
+    /// The other registers. They are outdated while the thread is loaded into the processor.
+    pub extended: Box<Extended>,
+    /// The reason why the thread cannot run, and the time at which it tries again anyway.
+    pub waiting: Option<(Wait, Option<i64>)>,
+    /// The system call that the thread has begun.
+    pub call: Call,
+    pub signals: ThreadSignals,
+    /// The futex that tells the C library about the end of the thread, or 0.
+    pub clear_at_exit: u64,
+    /// The time since which the thread spins, and the address of the loop.
+    pub spins_since: Option<(i64, u64)>,
+}
+
+impl Thread {
+    pub(super) fn new(id: Pid, process: Pid) -> Thread {
+        Thread {
+            id,
+            process,
+            registers: Registers::default(),
+            extended: Extended::new(),
+            waiting: None,
+            call: Call::default(),
+            signals: ThreadSignals::default(),
+            clear_at_exit: 0,
+            spins_since: None,
+        }
+    }
+}
+
+/// The state that a system call keeps between its attempts.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Call {
+    /// The time of the first attempt. Relative timeouts count from this time.
+    pub start: i64,
+    /// Whether an earlier attempt had to wait.
+    pub has_waited: bool,
+    /// Whether another thread has woken the futex.
+    pub is_woken: bool,
+    /// The number of bytes that earlier attempts have transferred.
+    pub done: u64,
+    /// The file for which the call waits. It stays open if another thread closes the descriptor.
+    pub file: Option<FileId>,
+    /// The operand of the instruction `cmp` that a [patch](super::patch) has overwritten.
+    pub compares_with: Option<u32>,
+}
+
+/// The event for which a thread waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Wait {
+    /// Only time or a signal ends the wait.
+    Sleep,
+    /// A slow disk, which signals do not interrupt.
+    Disk,
+    /// Any change of a descriptor, a lock or a process after the change with this number.
+    Change { seen: u64 },
+    /// A futex. The thread with the lowest `order` has waited longest.
+    Futex { address: u64, bits: u32, order: u64 },
+    /// The thread [spins](super::spin) until another thread makes progress.
+    Spin { seen: u64, has_pause: bool },
+}

@@ -1,0 +1,383 @@
+//! One running copy of the cluster: its processes with their clocks and disks, the network and the
+//! clients.
+
+mod requests;
+mod time;
+mod traffic;
+
+use std::collections::BTreeSet;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io;
+use std::rc::Rc;
+
+use modelfuzz_adapter::cluster::Movement;
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::Trace;
+use modelfuzz_loader::disk::Disk;
+use modelfuzz_loader::protocol::{Command, Ending, Launch, Port, Report, START};
+
+use requests::Client;
+pub(crate) use requests::Request;
+
+use crate::client::{Protocol, Reply};
+use crate::faults::{Crash, Faults};
+use crate::network::{Host, Network};
+use crate::output::Output;
+use crate::problems::Problems;
+use crate::process::{Loader, Process};
+use crate::restart::Restarts;
+
+/// The maximum number of answers in a row that a process gets to its own calls. Further answers
+/// wait until time passes.
+const MAX_ANSWERS: usize = 100;
+
+/// The state of a node outside of its process.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Node {
+    /// The time of the node, in nanoseconds since 1970.
+    clock: i64,
+    /// The difference between the wall clock of the node and `clock`.
+    wall_offset: i64,
+    /// The time that the process knows. It is behind if time has passed without a timer.
+    known_time: i64,
+    /// The time until which the process waits.
+    next_timer: Option<i64>,
+    /// The answers that the process has not received yet.
+    answers: Vec<Command>,
+    /// Whether the server has running children, which a copy would not have.
+    has_children: bool,
+    /// The disk of a node that is down. A running process has its disk in its memory.
+    disk: Option<Rc<Disk>>,
+    restarts: u32,
+    pub is_upgraded: bool,
+    client: Client,
+    listens: BTreeSet<Port>,
+    pub faults: Faults,
+}
+
+/// The process of each node, unless the node is down. A clone has no processes.
+#[derive(Debug, Default)]
+struct Processes(Vec<Option<Process>>);
+
+impl Clone for Processes {
+    fn clone(&self) -> Processes {
+        Processes(self.0.iter().map(|_| None).collect())
+    }
+}
+
+/// One copy of the cluster.
+#[derive(Clone, Debug)]
+pub(crate) struct Cluster {
+    /// The servers, and then the client program if there is one.
+    pub nodes: Vec<Node>,
+    processes: Processes,
+    /// The number of servers.
+    size: u8,
+    pub network: Network,
+    protocol: Protocol,
+    problems: Problems,
+    /// The last reply to a request that forms the cluster.
+    pub form_reply: Option<Reply>,
+    /// The last reply to a client that was an error or had no usable result.
+    pub ignored_reply: Option<String>,
+    /// The description of the first server that ended by itself.
+    pub failure: Option<String>,
+    /// A hash of all system calls of the processes.
+    pub hash: u64,
+    /// The number of times that a process ran. It estimates the cost of an execution.
+    pub runs: usize,
+    /// The recorded movements of messages, if recording is enabled.
+    pub movements: Option<Vec<Movement>>,
+    pub output: Output,
+}
+
+impl Cluster {
+    /// Creates a cluster of `size` servers, none of which has started yet.
+    pub(crate) fn new(size: u8, protocol: Protocol, output: Output, problems: Problems) -> Cluster {
+        Cluster {
+            nodes: Vec::new(),
+            processes: Processes::default(),
+            size,
+            network: Network::new(size),
+            protocol,
+            problems,
+            form_reply: None,
+            ignored_reply: None,
+            failure: None,
+            hash: 0,
+            runs: 0,
+            movements: None,
+            output,
+        }
+    }
+
+    /// Starts the servers and then the client program, and lets each run until it waits.
+    pub(crate) fn start(
+        &mut self,
+        loader: &Loader,
+        launches: Vec<Launch>,
+        trace: &mut Trace,
+    ) -> io::Result<()> {
+        for launch in &launches {
+            self.nodes.push(Node {
+                clock: START,
+                wall_offset: launch.wall_offset,
+                ..Node::default()
+            });
+            self.processes.0.push(None);
+        }
+
+        for (id, launch) in (0..).map(NodeId).zip(launches) {
+            let (process, reports) = loader.start(launch)?;
+            self.processes.0[id.index()] = Some(process);
+            self.handle(id, reports, trace);
+        }
+        Ok(())
+    }
+
+    /// Copies all processes, their files and the network.
+    pub(crate) fn copy(&mut self) -> io::Result<Cluster> {
+        let mut copy = self.clone();
+        for (process, original) in copy.processes.0.iter_mut().zip(&mut self.processes.0) {
+            *process = original.as_mut().map(Process::copy).transpose()?;
+        }
+        Ok(copy)
+    }
+
+    /// Returns whether a copy of the cluster behaves like the cluster.
+    pub(crate) fn can_copy(&self) -> bool {
+        !self.nodes.iter().any(|node| node.has_children)
+    }
+
+    /// Ends all processes, which frees their memory for the next copy.
+    pub(crate) fn end_processes(&mut self) {
+        self.processes.0.fill_with(|| None);
+    }
+
+    pub(crate) fn size(&self) -> u8 {
+        self.size
+    }
+
+    /// Lists the servers.
+    pub(crate) fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (0..self.size).map(NodeId)
+    }
+
+    /// Returns the node of the client program. Schedules do not see this node.
+    fn client_program(&self) -> Option<NodeId> {
+        (self.nodes.len() > self.size.into()).then_some(NodeId(self.size))
+    }
+
+    pub(crate) fn pids(&self) -> impl Iterator<Item = libc::pid_t> {
+        self.processes.0.iter().flatten().map(|process| process.pid)
+    }
+
+    pub(crate) fn is_up(&self, id: NodeId) -> bool {
+        self.processes.0[id.index()].is_some()
+    }
+
+    /// Returns the current disk of a node.
+    pub(crate) fn disk(&mut self, id: NodeId) -> io::Result<Disk> {
+        match (
+            &mut self.processes.0[id.index()],
+            &self.nodes[id.index()].disk,
+        ) {
+            (Some(process), _) => process.disk(),
+            (None, Some(disk)) => Ok(Disk::clone(disk)),
+            (None, None) => Err(io::Error::other("its disk is lost")),
+        }
+    }
+
+    /// Fails if a server has ended by itself.
+    pub(crate) fn check_running(&self) -> Result<(), String> {
+        self.failure.clone().map_or(Ok(()), Err)
+    }
+
+    /// Lets a node carry out commands and run until it waits. Calls that fail at once are answered
+    /// in the same run.
+    pub(crate) fn run(
+        &mut self,
+        id: NodeId,
+        new_commands: impl IntoIterator<Item = Command>,
+        trace: &mut Trace,
+    ) {
+        if !self.is_up(id) {
+            return;
+        }
+
+        let node = &mut self.nodes[id.index()];
+        let mut commands = node.faults.take_commands();
+        if node.known_time < node.clock {
+            commands.push(Command::Time { now: node.clock });
+        }
+        commands.append(&mut node.answers);
+        commands.extend(new_commands);
+
+        for round in 1.. {
+            let Some(process) = &mut self.processes.0[id.index()] else {
+                return;
+            };
+            self.runs += 1;
+            match process.run(&commands) {
+                Ok(reports) => self.handle(id, reports, trace),
+                Err(error) => return self.lose_control(id, &error),
+            }
+
+            let answers = &mut self.nodes[id.index()].answers;
+            if answers.is_empty() || round == MAX_ANSWERS {
+                return;
+            }
+            commands = std::mem::take(answers);
+        }
+    }
+
+    fn handle(&mut self, id: NodeId, reports: Vec<Report>, trace: &mut Trace) {
+        for report in reports {
+            let node = &mut self.nodes[id.index()];
+            match report {
+                Report::Listens { port } => {
+                    node.listens.insert(port);
+                    self.network.listen(id, port);
+                }
+                Report::StopsListening { port } => {
+                    node.listens.remove(&port);
+                }
+                Report::Connects {
+                    connection,
+                    from,
+                    to,
+                } => self.handle_connect(id, connection, from, to),
+                Report::Sends { connection, bytes } => {
+                    self.handle_bytes(id, connection, bytes, trace)
+                }
+                Report::Finishes { connection } => self.handle_end(id, connection, false),
+                Report::Closes { connection } => self.handle_end(id, connection, true),
+                Report::Datagram { from, to, bytes } => self.handle_datagram(id, from, to, bytes),
+
+                Report::Prints { bytes } => self.output.print(id, &bytes, trace),
+                Report::Observes { text } => self.output.observe(id, &text, trace),
+                Report::Unsupported { what } => self.problems.add_unsupported(what),
+
+                Report::Waits {
+                    now,
+                    until,
+                    digest,
+                    has_children,
+                } => {
+                    node.clock = node.clock.max(now);
+                    node.known_time = now;
+                    node.next_timer = until;
+                    node.has_children = has_children;
+                    self.add_to_hash((id.0, digest));
+                }
+                Report::Ended { now, ending } => {
+                    node.clock = node.clock.max(now);
+                    self.handle_ending(id, ending, trace);
+                }
+                Report::Paused { .. }
+                | Report::Copied { .. }
+                | Report::Disk { .. }
+                | Report::Broken { .. } => {
+                    return self
+                        .lose_control(id, &io::Error::other("its process sends a wrong report"));
+                }
+            }
+        }
+    }
+
+    fn add_to_hash(&mut self, value: impl Hash) {
+        let mut hasher = DefaultHasher::new();
+        (self.hash, value).hash(&mut hasher);
+        self.hash = hasher.finish();
+    }
+
+    /// Stops a node whose server has ended. This is a failure, unless a fault explains it.
+    fn handle_ending(&mut self, id: NodeId, ending: Ending, trace: &mut Trace) {
+        self.output.finish_line(id);
+        if let Some(crash) = self.nodes[id.index()].faults.explain(ending) {
+            return self.crash(id, crash, trace);
+        }
+
+        if Some(id) == self.client_program() {
+            self.problems.add_error(
+                self.output
+                    .describe_ending("the client program", id, ending),
+            );
+        } else if self.failure.is_none() {
+            self.failure = Some(self.output.describe_ending("a server", id, ending));
+        }
+        self.stop(id, Crash::Keep);
+    }
+
+    fn lose_control(&mut self, id: NodeId, error: &io::Error) {
+        self.problems.add_lost_control(error);
+        self.processes.0[id.index()] = None;
+    }
+
+    /// Crashes a running node.
+    pub(crate) fn crash(&mut self, id: NodeId, crash: Crash, trace: &mut Trace) {
+        self.output.finish_line(id);
+        self.stop(id, crash);
+        trace.push(crash.event(id));
+    }
+
+    /// Ends the process of a node, keeps its disk and closes its connections.
+    fn stop(&mut self, id: NodeId, crash: Crash) {
+        let mut disk = match self.disk(id) {
+            Ok(disk) => disk,
+            Err(error) => return self.lose_control(id, &error),
+        };
+        self.processes.0[id.index()] = None;
+
+        let node = &mut self.nodes[id.index()];
+        disk.set_time(node.clock, node.clock + node.wall_offset);
+        match crash {
+            Crash::Keep => {}
+            Crash::Tear { variant } => disk.tear(variant),
+            Crash::Lose => disk.lose_power(),
+        }
+
+        node.disk = Some(Rc::new(disk));
+        node.next_timer = None;
+        node.has_children = false;
+        node.answers.clear();
+        node.listens.clear();
+        node.faults.end_process();
+
+        // A loss of power also takes the packets that the node has sent.
+        self.lose_client(id);
+        self.network.crash(Host::Node(id), crash != Crash::Keep);
+    }
+
+    /// Starts a crashed node again.
+    pub(crate) fn restart(
+        &mut self,
+        id: NodeId,
+        restarts: &mut Restarts,
+        trace: &mut Trace,
+    ) -> io::Result<()> {
+        let node = &mut self.nodes[id.index()];
+        let disk = node
+            .disk
+            .take()
+            .ok_or_else(|| io::Error::other("its disk is lost"))?;
+        let (process, reports) = restarts.copy(id, node.is_upgraded, node.restarts, &disk)?;
+        self.processes.0[id.index()] = Some(process);
+        node.restarts += 1;
+
+        // Packets for the connections of earlier processes may still be on their way.
+        let commands = [
+            Command::Resume {
+                disk: Box::new(Rc::unwrap_or_clone(disk)),
+                first_connection: u64::from(node.restarts) << 32,
+            },
+            Command::WallClock {
+                offset: node.wall_offset,
+            },
+            Command::Time { now: node.clock },
+        ];
+        self.handle(id, reports, trace);
+        self.run(id, commands, trace);
+        Ok(())
+    }
+}

@@ -1,0 +1,118 @@
+//! Lets time pass for one node or for the whole cluster.
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::Trace;
+use modelfuzz_loader::protocol::{Command, MILLISECOND};
+
+use super::{Cluster, Node};
+
+/// The maximum number of deliveries and timers in one call of [`Cluster::operate`].
+pub(super) const MAX_OPERATIONS: usize = 50_000;
+
+/// The time by which a message can be late in [`Cluster::operate`], in nanoseconds. It saves
+/// switches between processes: a node that has nothing to send can let several of its timers fire
+/// before other nodes continue.
+const MAX_LATENCY: i64 = 50 * MILLISECOND;
+
+impl Node {
+    /// Returns the time of the node, in nanoseconds since 1970.
+    pub(crate) fn clock(&self) -> i64 {
+        self.clock
+    }
+
+    /// Returns the time at which the process wants to run again.
+    fn wakes_at(&self) -> Option<i64> {
+        if self.answers.is_empty() {
+            self.next_timer
+        } else {
+            Some(self.clock)
+        }
+    }
+}
+
+impl Cluster {
+    /// Moves the clock of a node forward to at least `time`, and to its next timer if `time` comes
+    /// before that.
+    ///
+    /// If the node then has nothing to report, its timers up to `until` fire, too.
+    pub(crate) fn pass_time(&mut self, id: NodeId, time: i64, until: i64, trace: &mut Trace) {
+        let node = &mut self.nodes[id.index()];
+        node.clock = node.wakes_at().map_or(time, |timer| timer.max(time));
+
+        let command = (until > node.clock).then_some(Command::RunTimers { until });
+        self.run(id, command, trace);
+    }
+
+    /// Moves the wall clock of a node by some nanoseconds. Its other clocks do not change.
+    pub(crate) fn jump(&mut self, id: NodeId, distance: i64, trace: &mut Trace) {
+        let node = &mut self.nodes[id.index()];
+        node.wall_offset += distance;
+
+        let offset = node.wall_offset;
+        self.run(id, [Command::WallClock { offset }], trace);
+    }
+
+    /// Lets the cluster work without new faults for `duration` nanoseconds, or until a server ends.
+    ///
+    /// Messages arrive soon and in the order in which they were sent, and timers fire in time.
+    pub(crate) fn operate(&mut self, duration: i64, trace: &mut Trace) {
+        self.operate_until(duration, |_| false, trace);
+    }
+
+    /// Works like [`Cluster::operate`], but also stops when `is_done` returns true.
+    pub(crate) fn operate_until(
+        &mut self,
+        duration: i64,
+        is_done: impl Fn(&Cluster) -> bool,
+        trace: &mut Trace,
+    ) {
+        // The clocks of the nodes can differ, so the time that has passed on each node counts.
+        let starts: Vec<i64> = self.nodes.iter().map(|node| node.clock).collect();
+
+        for _ in 0..MAX_OPERATIONS {
+            if self.failure.is_some() || is_done(self) {
+                return;
+            }
+            if let Some((from, to)) = self.network.oldest(|_, _| true) {
+                self.deliver(from, to, trace);
+                continue;
+            }
+
+            let timers = self.timers_since(&starts);
+            let Some(&(time, id)) = timers.first() else {
+                break;
+            };
+            if time > duration {
+                break;
+            }
+
+            // The node may run alone until shortly after the next timer of another node.
+            let until = match timers.get(1) {
+                Some((next, _)) => duration.min(next + MAX_LATENCY),
+                None => duration,
+            };
+            let start = starts[id.index()];
+            self.pass_time(id, start + time, start + until, trace);
+        }
+
+        // The rest of the time passes without timers, also for nodes that are down.
+        for (node, start) in self.nodes.iter_mut().zip(starts) {
+            node.clock = node.clock.max(start + duration);
+        }
+    }
+
+    /// Lists the next timer of each node, relative to its time in `starts`. The earliest is first.
+    fn timers_since(&self, starts: &[i64]) -> Vec<(i64, NodeId)> {
+        let mut timers = Vec::new();
+        for (id, node) in (0..).map(NodeId).zip(&self.nodes) {
+            if let Some(timer) = node.wakes_at().filter(|_| self.is_up(id)) {
+                // Time must pass even for a server whose timer is always due.
+                let time = timer.max(node.clock + MILLISECOND);
+                timers.push((time - starts[id.index()], id));
+            }
+        }
+
+        timers.sort_unstable();
+        timers
+    }
+}

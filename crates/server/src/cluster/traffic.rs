@@ -1,0 +1,247 @@
+//! Passes packets from the processes to the network, and back.
+
+use std::net::SocketAddr;
+
+use modelfuzz_adapter::cluster::{Moved, Movement};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_loader::protocol::{Command, Connection};
+
+use super::Cluster;
+use crate::message::{self, Step};
+use crate::network::{End, Host, Packet};
+
+impl Cluster {
+    /// Returns whether a socket of a node receives connections or datagrams for an address.
+    fn listens(&self, id: NodeId, is_udp: bool, to: SocketAddr) -> bool {
+        self.nodes[id.index()]
+            .listens
+            .iter()
+            .any(|port| port.receives(is_udp, to))
+    }
+
+    /// Returns whether both nodes are servers. Schedules see only the packets between servers.
+    pub(super) fn are_servers(&self, from: NodeId, to: NodeId) -> bool {
+        from.0 < self.size && to.0 < self.size
+    }
+
+    pub(super) fn handle_connect(
+        &mut self,
+        id: NodeId,
+        connection: Connection,
+        from: SocketAddr,
+        to: SocketAddr,
+    ) {
+        match self.receiver(id, false, to) {
+            Some(receiver) => self.send(
+                End::node(id, connection),
+                receiver,
+                Packet::Connect { from, to },
+            ),
+            None => self.nodes[id.index()]
+                .answers
+                .push(Command::Refused { connection }),
+        }
+    }
+
+    pub(super) fn handle_datagram(
+        &mut self,
+        id: NodeId,
+        from: SocketAddr,
+        to: SocketAddr,
+        bytes: Vec<u8>,
+    ) {
+        // Nobody repeats a datagram, so a partition loses it.
+        if let Some(receiver) = self.receiver(id, true, to)
+            && !self.network.is_cut(id, receiver)
+        {
+            // Each datagram is its own stream, so schedules can drop and reorder it.
+            let end = End::node(id, self.network.new_connection());
+            self.send(end, receiver, Packet::Datagram { from, to, bytes });
+        }
+    }
+
+    fn receiver(&self, sender: NodeId, is_udp: bool, to: SocketAddr) -> Option<NodeId> {
+        self.network
+            .owner(is_udp, to)
+            .filter(|&id| id != sender && id.index() < self.nodes.len())
+    }
+
+    /// Passes the bytes that a node sent to the clients, or puts them into the network.
+    pub(super) fn handle_bytes(
+        &mut self,
+        id: NodeId,
+        connection: Connection,
+        bytes: Vec<u8>,
+        trace: &mut Trace,
+    ) {
+        let from = End::node(id, connection);
+        match self.network.destination(from) {
+            Some(Host::Client) => self.reply(id, &bytes, trace),
+            Some(Host::Node(to)) => {
+                if self.are_servers(id, to) {
+                    self.output
+                        .add_messages(Step::Send, from, to, &bytes, trace);
+                }
+                self.send(from, to, Packet::Data(bytes));
+            }
+            None => {}
+        }
+    }
+
+    /// Handles the end of the bytes of a node, which may have closed the whole connection.
+    pub(super) fn handle_end(&mut self, id: NodeId, connection: Connection, is_closed: bool) {
+        let from = End::node(id, connection);
+        match self.network.destination(from) {
+            Some(Host::Client) => {
+                // The client closes its end, too.
+                self.lose_client(id);
+                if !is_closed {
+                    self.nodes[id.index()]
+                        .answers
+                        .push(Command::Closed { connection });
+                }
+            }
+            Some(Host::Node(to)) => self.send(
+                from,
+                to,
+                if is_closed {
+                    Packet::Close
+                } else {
+                    Packet::Finish
+                },
+            ),
+            None => {}
+        }
+    }
+
+    fn send(&mut self, from: End, to: NodeId, packet: Packet) {
+        let content = self.movements.as_ref().map(|_| message::describe(&packet));
+        let number = self.network.send(from, Host::Node(to), packet);
+
+        if let (Some(content), Host::Node(sender)) = (content, from.host) {
+            self.record_movement(
+                number,
+                sender,
+                to,
+                Moved::Sent {
+                    content,
+                    waits: false,
+                },
+            );
+        }
+    }
+
+    fn record_movement(&mut self, message: u64, from: NodeId, to: NodeId, what: Moved) {
+        if self.are_servers(from, to)
+            && let Some(movements) = &mut self.movements
+        {
+            movements.push(Movement {
+                message,
+                from,
+                to,
+                what,
+            });
+        }
+    }
+
+    /// Delivers the next packet from one node to another. The link must have a packet.
+    pub(crate) fn deliver(&mut self, from: NodeId, to: NodeId, trace: &mut Trace) {
+        let next = self.network.take(Host::Node(from), Host::Node(to));
+        let (end, number, packet) = next.expect("the link has a packet");
+
+        // Without a spec of the user, deliveries are the events that measure coverage.
+        let is_visible = self.are_servers(from, to);
+        if is_visible && !self.output.has_events() {
+            let event = Event::new("Deliver")
+                .with("i", Value::Node(from))
+                .with("j", Value::Node(to))
+                .with("m", message::describe(&packet));
+            trace.push(event);
+        }
+        let arrives = self.is_up(to);
+        self.record_movement(
+            number,
+            from,
+            to,
+            if arrives {
+                Moved::Delivered
+            } else {
+                Moved::Lost
+            },
+        );
+
+        let command = match (packet, self.network.peer(end).map(|peer| peer.id)) {
+            (
+                Packet::Connect {
+                    from: source,
+                    to: target,
+                },
+                _,
+            ) => {
+                return self.connect(from, end.id, source, to, target, trace);
+            }
+            (Packet::Datagram { from, to, bytes }, _) => Command::Datagram { from, to, bytes },
+            (Packet::Data(bytes), Some(connection)) => {
+                if arrives && is_visible {
+                    self.output
+                        .add_messages(Step::Deliver, end, to, &bytes, trace);
+                }
+                Command::Deliver { connection, bytes }
+            }
+            (Packet::Finish, Some(connection)) => Command::Finished { connection },
+            (Packet::Close, Some(connection)) => {
+                self.network.remove(end);
+                Command::Closed { connection }
+            }
+            // The connection was closed while the packet was on its way.
+            (_, None) => return,
+        };
+        self.run(to, [command], trace);
+    }
+
+    /// Delivers a request to open a connection. The caller learns the result at once.
+    fn connect(
+        &mut self,
+        caller: NodeId,
+        connection: Connection,
+        from: SocketAddr,
+        id: NodeId,
+        to: SocketAddr,
+        trace: &mut Trace,
+    ) {
+        if !self.listens(id, false, to) {
+            return self.run(caller, [Command::Refused { connection }], trace);
+        }
+
+        let accepted = self.network.new_connection();
+        self.network
+            .establish(End::node(caller, connection), End::node(id, accepted));
+        self.run(
+            id,
+            [Command::Accept {
+                connection: accepted,
+                from,
+                to,
+            }],
+            trace,
+        );
+        self.run(caller, [Command::Connected { connection }], trace);
+    }
+
+    /// Loses the next datagram from one node to another, or breaks the connection that would
+    /// deliver next. TCP loses data only with the whole connection.
+    pub(crate) fn drop_next(&mut self, from: NodeId, to: NodeId, trace: &mut Trace) {
+        let end = self
+            .network
+            .next_end(Host::Node(from), Host::Node(to))
+            .expect("the link has packets");
+
+        for (message, packet) in self.network.cut(end) {
+            self.record_movement(message, from, to, Moved::Lost);
+            if let Packet::Connect { .. } = packet {
+                self.run(from, [Command::Refused { connection: end.id }], trace);
+            }
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! The first files of a node, which the key `files` of the cluster file names.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_loader::disk::{Change, Disk, HOME, InodeId, Kind, Name};
+
+use crate::cluster_file::ClusterFile;
+
+/// The maximum depth of a copied folder. A link to a parent folder would never end.
+const MAX_DEPTH: usize = 32;
+
+/// A file or folder of a node.
+#[derive(Debug)]
+pub(crate) struct Entry {
+    /// The path in the folder of the node.
+    pub path: String,
+    pub content: Content,
+    pub is_executable: bool,
+}
+
+#[derive(Debug)]
+pub(crate) enum Content {
+    /// A text with placeholders.
+    Text(String),
+    Binary(Vec<u8>),
+    Folder,
+}
+
+/// Reads the files and folders of a node. Returns a message for the user if this fails.
+pub(crate) fn read(file: &ClusterFile, node: NodeId) -> Result<Vec<Entry>, String> {
+    let mut entries = Vec::new();
+    for (path, source) in &file.files {
+        let source = file.folder.join(file.fill_names(source, node));
+        read_entry(path, &source, 0, &mut entries)?;
+    }
+    Ok(entries)
+}
+
+fn read_entry(
+    path: &str,
+    source: &Path,
+    depth: usize,
+    entries: &mut Vec<Entry>,
+) -> Result<(), String> {
+    let unreadable = |error| format!("could not read {}: {error}", source.display());
+    let metadata = fs::metadata(source).map_err(unreadable)?;
+
+    let content = if metadata.is_dir() && depth < MAX_DEPTH {
+        Content::Folder
+    } else if metadata.is_file() {
+        match String::from_utf8(fs::read(source).map_err(unreadable)?) {
+            Ok(text) if !text.contains('\0') => Content::Text(text),
+            Ok(text) => Content::Binary(text.into_bytes()),
+            Err(error) => Content::Binary(error.into_bytes()),
+        }
+    } else {
+        return Err(format!(
+            "could not copy {}: expected a file, or a folder with at most {MAX_DEPTH} levels",
+            source.display()
+        ));
+    };
+    entries.push(Entry {
+        path: path.to_owned(),
+        content,
+        is_executable: metadata.mode() & 0o100 != 0,
+    });
+
+    if metadata.is_dir() {
+        let children = fs::read_dir(source)
+            .and_then(|list| list.map(|entry| Ok(entry?.file_name())).collect());
+        let mut names: Vec<_> = children.map_err(unreadable)?;
+        // The order decides the numbers of the inodes.
+        names.sort();
+
+        for name in names {
+            let child = format!("{path}/{}", name.to_string_lossy());
+            read_entry(&child, &source.join(name), depth + 1, entries)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns a disk with the first files of a node.
+pub(crate) fn first_disk(file: &ClusterFile, node: NodeId) -> Result<Disk, String> {
+    let mut disk = Disk::default();
+    for entry in read(file, node)? {
+        let conflict = || {
+            format!(
+                "invalid path `{}` in `files`: a file has the same name as a folder",
+                entry.path
+            )
+        };
+        let mut parts: Vec<&str> = entry
+            .path
+            .split('/')
+            .filter(|part| !["", "."].contains(part))
+            .collect();
+
+        let bytes = match entry.content {
+            Content::Folder => {
+                create_folders(&mut disk, &parts).ok_or_else(conflict)?;
+                continue;
+            }
+            Content::Text(ref text) => file.fill(text, node).into_bytes(),
+            Content::Binary(ref bytes) => bytes.clone(),
+        };
+
+        let text = parts.pop().ok_or_else(conflict)?.into();
+        let name = Name {
+            folder: create_folders(&mut disk, &parts).ok_or_else(conflict)?,
+            text,
+        };
+
+        // A file can replace a file of a copied folder.
+        if let Some(old) = disk.find(&name) {
+            if disk.entries(old).is_some() {
+                return Err(conflict());
+            }
+            disk.change(Change::Remove { name: name.clone() });
+        }
+
+        // Some servers refuse keys and data that other users can read.
+        let inode = disk.create(
+            Some(name),
+            Kind::file(),
+            if entry.is_executable { 0o700 } else { 0o600 },
+        );
+        disk.change(Change::Write {
+            inode,
+            offset: 0,
+            bytes,
+        });
+    }
+
+    disk.finish_setup();
+    Ok(disk)
+}
+
+/// Returns the folder with this path, and creates it if necessary. Returns `None` if a part of the
+/// path is a file.
+fn create_folders(disk: &mut Disk, parts: &[&str]) -> Option<InodeId> {
+    let mut folder = HOME;
+    for part in parts {
+        let name = Name {
+            folder,
+            text: part.as_bytes().to_vec(),
+        };
+        folder = match disk.find(&name) {
+            Some(inode) => disk.entries(inode).map(|_| inode)?,
+            None => disk.create(Some(name), Kind::folder(folder), 0o700),
+        };
+    }
+    Some(folder)
+}

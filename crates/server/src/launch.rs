@@ -1,0 +1,140 @@
+//! Translates the cluster file into the description that the loader needs.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_loader::disk::Disk;
+use modelfuzz_loader::protocol::{Launch, START};
+
+use crate::cluster_file::{ClusterFile, here};
+use crate::{program, runtimes};
+
+/// The difference between the wall clocks of two nodes, in nanoseconds. Many servers seed their
+/// random numbers with the time.
+const CLOCK_SKEW: i64 = 1009;
+
+/// Returns the launch of a command on a node with an empty disk. The node after the last server is
+/// the client program.
+///
+/// # Errors
+///
+/// Returns a message for the user if the program or a probe does not exist.
+pub(crate) fn describe(
+    file: &ClusterFile,
+    nodes: u8,
+    id: NodeId,
+    command: &[String],
+) -> Result<Launch, String> {
+    let mut hosts: Vec<String> = (0..nodes).map(|node| NodeId(node).to_string()).collect();
+    if !file.client.is_empty() {
+        hosts.push("client".to_owned());
+    }
+
+    let mut arguments: Vec<String> = command.iter().map(|word| file.fill(word, id)).collect();
+    arguments[0] = find_program(file, id, &command[0]).map_err(|error| {
+        format!(
+            "could not start `{}`: {error}",
+            file.fill_names(&command[0], id)
+        )
+    })?;
+
+    let mut variables: BTreeMap<String, String> = BTreeMap::new();
+    for (name, value) in &file.environment {
+        variables.insert(name.clone(), file.fill(value, id));
+    }
+
+    let probes = if id.0 < nodes {
+        find_probes(file, id)?
+    } else {
+        Vec::new()
+    };
+    if !probes.is_empty() {
+        let preload = variables.entry("LD_PRELOAD".to_owned()).or_default();
+        *preload = format!("{} {preload}", probes.join(" "));
+    }
+
+    let environment = runtimes::environment(variables);
+    Ok(Launch {
+        node: id.0,
+        hosts,
+        program: arguments[0].clone(),
+        mounts: mounts(&file.folder, arguments.iter().chain(&environment)),
+        arguments,
+        environment,
+        probes,
+        disk: Disk::default(),
+        now: START,
+        wall_offset: file.start_date() - START + CLOCK_SKEW * i64::from(id.0),
+        first_connection: 1,
+        traces: file.trace,
+        seed: id.0.into(),
+        pause_before: None,
+    })
+}
+
+/// Returns the path of a program as the server sees it.
+fn find_program(file: &ClusterFile, id: NodeId, template: &str) -> Result<String, String> {
+    let real = file.fill_names(template, id);
+    if real.starts_with('/') {
+        Path::new(&real)
+            .metadata()
+            .map_err(|error| error.to_string())?;
+    }
+    if real.contains('/') {
+        return Ok(file.fill(template, id));
+    }
+
+    let cluster_path = file
+        .environment
+        .get("PATH")
+        .map(|list| file.fill_names(list, id));
+    let path = program::find(&real, cluster_path.as_deref())?;
+    Ok(match path.strip_prefix(&file.folder) {
+        Ok(rest) => file.fill(&format!("{{here}}/{}", rest.display()), id),
+        Err(_) => path.display().to_string(),
+    })
+}
+
+/// Returns the paths of the probes as the server sees them.
+fn find_probes(file: &ClusterFile, id: NodeId) -> Result<Vec<String>, String> {
+    let mut probes = Vec::new();
+    for probe in &file.probes {
+        // The dynamic linker would only warn, and run the server without the library.
+        let real = file.folder.join(file.fill_names(probe, id));
+        let failed = |reason: &str| format!("could not preload {}: {reason}", real.display());
+        real.metadata()
+            .map_err(|error| failed(&error.to_string()))?;
+
+        let mut path = file.fill(probe, id);
+        if !path.starts_with('/') {
+            path = file.fill(&format!("{{here}}/{probe}"), id);
+        }
+        // In `LD_PRELOAD`, spaces and `:` separate paths, and `$` starts a name such as `$ORIGIN`.
+        if path.contains([' ', ':', '$']) {
+            return Err(failed("the path must not contain spaces, `:` or `$`"));
+        }
+        probes.push(path);
+    }
+    Ok(probes)
+}
+
+/// Lists the real folders that the server sees under another path, or in spite of its own `/tmp`.
+fn mounts<'a>(folder: &Path, texts: impl Iterator<Item = &'a String>) -> BTreeMap<String, String> {
+    let mut mounts = BTreeMap::new();
+    for (levels, ancestor) in folder.ancestors().enumerate() {
+        mounts.insert(here(levels), ancestor.display().to_string());
+    }
+
+    for word in texts.flat_map(|text| text.split([' ', ':', '=', ','])) {
+        let Some(rest) = word.strip_prefix("/tmp/") else {
+            continue;
+        };
+        let name = rest.split_once('/').map_or(rest, |(name, _)| name);
+        let path = format!("/tmp/{name}");
+        if !name.is_empty() && Path::new(word).exists() {
+            mounts.insert(path.clone(), path);
+        }
+    }
+    mounts
+}

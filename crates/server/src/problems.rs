@@ -1,0 +1,62 @@
+//! Reasons why the executions say nothing about the servers.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::fmt::Display;
+use std::rc::Rc;
+
+/// The problems of a run. All copies of the cluster share one value, so no problem is lost with its
+/// copy.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Problems(Rc<RefCell<Lists>>);
+
+#[derive(Debug, Default)]
+struct Lists {
+    unsupported: BTreeSet<String>,
+    first_error: Option<String>,
+}
+
+impl Problems {
+    /// Records something that a server has tried and that the loader does not simulate.
+    pub(crate) fn add_unsupported(&self, what: String) {
+        self.0.borrow_mut().unsupported.insert(what);
+    }
+
+    /// Records a message for the user.
+    pub(crate) fn add_error(&self, message: String) {
+        self.0.borrow_mut().first_error.get_or_insert(message);
+    }
+
+    /// Records the error of a [`Process`](crate::process::Process).
+    pub(crate) fn add_lost_control(&self, error: impl Display) {
+        self.add_error(describe_lost_control(error));
+    }
+
+    /// Returns a message for the user if there is a problem that is not `allowed`.
+    pub(crate) fn check(&self, allowed: &[String]) -> Result<(), String> {
+        let lists = self.0.borrow();
+
+        // An unsupported call is the likely cause of any other error, so it is reported first.
+        let mut calls = Vec::new();
+        for call in &lists.unsupported {
+            if !allowed.contains(call) {
+                calls.push(format!("{call:?}"));
+            }
+        }
+        if !calls.is_empty() {
+            return Err(format!(
+                "a server does something that modelfuzz does not control: {}\n\
+                 help: this is a limit of modelfuzz, not a bug of the server. If the server works \
+                 although the call fails, add the text to `allow` in the cluster file",
+                calls.join(", ")
+            ));
+        }
+
+        lists.first_error.clone().map_or(Ok(()), Err)
+    }
+}
+
+/// Returns the message for the error of a [`Process`](crate::process::Process).
+pub(crate) fn describe_lost_control(error: impl Display) -> String {
+    format!("modelfuzz has lost control of a server: {error}")
+}

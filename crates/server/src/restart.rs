@@ -1,0 +1,131 @@
+//! The paused servers from which restarted nodes are copied.
+//!
+//! A server does much of its start before it reads its data. A JVM, for example, loads its classes.
+//! The loader pauses a server at that point, and each restart continues in a copy.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_loader::disk::{Disk, Look};
+use modelfuzz_loader::protocol::{Launch, MILLISECOND, Report};
+
+use crate::process::{Loader, Process};
+
+/// The number of restarts of a node that get different random numbers from their first instruction
+/// on. Servers draw ids before they pause, and other nodes notice a restart by the new id.
+const GENERATIONS: u32 = 4;
+
+/// The points of restart. Each is prepared when an execution first needs it.
+#[derive(Debug)]
+pub(crate) struct Restarts {
+    loader: Loader,
+    /// The launches of each node with the disk of the formed cluster, by whether they upgrade.
+    launches: BTreeMap<(NodeId, bool), Launch>,
+    points: BTreeMap<Key, Point>,
+}
+
+/// The kind of a restart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Key {
+    node: NodeId,
+    is_upgraded: bool,
+    generation: u32,
+    /// The number of the system call before which the server pauses at the latest.
+    last_call: u64,
+}
+
+#[derive(Debug)]
+enum Point {
+    Paused {
+        process: Process,
+        /// The reports before the pause, such as the first lines of the output.
+        reports: Vec<Report>,
+        looks: Vec<Look>,
+    },
+    /// The server must pause before this earlier call.
+    Earlier(u64),
+}
+
+impl Restarts {
+    pub(crate) fn new(loader: Loader, launches: BTreeMap<(NodeId, bool), Launch>) -> Restarts {
+        Restarts {
+            loader,
+            launches,
+            points: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn pids(&self) -> impl Iterator<Item = libc::pid_t> {
+        self.points.values().filter_map(|point| match point {
+            Point::Paused { process, .. } => Some(process.pid),
+            Point::Earlier(_) => None,
+        })
+    }
+
+    /// Returns a paused server that can continue with `disk`, and its reports so far. `count` is
+    /// the number of earlier restarts of the node in this execution.
+    pub(crate) fn copy(
+        &mut self,
+        node: NodeId,
+        is_upgraded: bool,
+        count: u32,
+        disk: &Disk,
+    ) -> io::Result<(Process, Vec<Report>)> {
+        let mut key = Key {
+            node,
+            is_upgraded,
+            generation: count % GENERATIONS,
+            last_call: u64::MAX,
+        };
+        loop {
+            if !self.points.contains_key(&key) {
+                self.points.insert(key, self.prepare(key)?);
+            }
+
+            let earlier = match self.points.get_mut(&key).expect("the point was just added") {
+                Point::Earlier(call) => *call,
+                Point::Paused {
+                    process,
+                    reports,
+                    looks,
+                } => match looks.iter().filter_map(|look| disk.contradicts(look)).min() {
+                    Some(call) => call,
+                    None => return Ok((process.copy()?, reports.clone())),
+                },
+            };
+            assert!(
+                earlier < key.last_call,
+                "a server that pauses earlier has seen less"
+            );
+            key.last_call = earlier;
+        }
+    }
+
+    fn prepare(&self, key: Key) -> io::Result<Point> {
+        let mut launch = self.launches[&(key.node, key.is_upgraded)].clone();
+        let number = key.generation + 1;
+        launch.seed += u64::from(number) << 8 | u64::from(key.is_upgraded) << 16;
+        launch.now += i64::from(number) * MILLISECOND;
+        launch.pause_before = Some(key.last_call);
+
+        let (process, mut reports) = self.loader.start(launch)?;
+        Ok(match reports.pop() {
+            Some(Report::Paused {
+                looks,
+                earlier_call: None,
+                ..
+            }) => Point::Paused {
+                process,
+                reports,
+                looks,
+            },
+            Some(Report::Paused {
+                earlier_call: Some(call),
+                ..
+            }) => Point::Earlier(call),
+            // The server has ended. It may not do that with the disk of the execution.
+            _ => Point::Earlier(0),
+        })
+    }
+}

@@ -1,0 +1,49 @@
+//! The environment of servers, with the defaults for common runtimes.
+//!
+//! Each runtime reads only its own variables. So the defaults also reach a runtime that a script
+//! starts.
+
+use std::collections::BTreeMap;
+
+use crate::cluster_file::HOME;
+
+/// The `PATH` that servers see. The `PATH` of the user would make runs differ between machines.
+pub(crate) const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+/// The variables that a cluster file can replace.
+const VARIABLES: [(&str, &str); 7] = [
+    ("HOME", HOME),
+    ("PATH", PATH),
+    ("PWD", HOME),
+    ("TZ", "UTC"),
+    // With one arena of glibc, a copy of the process touches fewer pages.
+    ("MALLOC_ARENA_MAX", "1"),
+    // Python would write compiled modules beside their sources.
+    ("PYTHONDONTWRITEBYTECODE", "1"),
+    // The output of Python must appear at the choice that has caused it.
+    ("PYTHONUNBUFFERED", "1"),
+];
+
+/// The lists of options that a cluster file can extend. A later option overrides an earlier one.
+const OPTIONS: [(&str, &str); 1] = [
+    // The JVM would write its counters to a file, which makes each restart begin at its start.
+    ("JAVA_TOOL_OPTIONS", "-XX:-UsePerfData"),
+];
+
+/// Returns the environment for these variables of a cluster file, each as `NAME=VALUE`.
+pub(crate) fn environment(mut variables: BTreeMap<String, String>) -> Vec<String> {
+    for (name, value) in VARIABLES {
+        variables
+            .entry(name.to_owned())
+            .or_insert_with(|| value.to_owned());
+    }
+    for (name, options) in OPTIONS {
+        let own = variables.entry(name.to_owned()).or_default();
+        *own = format!("{options} {own}").trim_end().to_owned();
+    }
+
+    variables
+        .iter()
+        .map(|(name, value)| format!("{name}={value}"))
+        .collect()
+}

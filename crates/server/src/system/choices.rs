@@ -1,0 +1,285 @@
+//! Applies the choices of a schedule to the cluster.
+
+use modelfuzz_adapter::cluster::System;
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::{Choice, DiskFault, LinkRef, NodeRef, Unsynced};
+use modelfuzz_adapter::trace::{Event, Trace, Value};
+use modelfuzz_loader::protocol::{MILLISECOND, SECOND};
+
+use super::Servers;
+use crate::client::Call;
+use crate::cluster::Request;
+use crate::faults::{Crash, Faults};
+use crate::network::Host;
+
+/// Each method applies a choice. It returns the resolved choice, or `None` if there is no effect.
+impl Servers {
+    pub(super) fn act(&mut self, choice: Choice, trace: &mut Trace) -> Option<Choice> {
+        match choice {
+            Choice::Deliver { link, count } => self.deliver(link, count, trace),
+            Choice::Reorder { link, depth } => self.reorder(link, depth),
+            Choice::Drop { link, .. } => self.drop_next(link, trace),
+            // TCP delivers no data twice.
+            Choice::Duplicate { .. } => None,
+            Choice::Timeout { node } => self.time_out(node, trace),
+            Choice::Tick { node, count } => self.tick(node, count, trace),
+            Choice::Write { node, count } => self.write(node, count, trace),
+            Choice::Read { node } => self.read(node, trace),
+            Choice::Partition { sides } => self.partition(sides),
+            Choice::Heal => self.heal(trace),
+            Choice::Crash { node, unsynced } => {
+                let crash = if unsynced == Unsynced::Lost {
+                    Crash::Lose
+                } else {
+                    Crash::Keep
+                };
+                Some(Choice::Crash {
+                    node: self.crash(node, crash, trace)?,
+                    unsynced,
+                })
+            }
+            Choice::Tear { node, variant } => Some(Choice::Tear {
+                node: self.crash(node, Crash::Tear { variant }, trace)?,
+                variant,
+            }),
+            Choice::CrashAt { node, count, loss } => {
+                let id = self.pick_node(node, |_| true)?;
+                self.faults(id).crash_at(count, loss);
+                Some(Choice::CrashAt {
+                    node: NodeRef::to(id),
+                    count,
+                    loss,
+                })
+            }
+            Choice::Restart { node } => Some(Choice::Restart {
+                node: self.restart(node, false, trace)?,
+            }),
+            Choice::Upgrade { .. } if self.file.upgrade.is_empty() => None,
+            Choice::Upgrade { node } => Some(Choice::Upgrade {
+                node: self.restart(node, true, trace)?,
+            }),
+            Choice::Disk { node, fault } => self.break_disk(node, fault),
+            Choice::Slow { node, count } => self.slow_down_sync(node, count),
+            Choice::Late { node, count } => self.delay_threads(node, count),
+            Choice::Jump { node, step } => self.jump(node, step, trace),
+        }
+    }
+
+    fn faults(&mut self, id: NodeId) -> &mut Faults {
+        &mut self.cluster.nodes[id.index()].faults
+    }
+
+    /// Selects a link that can deliver and for which `possible` returns true.
+    fn pick_link(
+        &self,
+        link: LinkRef,
+        possible: impl Fn(NodeId, NodeId) -> bool,
+    ) -> Option<(NodeId, NodeId)> {
+        link.resolve(self.nodes(), |from, to| {
+            self.has_packets(from, to) && possible(from, to)
+        })
+    }
+
+    fn pick_node(&self, node: NodeRef, possible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
+        node.resolve(self.nodes(), possible)
+    }
+
+    fn deliver(&mut self, link: LinkRef, count: u8, trace: &mut Trace) -> Option<Choice> {
+        let (from, to) = self.pick_link(link, |_, _| true)?;
+
+        let mut delivered = 0;
+        while delivered < count && self.has_packets(from, to) {
+            self.cluster.deliver(from, to, trace);
+            delivered += 1;
+        }
+
+        Some(Choice::Deliver {
+            link: LinkRef::between(from, to),
+            count: delivered,
+        })
+    }
+
+    /// Lets another connection or datagram between the same nodes deliver next.
+    fn reorder(&mut self, link: LinkRef, depth: u8) -> Option<Choice> {
+        let network = &self.cluster.network;
+        let connections = |from, to| network.busy_connections(Host::Node(from), Host::Node(to));
+        let (from, to) = self.pick_link(link, |from, to| connections(from, to) > 1)?;
+
+        // A depth that is too large wraps around, and never selects the first connection.
+        let behind = connections(from, to) - 1;
+        let depth = usize::from(depth.saturating_sub(1)) % behind + 1;
+        self.cluster
+            .network
+            .prefer(Host::Node(from), Host::Node(to), depth);
+
+        Some(Choice::Reorder {
+            link: LinkRef::between(from, to),
+            depth: u8::try_from(depth).expect("the depth has not grown"),
+        })
+    }
+
+    fn drop_next(&mut self, link: LinkRef, trace: &mut Trace) -> Option<Choice> {
+        let (from, to) = self.pick_link(link, |_, _| true)?;
+        self.cluster.drop_next(from, to, trace);
+
+        Some(Choice::Drop {
+            link: LinkRef::between(from, to),
+            count: 1,
+        })
+    }
+
+    /// Advances the clock of one node, while the clocks of the other nodes stand still.
+    fn time_out(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
+        let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
+
+        // Without a spec of the user, this event measures coverage.
+        if !self.cluster.output.has_events() {
+            trace.push(Event::new("Timeout").with("i", Value::Node(id)));
+        }
+        let clock = self.cluster.nodes[id.index()].clock();
+        let time = clock + i64::from(self.file.timeout) * MILLISECOND;
+        self.cluster.pass_time(id, time, time, trace);
+
+        Some(Choice::Timeout {
+            node: NodeRef::to(id),
+        })
+    }
+
+    /// Lets the whole cluster work without further failures for a while.
+    fn tick(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
+        // The node does not matter, but a tick is skipped if all nodes are down.
+        let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
+        let duration = i64::from(count) * i64::from(self.file.tick) * MILLISECOND;
+        self.cluster.operate(duration, trace);
+
+        Some(Choice::Tick {
+            node: NodeRef::to(id),
+            count,
+        })
+    }
+
+    fn write(&mut self, node: NodeRef, count: u8, trace: &mut Trace) -> Option<Choice> {
+        let id = self.pick_node(node, |id| self.cluster.accepts_clients(id))?;
+
+        let mut written = 0;
+        while written < count && self.cluster.accepts_clients(id) {
+            let Some(call) = self.workload.write(&self.file.requests) else {
+                break;
+            };
+            self.call(id, &call, trace);
+            written += 1;
+        }
+        if written == 0 {
+            return None;
+        }
+
+        Some(Choice::Write {
+            node: NodeRef::to(id),
+            count: written,
+        })
+    }
+
+    fn read(&mut self, node: NodeRef, trace: &mut Trace) -> Option<Choice> {
+        let id = self.pick_node(node, |id| self.cluster.accepts_clients(id))?;
+        let call = self.workload.read(&self.file.requests)?;
+        self.call(id, &call, trace);
+        Some(Choice::Read {
+            node: NodeRef::to(id),
+        })
+    }
+
+    fn call(&mut self, id: NodeId, call: &Call, trace: &mut Trace) {
+        trace.push(call.event());
+        self.cluster
+            .request(id, &call.text, Request::Call(call.number), trace);
+    }
+
+    fn crash(&mut self, node: NodeRef, crash: Crash, trace: &mut Trace) -> Option<NodeRef> {
+        let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
+        self.cluster.crash(id, crash, trace);
+        Some(NodeRef::to(id))
+    }
+
+    /// Starts a crashed node. After an upgrade, all later restarts use the new command, too.
+    fn restart(&mut self, node: NodeRef, upgrades: bool, trace: &mut Trace) -> Option<NodeRef> {
+        let id = self.pick_node(node, |id| !self.cluster.is_up(id))?;
+        self.cluster.nodes[id.index()].is_upgraded |= upgrades;
+
+        // In the trace, the restart must come before the events of the new process.
+        trace.push(Event::new("Restart").with("i", Value::Node(id)));
+        if let Err(error) = self.cluster.restart(id, &mut self.start.restarts, trace) {
+            self.problems.add_lost_control(error);
+        }
+        Some(NodeRef::to(id))
+    }
+
+    fn slow_down_sync(&mut self, node: NodeRef, count: u8) -> Option<Choice> {
+        let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
+        let duration = i64::from(count) * i64::from(self.file.tick) * MILLISECOND;
+        self.faults(id).slow_down_sync(duration);
+
+        Some(Choice::Slow {
+            node: NodeRef::to(id),
+            count,
+        })
+    }
+
+    fn jump(&mut self, node: NodeRef, step: i8, trace: &mut Trace) -> Option<Choice> {
+        let id = self.pick_node(node, |_| true)?;
+        let seconds = i64::from(step.signum()) * 4_i64.pow(u32::from(step.unsigned_abs()) - 1);
+        self.cluster.jump(id, seconds * SECOND, trace);
+
+        Some(Choice::Jump {
+            node: NodeRef::to(id),
+            step,
+        })
+    }
+
+    fn break_disk(&mut self, node: NodeRef, fault: DiskFault) -> Option<Choice> {
+        let id = self.pick_node(node, |id| {
+            self.cluster.is_up(id) && self.cluster.nodes[id.index()].faults.can_break_disk(fault)
+        })?;
+        self.faults(id).break_disk(fault);
+
+        Some(Choice::Disk {
+            node: NodeRef::to(id),
+            fault,
+        })
+    }
+
+    fn delay_threads(&mut self, node: NodeRef, count: u8) -> Option<Choice> {
+        let id = self.pick_node(node, |id| self.cluster.is_up(id))?;
+        self.faults(id).delay_threads(count);
+
+        Some(Choice::Late {
+            node: NodeRef::to(id),
+            count,
+        })
+    }
+
+    fn partition(&mut self, sides: u8) -> Option<Choice> {
+        // `sides` has one bit for each node. The bits of nodes that do not exist are cleared.
+        let all_nodes = u8::MAX >> (8 - self.nodes().min(8));
+        let sides = sides & all_nodes;
+        let has_one_side = sides == 0 || sides == all_nodes;
+        if has_one_side || self.cluster.network.sides == Some(sides) {
+            return None;
+        }
+
+        self.cluster.network.sides = Some(sides);
+        Some(Choice::Partition { sides })
+    }
+
+    fn heal(&mut self, trace: &mut Trace) -> Option<Choice> {
+        let mut has_effect = self.cluster.network.sides.take().is_some();
+        for id in self.cluster.ids() {
+            if self.faults(id).repair_disk() {
+                // A thread may wait in a slow sync.
+                self.cluster.run(id, [], trace);
+                has_effect = true;
+            }
+        }
+
+        if has_effect { Some(Choice::Heal) } else { None }
+    }
+}

@@ -1,0 +1,222 @@
+//! The cluster as a system that executes choices.
+
+use std::io::{self, Write};
+
+use modelfuzz_adapter::CheckError;
+use modelfuzz_adapter::cluster::{Applied, Movement, Pending, System};
+use modelfuzz_adapter::node::NodeId;
+use modelfuzz_adapter::schedule::Choice;
+use modelfuzz_adapter::trace::Trace;
+use modelfuzz_validate::EventReader;
+
+use crate::client::Workload;
+use crate::cluster::{Cluster, Request};
+use crate::cluster_file::{ClusterFile, split_request};
+use crate::network::Host;
+use crate::problems::{Problems, describe_lost_control};
+use crate::processor::Affinity;
+use crate::start::{self, Start};
+use crate::trial::check_replies;
+
+mod choices;
+
+/// The number of executions after which the operating system may select another processor.
+const EXECUTIONS_PER_PROCESSOR: usize = 32;
+
+/// The minimum number of runs of a process before a snapshot, on average for each node. A snapshot
+/// needs one more copy of each process, which does not pay for a very short prefix.
+const MIN_RUNS_PER_NODE: usize = 2;
+
+/// Servers, as described by a cluster file.
+///
+/// All executions start from copies of a cluster that was formed once.
+#[derive(Debug)]
+pub(crate) struct Servers {
+    file: ClusterFile,
+    /// The cluster of the current execution.
+    cluster: Cluster,
+    workload: Workload,
+    /// An execution that no longer runs. Each tail runs in copies of its processes.
+    snapshot: Option<(Cluster, Workload)>,
+    start: Start,
+    problems: Problems,
+    affinity: Option<Affinity>,
+    executions: usize,
+}
+
+impl Servers {
+    /// Starts the servers and forms the cluster.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message for the user if a server does not start, does not answer or is not under
+    /// control.
+    pub(crate) fn start(
+        file: ClusterFile,
+        nodes: u8,
+        reader: Option<EventReader>,
+    ) -> Result<Servers, String> {
+        // A problem is the likely cause of any other error, so it is reported first.
+        let problems = Problems::default();
+        let start = start::start(&file, nodes, reader, &problems);
+        problems.check(&file.allow)?;
+        let mut start = start?;
+
+        let mut cluster = start.formed.copy().map_err(describe_lost_control)?;
+        let warning = check_replies(&file, &mut cluster);
+        problems.check(&file.allow)?;
+        if let Some(warning) = warning {
+            // The reader of the output may have gone.
+            let _ = writeln!(io::stderr(), "warning: {warning}");
+        }
+
+        Ok(Servers {
+            file,
+            cluster,
+            workload: Workload::default(),
+            snapshot: None,
+            start,
+            problems,
+            affinity: Affinity::current(),
+            executions: 0,
+        })
+    }
+
+    /// Returns whether a link can deliver: it has packets, and no partition cuts it.
+    fn has_packets(&self, from: NodeId, to: NodeId) -> bool {
+        let network = &self.cluster.network;
+        network.has_packets(Host::Node(from), Host::Node(to)) && !network.is_cut(from, to)
+    }
+}
+
+impl System for Servers {
+    fn nodes(&self) -> u8 {
+        self.cluster.size()
+    }
+
+    fn reset(&mut self, trace: &mut Trace) {
+        if let Some(affinity) = &self.affinity
+            && self.executions.is_multiple_of(EXECUTIONS_PER_PROCESSOR)
+        {
+            // The processes of executions are copies of these, so they inherit the processor.
+            affinity.share_processor(self.start.restarts.pids().chain(self.start.formed.pids()));
+        }
+        self.executions += 1;
+        self.snapshot = None;
+        self.cluster.end_processes();
+
+        let watches_messages = self.cluster.movements.is_some();
+        match self.start.formed.copy() {
+            Ok(cluster) => self.cluster = cluster,
+            Err(error) => return self.problems.add_lost_control(error),
+        }
+        self.watch_messages(watches_messages);
+        self.workload = Workload::default();
+
+        // The spec starts in its initial state, so it needs the events that formed the cluster.
+        trace.extend(self.start.events.iter().cloned());
+
+        for request in &self.file.start {
+            let (id, text) = split_request(request).expect("the cluster file was checked");
+            self.cluster
+                .request(id, &self.file.fill(text, id), Request::Form, trace);
+        }
+    }
+
+    fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
+        let Some(done) = self.act(choice.clamped(), trace) else {
+            return Applied::Skipped;
+        };
+
+        self.cluster.serve_client_program(trace);
+        Applied::Done(done)
+    }
+
+    fn check(&mut self) -> Result<(), CheckError> {
+        if let Some(error) = &self.cluster.output.error {
+            return Err(format!("a line of the output is no event of the spec\n{error}").into());
+        }
+        Ok(self.cluster.check_running()?)
+    }
+
+    fn setup_error(&self) -> Option<String> {
+        self.problems.check(&self.file.allow).err()
+    }
+
+    fn digest(&mut self) -> Option<u64> {
+        Some(self.cluster.hash)
+    }
+
+    fn save_snapshot(&mut self) -> bool {
+        if self.cluster.runs < MIN_RUNS_PER_NODE * self.cluster.nodes.len()
+            || !self.cluster.can_copy()
+        {
+            return false;
+        }
+
+        match self.cluster.copy() {
+            Ok(copy) => {
+                self.snapshot = Some((copy, self.workload.clone()));
+                true
+            }
+            Err(error) => {
+                self.problems.add_lost_control(error);
+                false
+            }
+        }
+    }
+
+    fn restore_snapshot(&mut self) {
+        let (cluster, workload) = self.snapshot.as_mut().expect("a snapshot was saved");
+        self.cluster.end_processes();
+
+        match cluster.copy() {
+            Ok(copy) => (self.cluster, self.workload) = (copy, workload.clone()),
+            Err(error) => self.problems.add_lost_control(error),
+        }
+    }
+
+    fn pending(&self) -> Vec<Pending> {
+        let network = &self.cluster.network;
+        let mut pending = Vec::new();
+        for from in self.cluster.ids() {
+            for to in self.cluster.ids() {
+                if from != to && self.has_packets(from, to) {
+                    let messages = network.numbers(Host::Node(from), Host::Node(to));
+                    pending.push(Pending { from, to, messages });
+                }
+            }
+        }
+        pending
+    }
+
+    fn watch_messages(&mut self, on: bool) {
+        self.cluster.movements = on.then(Vec::new);
+        self.cluster.output.recorded = on.then(Vec::new);
+    }
+
+    fn take_movements(&mut self) -> Vec<Movement> {
+        match &mut self.cluster.movements {
+            Some(movements) => std::mem::take(movements),
+            None => Vec::new(),
+        }
+    }
+
+    fn take_output(&mut self) -> Vec<(NodeId, String)> {
+        let recorded = self.cluster.output.recorded.as_mut().map(std::mem::take);
+
+        let mut lines = Vec::new();
+        for (id, bytes) in recorded
+            .into_iter()
+            .flatten()
+            .filter(|(id, _)| id.0 < self.nodes())
+        {
+            lines.extend(
+                String::from_utf8_lossy(&bytes)
+                    .lines()
+                    .map(|line| (id, line.to_owned())),
+            );
+        }
+        lines
+    }
+}
