@@ -5,7 +5,6 @@
 
 mod sandbox;
 mod schedules;
-mod shim;
 mod snapshots;
 
 use std::fs;
@@ -31,8 +30,6 @@ impl Setup {
             options: Server.defaults(),
         };
         setup.set_option("cluster", setup.path("cluster.toml").to_str().unwrap());
-        // The tests must also pass on a kernel without Landlock.
-        setup.set_option("allow-incomplete-sandbox", "on");
         setup
     }
 
@@ -77,7 +74,8 @@ fn events(system: &mut dyn System, schedule: &str) -> Vec<String> {
 
     for choice in schedule.parse::<Schedule>().unwrap().0 {
         let applied = system.apply(choice, &mut trace);
-        assert_ne!(applied, Applied::Skipped, "{choice}");
+        let (error, failure) = (system.setup_error(), system.check());
+        assert_ne!(applied, Applied::Skipped, "{choice}: {error:?} {failure:?}");
     }
     trace.iter().map(ToString::to_string).collect()
 }
