@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::Node;
+use super::machine::cpu;
 use super::machine::kernel::{self, Descriptor};
 use super::thread::Wait;
 use crate::protocol::{
@@ -129,6 +130,9 @@ impl Node {
                     for command in commands {
                         self.carry_out(command);
                     }
+
+                    // The time for thousands of copies must not look like a hang of the server.
+                    cpu::take_ticks();
                     return;
                 }
             }

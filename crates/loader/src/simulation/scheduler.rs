@@ -53,7 +53,6 @@ pub(super) struct Scheduler {
 impl Node {
     /// Runs the server until it ends.
     pub(super) fn run(&mut self) -> ! {
-        let mut ticks = cpu::ticks();
         loop {
             self.select_thread();
             self.step();
@@ -63,16 +62,10 @@ impl Node {
                 self.create_real_process(child, address);
             }
 
-            let before = core::mem::replace(&mut ticks, cpu::ticks());
-            self.add_processor_time(ticks - before);
-        }
-    }
-
-    /// Ends the server if it has used too much processor time in this run.
-    fn add_processor_time(&mut self, ticks: u32) {
-        self.scheduler.ticks += ticks;
-        if self.scheduler.ticks >= HANG_SECONDS * TICKS_PER_SECOND {
-            self.end(Ending::Hang);
+            self.scheduler.ticks += cpu::take_ticks();
+            if self.scheduler.ticks > HANG_SECONDS * TICKS_PER_SECOND {
+                self.end(Ending::Hang);
+            }
         }
     }
 
@@ -129,11 +122,11 @@ impl Node {
             Wait::Change { seen } => seen != self.files.changes(),
             Wait::Spin { seen, .. } => seen != self.scheduler.progress,
             Wait::Futex { .. } => thread.call.is_woken,
-            Wait::Sleep | Wait::Disk => false,
+            Wait::Sleep | Wait::Disk | Wait::Overdue => false,
         };
         has_happened
             || self.has_passed(until)
-            || (wait != Wait::Disk && thread.signals.may_have_signal)
+            || (wait.is_interruptible() && thread.signals.may_have_signal)
     }
 
     /// Lets time pass, because no thread can run.
@@ -176,6 +169,7 @@ impl Node {
     pub(super) fn step(&mut self) {
         let mut was_spinning = false;
         match self.thread_mut().waiting.take() {
+            Some((Wait::Overdue, _)) => return self.finish_overdue_thread(),
             Some((Wait::Spin { .. }, _)) => was_spinning = true,
             Some(_) if !self.attempt_call() => return,
             _ => {}
@@ -203,7 +197,7 @@ impl Node {
         }
     }
 
-    /// Runs the current thread until it makes a call or fails. Returns `None` if it spins.
+    /// Runs the current thread until it makes a call or fails. Returns `None` if it now waits.
     ///
     /// The timer comes at other instructions in each run. So it must not change anything, unless
     /// the thread spins.
@@ -220,7 +214,8 @@ impl Node {
             match trap {
                 Trap::Step => examines = false,
                 Trap::Timer if cpu::ticks() - start > HANG_SECONDS * TICKS_PER_SECOND => {
-                    self.end(Ending::Hang);
+                    self.suspend_overdue_thread();
+                    return None;
                 }
                 Trap::Timer => examines = cpu::ticks() - start > 1,
                 _ => return Some(trap),
@@ -229,7 +224,7 @@ impl Node {
     }
 
     /// Puts the extended registers of the current thread into the processor.
-    fn load_thread(&mut self) {
+    pub(super) fn load_thread(&mut self) {
         let id = Some(self.thread().id);
         if self.process().loaded != id {
             self.unload_thread();

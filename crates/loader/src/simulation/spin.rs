@@ -8,7 +8,8 @@
 use alloc::vec::Vec;
 
 use super::Node;
-use super::machine::cpu::{self, Registers, Trap};
+use super::linux::ENOSYS;
+use super::machine::cpu::{self, Registers, TICKS_PER_SECOND, Trap};
 use super::thread::Wait;
 use crate::protocol::{Ending, HANG_SECONDS, SECOND};
 
@@ -18,6 +19,9 @@ const MAX_LOOP: usize = 64;
 /// The number of equal rounds that make a loop endless. A counter in memory changes the flags
 /// within fewer rounds.
 const ROUNDS: usize = 8;
+
+/// The time for which other threads may run before an overdue thread has a hang, in nanoseconds.
+const GRACE: i64 = 2 * SECOND;
 
 /// The instruction with which a loop says that it waits for another thread.
 const PAUSE: &[u8] = &[0xf3, 0x90];
@@ -59,6 +63,12 @@ impl Node {
     /// without help from the network, or else it has a hang.
     pub(super) fn pass_time_for_spinning_threads(&mut self, until: Option<i64>) -> bool {
         for (index, thread) in self.threads.iter().enumerate() {
+            if let (Some((Wait::Overdue, _)), Some(until)) = (thread.waiting, until) {
+                self.scheduler.late_runs = 0;
+                self.advance_clock(until);
+                return true;
+            }
+
             let (Some((Wait::Spin { has_pause, .. }, _)), Some((since, _))) =
                 (thread.waiting, thread.spins_since)
             else {
@@ -79,6 +89,35 @@ impl Node {
             return true;
         }
         false
+    }
+
+    /// Lets the other threads run after the current thread has made no call for too long.
+    ///
+    /// The thread may wait for another thread in a loop whose registers do not repeat. That would
+    /// be a limit of the loader, and not a bug of the server.
+    pub(super) fn suspend_overdue_thread(&mut self) {
+        if self.threads.len() == 1 {
+            self.end(Ending::Hang);
+        }
+
+        cpu::take_ticks();
+        self.thread_mut().waiting = Some((Wait::Overdue, Some(self.clock.now + GRACE)));
+    }
+
+    /// Gives an overdue thread one more second. If it now leaves its loop, the execution depended
+    /// on the moment of the interruption, so it says nothing about the server.
+    pub(super) fn finish_overdue_thread(&mut self) {
+        self.load_thread();
+        cpu::take_ticks();
+
+        while cpu::ticks() < TICKS_PER_SECOND {
+            if cpu::run(&mut self.thread_mut().registers, false) != Trap::Timer {
+                let what = "a thread that loops without a system call until another thread runs";
+                self.unsupported(what, ENOSYS);
+                break;
+            }
+        }
+        self.end(Ending::Hang);
     }
 }
 

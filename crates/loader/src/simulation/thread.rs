@@ -72,4 +72,13 @@ pub(super) enum Wait {
     Futex { address: u64, bits: u32, order: u64 },
     /// The thread [spins](super::spin) until another thread makes progress.
     Spin { seen: u64, has_pause: bool },
+    /// The thread has made no call for too long. The other threads run before it counts as a hang.
+    Overdue,
+}
+
+impl Wait {
+    /// Returns whether a signal ends the wait.
+    pub(super) fn is_interruptible(self) -> bool {
+        !matches!(self, Wait::Disk | Wait::Overdue)
+    }
 }

@@ -20,7 +20,7 @@ mod transfer;
 
 use super::linux::*;
 use super::patch::{self, SYSCALL_SIZE};
-use super::thread::{Call, Wait};
+use super::thread::Call;
 use super::{Node, Outcome, Stop};
 
 /// The calls that the kernel repeats after a handler with `SA_RESTART`, as signal(7) lists them.
@@ -88,7 +88,7 @@ impl Node {
                     continue;
                 }
                 Err(Stop::Wait(wait, _))
-                    if wait != Wait::Disk && self.thread().signals.may_have_signal =>
+                    if wait.is_interruptible() && self.thread().signals.may_have_signal =>
                 {
                     self.interrupt_call(number);
                 }

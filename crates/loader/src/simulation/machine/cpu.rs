@@ -193,12 +193,17 @@ static STACK: AtomicU64 = AtomicU64::new(0);
 /// The stack pointer of the server, until `enter` has stored it in the frame.
 static SERVER_STACK: AtomicU64 = AtomicU64::new(0);
 
-/// The number of signals of the timer so far.
+/// The number of signals of the timer.
 static TICKS: AtomicU32 = AtomicU32::new(0);
 
-/// Returns the processor time of this process, in units of [`TICKS_PER_SECOND`].
+/// Returns the processor time since [`take_ticks`], in units of [`TICKS_PER_SECOND`].
 pub(crate) fn ticks() -> u32 {
     TICKS.load(Relaxed)
+}
+
+/// Returns the result of [`ticks`], and starts to count again.
+pub(crate) fn take_ticks() -> u32 {
+    TICKS.swap(0, Relaxed)
 }
 
 /// Returns the address to which a patched call jumps.
