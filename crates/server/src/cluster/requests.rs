@@ -51,7 +51,10 @@ impl Cluster {
 
     /// Returns whether a server accepts connections of clients, and the client program is ready.
     pub(crate) fn accepts_clients(&self, id: NodeId) -> bool {
-        let is_ready = |id: NodeId| self.client_address(id).is_some();
+        // A program may close its listener as soon as it has accepted the connection.
+        let is_ready = |id: NodeId| {
+            self.nodes[id.index()].client.connection.is_some() || self.client_address(id).is_some()
+        };
         is_ready(id) && self.client_program().is_none_or(is_ready)
     }
 
