@@ -288,7 +288,16 @@ fn tear_file(content: &mut Content, writes: &[Write<'_>], random: &mut Random) {
         pages.extend(content::split_pages(write.offset, write.bytes));
     }
 
-    let (kept, rest) = first_pages.split_at(random.up_to(first_pages.len()));
+    // The journal has already cut the writes. If each file always cut them again, the few variants
+    // of a schedule would rarely keep any write.
+    let keeps_all = random.up_to(1) == 0;
+    let count = if keeps_all {
+        first_pages.len()
+    } else {
+        random.up_to(first_pages.len())
+    };
+
+    let (kept, rest) = first_pages.split_at(count);
     for (offset, bytes) in kept {
         content.write(*offset, bytes);
     }
